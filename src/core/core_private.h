@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "core/audit/audit.h"
-#include "core/commit.h"
+#include "core/commit/commit.h"
 #include "core/core.h"
 #include "core/lease/lease.h"
 #include "core/metrics.h"

@@ -4,7 +4,7 @@
  *
  * A transaction reads one snapshot of the store through the barrier, and collects writes that its
  * own reads see. It touches nothing: txn_seal() turns the writes into an encrypted batch, which
- * takes effect when the cluster has committed it as one entry of its log (core/commit.h).
+ * takes effect when the cluster has committed it as one entry of its log (core/commit/commit.h).
  * It also remembers what was read, so that the committer can tell whether the snapshot still held
  * when the batch came up; if not, the request runs again on a new one.
  *

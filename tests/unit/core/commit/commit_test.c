@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The committer over a real store; the cluster, and the quotas of leases, are those below. */
-#include "core/commit.h"
+#include "core/commit/commit.h"
 
 #include <stdatomic.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/commit.h"
+#include "core/commit/commit.h"
 
 #include <errno.h>
 #include <limits.h>
