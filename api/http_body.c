@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * http_body.c — a request's body, out of h2o's hands. It is copied, and wiped where it was. But a large buffer is taken
- * as it is: to copy and to wipe a megabyte takes longer than ten requests, and the thread that answers can do the wiping.
+ * as it is: to copy and to wipe a megabyte takes longer than ten requests, and the thread that answers can do the
+ * wiping.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Looks for likely mistakes in the files that are newer than a commit: clang-tidy for C, ruff for Python, shellcheck for shell,
-# Biome (from npm) for the web UI's scripts; and mypy, but not for tests.
+# Looks for likely mistakes in the files that are newer than a commit: clang-format and clang-tidy for C, ruff for Python,
+# shellcheck for shell, Biome (from npm) for the web UI's scripts; and mypy, but not for tests.
 #
 #   sh tests/lint.sh COMMIT            once build/test and build/venv are there
 set -u
@@ -25,6 +25,7 @@ check() {
     "$@" $files || STATUS=1
 }
 
+check "$(new '*.c' '*.h')" "$BIN/clang-format" --dry-run --Werror
 check "$(new '*.c' ':!tests/fuzz')" clang-tidy -p build/test --quiet --extra-arg=-Wno-unknown-warning-option
 check "$(new '*.py')" "$BIN/ruff" check --config tests/ruff.toml
 check "$(new '*.py' ':!tests')" "$BIN/mypy" --strict

@@ -12,7 +12,7 @@ struct import {
     struct import_source *source;
     struct beside *beside;
     struct import_report *report;
-    json_t *mounts;    /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
+    json_t *mounts;     /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
     json_t *cubbyholes; /* of the tokens that came: their ids there → the tokens' hashes here */
     /* The namespace that is being filled (namespaces.c), and where its records lie there; "" of the root's. */
     const char *namespace_id, *namespace_path, *root;

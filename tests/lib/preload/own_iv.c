@@ -25,7 +25,7 @@ static CK_RV encrypt_init(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK
 CK_RV C_GetFunctionList(CK_FUNCTION_LIST **ret)
 {
     void *library = dlopen("/usr/lib/softhsm/libsofthsm2.so", RTLD_NOW);
-    CK_RV (*list)
+    CK_RV(*list)
     (CK_FUNCTION_LIST **) = library != NULL ? (CK_RV(*)(CK_FUNCTION_LIST **))dlsym(library, "C_GetFunctionList") : NULL;
     if (list == NULL || list(&real) != CKR_OK)
         return CKR_GENERAL_ERROR;
