@@ -2,8 +2,8 @@
 /*
  * cluster.h — several nodes, one log: the driver over libraft's core, and what goes with it.
  *
- * One thread of its own drives raft_step() (driver.h); the log is an LMDB environment of its own
- * (journal.h); entries that are committed are applied to the store by a third thread, in order. Peers
+ * One thread of its own drives raft_step() (driver.h); the log lies in files of its own
+ * (journal.h); entries that are committed are applied to the store, in order. Peers
  * speak mutual TLS 1.3. Everything in entries is ciphertext, so a sealed node takes full part.
  *
  * An epoch is a time in which one node leads and no snapshot is restored: what is begun in an epoch can be committed in

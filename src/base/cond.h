@@ -10,7 +10,8 @@
 
 /* Its pthread_cond_timedwait() takes deadlines as the function below gives them. */
 void cond_init(pthread_cond_t *cond);
-/* So many milliseconds from now. */
+/* So many milliseconds, or microseconds, from now. */
 struct timespec cond_deadline(int64_t ms);
+struct timespec cond_deadline_us(int64_t us);
 
 #endif

@@ -65,11 +65,8 @@ struct window *window_new(uint64_t index);
 void window_free(struct window *window);
 /* Whether anything the batch's transaction read, got or listed, changed after its snapshot. */
 bool window_conflicts(const struct window *window, const struct batch *batch);
-/*
- * Records that the batch is part of the entry that will be `index`. If the entry gets a later one (another kind of
- * entry came between), add the batch again with that one, before the next check: a snapshot from between the two does
- * not hold its changes.
- */
+/* Records that the batch is part of the entry at `index`; WINDOW_NOT_YET: of one that no snapshot holds. */
+#define WINDOW_NOT_YET (UINT64_MAX - 1)
 void window_add(struct window *window, const struct batch *batch, uint64_t index);
 
 #endif

@@ -2,6 +2,7 @@
 """Measures Coffer beside OpenBao: same machine, same TLS, same audit setting, one after the other, and draws the rates.
 Run it with run.sh."""
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -19,6 +20,7 @@ from lib import settings
 from lib.certs import Authority
 from lib.client import NoAnswer
 from lib.cluster import Cluster
+from lib.distance import far_apart
 from lib.node import Bao, Coffer
 from lib.process import wait_for
 
@@ -58,10 +60,12 @@ def ended_cpu_seconds():
 class Bed:
     """A group of servers with the data that the requests need."""
 
-    def __init__(self, cls, size, folder, with_audit, settle_s=0, **node_options):
+    def __init__(self, cls, size, folder, with_audit, settle_s=0, round_trip_ms=0, **node_options):
         self.folder = folder
         self.authority = Authority(folder)
-        self.cluster = Cluster(folder, self.authority, size, cls=cls, **node_options).ready()
+        self.delays = contextlib.ExitStack()
+        cluster = Cluster(folder, self.authority, 0 if round_trip_ms else size, cls=cls, **node_options)
+        self.cluster = self.delays.enter_context(far_apart(cluster, round_trip_ms, size)) if round_trip_ms else cluster.ready()
         time.sleep(settle_s)
         self.new_mb = self.memory_mb()
         self._fill(with_audit)
@@ -176,7 +180,8 @@ class Bed:
         return took
 
     def stop(self):
-        self.cluster.stop()
+        with self.delays:
+            self.cluster.stop()
 
 
 # ---- What is measured ----

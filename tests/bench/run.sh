@@ -6,6 +6,7 @@
 #   sh tests/bench/run.sh --help          less of it, or longer
 #   sh tests/bench/run.sh scale           what a million leases change; about half an hour
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
+#   sh tests/bench/run.sh writes          writes with distance between the nodes, and their bytes on the disk; ten minutes
 #   sh tests/bench/run.sh fair            how long one client waits for another; about ten minutes
 #   sh tests/bench/run.sh instructions    what a request costs Coffer, told alike by a busy machine; needs valgrind
 #   sh tests/bench/run.sh migration       what it takes to import a million secrets of OpenBao; about five minutes
@@ -26,7 +27,7 @@ fi
 cc -shared -fPIC -D_GNU_SOURCE -O2 -o build/new_sessions.so tests/bench/new_sessions.c
 bench=bench
 case ${1:-} in
-scale | tokens | fair | instructions | migration | namespaces | many-namespaces)
+scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

@@ -2,10 +2,10 @@
 /*
  * commit.h — the committer: turns the batches of many requests into entries of the log.
  *
- * One entry is in flight at a time; the batches that wait meanwhile become the next. Each is checked against
- * everything committed since its snapshot, and against those before it in the same entry; one that does not
- * hold any more comes back with ERR_CONFLICT and its request runs again. When more waits than an entry should have,
- * clients are served in turn.
+ * The batches that come while an entry is in flight become the next; where the other nodes are far away, that one is
+ * sent without waiting for the first. Each batch is checked against everything committed since its snapshot, and
+ * against those in flight and before it in the same entry; one that does not hold any more comes back with ERR_CONFLICT
+ * and its request runs again. When more waits than an entry should have, clients are served in turn.
  */
 #ifndef COFFER_CORE_COMMIT_H
 #define COFFER_CORE_COMMIT_H
@@ -25,7 +25,7 @@ struct lease_quotas;
  * Borrowed. */
 struct commit *commit_start(struct cluster *cluster, struct store *store, struct metrics *metrics,
                             struct lease_quotas *quotas);
-/* Ends what waits and what still comes with ERR_NOTLEADER. The cluster may be closed then, which ends the entry in
+/* Ends what waits and what still comes with ERR_NOTLEADER. The cluster may be closed then, which ends the entries in
  * flight. */
 void commit_halt(struct commit *commit);
 /*

@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-coffer_unit_test(core_commit SOURCES commit_test.c ${CMAKE_SOURCE_DIR}/src/core/commit/commit.c LINK storage_fixture)
+file(GLOB committer CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/core/commit/*.c)
+coffer_unit_test(core_commit SOURCES commit_test.c ${committer} LINK storage_fixture)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/format.h"
+#include "core/commit/commit_private.h"
 #include "core/metrics.h"
 #include "core/request/quota_leases.h"
 #include "raft/cluster.h"
@@ -41,19 +42,48 @@ void cluster_status(struct cluster *cluster, struct cluster_status *ret)
     *ret = (struct cluster_status){.epoch = EPOCH};
 }
 
+static uint64_t apply(const void *entry, size_t len)
+{
+    struct store_position position;
+    store_position(fixture->store, &position, NULL);
+    struct store_entry applied = {position.index + 1, EPOCH, STORE_ENTRY_BATCH, entry, len};
+    assert_int_equal(store_apply(fixture->store, &applied, 1, NULL), OK);
+    return applied.index;
+}
+
+/* While the others are far away, entries stay in flight until the test says what became of them. */
+static bool is_far;
+static struct {
+    struct buf entry;
+    cluster_submit_cb *cb;
+    void *arg;
+} sent[16];
+static atomic_int n_sent;
+
 void cluster_submit(struct cluster *cluster, uint64_t epoch, const void *entry, size_t len, cluster_submit_cb *cb,
                     void *arg)
 {
-    struct store_position position;
     (void)cluster;
+    (void)epoch;
+    if (is_far) {
+        buf_put(&sent[n_sent].entry, entry, len);
+        sent[n_sent].cb = cb;
+        sent[n_sent].arg = arg;
+        n_sent++;
+        return;
+    }
     if (len > 100000) {
         n_large++;
         usleep(100000);
     }
-    store_position(fixture->store, &position, NULL);
-    struct store_entry applied = {position.index + 1, epoch, STORE_ENTRY_BATCH, entry, len};
-    assert_int_equal(store_apply(fixture->store, &applied, 1, NULL), OK);
-    cb(arg, answer, applied.index);
+    cb(arg, answer, apply(entry, len));
+}
+
+static void end_entry(int number, int rc)
+{
+    uint64_t index = rc == OK ? apply(sent[number].entry.data, sent[number].entry.len) : 0;
+    buf_close(&sent[number].entry);
+    sent[number].cb(sent[number].arg, rc, index);
 }
 
 /* ---- Quotas that let everything in ---- */
@@ -87,6 +117,8 @@ static int setup(void **state)
 {
     int rc = fixture_setup(state);
     fixture = *state;
+    is_far = false;
+    n_sent = 0;
     alarm(60); /* what is never answered ends the test */
     return rc;
 }
@@ -232,6 +264,130 @@ static void test_large(void **state)
     commit_stop(commit);
 }
 
+/* ---- With the others far away ---- */
+
+#define WAY_US 20000
+
+static void wait_sent(int n)
+{
+    while (n_sent < n)
+        usleep(100);
+}
+
+static int result_of(struct result *result)
+{
+    while (!result->is_there)
+        usleep(100);
+    return result->rc;
+}
+
+/* Entry 0 has taken its time, and entry 1, which changes a/b, is in flight. */
+static struct commit *start_far(struct result *first)
+{
+    struct commit *commit = start();
+    struct result before = {0};
+    is_far = true;
+    commit_submit(commit, EPOCH, NULL, change("a/b", "0"), take_result, &before);
+    wait_sent(1);
+    usleep(WAY_US);
+    end_entry(0, OK);
+    assert_int_equal(result_of(&before), OK);
+    commit_submit(commit, EPOCH, NULL, change("a/b", "1"), take_result, first);
+    wait_sent(2);
+    return commit;
+}
+
+static void test_second_in_flight(void **state)
+{
+    (void)state;
+    struct result first = {0}, second = {0};
+    struct commit *commit = start_far(&first);
+    commit_submit(commit, EPOCH, NULL, change("c/d", "2"), take_result, &second);
+    wait_sent(3);
+    assert_false(first.is_there);
+    end_entry(1, OK);
+    assert_int_equal(result_of(&first), OK);
+    assert_false(second.is_there);
+    end_entry(2, OK);
+    assert_int_equal(result_of(&second), OK);
+    commit_stop(commit);
+}
+
+/* Its snapshot may be newer than the flight's, by entries of other kinds. */
+static void test_outrun(void **state)
+{
+    (void)state;
+    struct result first = {0}, rival = {0}, other = {0};
+    struct commit *commit = start_far(&first);
+    struct batch *late = change("a/b", "late");
+    late->index += 5;
+    commit_submit(commit, EPOCH, NULL, late, take_result, &rival);
+    commit_submit(commit, EPOCH, NULL, change("c/d", "2"), take_result, &other);
+    wait_sent(3);
+    assert_false(rival.is_there);
+    end_entry(1, OK);
+    assert_int_equal(result_of(&rival), ERR_CONFLICT);
+    end_entry(2, OK);
+    assert_int_equal(result_of(&other), OK);
+    commit_stop(commit);
+    struct txn *txn = begin(fixture);
+    assert_string_equal(text_at(txn, "a/b"), "1");
+    txn_free(txn);
+}
+
+static void test_uncertain_in_flight(void **state)
+{
+    (void)state;
+    struct result first = {0}, second = {0}, third = {0};
+    struct commit *commit = start_far(&first);
+    commit_submit(commit, EPOCH, NULL, change("c/d", "2"), take_result, &second);
+    wait_sent(3);
+    end_entry(1, ERR_UNAVAILABLE);
+    assert_int_equal(result_of(&first), ERR_UNAVAILABLE);
+    commit_submit(commit, EPOCH, NULL, change("a/b", "3"), take_result, &third);
+    usleep(2 * WAY_US);
+    assert_int_equal(n_sent, 3);
+    end_entry(2, OK);
+    assert_int_equal(result_of(&second), OK);
+    wait_sent(4);
+    end_entry(3, OK);
+    assert_int_equal(result_of(&third), ERR_CONFLICT);
+    commit_stop(commit);
+}
+
+static void test_halted_in_flight(void **state)
+{
+    (void)state;
+    struct result first = {0}, rival = {0}, second = {0};
+    struct commit *commit = start_far(&first);
+    commit_submit(commit, EPOCH, NULL, change("a/b", "late"), take_result, &rival);
+    commit_submit(commit, EPOCH, NULL, change("c/d", "2"), take_result, &second);
+    wait_sent(3);
+    commit_halt(commit);
+    assert_int_equal(result_of(&first), ERR_UNAVAILABLE);
+    assert_int_equal(result_of(&rival), ERR_CONFLICT);
+    assert_int_equal(result_of(&second), ERR_UNAVAILABLE);
+    end_entry(1, ERR_UNAVAILABLE);
+    end_entry(2, ERR_UNAVAILABLE);
+    commit_stop(commit);
+}
+
+static void test_pace(void **state)
+{
+    (void)state;
+    struct commit_pace near = {0}, far = {0};
+    assert_true(commit_pace_next(&near, 1, 0) == COMMIT_NEVER);
+    commit_pace_note(&near, 0, 600);
+    commit_pace_note(&near, 1000, 51000); /* under load */
+    assert_true(commit_pace_next(&near, 1, 0) == COMMIT_NEVER);
+    commit_pace_note(&far, 0, 16000);
+    assert_int_equal(commit_pace_next(&far, 7, 100000), 102000);
+    assert_true(commit_pace_next(&far, 8, 100000) == COMMIT_NEVER);
+    for (int64_t at_us = 0; at_us < 30000000; at_us += 1000000) /* the near node is gone */
+        commit_pace_note(&near, at_us, at_us + 16000);
+    assert_int_equal(commit_pace_next(&near, 1, 100000), 102000);
+}
+
 #define TEST(name, function)                                                                                           \
     {                                                                                                                  \
         name, function, setup, fixture_teardown, NULL                                                                  \
@@ -247,6 +403,13 @@ int main(void)
         TEST("after a large write others have the log to themselves for a while", test_large),
         TEST("who comes when nothing is committed any more has an answer", test_halted),
         TEST("after an entry of which nobody knows what became, leases are counted anew", test_uncertain),
+        TEST("where the others are far away, an entry is sent while the one before is in flight",
+             test_second_in_flight),
+        TEST("who has read what an entry in flight changes begins anew, as soon as that one is applied", test_outrun),
+        TEST("after an entry of which nobody knows what became, none is sent until all have landed",
+             test_uncertain_in_flight),
+        TEST("when the node stops, all who wait for entries in flight have an answer", test_halted_in_flight),
+        TEST("distance lets more entries be in flight, and load does not", test_pace),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

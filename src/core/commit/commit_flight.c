@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * commit_flight.c — an entry from its group of batches to their answers.
+ *
+ * No batch rests on one that is in flight: it has read what was applied, and conflicts with whatever a flight changes.
+ * So whichever flights take effect, those that do are right.
+ */
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "core/commit/commit_private.h"
+#include "core/metrics.h"
+#include "core/request/quota_leases.h"
+#include "raft/cluster.h"
+#include "storage/state/store.h"
+#include "storage/txn/batch.h"
+
+/* ---- Answers ---- */
+
+static void tell(struct waiting *waiting, int rc)
+{
+    commit_cb *cb = waiting->cb;
+    waiting->cb = NULL;
+    if (cb != NULL)
+        cb(waiting->arg, rc);
+}
+
+static void count_batch(struct commit *commit, struct waiting *waiting)
+{
+    if (waiting->since_us == 0)
+        return;
+    if (waiting->rc == OK) {
+        metric_count(&commit->metrics->commit_batches);
+        metric_time(&commit->metrics->commit, clock_steady_us() - waiting->since_us);
+    } else if (waiting->rc == ERR_CONFLICT) {
+        metric_count(&commit->metrics->commit_conflicts);
+    }
+    waiting->since_us = 0;
+}
+
+static void finish_group(struct commit *commit, struct waiting *group)
+{
+    while (group != NULL) {
+        struct waiting *next = group->next;
+        count_batch(commit, group);
+        batch_free(group->batch);
+        tell(group, group->rc);
+        free(group);
+        group = next;
+    }
+}
+
+static void mark_group(struct waiting *group, int rc)
+{
+    for (struct waiting *w = group; w != NULL; w = w->next)
+        w->rc = rc;
+}
+
+void commit_refuse(struct commit *commit, struct waiting *group, int rc)
+{
+    mark_group(group, rc);
+    finish_group(commit, group);
+}
+
+/* On the cluster's thread. Clients hear of it at once, and not only when the committer has woken up. */
+static void entry_done(void *arg, int rc, uint64_t index)
+{
+    struct flight *flight = arg;
+    struct commit *commit = flight->commit;
+    int64_t now_us = clock_steady_us();
+    pthread_mutex_lock(&commit->mutex);
+    struct waiting *group = rc == OK && !flight->is_answered ? flight->group : NULL;
+    flight->is_answered = true;
+    commit->n_landing++;
+    pthread_mutex_unlock(&commit->mutex);
+    for (struct waiting *w = group; w != NULL; w = w->next) {
+        if (w->rc != OK)
+            continue;
+        count_batch(commit, w);
+        tell(w, OK);
+    }
+    pthread_mutex_lock(&commit->mutex);
+    flight->is_done = true;
+    flight->rc = rc;
+    flight->index = index;
+    flight->done_us = now_us;
+    pthread_mutex_unlock(&commit->mutex);
+    pthread_cond_broadcast(&commit->wake); /* only now: whoever wakes up wants the lock */
+}
+
+static void give_up(struct commit *commit, struct flight *flight)
+{
+    pthread_mutex_lock(&commit->mutex);
+    struct waiting *group = flight->is_answered ? NULL : flight->group;
+    flight->is_answered = true;
+    pthread_mutex_unlock(&commit->mutex);
+    for (struct waiting *w = group; w != NULL; w = w->next)
+        tell(w, w->rc == OK ? ERR_UNAVAILABLE : w->rc);
+    finish_group(commit, flight->outrun);
+    flight->outrun = NULL;
+}
+
+void commit_flight_give_up_all(struct commit *commit)
+{
+    for (struct flight *flight = TAILQ_FIRST(&commit->flights); flight != NULL; flight = TAILQ_NEXT(flight, link))
+        give_up(commit, flight);
+}
+
+/* ---- What is known of the state ---- */
+
+/* Knows nothing of what was committed before: everything older than `index` conflicts, and runs again. */
+static void begin_window(struct commit *commit, uint64_t index)
+{
+    window_free(commit->window);
+    commit->window = window_new(index);
+    commit->is_unsettled = false;
+}
+
+/* At least as new as every snapshot of the group: the store tells its position a moment after an entry can be read. */
+static uint64_t applied_index(struct commit *commit, const struct waiting *group)
+{
+    struct store_position position;
+    store_position(commit->store, &position, NULL);
+    uint64_t index = position.index;
+    for (const struct waiting *w = group; w != NULL; w = w->next)
+        if (batch_index(w->batch) > index)
+            index = batch_index(w->batch);
+    return index;
+}
+
+/* Whether this node leads. Whoever leads has applied all that the epochs before have left. */
+static bool follow_epoch(struct commit *commit, const struct waiting *group)
+{
+    struct cluster_status status;
+    cluster_status(commit->cluster, &status);
+    if (status.epoch != 0 && status.epoch != commit->epoch) {
+        commit->epoch = status.epoch;
+        begin_window(commit, applied_index(commit, group));
+    }
+    return status.epoch != 0;
+}
+
+/* ---- Sending ---- */
+
+/* The last of the flights that change what a batch has read; NULL for none. */
+static struct flight *find_rival(struct commit *commit, const struct batch *batch)
+{
+    struct flight *flight = TAILQ_LAST(&commit->flights, flights);
+    while (flight != NULL && !window_conflicts(flight->changes, batch))
+        flight = TAILQ_PREV(flight, flights, link);
+    return flight;
+}
+
+/*
+ * What conflicts with a flight stays with that one. Answered sooner, it would run again in vain; later, it would lose
+ * each time to the next write of whoever has won.
+ */
+static struct waiting *leave_outrun(struct commit *commit, struct waiting *group)
+{
+    for (struct waiting **at = &group, *w; (w = *at) != NULL;) {
+        struct flight *rival = w->epoch == commit->epoch ? find_rival(commit, w->batch) : NULL;
+        if (rival == NULL) {
+            at = &w->next;
+            continue;
+        }
+        *at = w->next;
+        w->rc = ERR_CONFLICT;
+        w->next = rival->outrun;
+        rival->outrun = w;
+    }
+    return group;
+}
+
+static int check(struct commit *commit, const struct flight *flight, const struct waiting *waiting)
+{
+    if (waiting->epoch != commit->epoch)
+        return ERR_NOTLEADER;
+    if (window_conflicts(commit->window, waiting->batch) || window_conflicts(flight->changes, waiting->batch))
+        return ERR_CONFLICT;
+    return lease_quotas_admit(commit->quotas, waiting->batch) ? OK : ERR_CONFLICT; /* run again, it hears why */
+}
+
+/* Puts into the entry what still holds; whether anything does. */
+static bool gather(struct commit *commit, struct flight *flight, struct buf *entry)
+{
+    bool has_any = false;
+    flight->group = leave_outrun(commit, flight->group);
+    for (struct waiting *w = flight->group; w != NULL; w = w->next) {
+        w->rc = check(commit, flight, w);
+        if (w->rc != OK)
+            continue;
+        entry_add(entry, w->batch);
+        window_add(flight->changes, w->batch, WINDOW_NOT_YET);
+        has_any = true;
+    }
+    return has_any;
+}
+
+/*
+ * While the state is unsettled, the entry changes nothing. Once it is applied, the fate of all before it is known:
+ * those who wait run again on what came of it. As long as it cannot be applied, nothing can, and a conflict would have
+ * them try for ever.
+ */
+static bool make_entry(struct commit *commit, struct flight *flight, struct buf *entry)
+{
+    entry_begin(entry, cluster_format(commit->cluster), cluster_time_ns(commit->cluster) / 1000000);
+    if (!follow_epoch(commit, flight->group)) {
+        mark_group(flight->group, ERR_NOTLEADER);
+        return false;
+    }
+    flight->is_settling = commit->is_unsettled;
+    if (flight->is_settling)
+        mark_group(flight->group, ERR_NOSPACE);
+    return flight->is_settling || gather(commit, flight, entry);
+}
+
+/* In the order in which they came: who has waited longest runs again first. */
+static struct waiting *reversed(struct waiting *list)
+{
+    struct waiting *result = NULL;
+    for (struct waiting *next; list != NULL; list = next) {
+        next = list->next;
+        list->next = result;
+        result = list;
+    }
+    return result;
+}
+
+static void end_flight(struct commit *commit, struct flight *flight)
+{
+    finish_group(commit, flight->group);
+    finish_group(commit, reversed(flight->outrun));
+    window_free(flight->changes);
+    free(flight);
+}
+
+struct flight *commit_flight_send(struct commit *commit, struct waiting *group)
+{
+    struct buf entry = BUF_INIT;
+    struct flight *flight = must_have(calloc(1, sizeof *flight));
+    *flight = (struct flight){.commit = commit, .group = group, .changes = window_new(0)};
+    if (make_entry(commit, flight, &entry)) {
+        TAILQ_INSERT_TAIL(&commit->flights, flight, link);
+        commit->n_flights++;
+        metric_count(&commit->metrics->commit_entries);
+        flight->sent_us = clock_steady_us();
+        cluster_submit(commit->cluster, commit->epoch, entry.data, entry.len, entry_done, flight);
+    } else {
+        end_flight(commit, flight);
+        flight = NULL;
+    }
+    buf_close(&entry);
+    return flight;
+}
+
+/* ---- Landing ---- */
+
+static void land_settling(struct commit *commit, struct flight *flight)
+{
+    if (flight->rc == OK) {
+        begin_window(commit, flight->index);
+        lease_quotas_recount(commit->quotas);
+    }
+    if (flight->rc == OK || flight->rc == ERR_NOTLEADER)
+        mark_group(flight->group, flight->rc == OK ? ERR_CONFLICT : ERR_NOTLEADER);
+}
+
+static void land_changes(struct commit *commit, struct flight *flight)
+{
+    commit->is_unsettled |= flight->rc != OK; /* it may yet take effect */
+    for (struct waiting *w = flight->group; w != NULL; w = w->next) {
+        if (w->rc != OK)
+            continue;
+        w->rc = flight->rc;
+        if (w->rc == OK)
+            window_add(commit->window, w->batch, flight->index);
+        else
+            lease_quotas_take_back(commit->quotas, w->batch);
+    }
+}
+
+void commit_flight_land(struct commit *commit, struct flight *flight)
+{
+    TAILQ_REMOVE(&commit->flights, flight, link);
+    commit->n_flights--;
+    if (flight->rc == OK)
+        commit_pace_note(&commit->pace, flight->sent_us, flight->done_us);
+    if (flight->is_settling)
+        land_settling(commit, flight);
+    else
+        land_changes(commit, flight);
+    end_flight(commit, flight);
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* commit_queue.c — the batches that wait, and which of them make the next entry: each client in turn. */
+#include <limits.h>
+
+#include "base/clock.h"
+#include "core/commit/commit_private.h"
+#include "core/metrics.h"
+#include "storage/txn/batch.h"
+
+#define GROUP_BATCHES_MAX 512
+#define GROUP_SIZE_MAX    (1u << 20)  /* others wait for it */
+#define LARGE             (64u << 10) /* a batch that others would wait for by itself */
+#define LARGE_WAITS_US    100000      /* at most: an entry may also take long because it hangs */
+
+void commit_queue_init(struct commit_queue *queue)
+{
+    turns_init(&queue->small);
+    turns_init(&queue->large);
+}
+
+void commit_queue_add(struct commit *commit, const char *client, struct waiting *waiting)
+{
+    struct commit_queue *queue = &commit->queue;
+    bool is_large = batch_size(waiting->batch) > LARGE;
+    queue->has_small |= !is_large;
+    turns_add(is_large ? &queue->large : &queue->small, turns_client(client), &waiting->turn);
+    atomic_fetch_add(&commit->metrics->commit_waiting, 1);
+}
+
+/* Appends the next of all who wait, as long as there is room. Returns the new end of the list. */
+static struct waiting **take_some(struct commit *commit, struct turns *turns, int n_max, size_t size_max,
+                                  struct waiting **last)
+{
+    size_t size = 0;
+    for (int n = 0; n < n_max && (*last = (struct waiting *)turns_first(turns)) != NULL; n++) {
+        size += batch_size((*last)->batch);
+        if (n > 0 && size > size_max)
+            break;
+        (void)turns_take(turns);
+        atomic_fetch_sub(&commit->metrics->commit_waiting, 1);
+        last = &(*last)->next;
+    }
+    *last = NULL;
+    return last;
+}
+
+/*
+ * A megabyte takes the disk several times as long as a short write, and whoever sends one after the other would have
+ * everybody wait for them. So after each, short writes have the log to themselves for as long as it took, if there are
+ * any.
+ */
+void commit_queue_end_large(struct commit_queue *queue)
+{
+    int64_t now_us = clock_steady_us(), took_us = now_us - queue->large_since_us;
+    if (queue->has_small)
+        queue->large_from_us = now_us + (took_us < LARGE_WAITS_US ? took_us : LARGE_WAITS_US);
+    queue->large_since_us = 0;
+}
+
+static int64_t large_due(const struct commit_queue *queue)
+{
+    return queue->large.n > 0 && queue->large_since_us == 0 ? queue->large_from_us : COMMIT_NEVER;
+}
+
+int64_t commit_queue_due(const struct commit_queue *queue)
+{
+    return queue->small.n > 0 ? 0 : large_due(queue);
+}
+
+/* Large ones, if it is their time, and what else there is: to wait for the next entry would take longer. */
+struct waiting *commit_queue_take(struct commit *commit, bool *ret_has_large)
+{
+    struct commit_queue *queue = &commit->queue;
+    struct waiting *group, **last = &group;
+    int64_t now_us = clock_steady_us();
+    *ret_has_large = large_due(queue) <= now_us;
+    if (*ret_has_large) {
+        last = take_some(commit, &queue->large, GROUP_BATCHES_MAX, GROUP_SIZE_MAX, last);
+        queue->large_since_us = now_us;
+        queue->has_small = false;
+    }
+    take_some(commit, &queue->small, GROUP_BATCHES_MAX, GROUP_SIZE_MAX, last);
+    return group;
+}
+
+struct waiting *commit_queue_take_rest(struct commit *commit)
+{
+    struct waiting *group, **last = take_some(commit, &commit->queue.small, INT_MAX, SIZE_MAX, &group);
+    take_some(commit, &commit->queue.large, INT_MAX, SIZE_MAX, last);
+    return group;
+}

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes on three nodes beside OpenBao's: what they take when the nodes are far apart, and what a minute of them brings to
+the disk. Run it with `run.sh writes`, while nothing else writes to the disk of the temporary folder."""
+import argparse
+import contextlib
+import os
+import pathlib
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+
+from bench import VALUE, Bed, cpu_name, say, write_report
+
+from lib.node import Bao, Coffer, Node
+
+BEGIN, END = "<!-- writes: begin -->", "<!-- writes: end -->"
+WORK = "kv v2 write"
+KEYS = 20_000  # with few, the same pages would be written again and again
+REST_S = 20  # for what is written after the responses
+SECTOR = 512
+
+Figures = dict[tuple[float, int], dict[str, float]]
+
+
+@contextlib.contextmanager
+def three_nodes(cls: type[Node], round_trip_ms: float = 0) -> Iterator[Bed]:
+    with tempfile.TemporaryDirectory(prefix="coffer-writes-") as folder:
+        bed = Bed(cls, 3, pathlib.Path(folder), False, round_trip_ms=round_trip_ms)
+        try:
+            yield bed
+        finally:
+            bed.stop()
+
+
+def written(folder: pathlib.Path) -> int:
+    """Bytes, by the counter of the disk itself: that of a process counts pages of the cache."""
+    os.sync()
+    device = folder.stat().st_dev
+    return int(pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()[6]) * SECTOR
+
+
+def measure_distances(cls: type[Node], options: argparse.Namespace) -> Figures:
+    figures = {}
+    for round_trip_ms in options.round_trips:
+        with three_nodes(cls, round_trip_ms) as bed:
+            for connections in (1, 16, 128):
+                found = figures[round_trip_ms, connections] = bed.run(WORK, connections, options.seconds, KEYS)
+                say(f"{cls.__name__}, {round_trip_ms:g} ms, {connections} connections: {rate_and_times(found)}")
+    return figures
+
+
+def measure_disk(cls: type[Node], options: argparse.Namespace) -> Figures:
+    figures = {}
+    with three_nodes(cls) as bed:
+        for connections in (128, 1):
+            time.sleep(REST_S if not figures else 0)
+            before = written(bed.folder)
+            found = figures[0.0, connections] = bed.run(WORK, connections, options.disk_seconds, KEYS)
+            time.sleep(REST_S)
+            found["kb"] = (written(bed.folder) - before) / (found["rate"] * options.disk_seconds) / 1000
+            say(f"{cls.__name__}, {connections} connections: {rate_and_times(found)} | {found['kb']:.1f} KB a write")
+    return figures
+
+
+def rate_and_times(found: dict[str, float]) -> str:
+    errors = f" ({found['errors']:.0f} errors)" if found["errors"] else ""
+    return f"{found['rate']:,.0f}{errors} | {found['p50']:.2f} / {found['p99']:.2f}"
+
+
+def report(far: list[Figures], disk: list[Figures], options: argparse.Namespace) -> list[str]:
+    command = " ".join(["sh tests/bench/run.sh writes", *sys.argv[1:]])
+    columns = "Coffer /s | Coffer p50 / p99 | OpenBao /s | OpenBao p50 / p99"
+    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; three nodes; "
+              f"`kv` v2 writes of {len(VALUE)} bytes to {KEYS:,} secrets."), "",
+             f"With a delay between the nodes, {options.seconds} s a figure:", "",
+             f"| round trip | connections | {columns} |", "|--:|--:|--:|--:|--:|--:|"]
+    lines += [f"| {ms:g} ms | {n} | " + " | ".join(rate_and_times(one[ms, n]) for one in far) + " |" for ms, n in far[0]]
+    lines += ["", f"Without a delay, {options.disk_seconds} s a figure:", "",
+              f"| connections | {columns} | Coffer KB | OpenBao KB |", "|--:|--:|--:|--:|--:|--:|--:|"]
+    return lines + [f"| {key[1]} | " + " | ".join([*(rate_and_times(one[key]) for one in disk),
+                                                   *(f"{one[key]['kb']:.0f}" for one in disk)]) + " |" for key in disk[0]]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--round-trips", type=float, nargs="+", default=[1, 10], help="between the nodes, in ms")
+    parser.add_argument("--seconds", type=int, default=4, help="for each figure with a delay")
+    parser.add_argument("--disk-seconds", type=int, default=60, help="for each figure of the disk")
+    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
+    options = parser.parse_args()
+    far = [measure_distances(cls, options) for cls in (Coffer, Bao)]
+    lines = report(far, [measure_disk(cls, options) for cls in (Coffer, Bao)], options)
+    say("\n" + "\n".join(lines))
+    if not options.no_report:
+        write_report(lines, BEGIN, END)
+
+
+if __name__ == "__main__":
+    main()
