@@ -53,7 +53,7 @@ function where() {
 }
 
 const who = () => h("div", {className: "who"},
-  me && [h("b", null, me.display_name), h("span", null, `Policies: ${me.policies.join(", ")}`), h("br"), me.expire_time ? ["Session ends in ", countdown(left())] : "Session without an end"],
+  me && [h("b", null, me.display_name), h("span", null, `Policies: ${me.policies.join(", ")}`), h("br"), me.expire_time ? ["Session expires in ", countdown(left())] : "Session does not expire"],
   button("Log out", leave, {image: "door"}));
 
 /** Which of the menu the page belongs to: what is below a mount, to the engines or the login methods. */

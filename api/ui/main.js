@@ -8,7 +8,7 @@ import {frame, renewed} from "./frame.js";
 const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\/provider\/[^/]+\/authorize)$/;
 const PAGES = ["secrets", "enable", "leases", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap"];
 const MISSING = "This page cannot be loaded. If the server was updated, reload to get the new pages.";
-const ENDED = "Your session has ended. Log in to go on: what you were writing is still there.";
+const ENDED = "Your session has ended. Log in again to continue: your unsaved changes are kept.";
 
 /** "#/kv/secret/a%20b?version=2" → the page of that. */
 async function chosenPage() {

@@ -73,7 +73,7 @@ def test_a_new_cluster_is_initialised_and_unsealed(nodes, browser):
     browser.press("Show all")
     keys = [code.text for code in browser.driver.find_elements("css selector", "code")]
     browser.fill_labelled("I have stored the keys and the token", " ")
-    browser.press("Go on")
+    browser.press("Continue")
     for n, key in enumerate(keys[:2]):
         browser.sees(f"{n} of 2 keys")
         browser.fill(key=key)
@@ -111,7 +111,7 @@ def test_a_new_node_joins_the_cluster_that_it_belongs_to(nodes, site, browser):
     node = nodes.node(name="node2", config_extra="ui = true")
     node.start()
     browser.open(node.address)
-    browser.press("This node belongs to a cluster that exists already")
+    browser.press("Join an existing cluster instead")
     browser.fill(leader_api_addr=site.address, leader_ca_cert=site.authority.ca_file.read_text())
     browser.press("Join")
     browser.sees("This node is sealed")

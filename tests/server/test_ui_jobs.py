@@ -28,7 +28,7 @@ def test_an_engine_is_described_anew_and_then_disabled(site, inside):
     tuned = site.root.read("sys/mounts/old/tune").ok(200).data
     assert (tuned["description"], tuned["default_lease_ttl"]) == ("Accounts of the shop", 5400)
     inside.press("Disable")
-    inside.fill_labelled("Type old to go on", "old")
+    inside.fill_labelled("Type old to continue", "old")
     inside.press("Disable")
     wait_for("it is gone", lambda: "old/" not in site.root.read("sys/mounts").ok(200).data)
 
@@ -40,7 +40,7 @@ def test_a_login_method_is_enabled_and_offered_to_whoever_comes(browser, enters)
     inside.press("Enable a login method")
     inside.press("User name and password")
     inside.fill(path="guests")
-    inside.fill_labelled("Offer it on the login page", " ")
+    inside.fill_labelled("Show it on the login page", " ")
     inside.press("Enable")
     inside.sees("All of auth/guests/")
     inside.press("Log out")
@@ -53,12 +53,12 @@ def test_credentials_of_aws_are_two_clicks_away_and_end_when_they_are_revoked(si
     site.root.write("cloud/roles/deploy", credential_type="iam_user", policy_document=ALLOW_ALL).ok()
     visit(inside, "#/secrets/")
     inside.press("cloud/")
-    inside.press("Get credentials of deploy")
-    inside.sees("Ends in")
+    inside.press("Get credentials for deploy")
+    inside.sees("Expires in")
     inside.press("Show access_key")
     inside.sees("AKIA")
     inside.press("Revoke now")
-    inside.sees("these credentials do not work any more")
+    inside.sees("These credentials no longer work")
     assert not site.root.list("sys/leases/lookup/cloud/creds/deploy").data
 
 
@@ -135,7 +135,7 @@ def test_an_application_gets_new_credentials(site, inside):
     site.root.write("sys/auth/approle", type="approle").ok()
     site.root.write("auth/approle/role/ci", token_policies="default").ok()
     visit(inside, "#/people/applications")
-    inside.press("New credentials of ci")
+    inside.press("New credentials for ci")
     inside.press("Show all")
     role = site.root.read("auth/approle/role/ci/role-id").ok(200).data["role_id"]
     inside.sees(role)
@@ -154,15 +154,15 @@ def test_a_certificate_is_issued_looked_at_and_revoked(site, inside):
     inside.press("certificates/")
     inside.fill(common_name="shop.example.com", ttl="24h")
     inside.press("Issue")
-    inside.sees("The private key is shown this once")
-    inside.press("Look at it")
+    inside.sees("The private key is shown only once")
+    inside.press("View details")
     inside.sees("CN=Example Root")
     inside.press("Revoke")
     inside.press("Revoke")
     inside.sees("revoked")
     assert len(site.root.list("certificates/certs/revoked").ok(200).data["keys"]) == 1
     visit(inside, "#/pki/certificates/")
-    inside.sees("One certificate ends within a week")
+    inside.sees("One certificate expires within a week")
 
 
 def test_a_text_is_encrypted_and_decrypted_and_signed_and_verified(site, inside):
@@ -186,7 +186,7 @@ def test_a_text_is_encrypted_and_decrypted_and_signed_and_verified(site, inside)
     inside.fill_labelled("Text", "disagreed", number=1)
     inside.fill_labelled("Signature", signature)
     inside.press("Verify")
-    inside.sees("The signature is not of this text and key")
+    inside.sees("The signature does not match this text and key")
 
 
 def test_the_clusters_page_says_what_needs_looking_at(site, inside):
@@ -195,7 +195,7 @@ def test_the_clusters_page_says_what_needs_looking_at(site, inside):
     inside.sees("There is no audit log")
     inside.press("Restore a snapshot")
     inside.press("Restore")
-    inside.sees("Choose the file of a snapshot first")
+    inside.sees("Choose a snapshot file first")
 
 
 @pytest.mark.parametrize("page", ["leases", "policies", "cluster", "policies/x", "people/entity/x", "pki/closed/", "aws/closed/", "transit/closed/"])

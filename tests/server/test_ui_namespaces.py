@@ -126,18 +126,18 @@ def test_a_namespace_with_keys_of_its_own_is_unsealed_by_those_who_have_them(sit
     inside.press("Show all")
     keys = [code.text for code in inside.driver.find_elements("css selector", "code.value")]
     inside.fill_labelled("I have stored the keys", " ")
-    inside.press("Go on")
+    inside.press("Continue")
     inside.press("Unseal vault-team/")
     for number, key in enumerate(keys[1:]):
-        inside.sees(f"{number} of 2 are there")
+        inside.sees(f"{number} of 2 entered")
         inside.type(key)
-        inside.press("Go on")
+        inside.press("Continue")
     inside.press("Seal vault-team/")
     inside.press("Seal")
     inside.sees("sealed")
     assert site.root.read("sys/namespaces/vault-team").ok(200).data["sealed"] is True
     inside.press("Delete vault-team/")
-    inside.sees("remove it by hand")
+    inside.sees("its leases cannot be revoked")
     inside.type("vault-team")
     inside.press("Delete")
     wait_for("it is gone", lambda: site.root.read("sys/namespaces/vault-team").status == 404)

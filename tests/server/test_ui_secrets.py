@@ -120,7 +120,7 @@ def test_values_that_are_no_texts_are_edited_as_json(site, inside):
     visit(inside, "#/kv/secret/nested?edit=1")
     inside.fill_labelled("JSON", "!", number=1)
     inside.press("Save")
-    inside.sees("This is not JSON yet")
+    inside.sees("This is not valid JSON")
     inside.fill_labelled("JSON", "\b", number=1)
     inside.press("Save")
     inside.sees("Version 2")
@@ -169,7 +169,7 @@ def test_a_secret_is_handed_to_somebody_without_a_login_who_can_open_it_once(sit
     inside.press("Hand over once")
     inside.sees("Send this token")
     token = inside.driver.find_element("css selector", ".notice pre").text
-    for says in ("Your secret", "This token was used already"):
+    for says in ("Your secret", "This token has expired or was already used"):
         inside.new_tab()
         inside.open(f"{site.address}/ui/")
         inside.press("Open a secret that somebody handed to you")
@@ -205,7 +205,7 @@ def test_names_are_searched_in_the_folders_that_one_may_list_and_the_others_are_
         path "secret/data/found/open/*" { capabilities = ["read"] }''')
     visit(browser, "#/kv/secret/found/")
     browser.fill_labelled("Find a secret below secret/found/", "needle")
-    browser.sees("1 of 1 secrets; 1 folders may not be listed")
+    browser.sees("1 of 1 secrets; skipped 1 folder that you may not list")
     browser.press("secret/found/open/needle")
     browser.sees("you may only read it")
 

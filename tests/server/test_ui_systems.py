@@ -77,15 +77,15 @@ def test_a_database_is_connected_and_lets_in_whoever_gets_credentials_until_they
     inside.sees("password authentication failed")
     inside.fill(password=PASSWORD)
     inside.press("Connect")
-    inside.sees("SQL that makes a user")
+    inside.sees("SQL that creates a user")
     inside.fill(name="clerk", users="Read and change")
     inside.press("Create")
-    inside.press("Get credentials of clerk")
+    inside.press("Get credentials for clerk")
     inside.press("Show password")
     username, password = shown(inside)
     assert database.may(username, password, "INSERT INTO orders VALUES (1)")
     inside.press("Revoke now")
-    inside.sees("these credentials do not work any more")
+    inside.sees("These credentials no longer work")
     wait_for("the user is gone", lambda: username not in database.users())
 
 
@@ -104,7 +104,7 @@ def test_the_credentials_of_an_application_are_found_by_its_name_and_revoked(sit
         users[name] = site.client(token).read("orders/creds/app").ok(200).data["username"]
     inside.press("Leases")
     inside.fill_labelled("Filter", "billing")
-    inside.press("Credentials of app")
+    inside.press("Credentials for app")
     inside.fill_labelled("Filter", "billing")
     inside.press("Revoke")
     inside.sees("revoked")
@@ -145,7 +145,7 @@ def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens
         inside.press("Restore")
         inside.sees("the snapshot is damaged" if file is not snapshot else "A snapshot was restored")
     assert site.root.read("secret/data/later").status == 404
-    inside.press("Let them end")
+    inside.press("Let them expire")
     wait_for("there is nothing to choose any more", lambda: "A snapshot was restored" not in inside.text())
     assert "quarantine" not in site.root.read("sys/health").json
 
@@ -162,7 +162,7 @@ def test_the_snapshot_of_another_cluster_is_restored_and_opened_with_its_keys(no
     browser.press("Cluster")
     browser.press("Restore a snapshot")
     browser.fill(snapshot=str(tmp_path / "old.snap"))
-    browser.fill_labelled("It is of another cluster, whose unseal keys are needed afterwards", " ")
+    browser.fill_labelled("It is from another cluster, whose unseal keys are needed afterwards", " ")
     browser.press("Restore")
     browser.press("Restore")
     browser.fill(key=site.keys.shares[0])

@@ -24,14 +24,14 @@ export const values = object => table(["Name", "Value", ""], Object.entries(obje
 /** A credential's time, running, and what can be done about it. */
 export function lease({lease_id: id, lease_duration: seconds, renewable}) {
   const time = h("span", null, countdown(seconds));
-  const what = h("div", {className: "actions lease"}, h("span", null, "Ends in ", time),
+  const what = h("div", {className: "actions lease"}, h("span", null, "Expires in ", time),
     renewable && button("Renew", async () => {
       const renewed = await write("sys/leases/renew", {lease_id: id});
       time.replaceChildren(countdown(renewed.lease_duration));
     }, {type: "button"}),
     button("Revoke now", async () => {
       await write("sys/leases/revoke", {lease_id: id});
-      what.replaceChildren("The lease is revoked: these credentials do not work any more.");
+      what.replaceChildren("The lease was revoked. These credentials no longer work.");
     }, {type: "button", kind: "danger"}));
   return what;
 }
@@ -39,7 +39,7 @@ export function lease({lease_id: id, lease_duration: seconds, renewable}) {
 /** All of an answer. item(key): the link of a key in a list, or null. */
 export function answerView(answer, item = () => null) {
   if (answer === null) return notice("", h("p", null, "Done."));
-  if (answer.file) return h("p", null, button(`Save the answer (${answer.file.size.toLocaleString("en")} bytes)`, () => download("answer", answer.file), {type: "button"}));
+  if (answer.file) return h("p", null, button(`Save the response (${answer.file.size.toLocaleString("en")} bytes)`, () => download("answer", answer.file), {type: "button"}));
   const {data, auth, wrap_info: wrapped, warnings} = answer;
   const rest = data || auth || wrapped ? data : "request_id" in answer ? null : answer;
   const {keys, ...others} = rest ?? {};

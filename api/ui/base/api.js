@@ -5,7 +5,7 @@ import {again} from "./dom.js";
 /** What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. */
 export class Refused extends Error {
   constructor(status, answer, {method, path} = {}) {
-    super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "") || `the server answered with status ${status}`);
+    super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "") || `the server responded with status ${status}`);
     Object.assign(this, {status, answer, method, path});
   }
 }
@@ -33,9 +33,9 @@ export const namespace = () => (OF_PROVIDER.exec(location.pathname)?.[1] ?? new 
 /** The first page of a namespace. Whatever was known of another one is forgotten on the way there. */
 export const homeOf = name => `/ui/${name && `?namespace=${encodeURIComponent(name).replaceAll("%2F", "/")}`}`;
 
-const SILENT = "The server does not answer. What you typed is still here: try again in a moment.";
+const SILENT = "The server is not responding. Your input is still here: try again in a moment.";
 const NOWHERE = "namespace not found";
-const MOVED = "This node does not lead any more. Reload the page: it leads to the node that does.";
+const MOVED = "This node is no longer the leader. Reload the page to go to the new leader.";
 
 async function bodyOf(response) {
   const isJson = response.headers.get("Content-Type")?.startsWith("application/json");

@@ -15,7 +15,7 @@ function byName(get) {
 async function group(mount, {title, roles, creds, none, create}, shown) {
   const get = async role => {
     const answer = await read(`${mount}${creds}${role}`);
-    shown.replaceChildren(panel(`Credentials of ${role}`, answer.lease_id ? lease(answer) : null, hiddenValues(answer.data, {open: ["username"]})));
+    shown.replaceChildren(panel(`Credentials for ${role}`, answer.lease_id ? lease(answer) : null, hiddenValues(answer.data, {open: ["username"]})));
     shown.scrollIntoView({block: "nearest"});
   };
   try {
@@ -23,7 +23,7 @@ async function group(mount, {title, roles, creds, none, create}, shown) {
     if (all.length === 0) return none && empty(none, create ?? action("Create a role", link("paths", mount, {at: `/${roles}{name}`, verb: "post"}), {image: "plus"}));
     return panel(title, table(["Role", ""], all.map(role => [role, h("div", {className: "actions"},
       action("Settings", link("paths", mount, {at: `/${roles}{name}`, name: role}), {kind: "quiet"}),
-      button("Get credentials", () => get(role), {kind: "main", ariaLabel: `Get credentials of ${role}`}))])));
+      button("Get credentials", () => get(role), {kind: "main", ariaLabel: `Get credentials for ${role}`}))])));
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     return none && panel(title, problem(error), byName(get));

@@ -62,7 +62,7 @@ const textOf = value => (value === undefined ? "" : typeof value === "string" ? 
 /** The fields that differ between two secrets. */
 export function changedFields(before, after) {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].filter(name => textOf(before[name]) !== textOf(after[name]) || name in before !== name in after);
-  if (names.length === 0) return h("p", null, "Both are the same.");
+  if (names.length === 0) return h("p", null, "There are no differences.");
   return names.map(name => panel(null, h("h3", null, name, " ",
     !(name in before) ? badge("added", "good") : !(name in after) ? badge("removed", "bad") : null),
   differenceOf(textOf(before[name]), textOf(after[name]))));

@@ -77,7 +77,7 @@ export function finder(label, places, resting, rest = words => (resting.hidden =
     }
     const hits = found.filter(({lower}) => words.every(word => lower.includes(word)));
     count.textContent = `${hits.length.toLocaleString("en")} of ${found.length.toLocaleString("en")} secrets`
-      + (waits > 0 ? ", still searching …" : "") + (told.hidden > 0 ? `; ${told.hidden} folders may not be listed` : "");
+      + (waits > 0 ? ", still searching …" : "") + (told.hidden > 0 ? `; skipped ${told.hidden === 1 ? "1 folder" : `${told.hidden} folders`} that you may not list` : "");
     const list = `${hits.length} ${words.join(" ")}`; // names are only added, so the same number is the same names
     if (list === listed) return; // what is replaced under the mouse cannot be clicked
     listed = list;

@@ -21,7 +21,7 @@ const TYPES = {
   string: {show: String, read: text => text, empty: ""},
   integer: {show: String, read: text => text, empty: ""}, // also "1h": the server knows durations
   boolean: {show: String, read: text => text === "true", empty: false},
-  array: {show: list => [list].flat().join("\n"), read: lines, empty: [], hint: "one on each line"},
+  array: {show: list => [list].flat().join("\n"), read: lines, empty: [], hint: "one per line"},
   object: {show: of => JSON.stringify(of, null, 2), read: JSON.parse, empty: {}, hint: "JSON"},
   any: {show: of => (typeof of === "string" ? of : JSON.stringify(of, null, 2)), read: anyOf, empty: ""},
 };

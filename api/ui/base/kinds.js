@@ -3,35 +3,35 @@
 // enabled, besides its path; anything else is set later. A type that is not here is offered by its name.
 
 /** How long credentials live: config of sys/mounts. */
-const LIFE = {name: "default_lease_ttl", label: "Credentials live for", help: "for example 1h or 30m; empty: as the server's default", in: "config"};
+const LIFE = {name: "default_lease_ttl", label: "Credentials expire after", help: "For example 1h or 30m. Leave empty for the server's default", in: "config"};
 
-const SHOWN = {name: "listing_visibility", label: "Offer it on the login page", type: "check", value: "unauth", in: "config"};
+const SHOWN = {name: "listing_visibility", label: "Show it on the login page", type: "check", value: "unauth", in: "config"};
 
 export const ENGINES = {
   kv: {title: "Key/value", image: "key", about: "Passwords, API keys and other secrets that you store yourself.",
     settings: [{name: "version", label: "Keep earlier versions", type: "check", value: "2", checked: true, in: "options"}]},
-  database: {title: "Databases", image: "database", about: "A user of its own for whoever needs a database, removed when its time is over.", settings: [LIFE]},
-  aws: {title: "AWS", image: "key", about: "Access keys for AWS that end by themselves.", settings: [LIFE]},
+  database: {title: "Databases", image: "database", about: "Creates a database user for each client, and removes it when its lease expires.", settings: [LIFE]},
+  aws: {title: "AWS", image: "key", about: "Creates AWS access keys that expire.", settings: [LIFE]},
   pki: {title: "Certificates", image: "certificate", about: "A certificate authority: issues and revokes X.509 certificates.",
-    settings: [{name: "max_lease_ttl", label: "Longest life of a certificate", help: "for example 87600h, ten years", value: "87600h", in: "config"}]},
+    settings: [{name: "max_lease_ttl", label: "Maximum validity of a certificate", help: "For example 87600h (ten years)", value: "87600h", in: "config"}]},
   transit: {title: "Encryption", image: "lock", about: "Encrypts and signs data for applications, which never see the key.", settings: []},
-  ssh: {title: "SSH", image: "terminal", about: "Signs SSH keys, so that servers need no lists of them.", settings: [LIFE]},
-  totp: {title: "One-time passwords", image: "clock", about: "Makes and checks the six digits of a second factor.", settings: []},
-  cubbyhole: {title: "Cubbyhole", image: "lock", about: "Your own: only the token that you logged in with can read it."},
-  identity: {title: "People", image: "people", about: "Who somebody is, whichever way they log in."},
+  ssh: {title: "SSH", image: "terminal", about: "Signs SSH keys, so that servers need no authorized_keys files.", settings: [LIFE]},
+  totp: {title: "One-time passwords", image: "clock", about: "Generates and verifies TOTP codes.", settings: []},
+  cubbyhole: {title: "Cubbyhole", image: "lock", about: "Private storage that only your current token can read."},
+  identity: {title: "People", image: "people", about: "Entities and groups across all login methods."},
 };
 
 export const METHODS = {
-  userpass: {title: "User name and password", image: "people", about: "Users and passwords that this server keeps.", settings: [SHOWN]},
+  userpass: {title: "User name and password", image: "people", about: "People log in with a password that this server stores.", settings: [SHOWN]},
   oidc: {title: "Single sign-on (OIDC)", image: "door", about: "People log in at your identity provider: Okta, Entra ID, Keycloak, Google.", settings: [SHOWN]},
   ldap: {title: "LDAP", image: "people", about: "People log in with their account in Active Directory or another directory.", settings: [SHOWN]},
   github: {title: "GitHub", image: "people", about: "Members of an organisation log in with a personal access token.", settings: [SHOWN]},
   approle: {title: "AppRole", image: "terminal", about: "Applications log in with a role's ID and a secret ID.", settings: []},
   kubernetes: {title: "Kubernetes", image: "nodes", about: "Pods log in with their service account.", settings: []},
   jwt: {title: "JWT", image: "terminal", about: "Pipelines and services log in with a signed token, such as those of GitLab and GitHub Actions.", settings: []},
-  aws: {title: "AWS", image: "key", about: "Instances and roles of AWS log in as what they are there.", settings: []},
+  aws: {title: "AWS", image: "key", about: "AWS workloads log in with their IAM identity.", settings: []},
   cert: {title: "TLS certificates", image: "certificate", about: "Machines log in with a client certificate.", settings: []},
-  token: {title: "Tokens", image: "key", about: "Every login gives one; some are made by hand."},
+  token: {title: "Tokens", image: "key", about: "Every login returns a token. You can also create tokens directly."},
 };
 
 /** Are there already, and stay. */

@@ -17,10 +17,15 @@ export const tabs = (label, all) => h("nav", {className: "tabs", ariaLabel: labe
 export const panel = (title, ...content) => h("section", {className: "panel"}, title && h("h2", null, title), content);
 
 /** A table of rows, each an array of cells; the first names the row. */
-export const table = (headings, rows) => h("table", null,
-  headings && h("thead", null, h("tr", null, headings.map(text => h("th", {scope: "col"}, text || h("span", {className: "unseen"}, "Actions"))))),
-  h("tbody", null, rows.map(cells => h("tr", null, cells.map((cell, n) =>
-    (n === 0 ? h("th", {scope: "row"}, cell) : h("td", {"data-of": headings?.[n] ?? ""}, cell)))))));
+export function table(headings, rows) {
+  const isUsed = n => n === 0 || rows.length === 0 || rows.some(cells => cells[n] || cells[n] === 0); // no heading above nothing
+  const used = headings?.map((_, n) => isUsed(n));
+  const columns = (cells, make) => cells.map((cell, n) => used?.[n] !== false && make(cell, n));
+  return h("table", null,
+    headings && h("thead", null, h("tr", null, columns(headings, text => h("th", {scope: "col"}, text || h("span", {className: "unseen"}, "Actions"))))),
+    h("tbody", null, rows.map(cells => h("tr", null, columns(cells, (cell, n) =>
+      (n === 0 ? h("th", {scope: "row"}, cell) : h("td", {"data-of": headings?.[n] ?? ""}, cell)))))));
+}
 
 /** One of several things to choose, in a list of class "cards". settings: where it is changed. */
 export const card = (image, text, href, about, settings) => h("li", {className: "card"}, icon(image), h("a", {href}, text), h("small", null, about),
@@ -94,7 +99,7 @@ export function sure(question, {about, verb, typed} = {}) {
       dialog.remove();
       resolve(dialog.returnValue === "yes");
     }}, h("form", {method: "dialog"}, h("h2", null, question), about && h("p", null, about),
-      typed && h("label", null, h("b", null, "Type ", h("code", null, typed), " to go on"), given),
+      typed && h("label", null, h("b", null, "Type ", h("code", null, typed), " to continue"), given),
       h("div", {className: "actions"}, yes, h("button", {type: "button", onclick: () => dialog.close("no")}, "Cancel"))));
     document.body.append(dialog);
     dialog.showModal();
@@ -109,7 +114,7 @@ export function asked(question, properties) {
       dialog.remove();
       resolve(dialog.returnValue === "yes" ? given.value : null);
     }}, h("form", {method: "dialog"}, h("label", null, h("b", null, question), given),
-      h("div", {className: "actions"}, h("button", {className: "main", value: "yes"}, "Go on"), h("button", {type: "button", onclick: () => dialog.close("no")}, "Cancel"))));
+      h("div", {className: "actions"}, h("button", {className: "main", value: "yes"}, "Continue"), h("button", {type: "button", onclick: () => dialog.close("no")}, "Cancel"))));
     document.body.append(dialog);
     dialog.showModal();
   });
@@ -156,7 +161,7 @@ export function countdown(seconds, atEnd = () => {}) {
   let wasShown = false;
   const tick = setInterval(() => {
     const left = (end - Date.now()) / 1000;
-    text.textContent = left > 0 ? duration(left) : "ended";
+    text.textContent = left > 0 ? duration(left) : "expired";
     wasShown ||= text.isConnected;
     if (left > 0 && (text.isConnected || !wasShown)) return;
     clearInterval(tick);

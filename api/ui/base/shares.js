@@ -13,9 +13,9 @@ export function sharesForm() {
     if (files.files.length > 0) made.value = files.files.length;
   }});
   return {
-    elements: [field("Shares", made, "How many people get one"), field("Needed together", needed, "How many of them it takes"),
+    elements: [field("Shares", made, "How many people get a share"), field("Threshold", needed, "How many shares are needed together"),
       h("details", null, h("summary", null, "Encrypt each share for its owner"),
-        field("PGP public keys", files, "A file for each person. Only the owner can read the share then"))],
+        field("PGP public keys", files, "One file per person. Only the owner can then read the share"))],
     async order() {
       const chosen = [...files.files];
       return {shares: made.valueAsNumber, threshold: needed.valueAsNumber, owners: chosen.map(file => file.name),
@@ -29,15 +29,15 @@ export function sharesView(shares, {others = [], owners = [], warning, advice, o
   const named = shares.map(([name, share], n) => [owners[n] ? `${name}, ${owners[n]}` : name, share]);
   const all = [...named, ...others];
   const kept = h("input", {type: "checkbox", name: "kept", onchange: () => (next.disabled = !kept.checked)});
-  const [next] = button("Go on", onward, {kind: "main", disabled: true});
+  const [next] = button("Continue", onward, {kind: "main", disabled: true});
   return [
-    h("h1", null, "Keep these keys now"),
-    notice("warn", h("p", null, `They are shown this once, and nobody can show them again. ${warning}`)),
+    h("h1", null, "Save these keys now"),
+    notice("warn", h("p", null, `They are shown only once and cannot be recovered. ${warning}`)),
     owners.length > 0 && h("p", null, "Each is encrypted for the owner of the PGP key, who reads it with ", h("code", null, "base64 -d | gpg -d"), "."),
     hiddenValues(Object.fromEntries(all)),
     h("div", {className: "actions"}, button("Download all", () => download("coffer-keys.txt", `${all.map(one => one.join(": ")).join("\n")}\n`), {type: "button"}),
       named.map(([name, share], n) => button(`Download ${n + 1}`, () => download(`coffer-key-${n + 1}.txt`, `${name}: ${share}\n`), {type: "button", kind: "quiet"}))),
-    h("p", null, `Give each key to another person. ${advice}`),
+    h("p", null, `Give each key to a different person. ${advice}`),
     h("label", {className: "check"}, kept, others.length > 0 ? "I have stored the keys and the token" : "I have stored the keys"),
     next,
   ];

@@ -4,10 +4,10 @@ import {link} from "../base/dom.js";
 import {action} from "../base/parts.js";
 
 export default mount => credentialsPage(mount, {
-  about: "Access keys for AWS, made for you and removed when their time is over.",
+  about: "Creates AWS access keys on demand, and deletes them when their lease expires.",
   groups: [
-    {title: "Roles", roles: "roles/", creds: "creds/", none: "There are no roles yet. Give this engine an access key first; a role then says what its credentials may do."},
-    {title: "Users that exist already, with keys that change", roles: "static-roles/", creds: "static-creds/"},
+    {title: "Roles", roles: "roles/", creds: "creds/", none: "There are no roles yet. Give this engine an access key, then create a role that defines what its credentials may do."},
+    {title: "Static roles: existing users whose keys are rotated", roles: "static-roles/", creds: "static-creds/"},
   ],
   actions: [action("Access key of this engine", link("paths", mount, {at: "/config/root", verb: "post"}))],
 });

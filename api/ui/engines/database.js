@@ -6,15 +6,15 @@ import {action, button, panel, sure, table} from "../base/parts.js";
 import {connectionPage, rolePage} from "./database/setup.js";
 
 async function rotate(mount, name) {
-  if (!await sure(`Change the password that this server has at ${name}?`, {about: "Afterwards, only this server knows it.", verb: "Change"})) return null;
+  if (!await sure(`Rotate Coffer's password for ${name}?`, {about: "Afterwards, only Coffer knows the password.", verb: "Change"})) return null;
   await write(`${mount}rotate-root/${name}`);
-  return "The password is changed.";
+  return "The password was changed.";
 }
 
 /** The databases that the server is connected to, each as a user of its own there. */
 function connectionsView(mount, names) {
   return panel("Databases", table(["Database", ""], names.map(name => [name, h("div", {className: "actions"},
-    button("Change password", () => rotate(mount, name), {kind: "quiet", ariaLabel: `Change password at ${name}`}),
+    button("Change password", () => rotate(mount, name), {kind: "quiet", ariaLabel: `Change password for ${name}`}),
     action("Settings", link("paths", mount, {at: "/config/{name}", name}), {kind: "quiet"}))])));
 }
 
@@ -23,11 +23,11 @@ async function overview(mount) {
   const create = action("New role", link("database", mount, {new: "role"}), {image: "plus"});
   const connections = await keys(`${mount}config`), isConnected = connections.length > 0;
   const credentials = await credentialsPage(mount, {
-    about: "Each click makes a new user in the database, which is removed when its time is over.",
+    about: "Each request creates a new database user, which is removed when its lease expires.",
     groups: [
       {title: "Roles", roles: "roles/", creds: "creds/", create: isConnected ? create : connect,
-        none: isConnected ? "There are no roles yet. A role says what its users may do in the database." : "Connect a database first. A role then says what its users may do there."},
-      {title: "Users that exist already, with passwords that change", roles: "static-roles/", creds: "static-creds/"},
+        none: isConnected ? "There are no roles yet. A role defines what its users may do in the database." : "Connect a database first. Then create a role that defines what its users may do."},
+      {title: "Static roles: existing users whose passwords are rotated", roles: "static-roles/", creds: "static-creds/"},
     ],
     actions: [connect, isConnected && create],
   });

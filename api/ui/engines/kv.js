@@ -44,7 +44,7 @@ async function secretPage(store, path, query) {
   const isOld = secret.version > 0 && secret.version !== secret.current;
   const remove = async () => {
     const what = secret.version ? `version ${secret.version} of ${name}` : name;
-    if (!await sure(`Delete ${what}?`, {about: secret.version ? "You can undo this." : "Nobody can bring it back.", verb: "Delete"})) return;
+    if (!await sure(`Delete ${what}?`, {about: secret.version ? "You can undo this." : "This cannot be undone.", verb: "Delete"})) return;
     await store.remove(path, secret);
     again();
   };

@@ -10,7 +10,7 @@ const DAY = 86400;
 
 function ends(certificate) {
   const left = (Date.parse(certificate.not_after) - Date.now()) / 1000;
-  return left < 0 ? badge("ended") : badge(["ends ", when(certificate.not_after)], left < 7 * DAY ? "bad" : left < 30 * DAY ? "warn" : "");
+  return left < 0 ? badge("expired") : badge(["expires ", when(certificate.not_after)], left < 7 * DAY ? "bad" : left < 30 * DAY ? "warn" : "");
 }
 
 /** All certificates; those that end next come first, and those that have ended last. */
@@ -28,7 +28,7 @@ function listOf(mount, all) {
   const row = one => h("a", {href: link("pki", `${mount}${one.serial}`)}, icon("certificate"),
     h("span", null, one.common_name || one.dns_names?.[0] || one.serial), " ", h("small", null, ends(one)));
   const list = h("div", null, longList(all, row));
-  const search = h("input", {type: "search", placeholder: "Find a certificate by its names", ariaLabel: "Find a certificate by its names", oninput() {
+  const search = h("input", {type: "search", placeholder: "Find a certificate by name", ariaLabel: "Find a certificate by name", oninput() {
     const matches = one => [one.common_name, ...(one.dns_names ?? []), one.serial].join(" ").toLowerCase().includes(this.value.toLowerCase());
     list.replaceChildren(longList(all.filter(matches), row));
   }});
@@ -41,8 +41,8 @@ async function issueForm(mount, shown) {
   const name = h("input", {name: "common_name", required: true, placeholder: "shop.example.com", autocomplete: "off", spellcheck: false});
   const others = h("input", {name: "alt_names", autocomplete: "off", spellcheck: false});
   const ttl = h("input", {name: "ttl", autocomplete: "off"});
-  return panel("Issue a certificate", h("form", null, field("Role", role, roles.length === 0 && "There is none yet, or you may not list them."), field("Name", name),
-    field("Other names", others, "separated by commas"), field("Valid for", ttl, "for example 720h; empty: as the role says"),
+  return panel("Issue a certificate", h("form", null, field("Role", role, roles.length === 0 && "There are no roles yet, or you may not list them."), field("Name", name),
+    field("Other names", others, "Separated by commas"), field("Valid for", ttl, "For example 720h. Leave empty for the role's default"),
     h("div", {className: "actions"}, button("Issue", async () => {
       const body = {common_name: name.value, alt_names: others.value, ...(ttl.value && {ttl: ttl.value})};
       shown.replaceChildren(issuedView(mount, (await write(`${mount}issue/${role.value}`, body)).data));
@@ -54,7 +54,7 @@ async function issueForm(mount, shown) {
 function beginning(mount) {
   const name = h("input", {name: "common_name", placeholder: "Example Root CA", autocomplete: "off"});
   const ttl = h("input", {name: "ttl", value: "87600h", autocomplete: "off"});
-  return panel("This engine has no certificate authority yet", h("form", null, field("Its name", name), field("Valid for", ttl, "87600h are ten years"),
+  return panel("This engine has no certificate authority yet", h("form", null, field("Common name", name), field("Valid for", ttl, "87600h is ten years"),
     h("div", {className: "actions"}, button("Create a root certificate", async () => {
       await write(`${mount}root/generate/internal`, {common_name: name.value, ttl: ttl.value});
       go(link("pki", mount));
@@ -70,7 +70,7 @@ async function overview(mount) {
   const shown = h("section", {role: "status"});
   const list = await certificates(mount).then(all => {
     const soon = all.filter(one => Date.parse(one.not_after) > Date.now() && Date.parse(one.not_after) < Date.now() + 7 * DAY * 1000).length;
-    return [soon > 0 && notice("warn", h("p", null, soon === 1 ? "One certificate ends within a week." : `${soon} certificates end within a week.`)),
+    return [soon > 0 && notice("warn", h("p", null, soon === 1 ? "One certificate expires within a week." : `${soon} certificates expire within a week.`)),
       all.length > 0 ? listOf(mount, all) : empty("Nothing has been issued yet.")];
   }, problem);
   return [top, shown, h("div", {className: "side"}, h("div", null, list), await issueForm(mount, shown))];

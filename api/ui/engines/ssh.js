@@ -24,22 +24,22 @@ function signing(mount, roles) {
   const sign = async () => {
     const {signed_key: signed} = (await write(`${mount}sign/${role.value}`, {public_key: key.value, ...(user.value && {valid_principals: user.value})})).data;
     const file = fileOf(key.value.trim());
-    out.replaceChildren(h("p", null, "Save it beside your key, as ", h("code", null, `~/.ssh/${file}`), ": then ssh uses it by itself."),
+    out.replaceChildren(h("p", null, "Save it beside your key, as ", h("code", null, `~/.ssh/${file}`), ". ssh then uses it automatically."),
       h("pre", null, signed), h("div", {className: "actions"}, button("Download", () => download(file, signed), {type: "button", kind: "main"}), copier(() => signed)));
   };
-  return panel("Sign your key", h("form", null, field("Role", role), field("Public key", key, "What is in ~/.ssh/id_ed25519.pub"), field("Log in as", user, "Empty: as the role says"),
+  return panel("Sign your key", h("form", null, field("Role", role), field("Public key", key, "The content of ~/.ssh/id_ed25519.pub"), field("Log in as", user, "Leave empty for the role's default"),
     h("div", {className: "actions"}, button("Sign", sign, {kind: "main"}))), out);
 }
 
-const serverNeeds = authority => panel("What servers need", h("p", null, "Put this into a file on each server, and name the file as TrustedUserCAKeys in its sshd_config."), h("pre", null, authority), copier(() => authority));
+const serverNeeds = authority => panel("Server setup", h("p", null, "Save this key in a file on each server, and set TrustedUserCAKeys in sshd_config to that file."), h("pre", null, authority), copier(() => authority));
 
 /** A role for people: they get a terminal. */
 function rolePage(mount) {
   const name = h("input", {name: "name", required: true, autocomplete: "off", "data-first": ""});
   const users = h("input", {name: "allowed_users", required: true, autocomplete: "off", placeholder: "deploy"});
   const ttl = h("input", {name: "ttl", value: "8h", autocomplete: "off"});
-  return [head("New role", {trail: [["Secrets", link("secrets")], [mount, link("ssh", mount)]], about: "Who may log in as whom: whoever may use this role gets their key signed for these users."}),
-    h("form", {className: "panel"}, field("Name", name), field("Users on the servers", users, "One or more, separated by commas. The first is the usual one."), field("A signature is valid for", ttl),
+  return [head("New role", {trail: [["Secrets", link("secrets")], [mount, link("ssh", mount)]], about: "Anyone with access to this role can have their key signed to log in as these users."}),
+    h("form", {className: "panel"}, field("Name", name), field("Users on the servers", users, "One or more, separated by commas. The first is the default."), field("Certificates are valid for", ttl),
       h("div", {className: "actions"}, button("Create", async () => {
         if (!name.value || !users.value) throw new Error("Give the role a name, and at least one user.");
         await write(`${mount}roles/${name.value}`, {key_type: "ca", allow_user_certificates: true, allowed_users: users.value.replace(/\s/g, ""),
@@ -56,10 +56,10 @@ async function overview(mount) {
   }, {kind: "main"});
   const newRole = (kind = "") => action("New role", link("ssh", mount, {new: "role"}), {kind, image: "plus"});
   return [
-    head(mount, {trail: [["Secrets", link("secrets")]], about: "Servers that trust this authority let everybody in whose key it has signed, until the signature ends.",
+    head(mount, {trail: [["Secrets", link("secrets")]], about: "Signs SSH keys. Servers that trust this authority accept a signed key until its certificate expires.",
       actions: [authority && roles?.length !== 0 && newRole(), action("All settings", link("paths", mount), {image: "sliders"})]}),
-    !authority ? empty("There is no authority yet, whose signature servers could trust.", create)
-      : [roles?.length === 0 ? empty("There are no roles yet. A role says as whom people may log in.", newRole("main")) : signing(mount, roles), serverNeeds(authority)],
+    !authority ? empty("This engine has no certificate authority yet.", create)
+      : [roles?.length === 0 ? empty("There are no roles yet. A role defines which users people may log in as.", newRole("main")) : signing(mount, roles), serverNeeds(authority)],
   ];
 }
 

@@ -18,14 +18,14 @@ function fromBase64(text) {
   try {
     return new TextDecoder("utf-8", {fatal: true}).decode(Uint8Array.from(atob(text), one => one.charCodeAt(0)));
   } catch {
-    return `(no text; in base64:)\n${text}`;
+    return `(binary data, in base64:)\n${text}`;
   }
 }
 
 function newKey(mount) {
   const name = h("input", {name: "name", required: true, autocomplete: "off", spellcheck: false});
   const type = choice(KINDS, KINDS[0][0], {name: "type"});
-  return panel("New key", h("form", null, field("Name", name), field("What for", type), h("div", {className: "actions"}, button("Create", async () => {
+  return panel("New key", h("form", null, field("Name", name), field("Purpose", type), h("div", {className: "actions"}, button("Create", async () => {
     if (!name.value) throw new Error("Give the key a name.");
     await write(`${mount}keys/${name.value}`, {type: type.value});
     go(link("transit", mount + name.value));
@@ -39,7 +39,7 @@ async function overview(mount) {
   });
   const list = all instanceof Error ? problem(all) : all.length === 0 ? empty("There are no keys yet.")
     : panel(null, longList(all, name => h("a", {href: link("transit", mount + name)}, icon("key"), name)));
-  return [head(mount, {trail: [["Secrets", link("secrets")]], about: "Encrypts and signs texts with keys that never leave this server.",
+  return [head(mount, {trail: [["Secrets", link("secrets")]], about: "Encrypts and signs data with keys that never leave this server.",
     actions: action("All settings", link("paths", mount), {image: "sliders"})}), h("div", {className: "side"}, h("div", null, list), newKey(mount))];
 }
 
@@ -61,7 +61,7 @@ async function keyPage(mount, name) {
   })).data;
   const at = verb => `${mount}${verb}/${name}`;
   const rotate = async () => {
-    if (!await sure(`Rotate ${name}?`, {about: "New texts are encrypted with a new version of the key; earlier ones can still be decrypted.", verb: "Rotate"})) return;
+    if (!await sure(`Rotate ${name}?`, {about: "New data is encrypted with a new version of the key. Older data can still be decrypted.", verb: "Rotate"})) return;
     await write(`${mount}keys/${name}/rotate`);
     again();
   };
@@ -74,7 +74,7 @@ async function keyPage(mount, name) {
       (!key || key.supports_signing) && [
         machine("Sign", ["Text"], "Sign", async text => (await write(at("sign"), {input: toBase64(text)})).data.signature),
         machine("Verify", ["Text", "Signature"], "Verify", async (text, signature) => ((await write(at("verify"), {input: toBase64(text), signature: signature.trim()})).data.valid
-          ? notice("", h("p", null, "The signature is valid.")) : notice("bad", h("p", null, "The signature is not of this text and key.")))),
+          ? notice("", h("p", null, "The signature is valid.")) : notice("bad", h("p", null, "The signature does not match this text and key.")))),
       ]),
   ];
 }

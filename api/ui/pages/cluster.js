@@ -7,10 +7,10 @@ import {action, badge, button, download, field, head, notice, panel, problem, su
 const SKEW_MS = 2000;
 
 const aboutNodes = ({servers, failure_tolerance: spare}) => [
-  ...Object.values(servers).filter(node => !node.healthy).map(node => [`${node.name} is not healthy`, node.sealed ? "It is sealed: its people have to enter their unseal keys there."
-    : `It is ${node.behind} entries behind, and was last heard of ${node.last_contact} ago.`]),
-  Object.keys(servers).length === 1 ? ["There is only one node", "If it is lost, so is the service. Three nodes survive the loss of one."]
-    : spare === 0 && ["No node may fail now", Object.values(servers).every(node => node.healthy) ? "The loss of one stops the cluster. Add another: three nodes survive the loss of one."
+  ...Object.values(servers).filter(node => !node.healthy).map(node => [`${node.name} is not healthy`, node.sealed ? "It is sealed. Enter the unseal keys on that node."
+    : `It is ${node.behind} entries behind, and last responded ${node.last_contact} ago.`]),
+  Object.keys(servers).length === 1 ? ["There is only one node", "If it fails, the service is down. Three nodes survive the loss of one."]
+    : spare === 0 && ["The cluster cannot survive a node failure", Object.values(servers).every(node => node.healthy) ? "The loss of one stops the cluster. Add another: three nodes survive the loss of one."
       : "The loss of one more stops the cluster. Bring back the nodes that are missing."],
 ];
 
@@ -21,23 +21,23 @@ function aboutRestore({since, leases = [], tokens = 0}) {
     again();
   });
   const count = leases.length + tokens;
-  return [["A snapshot was restored ", when(since)], count === 0 ? "Credentials that end before you choose are kept: they may have been renewed after the snapshot was made."
-    : `${count} ${count === 1 ? "credential or login" : "credentials and logins"} would have ended by now, but may have been renewed after the snapshot was made.`,
-  choose("Keep them for a day", "extend", {ttl: "24h"}), choose("Let them end", "revoke")];
+  return [["A snapshot was restored ", when(since)], count === 0 ? "Credentials that expire before you decide are kept: they may have been renewed after the snapshot was made."
+    : `${count} ${count === 1 ? "credential or login" : "credentials and logins"} would have expired by now, but may have been renewed after the snapshot was made.`,
+  choose("Keep them for a day", "extend", {ttl: "24h"}), choose("Let them expire", "revoke")];
 }
 
 const aboutHealth = health => [
   health.disk_space !== undefined && health.disk_space !== "enough" && ["The disk is filling up", "Nothing can be written once it is full."],
-  Math.abs(health.clock_skew_ms) > SKEW_MS && ["The clocks of the nodes differ", `By ${health.clock_skew_ms} ms. Are they set by NTP?`],
+  Math.abs(health.clock_skew_ms) > SKEW_MS && ["The clocks of the nodes differ", `By ${health.clock_skew_ms} ms. Check that NTP is running.`],
 ];
 
 const aboutSnapshots = snapshots => (snapshots.length === 0
-  ? [["No snapshots are saved by themselves", "Without one, a mistake or the loss of all nodes cannot be undone.", action("Save them regularly", link("paths", "sys/", {at: "/storage/raft/snapshot-auto/config/{name}", verb: "post"}))]]
+  ? [["No snapshots are scheduled", "Without one, a mistake or the loss of all nodes cannot be undone.", action("Schedule snapshots", link("paths", "sys/", {at: "/storage/raft/snapshot-auto/config/{name}", verb: "post"}))]]
   : snapshots.filter(({consecutive_errors: errors}) => errors > 0).map(one => [`The snapshots "${one.name}" fail`, one.last_snapshot_error]));
 
 const aboutRest = (devices, {lease_count: stuck} = {}) => [
-  devices && Object.keys(devices).length === 0 && ["There is no audit log", "Nobody can find out later who has read what.", action("Enable one", link("paths", "sys/", {at: "/audit/{path}", verb: "post"}))],
-  stuck > 0 && [`${stuck} credentials cannot be revoked`, "The system that they are for does not answer, or refuses.", action("Look at them", link("paths", "sys/", {at: "/leases"}))],
+  devices && Object.keys(devices).length === 0 && ["There is no audit log", "There is no record of who read which secret.", action("Enable one", link("paths", "sys/", {at: "/audit/{path}", verb: "post"}))],
+  stuck > 0 && [`${stuck} credentials cannot be revoked`, "The system that they belong to is not responding, or rejects the request.", action("View leases", link("paths", "sys/", {at: "/leases"}))],
 ];
 
 /** What this token may not know is left out. */
@@ -50,12 +50,12 @@ async function snapshotsOf() {
 
 function findingsView(findings) {
   if (findings.length === 0) return notice("", h("p", null, h("strong", null, "Everything is in order.")));
-  return panel("What needs looking at", h("ul", {className: "findings"}, findings.map(([what, why, ...ways]) => h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways)))));
+  return panel("Needs attention", h("ul", {className: "findings"}, findings.map(([what, why, ...ways]) => h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways)))));
 }
 
 /** For a node that will not return: as long as it is a member, the others count on it. */
 const removal = ({id, name}) => h("div", {className: "actions"}, button("Remove", async () => {
-  if (!await sure(`Remove ${name} from the cluster?`, {about: "The others do not wait for it any more. It can come back only as a new node, without its data.", verb: "Remove"})) return;
+  if (!await sure(`Remove ${name} from the cluster?`, {about: "It no longer counts towards the quorum. It can rejoin only as a new node, without its data.", verb: "Remove"})) return;
   await write("sys/storage/raft/remove-peer", {server_id: id});
   again();
 }, {kind: "quiet danger", ariaLabel: `Remove ${name}`}));
@@ -63,10 +63,10 @@ const removal = ({id, name}) => h("div", {className: "actions"}, button("Remove"
 function nodesView({servers}) {
   const rows = Object.values(servers).map(node => [node.name, node.address, badge(node.sealed ? "sealed" : node.status, node.status === "leader" ? "good" : ""),
     node.healthy ? badge("healthy", "good") : badge("not healthy", "bad"), node.behind, node.last_contact, node.version, node.status !== "leader" && removal(node)]);
-  return panel("Nodes", table(["Node", "Address", "State", "Health", "Entries behind", "Last heard of", "Version", ""], rows), h("div", {className: "actions"},
-    button("Let another node lead", () => write("sys/step-down")),
+  return panel("Nodes", table(["Node", "Address", "State", "Health", "Entries behind", "Last contact", "Version", ""], rows), h("div", {className: "actions"},
+    button("Hand over leadership", () => write("sys/step-down")),
     button("Seal this node", async () => {
-      if (!await sure("Seal this node?", {about: "Nobody can use it until people with unseal keys have entered them.", verb: "Seal"})) return;
+      if (!await sure("Seal this node?", {about: "It serves no requests until it is unsealed again.", verb: "Seal"})) return;
       await write("sys/seal");
       again();
     }, {kind: "danger"})));
@@ -77,20 +77,20 @@ const today = () => new Date().toISOString().slice(0, 10);
 function snapshotsView(snapshots) {
   const file = h("input", {type: "file", name: "snapshot"});
   const restore = async () => {
-    if (!file.files[0]) throw new Error("Choose the file of a snapshot first.");
-    if (!await sure("Restore this snapshot?", {about: "Everything goes back to what it was then. What was written since is lost, for everybody.", verb: "Restore"})) return;
+    if (!file.files[0]) throw new Error("Choose a snapshot file first.");
+    if (!await sure("Restore this snapshot?", {about: "All data is reset to the time of the snapshot. Everything written since then is lost.", verb: "Restore"})) return;
     await ask("POST", `sys/storage/raft/snapshot${isForeign.checked ? "-force" : ""}`, {body: file.files[0]});
     again();
   };
   const isForeign = h("input", {type: "checkbox", name: "foreign"});
-  return panel("Snapshots", h("p", null, "A snapshot is a backup of everything, encrypted. The unseal keys of today are needed to use it."),
-    snapshots.length > 0 && table(["Saved by itself", "Latest", "Next"], snapshots.map(one => [one.name, one.last_snapshot_end ? when(one.last_snapshot_end) : "none yet", one.next_snapshot_start ? when(one.next_snapshot_start) : ""])),
+  return panel("Snapshots", h("p", null, "A snapshot is an encrypted backup of all data. To use it, you need the current unseal keys."),
+    snapshots.length > 0 && table(["Scheduled snapshots", "Latest", "Next"], snapshots.map(one => [one.name, one.last_snapshot_end ? when(one.last_snapshot_end) : "none yet", one.next_snapshot_start ? when(one.next_snapshot_start) : ""])),
     h("div", {className: "actions"}, button("Download a snapshot", async () => {
       const {file: saved} = await read("sys/storage/raft/snapshot");
       download(`coffer-${today()}.snap`, saved);
     }, {kind: "main"})),
     h("details", null, h("summary", null, "Restore a snapshot"), h("form", null, field("File", file),
-      h("label", {className: "check"}, isForeign, "It is of another cluster, whose unseal keys are needed afterwards"),
+      h("label", {className: "check"}, isForeign, "It is from another cluster, whose unseal keys are needed afterwards"),
       h("div", {className: "actions"}, button("Restore", restore, {kind: "danger"})))));
 }
 

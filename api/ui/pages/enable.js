@@ -19,7 +19,7 @@ async function typesOf(side, kinds) {
 
 async function choicePage(side, {kinds, title, back}) {
   const types = await typesOf(side, kinds);
-  return [head(title, {trail: [back], about: side === "secret" ? "What do you want to keep, or to have made?" : "Who logs in, and how?"}),
+  return [head(title, {trail: [back], about: side === "secret" ? "Choose what you want to store or generate." : "Choose how people or applications log in."}),
     h("ul", {className: "cards"}, types.map(type => card(kinds[type]?.image, kinds[type]?.title ?? type, link("enable", side, {type}), kinds[type]?.about)))];
 }
 
@@ -46,7 +46,7 @@ function formPage(type, {kinds, back, path: api, above}) {
   };
   return [head(title, {trail: [back, ["All types", link("enable", above ? "auth" : "secret")]], about}),
     h("form", {className: "panel"}, field("Path", path, `Its secrets and settings are below ${above}PATH/`), inputs.map(([, {element}]) => element),
-      field("Description", description, "For the people who see it in the list"),
+      field("Description", description, "Shown in the list"),
       h("div", {className: "actions"}, button("Enable", enable, {kind: "main"}), action("Cancel", back[1], {kind: "quiet"})))];
 }
 

@@ -27,20 +27,20 @@ function holderOf({display_name: name = "", meta}) {
 /** "auth/userpass/login/ann/" → "Login of ann"; "database/creds/shop/" → "Credentials of shop" */
 function purpose(prefix) {
   const steps = prefix.split("/").filter(Boolean);
-  if (steps[0] === "auth") return steps[1] === "token" ? "Tokens made by hand" : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
-  return `Credentials of ${steps.at(-1)}`;
+  if (steps[0] === "auth") return steps[1] === "token" ? "Tokens created directly" : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
+  return `Credentials for ${steps.at(-1)}`;
 }
 
 const revokeAll = (prefix, done) => button("Revoke all", async () => {
-  if (!await sure(`Revoke everything below ${prefix}?`, {about: "Whoever uses these credentials or logins is cut off at once.", verb: "Revoke all"})) return;
+  if (!await sure(`Revoke everything below ${prefix}?`, {about: "These credentials or logins stop working immediately.", verb: "Revoke all"})) return;
   await write(`sys/leases/revoke-prefix/${prefix.replace(/\/$/, "")}`);
   done();
 }, {kind: "quiet danger", ariaLabel: `Revoke all of ${prefix}`});
 
 async function overview() {
-  const top = head("Leases", {about: "Credentials and logins that are in use now. Each ends by itself, or when you revoke it."});
+  const top = head("Leases", {about: "Credentials and logins that are in use now. Each works until it expires or you revoke it."});
   const groups = await groupsBelow("");
-  if (groups.length === 0) return [top, empty("Nothing is lent out.")];
+  if (groups.length === 0) return [top, empty("There are no active leases.")];
   let rest = LOOKED_UP;
   const holders = await each(groups, async ({prefix, leases}) => {
     const isLogin = prefix.startsWith("auth/"); // its path says whose it is
@@ -48,7 +48,7 @@ async function overview() {
     if (isLogin || rest < 0) return "";
     return [...new Set((await lookUp(prefix, leases)).filter(Boolean).map(holderOf))].join(", ");
   });
-  const body = table(["For", "Held by", "Where", "Leases", ""], groups.map(({prefix, leases}, n) => [
+  const body = table(["For", "Held by", "Path", "Leases", ""], groups.map(({prefix, leases}, n) => [
     h("a", {href: link("leases", prefix)}, purpose(prefix)), holders[n], h("code", null, prefix), leases.length.toLocaleString("en"), h("div", {className: "actions"}, revokeAll(prefix, again))]));
   return [top, filter("Filter by role, person, application or path", body), panel(null, body)];
 }
@@ -80,13 +80,13 @@ async function groupPage(prefix) {
   const folders = keys.filter(key => key.endsWith("/"));
   const all = keys.filter(key => !key.endsWith("/"));
   const known = (await lookUp(prefix, all.slice(0, LOOKED_UP))).filter(Boolean);
-  const body = table(["Held by", "Lease", "Since", "Ends in", ""], known.map(leaseRow));
+  const body = table(["Held by", "Lease", "Since", "Expires in", ""], known.map(leaseRow));
   return [
     head(purpose(prefix), {trail: [["Leases", link("leases")]], about: prefix, actions: keys.length > 0 && revokeAll(prefix, again)}),
     folders.length > 0 && panel("By role or person", h("ul", {className: "known"}, folders.map(key => h("li", null, h("a", {href: link("leases", prefix + key)}, key))))),
     known.length > 1 && filter("Filter by person or application", body), known.length > 0 && panel(null, body),
     all.length > LOOKED_UP && h("p", null, `${(all.length - LOOKED_UP).toLocaleString("en")} more are not shown.`),
-    keys.length === 0 && empty("Nothing is lent out here."),
+    keys.length === 0 && empty("There are no active leases here."),
   ];
 }
 

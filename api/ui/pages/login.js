@@ -50,7 +50,7 @@ const moveTo = name => history.replaceState(null, "", homeOf(name) + location.ha
 async function visitProvider(mount, {role}) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
   const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect});
-  if (!data.auth_url) throw new Error(`The server gave no address to log in at: does the role allow ${redirect}?`);
+  if (!data.auth_url) throw new Error(`The server returned no login URL. Does the role allow ${redirect}?`);
   sessionStorage.setItem(HERE, location.pathname + location.search + location.hash);
   sessionStorage.setItem(BEGUN, new URL(data.auth_url).searchParams.get("state"));
   location.assign(data.auth_url);
@@ -63,7 +63,7 @@ export async function returned() {
   const query = Object.fromEntries(new URLSearchParams(location.search));
   const begun = sessionStorage.getItem(BEGUN);
   history.replaceState(null, "", sessionStorage.getItem(HERE) ?? homeOf(""));
-  if (!begun || begun !== query.state) throw new Error("This login was not begun here. Begin it anew.");
+  if (!begun || begun !== query.state) throw new Error("This login was not started in this browser tab. Start it again.");
   sessionStorage.removeItem(BEGUN);
   const {auth} = await ask("GET", `auth/${decodeURIComponent(mount)}/oidc/callback`, {query, token: null});
   session.begin((await confirmed(auth)).client_token);
@@ -89,7 +89,7 @@ async function choices() {
 const inputOf = name => field(LABELS[name], h("input", {
   name, type: OPEN.includes(name) ? "text" : "password", spellcheck: false,
   autocomplete: {username: "username", password: "current-password"}[name] ?? "off",
-}), name === "role" ? "Empty: the default one" : null);
+}), name === "role" ? "Leave empty for the default" : null);
 
 const nameOf = ({type, mount}) => (type === mount ? KINDS[type].title : `${mount} – ${KINDS[type].title}`);
 
@@ -109,7 +109,7 @@ export async function loginPage() {
     else mount.value = all[same].mount;
   };
   const place = h("input", {name: "namespace", value: namespace(), autocomplete: "off", spellcheck: false, onchange: move});
-  const within = field("Namespace", place, "Empty: the root namespace");
+  const within = field("Namespace", place, "Leave empty for the root namespace");
   const path = field("Path", mount, "Where the method is enabled");
   const elsewhere = h("details", null, h("summary", null, opened ? "Another path" : "Another path or namespace"), !opened && within, path);
   const inputs = h("div");

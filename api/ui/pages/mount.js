@@ -7,9 +7,9 @@ import {action, button, field, head, panel, sure} from "../base/parts.js";
 
 const SIDES = {
   secret: {kinds: ENGINES, api: "sys/mounts/", above: "", list: ["Secrets", link("secrets")], lends: "Credentials",
-    loses: "Everything that is stored there is deleted, and its credentials are revoked. Nobody can bring it back."},
+    loses: "Everything that is stored there is deleted, and its credentials are revoked. This cannot be undone."},
   auth: {kinds: METHODS, api: "sys/auth/", above: "auth/", list: ["Login methods", link("logins")], lends: "Logins",
-    loses: "Nobody can log in with it any more, and whoever has is logged out. Its users and roles are deleted."},
+    loses: "Nobody can log in with it any more, and its tokens are revoked. Its users and roles are deleted."},
 };
 const LENDS_NOTHING = ["kv", "transit", "totp"];
 
@@ -25,7 +25,7 @@ const text = (name, defaultValue) => h("input", {name, defaultValue, autocomplet
 
 /** Only what was changed is sent: anything else stays as the server's defaults have it. */
 function settings(api, type, tuned, {lends}) {
-  const lives = LENDS_NOTHING.includes(type) ? [] : [["default_lease_ttl", `${lends} live for`], ["max_lease_ttl", "With renewals, at most"]];
+  const lives = LENDS_NOTHING.includes(type) ? [] : [["default_lease_ttl", `${lends} expire after`], ["max_lease_ttl", "Maximum, including renewals"]];
   const inputs = [["description", "Description", tuned.description], ...lives.map(([name, label]) => [name, label, lifeOf(tuned[name])])]
     .map(([name, label, value]) => ({label, input: text(name, value)}));
   const isOffered = h("input", {type: "checkbox", name: "listing_visibility", checked: tuned.listing_visibility === "unauth"});
@@ -36,7 +36,7 @@ function settings(api, type, tuned, {lends}) {
     return "Saved.";
   };
   return h("form", {className: "panel"}, inputs.map(({label, input}) => field(label, input)),
-    lends === "Logins" && h("label", {className: "check"}, isOffered, "Offer it on the login page"),
+    lends === "Logins" && h("label", {className: "check"}, isOffered, "Show it on the login page"),
     h("div", {className: "actions"}, button("Save", save, {kind: "main"})));
 }
 

@@ -14,7 +14,7 @@ function anew() {
 }
 
 async function drop(at, name, path, isSealed) {
-  const about = isSealed ? "Everything in it is wiped without being read. So what its credentials stand for, such as database users, stays: remove it by hand."
+  const about = isSealed ? "Its data is wiped, but its leases cannot be revoked. Remove what they created, such as database users, by hand."
     : "Everything in it is deleted: secrets, logins, people and policies. Its credentials are revoked.";
   if (!await sure(`Delete the namespace ${path}/?`, {about, verb: "Delete", typed: name})) return;
   await remove(isSealed ? `${at}/delete-sealed` : at);
@@ -26,7 +26,7 @@ async function drop(at, name, path, isSealed) {
 async function unseal(at, path) {
   let {progress, t: needed, sealed} = (await read(`${at}/seal-status`)).data;
   while (sealed) {
-    const key = await asked(`Unseal key for ${path}/: ${progress} of ${needed} are there`, {type: "password"});
+    const key = await asked(`Unseal key for ${path}/: ${progress} of ${needed} entered`, {type: "password"});
     if (key === null) return;
     ({progress, t: needed, sealed} = (await write(`${at}/unseal`, {key})).data);
   }
@@ -34,7 +34,7 @@ async function unseal(at, path) {
 }
 
 async function seal(at, path) {
-  if (!await sure(`Seal the namespace ${path}/?`, {about: "Nobody can use it until people with its unseal keys have entered them.", verb: "Seal"})) return;
+  if (!await sure(`Seal the namespace ${path}/?`, {about: "It serves no requests until its unseal keys are entered again.", verb: "Seal"})) return;
   await write(`${at}/seal`);
   anew();
 }
@@ -72,7 +72,7 @@ function creation(show) {
     return show(sharesView(data.key_shares.map((key, n) => [`Unseal key ${n + 1} of ${called}`, key]), {owners, onward: anew,
       warning: `${threshold} of ${made} are needed to unseal this namespace: without them, everything in it is lost.`, advice: "The namespace is sealed until they enter them."}));
   };
-  return panel("New namespace", h("form", null, field("Name", name, "For example of a team, or a customer"),
+  return panel("New namespace", h("form", null, field("Name", name, "For example, the name of a team or a customer"),
     h("label", {className: "check"}, hasSeal, "With unseal keys of its own"), own, h("div", {className: "actions"}, button("Create", create, {kind: "main"}))));
 }
 
@@ -93,7 +93,7 @@ export default async function namespacesPage() {
   const here = namespace() && `${namespace()}/`;
   const page = h("div", null);
   const show = view => page.replaceChildren(h("section", {className: "panel keys"}, view));
-  page.append(head(here ? `Namespaces in ${here}` : "Namespaces", {about: "Parts of the server with secrets, logins, people and policies of their own. Nobody in one can see another."}),
+  page.append(head(here ? `Namespaces in ${here}` : "Namespaces", {about: "Isolated parts of the server, each with its own secrets, login methods, people and policies."}),
     h("div", {className: "side"}, h("div", null, await listOf(here)), creation(show)));
   return [page];
 }

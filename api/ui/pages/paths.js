@@ -81,7 +81,7 @@ function operation(verb, {summary, parameters = [], requestBody}, {present = {},
 }
 
 async function isMeant(verb, path) {
-  if (path === "sys/seal") return sure("Seal this node?", {about: "Nobody can use it until it is unsealed with the keys.", verb: "Seal"});
+  if (path === "sys/seal") return sure("Seal this node?", {about: "It serves no requests until it is unsealed again.", verb: "Seal"});
   if (verb !== "delete") return true;
   const isMount = /^sys\/(mounts|auth)\/[^/]+(\/[^/]+)*$/.test(path) && !path.endsWith("/tune");
   return sure(`Delete ${path}?`, {verb: "Delete", ...(isMount && {typed: path.replace(/^sys\/\w+\//, ""), about: "Everything that is stored there is deleted with it, and its credentials are revoked."})});

@@ -81,7 +81,7 @@ async function tried(policy, path) {
 function trial(editor) {
   const path = h("input", {name: "tried", placeholder: "secret/data/my-app/database", autocomplete: "off", spellcheck: false});
   const said = h("div", {role: "status", className: "actions"});
-  return panel("What does it allow?", h("form", null, field("Path", path, "As you have it in the editor, also before it is saved"),
+  return panel("What does it allow?", h("form", null, field("Path", path, "Tests the text in the editor, even before it is saved"),
     button("Try", async () => {
       said.replaceChildren();
       const capabilities = await tried(editor.input.value, path.value);
@@ -100,7 +100,7 @@ async function editPage(name) {
   const save = async () => {
     const to = name || title.value.trim();
     if (!to) throw new Error("Give the policy a name.");
-    if (!name && await orNone(null, read(`sys/policies/acl/${to}`))) throw new Error(`There is a policy ${to} already.`);
+    if (!name && await orNone(null, read(`sys/policies/acl/${to}`))) throw new Error(`A policy named ${to} already exists.`);
     editor.mark(null);
     try {
       await write(`sys/policies/acl/${to}`, {policy: editor.input.value});
@@ -111,7 +111,7 @@ async function editPage(name) {
     return name ? "Saved. It applies to everybody who has this policy from now on." : go(link("policies", to));
   };
   const drop = async () => {
-    if (!await sure(`Delete the policy ${name}?`, {about: "Who has it loses what it allows, at once.", verb: "Delete"})) return;
+    if (!await sure(`Delete the policy ${name}?`, {about: "Everybody who has this policy loses its permissions immediately.", verb: "Delete"})) return;
     await remove(`sys/policies/acl/${name}`);
     go(link("policies"));
   };

@@ -14,7 +14,7 @@ function keysPage({keys_base64: keys, recovery_keys_base64: recovery, root_token
   const shares = (isRecovery ? recovery ?? [] : keys).map((key, n) => [`${name} ${n + 1}`, key]);
   return sharesView(shares, {
     owners, others: [["Root token", token]], onward: again,
-    warning: `${threshold} of ${shares.length} are needed ${isRecovery ? "to make a new root token" : "after every start of a node"}: without them, all secrets are lost.`,
+    warning: `${threshold} of ${shares.length} are needed ${isRecovery ? "to generate a new root token" : "after every start of a node"}: without them, all secrets are lost.`,
     advice: "The root token may do everything: use it to set up the first login method and policies, and then revoke it.",
   });
 }
@@ -23,8 +23,8 @@ function keysPage({keys_base64: keys, recovery_keys_base64: recovery, root_token
 function joining() {
   const address = h("input", {name: "leader_api_addr", placeholder: "https://node1.example.com:8200", autocomplete: "off", spellcheck: false});
   const authority = h("textarea", {name: "leader_ca_cert", rows: 4, placeholder: "-----BEGIN CERTIFICATE-----", spellcheck: false});
-  return h("details", null, h("summary", null, "This node belongs to a cluster that exists already"), h("form", null,
-    field("Address of one of its nodes", address), field("CA certificate", authority, "That issued the node's own. Empty: one that this machine trusts"),
+  return h("details", null, h("summary", null, "Join an existing cluster instead"), h("form", null,
+    field("Address of one of its nodes", address), field("CA certificate", authority, "The CA that issued that node's certificate. Leave empty to use the system's CAs"),
     h("div", {className: "actions"}, button("Join", async () => {
       if (!address.value.trim()) throw new Error("Give the address of a node of the cluster.");
       await put("sys/storage/raft/join", {leader_api_addr: address.value.trim(), ...(authority.value.trim() && {leader_ca_cert: authority.value})});
@@ -38,8 +38,8 @@ export function initPage({type}) {
   const form = sharesForm();
   const page = h("section", {className: "narrow"}, h("form", null,
     logo(), h("h1", null, "A new cluster"),
-    h("p", null, isShamir ? "Everything stored here is encrypted. The key to it is split into shares for several people, so that no single one can unseal the cluster."
-      : "This cluster unseals itself. The recovery key, which makes a new root token, is split into shares for several people."),
+    h("p", null, isShamir ? "Everything stored here is encrypted. The key to it is split into shares for several people, so that no single person can unseal the cluster."
+      : "This cluster unseals itself. The recovery key, which is needed to generate a new root token, is split into shares for several people."),
     form.elements,
     h("div", {className: "actions"}, button("Initialize", async () => {
       const order = await form.order();
@@ -53,13 +53,13 @@ export function unsealPage({progress, t: needed, type}) {
   if (type !== "shamir") {
     setTimeout(again, 5000);
     return h("section", {className: "narrow"}, h("h1", null, "This node is sealed"),
-      h("p", null, "It will unseal itself as soon as it reaches the service that keeps its key. This page looks again every few seconds."));
+      h("p", null, "It will unseal itself as soon as it reaches the service that keeps its key. This page checks again every few seconds."));
   }
   const key = h("input", {name: "key", type: "password", autocomplete: "off", required: true, "data-first": ""});
   return h("form", {className: "narrow"},
     logo(), h("h1", null, "This node is sealed"),
-    h("p", null, "Its secrets are locked since it was started. The people who have unseal keys enter them here, one after another."),
-    h("p", null, h("progress", {max: needed, value: progress, ariaLabel: "Keys entered"}), ` ${progress} of ${needed} keys are there.`),
+    h("p", null, "It cannot read its data until enough key holders have entered their unseal keys here."),
+    h("p", null, h("progress", {max: needed, value: progress, ariaLabel: "Keys entered"}), ` ${progress} of ${needed} keys entered.`),
     field("Unseal key", key),
     h("div", {className: "actions"}, button("Unseal", async () => {
       await put("sys/unseal", {key: key.value});

@@ -6,7 +6,7 @@ import {hiddenValues} from "../base/hidden.js";
 import {logo} from "../base/icons.js";
 import {button, field, notice} from "../base/parts.js";
 
-const USED = "This token was used already, or its time is over. If it was not you who used it, somebody else has seen the secret: tell the person who sent it.";
+const USED = "This token has expired or was already used. If you did not use it, somebody else may have seen the secret: tell the person who sent it.";
 
 /** A secret with versions has its values one level deeper; a login is in a place of its own. */
 const valuesOf = ({data, auth}) => (data?.metadata && data.data) || data || auth;
@@ -22,7 +22,7 @@ async function open(token) {
 
 export default function unwrapPage() {
   const token = h("input", {name: "token", type: "password", autocomplete: "off", spellcheck: false, "data-first": ""});
-  const page = h("form", {className: "narrow"}, logo(), h("h1", null, "Open a secret"), h("p", null, "You can do this once: afterwards, the token that you were sent is worthless."),
+  const page = h("form", {className: "narrow"}, logo(), h("h1", null, "Open a secret"), h("p", null, "This works only once. Afterwards, the token is no longer valid."),
     field("Token", token), h("div", {className: "actions"}, button("Open", async () => {
       if (!token.value.trim()) throw new Error("Enter the token that you were sent.");
       const values = await open(token.value.trim());

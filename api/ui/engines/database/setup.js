@@ -19,7 +19,7 @@ const KINDS = {
       `CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}';\nGRANT ${rights} ON *.* TO '{{name}}'@'%';`]),
   },
 };
-const SAFETY = ["Encrypted, and the certificate is checked", "Encrypted, with any certificate", "Not encrypted"];
+const SAFETY = ["Encrypted, with a verified certificate", "Encrypted, without verifying the certificate", "Not encrypted"];
 
 const text = (name, more) => h("input", {name, required: true, autocomplete: "off", spellcheck: false, ...more});
 
@@ -46,16 +46,16 @@ export function connectionPage(mount) {
       username: username.value, password: password.value, allowed_roles: ["*"]});
     go(link("database", mount, {new: "role", of: name.value.trim()}));
   };
-  return [head("Connect a database", {trail: trailOf(mount), about: "The server logs in there as a user who may create others."}),
-    h("form", {className: "panel"}, field("Kind", kind), field("Name", name, "What you call it here, for example shop"), field("Host", host, "With its port"),
-      field("Database", database), field("User name", username, "A login for this server alone, which may create users"), field("Password", password), field("Connection", safety),
+  return [head("Connect a database", {trail: trailOf(mount), about: "Coffer logs in to the database as a user who may create other users."}),
+    h("form", {className: "panel"}, field("Kind", kind), field("Name", name, "A name for this connection, for example shop"), field("Host", host, "Host and port"),
+      field("Database", database), field("User name", username, "A user that only Coffer uses, and that may create other users"), field("Password", password), field("Connection", safety),
       h("div", {className: "actions"}, button("Connect", connect, {kind: "main"}), action("All options", link("paths", mount, {at: "/config/{name}", verb: "post"}), {kind: "quiet"})))];
 }
 
 export async function rolePage(mount, {of}) {
   const connections = await keys(`${mount}config`);
-  const top = head("New role", {trail: trailOf(mount), about: "What the users may do that are made with it."});
-  if (connections.length === 0) return [top, empty("There is no database yet, or you may not see them.", action("Connect a database", link("database", mount, {new: "connection"}), {kind: "main"}))];
+  const top = head("New role", {trail: trailOf(mount), about: "A role defines the permissions of the database users that Coffer creates."});
+  if (connections.length === 0) return [top, empty("No database is connected yet, or you may not list the connections.", action("Connect a database", link("database", mount, {new: "connection"}), {kind: "main"}))];
   const name = text("name", {"data-first": "", placeholder: "reader"}), sql = h("textarea", {name: "creation_statements", rows: 4, spellcheck: false});
   const connection = choice(connections, of, {name: "db_name"}), users = h("select", {name: "users", onchange: () => (sql.value = users.value)});
   const ttl = text("default_ttl", {value: "1h"}), most = text("max_ttl", {value: "24h"});
@@ -67,9 +67,9 @@ export async function rolePage(mount, {of}) {
   };
   connection.onchange = offer;
   await offer();
-  return [top, h("form", {className: "panel"}, field("Name", name), field("Database", connection), field("Its users may", users),
-    field("SQL that makes a user", sql, "Change it as you need: {{name}}, {{password}} and {{expiration}} are filled in for each user"),
-    field("Credentials live for", ttl), field("With renewals, at most", most),
+  return [top, h("form", {className: "panel"}, field("Name", name), field("Database", connection), field("Permissions", users),
+    field("SQL that creates a user", sql, "Edit it as needed: {{name}}, {{password}} and {{expiration}} are filled in for each user"),
+    field("Credentials expire after", ttl), field("Maximum, including renewals", most),
     h("div", {className: "actions"}, button("Create", async () => {
       given(name, sql);
       await write(`${mount}roles/${name.value.trim()}`, {db_name: connection.value, creation_statements: [sql.value], default_ttl: ttl.value, max_ttl: most.value});

@@ -14,10 +14,10 @@ const drafts = new Map();
 /** Who has saved meanwhile, and what: the choice is the user's. */
 async function conflict(store, path, data, save) {
   const theirs = await store.read(path);
-  return panel(`Somebody else has saved version ${theirs.current} since you began`,
-    h("p", null, "This is what saving yours would change in theirs:"), changedFields(theirs.data ?? {}, data),
+  return panel(`Somebody else has saved version ${theirs.current} since you started editing`,
+    h("p", null, "Saving yours would make these changes to theirs:"), changedFields(theirs.data ?? {}, data),
     h("div", {className: "actions"}, button(`Save mine as version ${theirs.current + 1}`, () => save(theirs), {kind: "danger"}),
-      button("Go on from theirs", () => {
+      button("Continue with theirs", () => {
         drafts.delete(store.mount + path);
         go(link("kv", store.mount + path, {edit: 1}));
       })));
@@ -67,8 +67,8 @@ export function editPage(store, path, read) {
   const {title} = trail(store.mount, path);
   return [
     head(`Edit ${title}`, {trail: [...above, [title, link("kv", store.mount + path)]],
-      about: secret.version ? `You change version ${secret.version}; it stays, and yours becomes the next.` : null}),
-    draft && notice("warn", h("p", null, "This is what you typed before, and have not saved.")),
+      about: secret.version ? `You are editing version ${secret.version}. Saving creates a new version.` : null}),
+    draft && notice("warn", h("p", null, "Your unsaved changes were restored.")),
     form(store, path, secret, draft?.data ?? secret.data ?? {}),
   ];
 }
@@ -84,6 +84,6 @@ export function newPage(store, folder) {
   return [
     head("New secret", {trail: [...above, [title, link("kv", store.mount + folder)]]}),
     form(store, "", {current: 0}, {}, Object.assign(place, {from: store.mount + folder,
-      element: h("label", null, h("b", null, `Path in ${store.mount}`), input, h("small", null, "A / makes folders: app/production/database"))})),
+      element: h("label", null, h("b", null, `Path in ${store.mount}`), input, h("small", null, "Use / for folders: app/production/database"))})),
   ];
 }

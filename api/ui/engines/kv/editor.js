@@ -34,7 +34,7 @@ function asFields(data) {
     const names = given.map(([name]) => name);
     const twice = names.find((name, n) => names.indexOf(name) !== n);
     if (names.includes("")) throw new Error("One of the values has no key.");
-    if (twice !== undefined) throw new Error(`The key "${twice}" is there twice.`);
+    if (twice !== undefined) throw new Error(`The key "${twice}" appears twice.`);
     return Object.fromEntries(given);
   }};
 }
@@ -46,9 +46,9 @@ function asJson(data) {
     try {
       given = JSON.parse(input.value);
     } catch (error) {
-      throw new Error(`This is not JSON yet: ${error.message}`);
+      throw new Error(`This is not valid JSON: ${error.message}`);
     }
-    if (given === null || typeof given !== "object" || Array.isArray(given)) throw new Error("A secret is an object in JSON: { \"key\": \"value\" }.");
+    if (given === null || typeof given !== "object" || Array.isArray(given)) throw new Error("A secret must be a JSON object: { \"key\": \"value\" }.");
     return given;
   }};
 }
@@ -62,7 +62,7 @@ export function editor(data) {
     said.textContent = "";
     try {
       const given = now.read();
-      if (!json.checked && !isFlat(given)) throw new Error("Some values are no texts: they can only be written as JSON.");
+      if (!json.checked && !isFlat(given)) throw new Error("Some values are not strings, so they can only be edited as JSON.");
       now = json.checked ? asJson(given) : asFields(given);
       place.replaceChildren(now.element);
     } catch (error) {

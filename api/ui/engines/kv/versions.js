@@ -9,7 +9,7 @@ const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted 
 function row(store, path, secret, one) {
   const name = store.mount + path;
   const change = (text, what, properties) => button(text, async () => {
-    if (what === "destroy" && !await sure(`Destroy version ${one.version} of ${name}?`, {about: "Nobody can bring it back.", verb: "Destroy"})) return;
+    if (what === "destroy" && !await sure(`Destroy version ${one.version} of ${name}?`, {about: "This cannot be undone.", verb: "Destroy"})) return;
     await store.change(what, path, one.version);
     again();
   }, {kind: "quiet", ariaLabel: `${text} version ${one.version}`, ...properties});
@@ -39,7 +39,7 @@ function comparison(store, path, {versions}, query) {
 export function versionsPage(store, path, secret, query) {
   const name = store.mount + path;
   const removeAll = async () => {
-    if (!await sure(`Delete ${name} with all its versions?`, {about: "Nobody can bring it back.", verb: "Delete all", typed: name})) return;
+    if (!await sure(`Delete ${name} with all its versions?`, {about: "This cannot be undone.", verb: "Delete all", typed: name})) return;
     await store.removeAll(path);
     go(link("kv", name.replace(/[^/]*$/, "")));
   };

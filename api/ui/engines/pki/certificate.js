@@ -22,9 +22,9 @@ const fileName = text => (text || "certificate").replace(/[^\w.-]+/g, "_");
 /** What an issue answers: its key is nowhere else. */
 export function issuedView(mount, {certificate, private_key: key, ca_chain: chain = [], serial_number: serial}) {
   const lines = parts => `${parts.map(part => part.trim()).join("\n")}\n`;
-  return panel("Your certificate", notice("warn", h("p", null, "The private key is shown this once. Download it now: it is not kept here.")),
+  return panel("Your certificate", notice("warn", h("p", null, "The private key is shown only once. Download it now: the server does not store it.")),
     h("div", {className: "actions"}, save("Download all in one file", "bundle.pem", () => lines([certificate, ...chain, key])), save("Certificate and chain", "certificate.pem", () => lines([certificate, ...chain])),
-      save("Private key", "private-key.pem", () => lines([key])), h("a", {className: "button quiet", href: link("pki", mount + serial)}, "Look at it")),
+      save("Private key", "private-key.pem", () => lines([key])), h("a", {className: "button quiet", href: link("pki", mount + serial)}, "View details")),
     h("details", null, h("summary", null, "As text"), hiddenValues({certificate, private_key: key, chain: lines(chain)})));
 }
 
@@ -34,7 +34,7 @@ export async function certificatePage(mount, serial) {
   const title = about.common_name || serial;
   const pem = () => data.certificate;
   const revoke = async () => {
-    if (!await sure(`Revoke the certificate of ${title}?`, {about: "Clients that look at the revocation list refuse it from now on. This cannot be undone.", verb: "Revoke"})) return;
+    if (!await sure(`Revoke the certificate of ${title}?`, {about: "Clients that check the revocation list will reject it. This cannot be undone.", verb: "Revoke"})) return;
     await write(`${mount}revoke`, {serial_number: serial});
     again();
   };

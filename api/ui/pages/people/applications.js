@@ -16,8 +16,8 @@ export async function applicationsPage() {
   const credentials = ({name, path}) => button("New credentials", async () => {
     const at = `auth/${path}role/${name}`;
     const [role, secret] = [await read(`${at}/role-id`), await write(`${at}/secret-id`)];
-    shown.replaceChildren(panel(`Credentials of ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id})));
-  }, {kind: "main", ariaLabel: `New credentials of ${name}`});
+    shown.replaceChildren(panel(`Credentials for ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id})));
+  }, {kind: "main", ariaLabel: `New credentials for ${name}`});
   const settings = ({name, path, type}) => action("Settings", link("paths", `auth/${path}`, {at: `/${ROLES[type][0]}/{${ROLES[type][1]}}`, [ROLES[type][1]]: name}), {kind: "quiet"});
   return {
     content: roles.length === 0 ? empty("No application has a role here yet.", action("Login methods", link("logins")))

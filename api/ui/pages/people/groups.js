@@ -36,7 +36,7 @@ export async function groupPage(id) {
   };
   return [
     head(group.name || "New group", {trail: [["People", link("people")], ["Groups", link("people", "groups")]], actions: id && button("Delete", drop, {kind: "danger"})}),
-    h("form", {className: "panel"}, field("Name", name), isExternal ? h("p", null, "Its members are those of the group that your directory or identity provider has.") : members.element,
+    h("form", {className: "panel"}, field("Name", name), isExternal ? h("p", null, "Its members come from your directory or identity provider.") : members.element,
       policies.element, h("div", {className: "actions"}, button("Save", save, {kind: "main"}))),
   ];
 }

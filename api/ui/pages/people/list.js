@@ -30,7 +30,7 @@ const row = ({name, how, href}) => h("a", {href}, icon("people"), h("span", null
 export async function listPage() {
   const all = await everybody();
   const list = h("div", null, longList(all, row));
-  const search = h("input", {type: "search", placeholder: "Find somebody", ariaLabel: "Find somebody", "data-first": "", oninput() {
+  const search = h("input", {type: "search", placeholder: "Find a person", ariaLabel: "Find a person", "data-first": "", oninput() {
     list.replaceChildren(longList(all.filter(({name}) => name.toLowerCase().includes(this.value.toLowerCase())), row));
   }});
   return {
@@ -42,7 +42,7 @@ export async function listPage() {
 
 export async function newPage() {
   const mounts = await mountsOf(["userpass"]);
-  const top = head("New person", {trail: [["People", link("people")]], about: "They log in with this name and password. People of your identity provider or directory need not be made here: they appear when they log in."});
+  const top = head("New person", {trail: [["People", link("people")]], about: "They log in with this name and password. You do not need to add people from your identity provider or directory: they appear when they log in."});
   if (mounts.length === 0) return [top, empty("The login method with user names and passwords is not enabled here.", action("Enable it", link("enable", "auth", {type: "userpass"}), {kind: "main"}))];
   const mount = choice(mounts.map(({path}) => path), "userpass/", {name: "mount"});
   const name = h("input", {name: "username", required: true, autocomplete: "off", spellcheck: false, "data-first": ""});

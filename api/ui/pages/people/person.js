@@ -26,11 +26,11 @@ function userActions(path, name, done) {
       const password = await asked(`New password of ${name}`, {type: "password", autocomplete: "new-password"});
       if (!password) return null;
       await write(`auth/${path}users/${name}/password`, {password});
-      return "The password is changed.";
+      return "The password was changed.";
     }, {kind: "quiet"}),
     action("Settings", link("paths", `auth/${path}`, {at: "/users/{username}", username: name}), {kind: "quiet"}),
     button("Remove", async () => {
-      if (!await sure(`Remove the login ${name} at ${path}?`, {about: "They cannot log in with it any more. What they are logged in to now stays until it ends: revoke it under Leases.", verb: "Remove"})) return;
+      if (!await sure(`Remove the login ${name} at ${path}?`, {about: "They cannot log in with it any more. Their current tokens work until they expire, or until you revoke them under Leases.", verb: "Remove"})) return;
       await remove(`auth/${path}users/${name}`);
       done();
     }, {kind: "quiet danger"}));
@@ -64,7 +64,7 @@ export async function entityPage(id) {
   const groups = await each(entity.group_ids ?? [], async group => (await orElse({data: {id: group, name: group, policies: []}}, read(`identity/group/id/${group}`))).data);
   const logins = (await each(aliases, ({path, name}) => ofLogin(path, name))).flat();
   const groupLink = group => h("a", {href: link("people", `group/${group.id}`)}, `group ${group.name}`);
-  const granted = [["default", "everybody has it"], ...logins, ...(entity.policies ?? []).map(policy => [policy, "given to them alone"]),
+  const granted = [["default", "everybody has it"], ...logins, ...(entity.policies ?? []).map(policy => [policy, "assigned directly"]),
     ...groups.flatMap(group => (group.policies ?? []).map(policy => [policy, groupLink(group)]))];
   const turn = async () => {
     if (!entity.disabled && !await sure(`Lock out ${nameOf(entity)}?`, {about: "None of their logins and tokens works until you let them in again.", verb: "Lock out"})) return;
@@ -75,7 +75,7 @@ export async function entityPage(id) {
     head(nameOf(entity), {trail: [["People", link("people")]], actions: button(entity.disabled ? "Let in again" : "Lock out", turn, {kind: entity.disabled ? "main" : "danger"})}),
     entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works.")),
     panel("What they may do", policyTable(granted)),
-    await policiesPanel("Change the policies given to them alone", entity.policies ?? [], policies => write(`identity/entity/id/${id}`, {policies})),
+    await policiesPanel("Change the directly assigned policies", entity.policies ?? [], policies => write(`identity/entity/id/${id}`, {policies})),
     groups.length > 0 && panel("Groups", groups.map(group => [groupLink(group), " ", (entity.inherited_group_ids ?? []).includes(group.id) && badge("through another group"), h("br")])),
     panel("Ways to log in", table(["Name", "Method", ""], aliases.map(one => [one.name, h("a", {href: link("paths", one.mount_path)}, one.path),
       one.mount_type === "userpass" && userActions(one.path, one.name, again)]))),
