@@ -66,6 +66,12 @@
   at: "data.keys.*"
   request: ["LIST *sys/namespaces*", "SCAN *sys/namespaces*", "GET *sys/namespaces[?]list=true", "GET *sys/internal/ui/namespaces"]
 
+- why: Coffer says of a namespace with a seal of its own whether it is sealed, so that a list of them takes one request.
+  at: [data.sealed, "data.key_info.*.sealed"]
+  request: "* sys/namespaces*"
+  bao: "(nothing)"
+  in: [namespaces_seals, namespaces_keys]
+
 - why: OpenBao names the first mount in the namespace that is in the way.
   at: errors.0
   request: POST sys/mounts/team1
