@@ -29,7 +29,7 @@ def value(cluster):
 def wait_for_keys(*nodes, count=1):
     """Until each has said that it got the keys from another one."""
     wait_for("they have its keys", lambda: all(
-        node.log_file.read_text().count("this one has its keys, too") >= count for node in nodes))
+        node.log_file.read_text().count("is now unsealed on this node, too") >= count for node in nodes))
 
 
 def wait_for_wiping(*nodes):
