@@ -17,6 +17,7 @@
 #include "core/mount/mount_cache.h"
 #include "core/request/quota.h"
 #include "core/request/quota_leases.h"
+#include "core/request/quota_storage.h"
 #include "core/seal/realm_private.h"
 #include "core/seal/seal.h"
 #include "core/seal/seal_private.h"
@@ -145,6 +146,7 @@ static struct core *core_new(const struct core_options *options)
     core->audit = audit_new(core);
     core->quotas = quotas_new();
     core->lease_quotas = lease_quotas_new(core);
+    core->storage_quotas = storage_quotas_new(core);
     in_flight_init(&core->in_flight);
     core->system_mount = bare_system_mount(core);
     return core;
@@ -228,6 +230,7 @@ static void core_free(struct core *core)
     json_decref(core->options.audit);
     quotas_free(core->quotas);
     lease_quotas_free(core->lease_quotas);
+    storage_quotas_free(core->storage_quotas);
     metrics_free_routes(&core->metrics);
     in_flight_close(&core->in_flight);
     barrier_free(core->barrier);

@@ -38,6 +38,7 @@ struct core {
     struct audit *audit;
     struct quotas *quotas;
     struct lease_quotas *lease_quotas;
+    struct storage_quotas *storage_quotas;
     struct in_flight in_flight;
     struct pool *pool;       /* each mount's share of it is its own: base/pool.h */
     struct pool *login_pool; /* of logins, which anybody may ask for: they hold up nobody else */

@@ -125,7 +125,12 @@ int sys_lease_quota_list(struct request *req);
 int sys_lease_quota_read(struct request *req);
 int sys_lease_quota_write(struct request *req);
 int sys_lease_quota_delete(struct request *req);
-extern const struct field sys_quota_fields[], sys_lease_quota_fields[], sys_quota_config_fields[];
+int sys_storage_quota_list(struct request *req);
+int sys_storage_quota_read(struct request *req);
+int sys_storage_quota_write(struct request *req);
+int sys_storage_quota_delete(struct request *req);
+extern const struct field sys_quota_fields[], sys_lease_quota_fields[], sys_storage_quota_fields[],
+    sys_quota_config_fields[];
 
 /* password.c */
 int sys_password_list(struct request *req);

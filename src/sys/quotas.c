@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * quotas.c — sys/quotas: how many requests an address may make, and how many leases there may be.
+ * quotas.c — sys/quotas: how many requests an address may make, how many leases there may be, and how much a namespace
+ * may store.
  */
 #include "core/request/quota.h"
 
@@ -12,6 +13,7 @@
 #include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "core/request/quota_leases.h"
+#include "core/request/quota_storage.h"
 #include "core/request/request.h"
 #include "sys/handlers.h"
 
@@ -38,6 +40,12 @@ const struct field sys_lease_quota_fields[] = {
     {"role", FIELD_STRING, "Not supported; must be empty."},
     {"inheritable", FIELD_BOOL,
      "Whether the limit of a namespace also applies to the namespaces below it. Default: true if path is empty."},
+    {0},
+};
+
+const struct field sys_storage_quota_fields[] = {
+    {"path", FIELD_STRING, "A namespace. The limit applies to it and all namespaces below it together."},
+    {"max_bytes", FIELD_INT, "The maximum size of their data in bytes; must be greater than 0."},
     {0},
 };
 
@@ -159,17 +167,23 @@ static int check_path(struct request *req, const struct mount_table *mounts, con
     return check_role(req, mount, path);
 }
 
+static const char *trimmed_path(struct request *req)
+{
+    const char *path = field_str(req, "path", "");
+    size_t len;
+    path += strspn(path, "/");
+    for (len = strlen(path); len > 0 && path[len - 1] == '/'; len--)
+        ;
+    return arena_strndup(&req->arena, path, len);
+}
+
 /* Without slashes around it; but that of a mount or a namespace with its own. */
 static int read_path(struct request *req, const char **ret_path)
 {
     const struct namespace *namespace, *was = req->namespace;
-    const char *path = field_str(req, "path", "");
+    const char *path = trimmed_path(req);
     struct mount_table *mounts = NULL;
-    size_t len, namespace_len;
-    path += strspn(path, "/");
-    for (len = strlen(path); len > 0 && path[len - 1] == '/'; len--)
-        ;
-    path = arena_strndup(&req->arena, path, len);
+    size_t len = strlen(path), namespace_len;
     int rc = namespace_resolve(req, arena_join(&req->arena, path, "/", NULL), &namespace, &namespace_len);
     if (rc != OK)
         return rc;
@@ -186,9 +200,9 @@ static int read_path(struct request *req, const char **ret_path)
     return rc;
 }
 
-static int check_same(struct request *req, const json_t *rules, const char *name, const char *path)
+static int check_same(struct request *req, const json_t *rules, const char *name, const json_t *new_row)
 {
-    const char *role = field_str(req, "role", "");
+    const char *path = json_str(new_row, "path", ""), *role = json_str(new_row, "role", "");
     const char *other;
     json_t *row;
     json_object_foreach((json_t *)rules, other, row)
@@ -202,25 +216,38 @@ static int check_same(struct request *req, const json_t *rules, const char *name
     return OK;
 }
 
-/* Adds to the row what every rule has, and stores it; takes it over. */
-static int write_rule(struct request *req, const char *type, json_t *row)
+/* Takes over the row, which has its path. */
+static int store_rule(struct request *req, const char *type, json_t *row)
 {
-    const char *name = capture(req, "name"), *path = NULL;
-    json_t *record = NULL;
+    const char *name = capture(req, "name");
+    json_t *record;
     request_own(req, row);
-    int rc = read_path(req, &path);
-    if (rc == OK)
-        rc = load(req, &record);
-    json_t *rules = json_object_get(record, type);
-    if (rc == OK)
-        rc = check_same(req, rules, name, path);
+    int rc = load(req, &record);
     if (rc != OK)
         return rc;
+    if (json_object_get(record, type) == NULL)
+        json_object_set_new(record, type, json_object());
+    json_t *rules = json_object_get(record, type);
+    rc = check_same(req, rules, name, row);
+    if (rc != OK)
+        return rc;
+    json_object_set(rules, name, row);
+    return quota_record_store(req, record);
+}
+
+/* Adds to the row what the rules for requests and for leases have, and stores it; takes it over. */
+static int write_rule(struct request *req, const char *type, json_t *row)
+{
+    const char *path = NULL;
+    int rc = read_path(req, &path);
+    if (rc != OK) {
+        json_decref(row);
+        return rc;
+    }
     json_object_set_new(row, "path", json_string(path));
     json_object_set_new(row, "inheritable", json_boolean(field_bool(req, "inheritable", path[0] == '\0')));
     json_object_set_new(row, "role", json_string(field_str(req, "role", "")));
-    json_object_set(rules, name, row);
-    return quota_record_store(req, record);
+    return store_rule(req, type, row);
 }
 
 /* ---- How many requests ---- */
@@ -304,4 +331,51 @@ int sys_lease_quota_write(struct request *req)
 int sys_lease_quota_delete(struct request *req)
 {
     return delete_rule(req, LEASES);
+}
+
+/* ---- How many bytes ---- */
+
+#define STORAGE "storage"
+
+int sys_storage_quota_list(struct request *req)
+{
+    return list_rules(req, STORAGE);
+}
+
+int sys_storage_quota_read(struct request *req)
+{
+    json_t *data;
+    int rc = read_rule(req, STORAGE, &data);
+    if (rc != OK)
+        return rc;
+    int64_t used = storage_quota_used(req, json_str(data, "path", ""));
+    json_object_set_new(data, "used_bytes", used >= 0 ? json_integer(used) : json_null());
+    reply_data(req, data);
+    return OK;
+}
+
+static int read_namespace(struct request *req, const char **ret_path)
+{
+    const struct namespace *namespace;
+    const char *path = arena_join(&req->arena, trimmed_path(req), "/", NULL);
+    size_t len;
+    int rc = namespace_resolve(req, path, &namespace, &len);
+    if (rc == OK && path[len] != '\0')
+        return fail(req, ERR_INVALID, "'path' must be an existing namespace");
+    *ret_path = path;
+    return rc;
+}
+
+int sys_storage_quota_write(struct request *req)
+{
+    int64_t max = field_int(req, "max_bytes", 0);
+    const char *path = NULL;
+    int rc = max > 0 ? read_namespace(req, &path) : fail(req, ERR_INVALID, "'max_bytes' must be greater than 0");
+    return rc == OK ? store_rule(req, STORAGE, json_pack("{s:s, s:I}", "path", path, "max_bytes", (json_int_t)max))
+                    : rc;
+}
+
+int sys_storage_quota_delete(struct request *req)
+{
+    return delete_rule(req, STORAGE);
 }

@@ -397,6 +397,12 @@ static const struct route routes[] = {
     {"quotas/lease-count/:name", OP_UPDATE, sys_lease_quota_write, 0, "Limit the number of leases.",
      sys_lease_quota_fields, NULL},
     {"quotas/lease-count/:name", OP_DELETE, sys_lease_quota_delete, 0, "Delete a lease limit.", NULL, NULL},
+    {"quotas/storage/", OP_LIST, sys_storage_quota_list, 0, "List the storage quotas.", NULL, NULL},
+    {"quotas/storage/:name", OP_READ, sys_storage_quota_read, 0, "Read a storage quota and how much of it is used.",
+     NULL, NULL},
+    {"quotas/storage/:name", OP_UPDATE, sys_storage_quota_write, 0, "Limit how much data a namespace may store.",
+     sys_storage_quota_fields, NULL},
+    {"quotas/storage/:name", OP_DELETE, sys_storage_quota_delete, 0, "Delete a storage quota.", NULL, NULL},
 
     {"tools/random", OP_UPDATE, tools_random, 0, "Generate random bytes.", tools_random_fields, NULL},
     {"tools/random/:urlbytes", OP_UPDATE, tools_random, 0, "Generate a given number of random bytes.",

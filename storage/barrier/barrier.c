@@ -175,6 +175,11 @@ static void next_nonce(struct barrier_nonces *nonces, unsigned char ret_nonce[AE
         ; /* the carry */
 }
 
+size_t barrier_stored_size(const char *name, size_t len)
+{
+    return VALUE_MIN + strlen(name) + len;
+}
+
 int barrier_encrypt_next(struct barrier *barrier, struct barrier_nonces *nonces,
                          const unsigned char key[STORE_KEY_SIZE], const char *name, const void *data, size_t len,
                          struct buf *ret)

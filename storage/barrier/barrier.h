@@ -86,6 +86,8 @@ int barrier_dir_key(struct barrier *barrier, const char *dir, unsigned char ret_
 int barrier_path_key(struct barrier *barrier, const char *path, size_t dir_len, size_t name_len,
                      const unsigned char *known_dir, unsigned char ret_key[STORE_KEY_SIZE]) MUST_CHECK;
 
+/* How long the stored form of so many bytes is. */
+size_t barrier_stored_size(const char *name, size_t len);
 /*
  * Appends the stored form to ret. ERR_SEALED; ERR_INVALID for a name that is too long; ERR_TOO_LARGE for data beyond
  * STORE_VALUE_MAX; ERR_UNAVAILABLE when the term's key has encrypted all it may.

@@ -106,6 +106,10 @@ int txn_names(struct txn *txn, const char *dir, struct names *names) MUST_CHECK;
 /* Adds only the directories among them; ret_others: how many records there are besides. */
 int txn_dirs(struct txn *txn, const char *dir, struct names *dirs, size_t *ret_others) MUST_CHECK;
 
+/* Adds the directories among them to dirs, and to bytes what all of them take in the snapshot, as txn_growth() counts.
+ */
+int txn_add_size(struct txn *txn, const char *dir, struct names *dirs, int64_t *bytes) MUST_CHECK;
+
 /*
  * Whether there is anything in a directory ("a/b/", not ""). The transaction relies on just that, and not on what is
  * there: who adds to a directory that exists, or takes from it, does not disturb it.
@@ -155,6 +159,7 @@ bool txn_has_writes(const struct txn *txn);
 struct txn_growth {
     int64_t records; /* more than before; directories are not counted */
     int64_t bytes;   /* of values, about */
+    int64_t stored;  /* of keys and values as they are stored, directories too */
 };
 struct txn_growth txn_growth(const struct txn *txn);
 /* What it has in memory, about. Cheap. */

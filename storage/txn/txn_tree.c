@@ -14,6 +14,7 @@ struct scan {
     struct names *names;
     size_t stop_at;  /* end when there are so many; 0: never */
     size_t *others;  /* not NULL: counts what is no directory, instead of adding it */
+    int64_t bytes;   /* of the records that were met */
     struct buf name; /* decrypted last */
 };
 
@@ -48,6 +49,7 @@ static int visit_record(void *arg, const unsigned char *key, const void *value, 
     if (rc != OK)
         return rc;
     add_name(scan, buf_str(&scan->name));
+    scan->bytes += (int64_t)(STORE_KEY_SIZE + len);
     return is_enough(scan) ? ERR_BUSY : OK; /* ends the scan */
 }
 
@@ -93,6 +95,14 @@ int txn_dirs(struct txn *txn, const char *dir, struct names *dirs, size_t *ret_o
 {
     *ret_others = 0;
     return collect(&(struct scan){.txn = txn, .dir = dir, .names = dirs, .others = ret_others});
+}
+
+int txn_add_size(struct txn *txn, const char *dir, struct names *dirs, int64_t *bytes)
+{
+    struct scan scan = {.txn = txn, .dir = dir, .names = dirs, .others = &(size_t){0}};
+    int rc = collect(&scan);
+    *bytes += scan.bytes;
+    return rc;
 }
 
 /* Takes over the names, and gives them as they are. */

@@ -261,12 +261,22 @@ void txn_count_last(struct txn *txn, uint64_t what)
         txn->last->counted_as = what;
 }
 
+static int64_t stored_growth(const struct write *write)
+{
+    size_t before = write->existed && write->kind != WRITE_NOTHING ? STORE_KEY_SIZE + write->old_len : 0;
+    size_t after = write->kind == WRITE_PUT         ? STORE_KEY_SIZE + barrier_stored_size(write->name, write->len)
+                   : write->kind == WRITE_PUT_CLEAR ? STORE_KEY_SIZE + write->len
+                                                    : 0;
+    return (int64_t)after - (int64_t)before;
+}
+
 struct txn_growth txn_growth(const struct txn *txn)
 {
     struct txn_growth growth = {0};
     for (size_t i = 0; i < txn->n_writes; i++) {
         const struct write *write = txn->writes[i];
         bool is_put = write->kind == WRITE_PUT || write->kind == WRITE_PUT_CLEAR;
+        growth.stored += stored_growth(write);
         if (is_put && write->data == NULL) /* a directory's marker */
             continue;
         growth.records += is_put - (write->existed && write->kind != WRITE_NOTHING);

@@ -14,6 +14,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/field.h"
 #include "core/request/quota_leases.h"
+#include "core/request/quota_storage.h"
 #include "core/request/request_private.h"
 #include "storage/txn/txn.h"
 
@@ -112,7 +113,8 @@ int quota_record_move(struct request *req, const char *from, const char *to)
         return rc;
     bool has_rates = move_rules(json_object_get(record, "rate-limit"), from, to);
     bool has_counts = move_rules(json_object_get(record, "lease-count"), from, to);
-    if (has_rates || has_counts)
+    bool has_sizes = move_rules(json_object_get(record, "storage"), from, to);
+    if (has_rates || has_counts || has_sizes)
         rc = quota_record_store(req, record);
     json_decref(record);
     return rc;
@@ -158,6 +160,7 @@ int quotas_sync(struct core *core, struct txn *txn, bool is_new_leader)
     if (txn_index(txn) >= quotas->index) { /* else another change was quicker, and newer */
         set_rules(quotas, record);
         lease_quotas_sync(core->lease_quotas, json_map_at(record, "lease-count"), is_new_leader);
+        storage_quotas_sync(core->storage_quotas, json_map_at(record, "storage"), is_new_leader);
         quotas->index = txn_index(txn);
     }
     pthread_rwlock_unlock(&quotas->lock);

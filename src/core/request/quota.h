@@ -21,7 +21,8 @@
 struct quotas; /* the rules as this node applies them */
 struct quotas *quotas_new(void);
 void quotas_free(struct quotas *quotas);
-/* Brings all rules, those of quota_leases.h too, in line with the stored ones. Called when audit_sync() is. */
+/* Brings all rules, those of quota_leases.h and quota_storage.h too, in line with the stored ones. Called when
+ * audit_sync() is. */
 int quotas_sync(struct core *core, struct txn *txn, bool is_new_leader) MUST_CHECK;
 /* After a request's commit: if it has changed them, they hold from now on. */
 void quotas_take_over(struct request *req);
@@ -29,8 +30,8 @@ void quotas_take_over(struct request *req);
 void quotas_follow(struct core *core);
 
 /*
- * The stored record, an object with "config", and the rules of each type by name, "rate-limit" and "lease-count"; a new
- * reference, which may be changed.
+ * The stored record, an object with "config", and the rules of each type by name, "rate-limit", "lease-count" and, once
+ * there was one, "storage"; a new reference, which may be changed.
  */
 int quota_record_load(struct txn *txn, json_t **ret_record) MUST_CHECK;
 int quota_record_store(struct request *req, const json_t *record) MUST_CHECK;

@@ -134,12 +134,13 @@ struct request {
     json_t *given_once; /* what a handler got outside for a code that is good once, for when it starts over */
     int commit_rc;
     bool is_committing;
-    bool has_committed;  /* the handler has committed something in its middle */
-    bool is_taken_on;    /* counted among those that end before leadership is handed over */
-    bool is_handled;     /* the handler was run */
-    bool may_be_durable; /* what it writes may be in the log */
-    bool expiry_changed; /* something ends sooner than the worker may know */
-    json_t **owned;      /* references that go when the transaction goes */
+    int64_t stored_bytes; /* what that commit was counted with by quota_storage.h */
+    bool has_committed;   /* the handler has committed something in its middle */
+    bool is_taken_on;     /* counted among those that end before leadership is handed over */
+    bool is_handled;      /* the handler was run */
+    bool may_be_durable;  /* what it writes may be in the log */
+    bool expiry_changed;  /* something ends sooner than the worker may know */
+    json_t **owned;       /* references that go when the transaction goes */
     size_t n_owned;
     bool is_audited;             /* the request entry was written */
     bool is_counted;             /* by a quota */

@@ -11,6 +11,7 @@
 #include "core/core_private.h"
 #include "core/mfa/mfa.h"
 #include "core/request/quota.h"
+#include "core/request/quota_storage.h"
 #include "core/request/request_private.h"
 #include "core/token/lockout.h"
 #include "core/token/token.h"
@@ -109,6 +110,7 @@ enum step_result step_commit(struct request *req)
     }
     rc = txn_seal(req->txn, &batch, &err);
     if (rc != OK) {
+        storage_quota_end(req, false);
         req->err = err;
         req->rc = rc;
         return NEXT;
@@ -126,6 +128,7 @@ static enum step_result take_commit_result(struct request *req)
 {
     req->is_committing = false;
     int rc = req->commit_rc;
+    storage_quota_end(req, rc == OK);
     if (rc == ERR_CONFLICT || rc == ERR_NOTLEADER || rc == ERR_NOSPACE)
         req->may_be_durable = false;
     if (rc == ERR_CONFLICT && !req->has_committed)

@@ -65,7 +65,10 @@ int request_follow_subject(struct request *req) MUST_CHECK;
 
 /* request_run.c: a new snapshot, to read and write what is of the request's namespace. */
 int request_begin_txn(struct request *req) MUST_CHECK;
-/* ERR_NOSPACE when the request would make the store grow and there is little room on the disk. */
+/*
+ * Before a commit that would make the store grow: ERR_NOSPACE when there is little room on the disk, ERR_BUSY beyond a
+ * quota. Else it is counted: storage_quota_end() must follow.
+ */
 int request_check_room(struct request *req);
 /* list_filter.c: leaves out what the asker may not see, where his policies want that. Else they cost nothing. */
 int list_filter_names(struct request *req, struct names *names) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "core/core_private.h"
 #include "core/namespace/namespace.h"
+#include "core/request/quota_storage.h"
 #include "core/request/request_private.h"
 
 int request_still_leading(struct request *req)
@@ -34,10 +35,9 @@ int request_begin_txn(struct request *req)
 
 #define GROWTH_MAX 4096 /* bytes that a change of what is there may add while there is little room */
 
-int request_check_room(struct request *req)
+static int check_disk(struct request *req)
 {
-    bool is_freeing = req->operation == OP_DELETE || has_flag(req, ROUTE_FREES);
-    if (req->is_internal || is_freeing || cluster_room(req->core->cluster) == CLUSTER_ROOM_ENOUGH)
+    if (cluster_room(req->core->cluster) == CLUSTER_ROOM_ENOUGH)
         return OK;
     struct txn_growth growth = txn_growth(req->txn);
     if (growth.records <= 0 && growth.bytes <= GROWTH_MAX)
@@ -45,6 +45,16 @@ int request_check_room(struct request *req)
     return fail(
         req, ERR_NOSPACE,
         "the disk of this node is nearly full: requests that add data are refused until there is more free space");
+}
+
+/* No quota keeps a failed login from being counted, or a handler from noting what it has done outside. */
+int request_check_room(struct request *req)
+{
+    if (req->is_internal)
+        return OK;
+    bool is_freeing = req->operation == OP_DELETE || has_flag(req, ROUTE_FREES);
+    int rc = is_freeing ? OK : check_disk(req);
+    return rc == OK ? storage_quota_take(req, !is_freeing && req->rc == OK && !req->has_committed) : rc;
 }
 
 static int commit_and_wait(struct request *req)
@@ -63,6 +73,7 @@ int request_commit(struct request *req)
         if ((rc = request_check_room(req)) != OK)
             return rc;
         rc = commit_and_wait(req);
+        storage_quota_end(req, rc == OK);
         if (rc != OK)
             return rc;
         req->has_committed = true;

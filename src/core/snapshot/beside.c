@@ -12,6 +12,7 @@
 #include "core/mount/mount_cache.h"
 #include "core/request/quota.h"
 #include "core/request/quota_leases.h"
+#include "core/request/quota_storage.h"
 #include "core/request/request_private.h"
 #include "core/snapshot/snapshot_private.h"
 #include "storage/txn/batch.h"
@@ -52,6 +53,7 @@ static struct core *core_for(const struct core *core, struct store *store)
     own->store = store;
     own->quotas = quotas_new();
     own->lease_quotas = lease_quotas_new(own);
+    own->storage_quotas = storage_quotas_new(own);
     in_flight_init(&own->in_flight);
     pthread_mutex_init(&own->mutex, NULL);
     own->mount_cache = mount_cache_new();
@@ -64,6 +66,7 @@ static void core_for_free(struct core *own)
         return;
     quotas_free(own->quotas);
     lease_quotas_free(own->lease_quotas);
+    storage_quotas_free(own->storage_quotas);
     in_flight_close(&own->in_flight);
     mount_cache_free(own->mount_cache);
     store_close(own->store);
