@@ -109,7 +109,7 @@ static void on_done(struct request *req)
 {
     struct front *front = req->front;
     if (req->token != NULL && req->inline_login == NULL)
-        http_call_is_known(front->call);
+        http_call_is_known(front->call, request_tenant(req));
     if (should_forward(req, front)) {
         forward_call(front->gateway->forward, front->call, req->opened);
     } else {

@@ -111,8 +111,11 @@ struct http_reply {
 
 /* Answers, from any thread, exactly once. The call is gone afterwards. */
 void http_reply(struct http_call *call, const struct http_reply *reply);
-/* The token that it came with is a good one: whoever has it takes turns with others by himself. Before the reply. */
-void http_call_is_known(struct http_call *call);
+/*
+ * The token that it came with is a good one: whoever has it takes turns with others by himself, within his tenant
+ * (turns_tenant()). Before the reply.
+ */
+void http_call_is_known(struct http_call *call, uint64_t tenant);
 /* The reply may take an hour, not just max_request_ms. On the call's thread. */
 void http_take_time(struct http_call *call);
 /* Runs fn(arg) soon on the thread that the call belongs to; from any thread. */

@@ -167,7 +167,7 @@ static uint64_t token_of(const struct http_call *call)
     const char *token = http_call_header(call, "x-vault-token");
     if (token == NULL)
         token = http_call_header(call, "authorization");
-    return token != NULL ? turns_client(token) : 0;
+    return token != NULL ? (uint32_t)turns_client(token) : 0;
 }
 
 /* Whoever asks only whether the server is well does not wait for anybody: it would be taken for ill. */
@@ -344,9 +344,10 @@ void http_reply(struct http_call *pub, const struct http_reply *reply)
         worker_send(call->worker, &call->answered);
 }
 
-void http_call_is_known(struct http_call *pub)
+void http_call_is_known(struct http_call *pub, uint64_t tenant)
 {
-    H2O_STRUCT_FROM_MEMBER(struct call, pub, pub)->is_known = true;
+    struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
+    call->known = tenant | call->token;
 }
 
 void http_take_time(struct http_call *pub)

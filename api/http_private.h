@@ -153,7 +153,7 @@ struct call {
     size_t n_added;
     bool takes_time;
     uint64_t token;  /* that it came with, as turns_client() has it; 0: none */
-    bool is_known;   /* that token is a good one */
+    uint64_t known;  /* the same with its tenant, if that token is a good one; else 0 */
     uint64_t client; /* who takes turns with others for it */
     struct message arrived, answered;
 };

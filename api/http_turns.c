@@ -15,14 +15,15 @@
 
 uint64_t turns_client_of(const struct worker *worker, const struct call *call)
 {
-    bool is_known = call->token != 0 && worker->known[call->token % HTTP_KNOWN_TOKENS] == call->token;
-    return is_known ? call->token : turns_client(call->pub.remote_addr);
+    uint64_t known = worker->known[call->token % HTTP_KNOWN_TOKENS];
+    return call->token != 0 && known - TURNS_TENANT_OF(known) == call->token ? known
+                                                                             : turns_client(call->pub.remote_addr);
 }
 
 void worker_know(struct worker *worker, const struct call *call)
 {
-    if (call->is_known)
-        worker->known[call->token % HTTP_KNOWN_TOKENS] = call->token;
+    if (call->known != 0)
+        worker->known[call->token % HTTP_KNOWN_TOKENS] = call->known;
 }
 
 void worker_do(struct worker *worker, struct message *message, uint64_t client)

@@ -12,7 +12,8 @@
 
 #include "base/turns.h"
 
-#define NICENESS 5 /* a third of the processor, beside a thread of another pool that wants all of it, too */
+#define TENANT_TIMES 3 /* a tenant has fewer threads than so many times those that it leaves free */
+#define NICENESS     5 /* a third of the processor, beside a thread of another pool that wants all of it, too */
 
 struct job {
     struct turn turn; /* first: a turn is its job */
@@ -20,10 +21,17 @@ struct job {
     void *arg;
 };
 
+/* What the lines of one tenant have together. */
+struct tenant {
+    uint64_t id;
+    int n_lines, n_running;
+};
+
 /* Somebody's work, as long as there is any. */
 struct line {
     TAILQ_ENTRY(line) link;
     char *whose; /* or NULL */
+    struct tenant *tenant;
     struct turns jobs;
     int n_running;
 };
@@ -76,14 +84,32 @@ static struct line *line_find(struct pool *pool, const char *whose)
     return line;
 }
 
+static struct tenant *tenant_join(struct pool *pool, uint64_t id)
+{
+    struct line *line = TAILQ_FIRST(&pool->lines);
+    while (line != NULL && line->tenant->id != id)
+        line = TAILQ_NEXT(line, link);
+    struct tenant *tenant = line != NULL ? line->tenant : must_have(calloc(1, sizeof *tenant));
+    tenant->id = id;
+    tenant->n_lines++;
+    return tenant;
+}
+
 static struct line *line_new(struct pool *pool, const char *whose)
 {
     struct line *line = calloc(1, sizeof *line);
     if (line == NULL || (whose != NULL && (line->whose = strdup(whose)) == NULL))
         abort();
+    line->tenant = tenant_join(pool, TURNS_TENANT_OF(turns_client(whose)));
     turns_init(&line->jobs);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
     return line;
+}
+
+static bool may_have_thread(const struct line *line, int n_free)
+{
+    bool is_tenants = line->tenant->id == 0 || line->tenant->n_running < TENANT_TIMES * n_free;
+    return line->whose == NULL || (line->n_running < n_free && is_tenants);
 }
 
 /* The one whose turn it is; NULL when nothing waits that may have a thread. */
@@ -93,7 +119,7 @@ static struct line *line_next(struct pool *pool)
     struct line *line;
     TAILQ_FOREACH(line, &pool->lines, link)
     {
-        if (line->jobs.n > 0 && (line->whose == NULL || line->n_running < n_free))
+        if (line->jobs.n > 0 && may_have_thread(line, n_free))
             break;
     }
     return line;
@@ -102,6 +128,7 @@ static struct line *line_next(struct pool *pool)
 static struct job *line_begin(struct pool *pool, struct line *line)
 {
     line->n_running++;
+    line->tenant->n_running++;
     pool->n_running++;
     TAILQ_REMOVE(&pool->lines, line, link);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
@@ -111,9 +138,12 @@ static struct job *line_begin(struct pool *pool, struct line *line)
 static void line_end(struct pool *pool, struct line *line)
 {
     pool->n_running--;
+    line->tenant->n_running--;
     if (--line->n_running > 0 || line->jobs.n > 0)
         return;
     TAILQ_REMOVE(&pool->lines, line, link);
+    if (--line->tenant->n_lines == 0)
+        free(line->tenant);
     free(line->whose);
     free(line);
 }

@@ -4,6 +4,7 @@
  *
  * Work has a text that says whose it is, or none (NULL). What is somebody's gets a thread only while he has fewer than
  * he leaves free: so one whose work hangs takes half of them, two take two thirds, and some are left for the next.
+ * All who are of one tenant (turns.h) take three quarters at most.
  */
 #ifndef COFFER_BASE_POOL_H
 #define COFFER_BASE_POOL_H

@@ -4,15 +4,17 @@
 #include <pthread.h>
 #include <search.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/secret.h"
 
-/* A client, as long as something of his waits. */
+/* A client or a tenant, as long as something of theirs waits. */
 struct turns_line {
     uint64_t client; /* first: what the tree compares */
     TAILQ_ENTRY(turns_line) link;
-    STAILQ_HEAD(, turn) turns;
+    struct turns_lines clients; /* of a tenant */
+    STAILQ_HEAD(, turn) turns;  /* of a client */
     size_t n;
 };
 
@@ -25,16 +27,28 @@ static void choose_seed(void)
     random_bytes(&seed, sizeof seed);
 }
 
-uint64_t turns_client(const char *text)
+/* Never 0. */
+static uint32_t hash_of(const char *text, size_t len)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, choose_seed);
     uint64_t hash = seed;
-    for (; text != NULL && *text != '\0'; text++) {
-        hash = (hash ^ (unsigned char)*text) * 0x9e3779b97f4a7c15u;
+    for (size_t i = 0; i < len; i++) {
+        hash = (hash ^ (unsigned char)text[i]) * 0x9e3779b97f4a7c15u;
         hash ^= hash >> 29;
     }
-    return hash;
+    return (uint32_t)hash != 0 ? (uint32_t)hash : 1;
+}
+
+uint64_t turns_tenant(const char *name, size_t len)
+{
+    return len > 0 ? (uint64_t)hash_of(name, len) << 32 : 0;
+}
+
+uint64_t turns_client(const char *text)
+{
+    const char *of = text != NULL ? strchr(text, TURNS_OF[0]) : NULL;
+    return (of != NULL ? turns_tenant(text, (size_t)(of - text)) : 0) | hash_of(text, text != NULL ? strlen(text) : 0);
 }
 
 static int compare(const void *a, const void *b)
@@ -54,63 +68,69 @@ static struct turns_line *find(const struct turns *turns, uint64_t client)
 void turns_init(struct turns *turns)
 {
     *turns = (struct turns){.n = 0};
-    TAILQ_INIT(&turns->lines);
-}
-
-static void line_free(struct turns *turns, struct turns_line *line)
-{
-    TAILQ_REMOVE(&turns->lines, line, link);
-    (void)tdelete(line, &turns->by_client, compare);
-    free(line);
+    TAILQ_INIT(&turns->tenants);
 }
 
 void turns_close(struct turns *turns)
 {
-    while (!TAILQ_EMPTY(&turns->lines))
-        line_free(turns, TAILQ_FIRST(&turns->lines));
-    turns->n = 0;
+    while (turns->n > 0)
+        (void)turns_take(turns);
 }
 
-static struct turns_line *line_new(struct turns *turns, uint64_t client)
+/* The line of a client or a tenant, which has one thing more from now on. A new one stands last. */
+static struct turns_line *join_line(struct turns *turns, struct turns_lines *lines, uint64_t whose)
 {
-    struct turns_line *line = must_have(calloc(1, sizeof *line));
-    line->client = client;
-    STAILQ_INIT(&line->turns);
-    TAILQ_INSERT_TAIL(&turns->lines, line, link);
-    must_have(tsearch(line, &turns->by_client, compare));
+    struct turns_line *line = find(turns, whose);
+    if (line == NULL) {
+        line = must_have(calloc(1, sizeof *line));
+        line->client = whose;
+        TAILQ_INIT(&line->clients);
+        STAILQ_INIT(&line->turns);
+        TAILQ_INSERT_TAIL(lines, line, link);
+        must_have(tsearch(line, &turns->by_client, compare));
+    }
+    line->n++;
     return line;
+}
+
+/* It has had its turn: it stands last, or goes if nothing of it is left. */
+static void leave_line(struct turns *turns, struct turns_lines *lines, struct turns_line *line)
+{
+    TAILQ_REMOVE(lines, line, link);
+    if (--line->n > 0) {
+        TAILQ_INSERT_TAIL(lines, line, link);
+        return;
+    }
+    (void)tdelete(line, &turns->by_client, compare);
+    free(line);
 }
 
 void turns_add(struct turns *turns, uint64_t client, struct turn *turn)
 {
-    struct turns_line *line = find(turns, client);
-    if (line == NULL)
-        line = line_new(turns, client);
+    client |= client == TURNS_TENANT_OF(client); /* that would be the tenant's own line */
+    struct turns_line *tenant = join_line(turns, &turns->tenants, TURNS_TENANT_OF(client));
+    struct turns_line *line = join_line(turns, &tenant->clients, client);
     STAILQ_INSERT_TAIL(&line->turns, turn, link);
-    line->n++;
     turns->n++;
 }
 
 struct turn *turns_first(const struct turns *turns)
 {
-    const struct turns_line *line = TAILQ_FIRST(&turns->lines);
-    return line != NULL ? STAILQ_FIRST(&line->turns) : NULL;
+    const struct turns_line *tenant = TAILQ_FIRST(&turns->tenants);
+    return tenant != NULL ? STAILQ_FIRST(&TAILQ_FIRST(&tenant->clients)->turns) : NULL;
 }
 
 struct turn *turns_take(struct turns *turns)
 {
-    struct turns_line *line = TAILQ_FIRST(&turns->lines);
-    if (line == NULL)
+    struct turns_line *tenant = TAILQ_FIRST(&turns->tenants);
+    if (tenant == NULL)
         return NULL;
+    struct turns_line *line = TAILQ_FIRST(&tenant->clients);
     struct turn *turn = STAILQ_FIRST(&line->turns);
     STAILQ_REMOVE_HEAD(&line->turns, link);
+    leave_line(turns, &tenant->clients, line);
+    leave_line(turns, &turns->tenants, tenant);
     turns->n--;
-    if (--line->n == 0) {
-        line_free(turns, line);
-    } else {
-        TAILQ_REMOVE(&turns->lines, line, link);
-        TAILQ_INSERT_TAIL(&turns->lines, line, link);
-    }
     return turn;
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * turns.h — a queue that is served in turn: one thing of each client, then the next of each. Whoever brings a thousand
- * waits for them himself, and nobody else does.
+ * waits for them himself, and nobody else does. Clients of one tenant share one turn among the tenants, so to come as a
+ * thousand clients is of no use either; all who have no tenant share one, too.
  *
  * What waits has a struct turn in it; the queue owns nothing of it. Used by several threads, it needs a lock of theirs.
  */
@@ -19,13 +20,20 @@ struct turn {
 
 struct turns_line;
 struct turns {
-    TAILQ_HEAD(, turns_line) lines; /* of those who wait; whose turn it is stands first */
+    TAILQ_HEAD(turns_lines, turns_line) tenants; /* of those who wait; whose turn it is stands first */
     void *by_client;
     size_t n; /* things that wait */
 };
 
-/* A client, by whatever text tells him from others; NULL: nobody in particular. Nobody can choose one of another's. */
+/*
+ * A client, by whatever text tells him from others; NULL: nobody in particular. Nobody can choose one of another's. The
+ * text of one who has a tenant begins with its name and TURNS_OF.
+ */
 uint64_t turns_client(const char *text);
+#define TURNS_OF "\n"
+/* The same in two parts: a client is turns_tenant(…) | turns_client(…). 0 for none, whose name is empty. */
+uint64_t turns_tenant(const char *name, size_t len);
+#define TURNS_TENANT_OF(client) ((client) & ~(uint64_t)UINT32_MAX)
 
 void turns_init(struct turns *turns);
 /* What is still in it stays its owner's. */

@@ -49,6 +49,30 @@ def test_what_takes_long_is_done_in_turn_for_each_client(slow, path, body):
     assert done <= MANY * 3 / 4
 
 
+def tenants_clients(node, name, count):
+    """Each with a token of its own, in a namespace of its own below the tenant's."""
+    node.root.write(f"sys/namespaces/{name}").ok(200)
+    for number in range(count):
+        node.root.within(name).write(f"sys/namespaces/n{number}").ok(200)
+        below = node.root.within(f"{name}/n{number}")
+        yield node.client(below.write("auth/token/create", policies=["default"]).ok(200).auth["client_token"]).within(below.namespace)
+
+
+def test_a_tenant_with_many_tokens_and_namespaces_does_not_make_another_wait_for_all_of_them(nodes):
+    node = nodes.node(env={"COFFER_FAILPOINTS": "request.long=sleep:300"})
+    node.start()
+    many, [one] = list(tenants_clients(node.ready(), "large", MANY)), tenants_clients(node, "small", 1)
+    path, body = "sys/tools/hash", {"input": "A" * 100_000}
+    with concurrent.futures.ThreadPoolExecutor(MANY) as pool:
+        theirs = [pool.submit(client.write, path, **body) for client in many]
+        wait_for("all are there", lambda: len(node.root.read("sys/in-flight-req").ok(200).json) + sum(a.done() for a in theirs) > MANY)
+        one.write(path, **body).ok(200)
+        done = sum(answer.done() for answer in theirs)
+        for answer in theirs:
+            answer.result().ok(200)
+    assert done <= MANY * 3 / 4
+
+
 def test_who_has_many_connections_is_served_in_turn_with_who_has_one(slow):
     def request(client):
         return f"GET /v1/auth/token/lookup-self HTTP/1.1\r\nHost: x\r\nX-Vault-Token: {client.token}\r\n\r\n".encode()

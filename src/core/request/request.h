@@ -209,6 +209,9 @@ void request_free(struct request *req);
 /* Hands a reference to the request, which drops it when its transaction ends: for what points into JSON. */
 void request_own(struct request *req, json_t *value);
 
+/* Whose its token is, as turns_tenant() has it. */
+uint64_t request_tenant(const struct request *req);
+
 /* Runs the pipeline; `done` is called now or later, exactly once. */
 void request_start(struct request *req);
 /* Goes on with the step that is next: for `resume`. */

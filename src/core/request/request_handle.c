@@ -125,7 +125,7 @@ static bool is_for_strangers(const struct request *req)
 static enum step_result handle_elsewhere(struct request *req)
 {
     struct core *core = req->core;
-    const char *whose = req->mount->uuid;
+    const char *whose = request_of_tenant(req, req->namespace, req->mount->uuid);
     struct pool *pool = core->pool;
     req->client = request_client(req);
     if (is_for_strangers(req)) {

@@ -33,13 +33,32 @@ static const char *network_of(struct request *req, const char *address)
     return arena_strdup(&req->arena, inet_ntop(AF_INET6, &v6, network, sizeof network));
 }
 
+/* A tenant is a namespace at the top with all below it: more of those can be had for the asking. */
+static size_t tenant_length(const struct namespace *namespace)
+{
+    return strcspn(namespace->path, "/");
+}
+
+const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text)
+{
+    if (namespace_is_top(namespace))
+        return arena_strdup(&req->arena, text);
+    return arena_join(&req->arena, arena_strndup(&req->arena, namespace->path, tenant_length(namespace)), TURNS_OF,
+                      text, NULL);
+}
+
+uint64_t request_tenant(const struct request *req)
+{
+    return req->token != NULL ? turns_tenant(req->token->namespace->path, tenant_length(req->token->namespace)) : 0;
+}
+
 /* With all tokens of an entity one is one client, and so are all who come from an address without a good one. */
 const char *request_client(struct request *req)
 {
     const struct token *token = req->token;
     if (token == NULL)
         return network_of(req, req->remote_addr);
-    return arena_strdup(&req->arena, token->entity_id[0] != '\0' ? token->entity_id : token->hash);
+    return request_of_tenant(req, token->namespace, token->entity_id[0] != '\0' ? token->entity_id : token->hash);
 }
 
 /* ---- Where it goes on ---- */
@@ -84,7 +103,7 @@ static void choose_threads(struct request *req)
     req->client = request_client(req);
     if (req->waits_outside) {
         req->long_pool = is_strangers ? core->login_pool : core->pool;
-        req->long_for = arena_strdup(&req->arena, req->mount->uuid);
+        req->long_for = request_of_tenant(req, req->namespace, req->mount->uuid);
     } else {
         req->long_pool = is_strangers ? core->strangers_pool : req->takes_time ? core->work_pool : core->long_pool;
         req->long_for = req->client;
@@ -114,7 +133,7 @@ static atomic_uint_least64_t long_lists[LISTS]; /* which, and in the lowest 16 b
 
 static uint64_t mark_of(const struct request *req)
 {
-    return (turns_client(req->path) & ~(uint64_t)UINT16_MAX) | (uint16_t)(clock_steady_ms() / 1000);
+    return (uint64_t)(uint32_t)turns_client(req->path) << 16 | (uint16_t)(clock_steady_ms() / 1000);
 }
 
 void request_note_long(const struct request *req)

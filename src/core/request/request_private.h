@@ -59,6 +59,8 @@ int request_check_values(struct request *req, size_t n);
 int request_check_queue(struct request *req, struct pool *pool, const char *whose);
 /* Who takes turns with others for this request: an entity, a token, or an address. Of the arena. */
 const char *request_client(struct request *req);
+/* A client or a mount of a namespace, as base/turns.h names those of a tenant. Of the arena. */
+const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text);
 
 /* request_namespace.c: once its caller is known: into the namespace of the token or lease that it is about. */
 int request_follow_subject(struct request *req) MUST_CHECK;

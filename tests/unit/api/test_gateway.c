@@ -42,6 +42,12 @@ struct request *request_new(struct core *core)
     return req;
 }
 
+uint64_t request_tenant(const struct request *req)
+{
+    (void)req;
+    return 0;
+}
+
 void request_free(struct request *req)
 {
     json_decref(req->data);

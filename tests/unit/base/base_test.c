@@ -505,6 +505,46 @@ static void nobody_takes_all_threads_of_a_pool(void **state)
     pool_free(pool);
 }
 
+static void a_tenant_has_one_turn_however_many_clients_it_has(void **state)
+{
+    (void)state;
+    struct turns turns;
+    struct turn theirs[100], others[2];
+    char name[32];
+    turns_init(&turns);
+    for (int i = 0; i < 100; i++) {
+        snprintf(name, sizeof name, "many" TURNS_OF "%d", i / 2);
+        turns_add(&turns, turns_client(name), &theirs[i]);
+    }
+    turns_add(&turns, turns_client("one" TURNS_OF "0"), &others[0]);
+    turns_add(&turns, turns_client("0"), &others[1]);
+    struct turn *expected[] = {&theirs[0], &others[0], &others[1], &theirs[2], &theirs[4]};
+    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++)
+        assert_ptr_equal(turns_take(&turns), expected[i]);
+    turns_close(&turns);
+}
+
+static void a_tenant_whose_work_hangs_leaves_threads_to_others(void **state)
+{
+    (void)state;
+    pthread_rwlock_t gate = PTHREAD_RWLOCK_INITIALIZER;
+    int count = 0;
+    char name[32];
+    struct pool *pool = pool_new("test", 8);
+    pthread_rwlock_wrlock(&gate);
+    for (int i = 0; i < 20; i++) {
+        snprintf(name, sizeof name, "many" TURNS_OF "%d", i);
+        pool_run_for(pool, name, wait_for_gate, &gate);
+    }
+    pool_run_for(pool, "other" TURNS_OF "0", count_up, &count);
+    for (int i = 0; i < 10000 && __atomic_load_n(&count, __ATOMIC_SEQ_CST) == 0; i++)
+        usleep(1000);
+    int done = __atomic_load_n(&count, __ATOMIC_SEQ_CST);
+    pthread_rwlock_unlock(&gate);
+    pool_free(pool);
+    assert_int_equal(done, 1);
+}
+
 static void a_pool_works_for_each_client_in_turn(void **state)
 {
     (void)state;
@@ -574,6 +614,10 @@ static const struct CMUnitTest tests[] = {
     {"secrets are compared whole, and key memory begins zeroed", secrets_are_compared_whole, NULL, NULL, NULL},
     {"clients are served in turn", clients_are_served_in_turn, NULL, NULL, NULL},
     {"a pool works for each client in turn", a_pool_works_for_each_client_in_turn, NULL, NULL, NULL},
+    {"a tenant has one turn, however many clients it has", a_tenant_has_one_turn_however_many_clients_it_has, NULL,
+     NULL, NULL},
+    {"a tenant whose work hangs leaves threads to others", a_tenant_whose_work_hangs_leaves_threads_to_others, NULL,
+     NULL, NULL},
     {"a pool runs everything it was given before it ends", a_pool_runs_everything_before_it_ends, NULL, NULL, NULL},
     {"a line of the log is whole JSON, whatever is in it", a_line_of_the_log_is_whole, NULL, NULL, NULL},
     {"nobody takes all threads of a pool", nobody_takes_all_threads_of_a_pool, NULL, NULL, NULL},
