@@ -12,6 +12,7 @@
 #   sh tests/bench/run.sh migration       what it takes to import a million secrets of OpenBao; about five minutes
 #   sh tests/bench/run.sh namespaces      what a request costs in a namespace; two minutes
 #   sh tests/bench/run.sh many-namespaces what ten thousand namespaces change; about ten minutes
+#   sh tests/bench/run.sh first-page      how soon the web UI can be used; two minutes
 set -eu
 cd "$(dirname "$0")/../.."
 TOP=$PWD
@@ -27,7 +28,7 @@ fi
 cc -shared -fPIC -D_GNU_SOURCE -O2 -o build/new_sessions.so tests/bench/new_sessions.c
 bench=bench
 case ${1:-} in
-scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces)
+scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How soon the web UI's login page can be used, and what it weighs, beside OpenBao's. Run it with `run.sh first-page`."""
+import argparse
+import pathlib
+import statistics
+import tempfile
+import time
+
+from bench import cpu_name, say, write_report
+
+from lib.browser import Browser
+from lib.certs import Authority
+from lib.node import Bao, Coffer, Node
+from lib.process import wait_for
+
+BEGIN, END = "<!-- first page: begin -->", "<!-- first page: end -->"
+# The frame in which the first field is painted has ended when the task after it runs.
+WATCH = """new MutationObserver((_, observer) => {
+  if (!document.querySelector("form input")) return;
+  observer.disconnect();
+  requestAnimationFrame(() => setTimeout(() => (window.usable = performance.now())));
+}).observe(document, {childList: true, subtree: true});"""
+WEIGHT = """return [...performance.getEntriesByType("navigation"), ...performance.getEntriesByType("resource")]
+  .reduce((sum, one) => sum + one.transferSize, 0)"""
+
+
+def visit(browser: Browser, node: Node) -> tuple[float, int]:
+    """In a new tab, with an empty cache: milliseconds, and bytes."""
+    browser.new_tab()
+    browser.driver.execute_cdp_cmd("Network.clearBrowserCache", {})
+    browser.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": WATCH})
+    time.sleep(1)  # the browser is busy with the new tab
+    browser.open(f"{node.address}/ui/")
+    time.sleep(1)  # asking takes processor time from the page
+    took = wait_for("there is a field", lambda: browser.driver.execute_script("return window.usable"))
+    return took, browser.driver.execute_script(WEIGHT)
+
+
+def measure(cls: type[Node], times: int) -> str:
+    with tempfile.TemporaryDirectory() as folder:
+        node = cls(pathlib.Path(folder) / "node", Authority(pathlib.Path(folder)), config_extra="ui = true")
+        browser = Browser()
+        try:
+            node.ready()
+            took, weights = zip(*(visit(browser, node) for _ in range(times)), strict=True)
+        finally:
+            browser.close()
+            node.stop()
+    return f"{statistics.median(took):.0f} ms | {max(took):.0f} ms | {max(weights) / 1000:,.0f} KB"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--times", type=int, default=15)
+    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
+    options = parser.parse_args()
+    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `sh tests/bench/run.sh first-page` on {cpu_name()}: headless Chromium, "
+              f"TLS on loopback, {options.times} visits with an empty cache."), "",
+             "| | median | slowest | transferred |", "|---|--:|--:|--:|",
+             f"| Coffer | {measure(Coffer, options.times)} |", f"| OpenBao | {measure(Bao, options.times)} |"]
+    say("\n".join(lines))
+    if not options.no_report:
+        write_report(lines, BEGIN, END)
+
+
+if __name__ == "__main__":
+    main()
