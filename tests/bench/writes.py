@@ -18,6 +18,7 @@ BEGIN, END = "<!-- writes: begin -->", "<!-- writes: end -->"
 WORK = "kv v2 write"
 KEYS = 20_000  # with few, the same pages would be written again and again
 REST_S = 20  # for what is written after the responses
+WARM_UP_S = 10  # the first node began alone, and takes the others for near until its quickest entries are forgotten
 SECTOR = 512
 
 Figures = dict[tuple[float, int], dict[str, float]]
@@ -44,6 +45,7 @@ def measure_distances(cls: type[Node], options: argparse.Namespace) -> Figures:
     figures = {}
     for round_trip_ms in options.round_trips:
         with three_nodes(cls, round_trip_ms) as bed:
+            bed.run(WORK, 1, WARM_UP_S, KEYS)
             for connections in (1, 16, 128):
                 found = figures[round_trip_ms, connections] = bed.run(WORK, connections, options.seconds, KEYS)
                 say(f"{cls.__name__}, {round_trip_ms:g} ms, {connections} connections: {rate_and_times(found)}")

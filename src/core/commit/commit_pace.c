@@ -11,7 +11,7 @@
 
 #define FLIGHTS_MAX  8
 #define APART_MIN_US 500 /* about what an entry takes without any distance */
-#define PERIOD_US    10000000
+#define PERIOD_US    5000000
 
 void commit_pace_note(struct commit_pace *pace, int64_t sent_us, int64_t done_us)
 {
