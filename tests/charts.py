@@ -235,7 +235,8 @@ def try_cluster(pods: dict[str, Pod], api: ApiServer, program: str) -> None:
     keys = json.loads(first.execute(program, "operator", "init", "-format=json").stdout)
     wait_for("all pods are ready: they have joined and unsealed themselves", lambda: all(pod.is_ready() for pod in pods.values()))
     active = wait_for("one pod has the label of the active one", lambda: api.pods("active", "true"))
-    assert len(active) == 1 and len(api.pods("sealed", "false")) == len(pods), api.labels
+    assert len(active) == 1, api.labels
+    wait_for("all pods are labelled as unsealed", lambda: len(api.pods("sealed", "false")) == len(pods))
 
     def kv(pod: Pod, *words: str) -> str:
         return pod.execute("env", f"COFFER_TOKEN={keys['root_token']}", program, *words).stdout
