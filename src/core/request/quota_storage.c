@@ -152,6 +152,8 @@ static void measure_if_due(struct storage_quotas *quotas, struct storage_rule *r
     bool is_due = is_wanted || !rule->is_known || now_ms - rule->measured_ms > OUTDATED_MS;
     if (!is_due || rule->measuring != 0 || now_ms < rule->rests_until_ms)
         return;
+    if (core_epoch(quotas->core) == 0) /* a node that stops may have given up the threads already */
+        return;
     struct measurement *job = must_have(calloc(1, sizeof *job));
     rule->measuring = ++quotas->n_measurements;
     *job = (struct measurement){.quotas = quotas, .number = rule->measuring, .path = must_have(strdup(rule->path))};
