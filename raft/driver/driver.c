@@ -186,6 +186,7 @@ void driver_timeout(struct driver *driver)
         struct raft_event event = {.type = RAFT_TIMEOUT};
         if (driver_is_sole_voter(driver))
             take_own_term(driver);
+        driver_ballot_timed_out(driver);
         driver_step(driver, &event, NULL);
     }
     if (driver->raft.state == RAFT_LEADER) {

@@ -20,6 +20,7 @@
  *   R7   a refusal by a peer that has confirmed more since is dropped                          driver_receive.c
  *   R8   who is to take over is told so once it has confirmed the whole log                    driver_send.c
  *   R9   of two changes of members in the log the former counts as committed                   driver_receive.c
+ *   R10  a candidate whose election timed out begins with a pre-vote again                     driver_ballot.c
  *   N2   never two snapshots at once to one peer                                               driver_send.c
  *   N3   what is written after a pause is sent at once, not with the next heartbeat            driver_lead.c
  *

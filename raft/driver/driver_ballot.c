@@ -42,6 +42,19 @@ void driver_ballot_tick(struct driver *driver)
     driver_receive_raft(driver, kept.from, &kept.message); /* if the leader was heard meanwhile, it is refused */
 }
 
+/*
+ * R10: libraft asks for a pre-vote once, and then takes a new term with each timeout. A candidate that cannot win, and
+ * that only one of the others still hears, would have that one refuse everybody for their term, for ever.
+ */
+void driver_ballot_timed_out(struct driver *driver)
+{
+    struct raft *raft = &driver->raft;
+    if (!KEEPS_RULE(driver, RULE_R10) || raft->state != RAFT_CANDIDATE || driver_now(driver) < raft_timeout(raft))
+        return;
+    raft->candidate_state.in_pre_vote = true;
+    raft->candidate_state.disrupt_leader = false;
+}
+
 bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate)
 {
     bool is_bound = driver_promise_binds(driver),

@@ -31,6 +31,7 @@
 #define RULE_PROMISE  32u
 #define RULE_R1B_VOTE 16u /* the part of R1b that lets a standby vote */
 #define RULE_MEMBERS  64u /* who is no member is not heard */
+#define RULE_R10      128u
 
 struct peer {
     uint64_t id;
@@ -212,6 +213,8 @@ void driver_autopilot_tick(struct driver *driver);
 bool driver_ballot_keep(struct driver *driver, uint64_t from, const struct raft_message *message);
 /* Answers it when its time has come. */
 void driver_ballot_tick(struct driver *driver);
+/* Before the core hears of a timeout. */
+void driver_ballot_timed_out(struct driver *driver);
 /* False, and the log says why, while this node is bound by a promise. */
 bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate);
 /* Whether this node's own question goes before this one. */

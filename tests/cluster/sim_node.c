@@ -212,7 +212,7 @@ static unsigned rules_left_out(enum sim_bug bug)
     case BUG_NO_R2:
         return RULE_R2;
     case BUG_NO_R3:
-        return RULE_R3;
+        return RULE_R3 | RULE_R10; /* R10 alone keeps terms so close that thousands of seeds miss it */
     case BUG_NO_PROMISE:
         return RULE_PROMISE;
     case BUG_HEARS_REMOVED:

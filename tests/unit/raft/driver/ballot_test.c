@@ -55,6 +55,30 @@ static void a_question_that_comes_too_early_is_answered_as_soon_as_it_can_be(voi
     assert_true(rig_last(&rig, 3, RAFT_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
 }
 
+static void grant_pre_vote(void)
+{
+    struct raft_message message = {.type = RAFT_REQUEST_VOTE_RESULT};
+    message.request_vote_result.version = 2;
+    message.request_vote_result.term = rig.term + 1;
+    message.request_vote_result.vote_granted = message.request_vote_result.pre_vote = true;
+    rig_deliver(&rig, 3, &message, NULL);
+}
+
+static void a_candidate_that_nobody_answers_takes_no_further_term_until_one_would_vote_for_it(void **state)
+{
+    (void)state;
+    while (rig_last(&rig, 3, RAFT_REQUEST_VOTE) == NULL)
+        rig_pass(&rig, 1);
+    grant_pre_vote();
+    assert_int_equal(rig.term, 2);
+    for (int i = 0; i < 10; i++)
+        rig_pass(&rig, ELECTION_MS);
+    assert_int_equal(rig.term, 2);
+    assert_true(rig_last(&rig, 3, RAFT_REQUEST_VOTE)->request_vote.pre_vote);
+    grant_pre_vote();
+    assert_int_equal(rig.term, 3);
+}
+
 static void it_is_refused_if_the_leader_was_heard_meanwhile(void **state)
 {
     (void)state;
@@ -147,6 +171,8 @@ int main(void)
         TEST("it is refused if the leader was heard meanwhile", it_is_refused_if_the_leader_was_heard_meanwhile),
         TEST("who lost the link to its leader stands after one timeout, and not before",
              who_lost_the_link_to_its_leader_stands_after_one_timeout_and_not_before),
+        TEST("R10: a candidate that nobody answers takes no further term until one would vote for it",
+             a_candidate_that_nobody_answers_takes_no_further_term_until_one_would_vote_for_it),
         TEST("a lost link to another changes nothing", a_lost_link_to_another_changes_nothing),
         TEST("of two that stand at once the lower votes for the higher",
              of_two_that_stand_at_once_the_lower_votes_for_the_higher),
