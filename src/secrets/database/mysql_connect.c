@@ -10,6 +10,7 @@
 
 #include "base/library.h"
 #include "base/log.h"
+#include "http/trust.h"
 #include "secrets/database/mysql_private.h"
 #include "secrets/database/mysql_url.h"
 
@@ -57,6 +58,15 @@ static int set_option(MYSQL *mysql, enum mysql_option option, const void *value,
     return err_set(err, ERR_INVALID, "this libmariadb refuses the option for %s: %s", what, my.mysql_error(mysql));
 }
 
+/*
+ * Unless it is given authorities, libmariadb 3.4 takes any certificate of a server on this machine, and of any other
+ * that knows the password. Only the library itself looks into SSL_CERT_DIR.
+ */
+static const char *ca_of(const struct sql_pems *pems)
+{
+    return pems->ca != NULL || getenv("SSL_CERT_DIR") != NULL ? pems->ca : trust_file();
+}
+
 static int set_options(MYSQL *mysql, const struct mysql_place *place, const struct sql_pems *pems, struct err *err)
 {
     unsigned timeout = SQL_TIMEOUT_S, sends_files = 0;
@@ -73,7 +83,7 @@ static int set_options(MYSQL *mysql, const struct mysql_place *place, const stru
         {MYSQL_OPT_WRITE_TIMEOUT, &timeout, "time-outs"},
         {MYSQL_OPT_SSL_ENFORCE, &enforces, "TLS"},
         {MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies, "checking certificates"},
-        {MYSQL_OPT_SSL_CA, verifies ? pems->ca : NULL, "tls_ca"},
+        {MYSQL_OPT_SSL_CA, verifies ? ca_of(pems) : NULL, "tls_ca"},
         {MYSQL_OPT_SSL_CERT, pems->certificate, "a client certificate"},
         {MYSQL_OPT_SSL_KEY, pems->key, "a client certificate's key"},
         {MYSQL_SET_CHARSET_NAME, "utf8mb4", "UTF-8"},
