@@ -50,7 +50,7 @@ static const struct {
     {0, "onnect", NULL, "check that the server is running, and that COFFER_ADDR or -address is right."},
     {0, "resolve host", NULL, "set COFFER_ADDR or -address to the address of the server."},
     {0, "wrong version number", NULL, "the server uses http://, not https://. Change COFFER_ADDR or -address."},
-    {0, "target host name", NULL,
+    {0, "subject name", NULL,
      "the server's certificate is valid for other names. Use one of them in COFFER_ADDR, or set COFFER_TLS_SERVER_NAME "
      "to it."},
     {0, "certificate", NULL,
