@@ -151,6 +151,11 @@ class PostgreSQL(Database):
     def session(self, username, password):
         return Session(self.client(username), {**os.environ, "PGPASSWORD": password})
 
+    @property
+    def wants_admin_option(self):
+        """From 16 on, whoever creates users may change only those that were granted to him."""
+        return int(self.do("SHOW server_version_num")[0]) >= 160000
+
     def users(self):
         return self.do("SELECT rolname FROM pg_roles WHERE rolname LIKE 'v-%'")
 
@@ -180,12 +185,13 @@ class MariaDB(Database):
     def server(self):
         first = [] if self.process else [f"--init-file={self.folder}/first.sql"]
         return [_program("mariadbd", "/usr/sbin"), "--no-defaults", f"--datadir={self.folder}/data", f"--port={self.port}",
-                "--bind-address=127.0.0.1", f"--socket={self.folder}/socket", "--skip-name-resolve", *first,
-                *(f"--ssl-{name}={file}" for name, file in zip(("ca", "cert", "key"), self.tls or ()))]
+                "--bind-address=127.0.0.1,127.0.0.2", f"--socket={self.folder}/socket", "--skip-name-resolve", *first,
+                *(f"--ssl-{name}={file}" for name, file in zip(("ca", "cert", "key"), self.tls or ())),
+                *([] if self.tls else ["--skip-ssl"])]  # from 11.4 on it makes itself a certificate
 
     def client(self, username, password):
         return [_program("mariadb", "/usr/bin"), "--no-defaults", "-h", "127.0.0.1", "-P", str(self.port), "-u", username,
-                f"-p{password}", "-N"]
+                f"-p{password}", "-N", *([] if self.tls else ["--skip-ssl"])]
 
     def ask(self, username, password, text):
         return subprocess.run([*self.client(username, password), "-e", text], capture_output=True, text=True, check=False)

@@ -22,7 +22,7 @@ pidfile {folder}/pid
 TLSCertificateFile {certificate}
 TLSCertificateKeyFile {key}
 TLSCACertificateFile {ca}
-TLSCipherSuite {ciphers}
+{tls_versions}
 sizelimit {limit}
 database mdb
 suffix "{base}"
@@ -32,6 +32,13 @@ directory {folder}/data
 access to attrs=userPassword by anonymous auth by * none
 access to * by users read by * none
 """
+GNUTLS_12 = "TLSCipherSuite NORMAL:-VERS-ALL:+VERS-TLS1.2"
+OPENSSL_12 = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\nsystem_default = usual\n[usual]\nMaxProtocol = TLSv1.2\n"
+
+
+def has_gnutls():
+    """As in Debian 12; in 13 it has OpenSSL."""
+    return "gnutls" in subprocess.run(["ldd", "/usr/sbin/slapd"], capture_output=True, text=True, check=True).stdout
 
 
 def entry(dn, kind, **attributes):
@@ -42,16 +49,17 @@ def entry(dn, kind, **attributes):
 
 
 class Slapd:
-    """people: names. groups: {name: names of people}. ciphers: of TLS, in GnuTLS's words."""
+    """people: names. groups: {name: names of people}. only_tls12: it speaks no newer version."""
 
-    def __init__(self, authority, people, groups, limit="unlimited", ciphers="NORMAL"):
+    def __init__(self, authority, people, groups, limit="unlimited", only_tls12=False):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coffer-slapd-"))
         self.port, self.tls_port = settings.free_port(), settings.free_port()
         certificate, key = authority.issue("slapd")
         (self.folder / "data").mkdir()
         (self.folder / "slapd.conf").write_text(CONFIG.format(
             folder=self.folder, certificate=certificate, key=key, ca=authority.ca_file, base=BASE, service=SERVICE,
-            password=PASSWORD, limit=limit, ciphers=ciphers))
+            password=PASSWORD, limit=limit, tls_versions=GNUTLS_12 if only_tls12 and has_gnutls() else ""))
+        (self.folder / "openssl.cnf").write_text(OPENSSL_12 if only_tls12 else "")
         text = entry(BASE, "dcObject organization", dc="example", o="Example")
         text += "".join(entry(f"ou={name},{BASE}", "organizationalUnit", ou=name) for name in ("People", "Groups"))
         text += "".join(entry(self.dn(name), "inetOrgPerson", uid=name, cn=name.title(), sn=name, userPassword=PASSWORD) for name in people)
@@ -61,7 +69,7 @@ class Slapd:
         subprocess.run(["/usr/sbin/slapadd", "-f", self.folder / "slapd.conf", "-l", self.folder / "data.ldif"], check=True,
                        capture_output=True)
         self.process = Process(["/usr/sbin/slapd", "-f", str(self.folder / "slapd.conf"), "-d", "stats", "-h", f"{self.url} {self.tls_url}"],
-                               self.folder / "log", {})
+                               self.folder / "log", {"OPENSSL_CONF": str(self.folder / "openssl.cnf")})
         wait_for("slapd answers", lambda: self.may(SERVICE, PASSWORD) or self.process.check())
 
     @staticmethod

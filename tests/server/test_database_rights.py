@@ -2,7 +2,7 @@
 """database/: what it does with the rights that its page names, and no others."""
 import pytest
 
-from lib.databases import KINDS_AND_NEWER, PASSWORD, MariaDB, NewerPostgreSQL, on_the_page
+from lib.databases import KINDS_AND_NEWER, PASSWORD, MariaDB, on_the_page
 
 pytestmark = pytest.mark.coffer_only
 
@@ -60,7 +60,7 @@ def test_a_password_that_may_not_be_changed_is_refused_with_the_right_that_is_mi
     """PostgreSQL before 16 and MariaDB let who makes users change all of them."""
     database.do("CREATE ROLE billing LOGIN" if database.kind == "postgresql" else "CREATE USER billing")
     role = {"db_name": "shop", "username": "billing", "rotation_period": "1h"}
-    if isinstance(database, NewerPostgreSQL):
+    if database.kind == "postgresql" and database.wants_admin_option:
         root.write(f"{mount}/static-roles/billing", **role).refused(400, "ADMIN option")
         database.do(on_the_page("(GRANT billing TO coffer WITH ADMIN OPTION)"))
     root.write(f"{mount}/static-roles/billing", **role).ok(204)

@@ -76,7 +76,7 @@ def postgresql():
     database = PostgreSQL()
     database.do(database.shop)
     database.do(database.least_rights)
-    database.do("CREATE ROLE billing LOGIN")
+    database.do("CREATE ROLE billing LOGIN; GRANT billing TO coffer WITH ADMIN OPTION")
     yield database
     database.close()
 

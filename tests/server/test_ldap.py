@@ -255,7 +255,7 @@ def test_the_directory_s_certificate_may_be_of_any_of_several_authorities(server
 
 
 def test_no_older_version_of_tls_is_spoken_than_the_config_says(authority, server, root, mount):
-    directory = Slapd(authority, ["ann"], {}, ciphers="NORMAL:-VERS-ALL:+VERS-TLS1.2")
+    directory = Slapd(authority, ["ann"], {}, only_tls12=True)
     ca = authority.ca_file.read_text()
     try:
         root.write(f"{mount}/config", **{**settings_for(directory), "url": directory.tls_url}, certificate=ca).ok(204)
