@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Looks for likely mistakes in the files that are newer than a commit: clang-format and clang-tidy for C, ruff for Python,
-# shellcheck for shell, Biome (from npm) for the web UI's scripts; and mypy, but not for tests.
+# Looks for likely mistakes in the files that are newer than a commit: clang-format and clang-tidy for C, shellcheck for shell,
+# ruff for Python, Biome (from npm) for the web UI's scripts; and mypy, but not for tests.
 #
 #   sh tests/lint.sh COMMIT            once build/test and build/venv are there
 set -u
