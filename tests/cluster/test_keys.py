@@ -54,9 +54,9 @@ def test_new_nodes_join_with_the_new_shares_and_not_with_the_old_ones(cluster):
 def test_a_leader_that_dies_in_the_middle_leaves_the_old_shares_or_the_new_ones_in_force(nodes, point, has_happened):
     cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": f"{point}=kill"}).ready(3, 2)
     leader, old = cluster.wait_leader(), cluster.keys
-    nonce = begin(leader, secret_shares=3, secret_threshold=2, require_verification=True)
+    nonce = begin(leader, secret_shares=4, secret_threshold=2, require_verification=True)
     told = give(leader, old.shares[:2], nonce)
-    first, second, _ = told["keys"]
+    first, second, *_ = told["keys"]
     give(leader, [first], told["verification_nonce"], "sys/rekey/verify")
     with pytest.raises(NoAnswer):
         leader.root.write("sys/rekey/verify", key=second, nonce=told["verification_nonce"])
@@ -65,7 +65,8 @@ def test_a_leader_that_dies_in_the_middle_leaves_the_old_shares_or_the_new_ones_
     cluster.wait_leader(other_than=leader)
     assert cluster.root.read("sys/rekey/init").ok(200).json["started"] is False
     good, bad = (told["keys"], old.shares) if has_happened else (old.shares, told["keys"])
-    leader.start()
+    leader.start()  # it may have died before it noted the last entry as applied, and hears of that from the new leader
+    wait_for("it has caught up", lambda: leader.status()["n"] == len(good))
     assert not opens(leader, bad[:2])
     assert opens(leader, good[:2])
     wait_for("it stands by", lambda: leader.health() == 429)
