@@ -107,7 +107,8 @@ def test_the_name_in_the_certificate_of_a_mysql_server_can_be_another_than_its_a
         url = database.url.replace("127.0.0.1", "127.0.0.2")  # libmariadb 3.4 checks no name at 127.0.0.1
         for names, is_right in (({}, False), ({"tls_server_name": "other"}, False), ({"tls_server_name": "localhost"}, True)):
             answer = configure(database, username="careful", tls_ca=ca, connection_url=url, **names)
-            _ = answer.ok(204) if is_right else answer.refused(400, "TLS/SSL error")
+            why = "Hostname verification failed" if b"Hostname" in answer.raw else "certificate"  # libmariadb 3.4, and before
+            _ = answer.ok(204) if is_right else answer.refused(400, why)
         configure(database, username="careful", tls_server_name="", tls_ca="", tls_skip_verify=True).ok(204)
     finally:
         database.close()
