@@ -30,7 +30,7 @@ static bool is_printable(int32_t code)
 
 static int check_characters(const char *path, size_t len, struct err *err)
 {
-    for (const char *p = path; p < path + len;) {
+    for (const char *p = path + utf8_plain_length(path, len); p < path + len;) {
         if (!is_printable(utf8_next(&p, path + len)))
             return err_set(err, ERR_INVALID, "the path contains a character that cannot be printed");
     }

@@ -22,6 +22,14 @@ int32_t utf8_next(const char **at, const char *end)
     return code;
 }
 
+size_t utf8_plain_length(const char *text, size_t len)
+{
+    size_t n = 0;
+    while (n < len && text[n] >= ' ' && text[n] <= '~')
+        n++;
+    return n;
+}
+
 void utf8_mend(char *text)
 {
     char *end = text + strlen(text);

@@ -8,6 +8,8 @@
 
 /* The character at *at, which moves on. -1 where there is none: overlong, surrogate, cut off, beyond U+10FFFF. */
 int32_t utf8_next(const char **at, const char *end);
+/* How many bytes at the beginning are printable ASCII: most texts need no closer look. */
+size_t utf8_plain_length(const char *text, size_t len);
 /* Puts '?' in the place of every byte that belongs to no character, as where a text was cut: else it is none for JSON.
  */
 void utf8_mend(char *text);

@@ -246,6 +246,7 @@ void core_drop_caches(struct core *core)
     core->usage = NULL;
     pthread_mutex_unlock(&core->mutex);
     mount_cache_clear(core->mount_cache);
+    namespace_cache_clear();
     policy_cache_clear();
     for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
         if ((*engine)->forget != NULL)

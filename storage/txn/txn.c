@@ -37,7 +37,6 @@ void txn_free(struct txn *txn)
     for (size_t i = 0; i < txn->n_writes; i++)
         json_decref(txn->writes[i]->shared);
     arena_close(&txn->arena);
-    buf_close(&txn->joined);
     buf_close(&txn->scratch);
     buf_close(&txn->reads);
     basis_free(txn->basis);
@@ -94,26 +93,33 @@ void txn_set_root(struct txn *txn, const char *dir)
     txn->root = dir;
 }
 
-static const char *below_root(struct txn *txn, const char *text)
+/* The root is one of our own making: only what is below it had to be checked. */
+static int put_below_root(struct txn *txn, struct path *path)
 {
-    if (text[0] == '/')
-        return text + 1;
-    if (txn->root[0] == '\0')
-        return text;
-    buf_clear(&txn->joined);
-    buf_puts(&txn->joined, txn->root);
-    buf_puts(&txn->joined, text);
-    return buf_str(&txn->joined);
+    size_t root_len = strlen(txn->root), len = path->dir_len + path->name_len;
+    if (root_len + len > TXN_PATH_MAX)
+        return ERR_INVALID;
+    if (root_len + len >= txn->joined_cap) {
+        txn->joined_cap = 2 * (root_len + len) + 64;
+        txn->joined = arena_alloc(&txn->arena, txn->joined_cap);
+    }
+    memcpy(mempcpy(txn->joined, txn->root, root_len), path->text, len + 1);
+    *path = (struct path){txn->joined, root_len + path->dir_len, path->name_len};
+    return OK;
 }
 
 int txn_path(struct txn *txn, const char *text, struct path *ret_path)
 {
-    return path_parse(below_root(txn, text), ret_path);
+    bool is_whole = text[0] == '/';
+    int rc = path_parse(text + is_whole, ret_path);
+    return rc != OK || is_whole || txn->root[0] == '\0' ? rc : put_below_root(txn, ret_path);
 }
 
 int txn_path_dir(struct txn *txn, const char *text, struct path *ret_path)
 {
-    return path_parse_dir(below_root(txn, text), ret_path);
+    bool is_whole = text[0] == '/';
+    int rc = path_parse_dir(text + is_whole, ret_path);
+    return rc != OK || is_whole || txn->root[0] == '\0' ? rc : put_below_root(txn, ret_path);
 }
 
 /* ---- Keys, and what was relied on ---- */

@@ -43,8 +43,9 @@ struct txn {
     size_t bound;   /* records that may be looked at; 0: any number */
     size_t n_looked;
     struct arena arena;
-    const char *root;    /* txn_set_root() */
-    struct buf joined;   /* the path that was last asked for, below it */
+    const char *root; /* txn_set_root() */
+    char *joined;     /* of the arena: the path that was last asked for, below the root */
+    size_t joined_cap;
     struct buf scratch;  /* what was last decrypted */
     struct buf reads;    /* ids, see batch_private.h */
     struct basis *basis; /* what is being made of the records that are read now; or NULL */

@@ -32,12 +32,12 @@ def fill(root: Client) -> str:
 
 
 def measure(bed: Bed, work: str, rounds: int, seconds: int, tokens: dict[str, str]) -> None:
-    """In turn, so that both have the same neighbours on the machine."""
+    """In turn, and each first in every other round, so that both have the same neighbours on the machine."""
     method, path, body, with_token = WORKS[work][:4]
     rates: dict[str, list[float]] = {place: [] for place in tokens}
     cpu: dict[str, list[float]] = {place: [] for place in tokens}
-    for _ in range(rounds):
-        for place, token in tokens.items():
+    for number in range(rounds):
+        for place, token in list(tokens.items())[::(-1) ** number]:
             prefix = f"/v1/{place}/" if place else "/v1/"
             WORKS["asked"] = method, path.replace("/v1/", prefix), body, with_token
             bed.token = token
@@ -48,11 +48,14 @@ def measure(bed: Bed, work: str, rounds: int, seconds: int, tokens: dict[str, st
     for place in tokens:
         say(f"{work:12} in {place or 'the root namespace':22} {statistics.median(rates[place]):8.0f} a second "
             f"({min(rates[place]):.0f} to {max(rates[place]):.0f}), {statistics.median(cpu[place]):.1f} µs of CPU time each")
+    more = [100 * (deep / top - 1) for top, deep in zip(cpu[""], cpu[DEEP], strict=True)]
+    error = 2 * statistics.stdev(more) / rounds ** 0.5
+    say(f"{work:12} takes {statistics.mean(more):+.1f} % of CPU time in the namespace (± {error:.1f}, twice the standard error)")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--seconds", type=int, default=2, help="of each round")
     options = parser.parse_args()
     say(f"{cpu_name()}; one node, 64 connections, {options.rounds} rounds of {options.seconds} s")

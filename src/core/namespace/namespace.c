@@ -81,15 +81,20 @@ const char *namespace_suffix(struct request *req)
     return namespace_is_top(req->namespace) ? "" : arena_join(&req->arena, ".", req->namespace->id, NULL);
 }
 
+/* "<kind><id>/", by hand: each request needs it. Returns the end. */
+static char *put_dir(char *at, const char *kind, const char *id)
+{
+    return stpcpy(mempcpy(stpcpy(at, kind), id, strnlen(id, NAMESPACE_ID_LENGTH)), "/");
+}
+
 void namespace_write_root(const char *id, char ret_root[NAMESPACE_ROOT_MAX])
 {
-    const char *own = id + (is_in_realm(id) ? NAMESPACE_ID_LENGTH : 0);
     char *end = ret_root;
     *end = '\0';
     if (is_in_realm(id))
-        end += snprintf(ret_root, NAMESPACE_ROOT_MAX, "own/%.*s/", NAMESPACE_ID_LENGTH, id);
+        end = put_dir(end, "own/", id);
     if (id[0] != '\0' && !namespace_has_seal(id))
-        snprintf(end, (size_t)(ret_root + NAMESPACE_ROOT_MAX - end), "ns/%s/", own);
+        put_dir(end, "ns/", is_in_realm(id) ? id + NAMESPACE_ID_LENGTH : id);
 }
 
 const char *namespace_root_of(struct request *req, const char *name)

@@ -91,7 +91,7 @@ enum step_result step_enter(struct request *req)
     req->namespace = &namespace_top;
     const char *path =
         named > 0 ? arena_join(&req->arena, req->asked_namespace, req->asked_path, NULL) : req->asked_path;
-    int rc = namespace_resolve(req, path, &namespace, &len);
+    int rc = namespace_resolve_cached(req, path, &namespace, &len);
     if (rc == OK && len < named)
         rc = fail(req, ERR_NOTFOUND, "namespace not found");
     if (rc == OK)
