@@ -16,7 +16,7 @@
 
 const struct field sys_leases_failing_fields[] = {
     {"type", FIELD_STRING, "Must be irrevocable."},
-    {"include_child_namespaces", FIELD_BOOL, "Has no effect: there is only one namespace."},
+    {"include_child_namespaces", FIELD_BOOL, "Whether to include the leases of all namespaces below this one."},
     {"limit", FIELD_STRING, "The maximum number of leases to return, or none for all. Default: 10000."},
     {0},
 };
@@ -26,10 +26,20 @@ static bool asks_for_failing(struct request *req)
     return strcmp(field_str(req, "type", ""), "irrevocable") == 0;
 }
 
-static const char *accessor_of(const struct request *req, const struct lease *lease)
+static bool asks_for_below(struct request *req)
 {
-    const struct mount *mount = mount_table_by_uuid(req->mounts, lease->mount_uuid);
-    return mount != NULL ? mount->accessor : "mount-accessor-not-found";
+    return field_bool(req, "include_child_namespaces", false);
+}
+
+/* Of the arena. The request's own mounts may be those of a namespace above the lease's. */
+static const char *accessor_of(struct request *req, const struct lease *lease)
+{
+    struct mount_table *mounts = NULL;
+    const struct mount *mount =
+        mount_table_get(req, &mounts) == OK ? mount_table_by_uuid(mounts, lease->mount_uuid) : NULL;
+    const char *accessor = arena_strdup(&req->arena, mount != NULL ? mount->accessor : "mount-accessor-not-found");
+    mount_table_unref(mounts);
+    return accessor;
 }
 
 /* ---- Counting ---- */
@@ -47,7 +57,7 @@ int sys_leases_count(struct request *req)
     const char *accessor;
     json_int_t total = 0;
     request_own(req, counts);
-    int rc = asks_for_failing(req) ? lease_each_failing(req, 0, count, counts) : ERR_NOTFOUND;
+    int rc = asks_for_failing(req) ? lease_each_failing(req, asks_for_below(req), 0, count, counts) : ERR_NOTFOUND;
     if (rc != OK)
         return rc;
     json_object_foreach(counts, accessor, n) total += json_integer_value(n);
@@ -97,7 +107,8 @@ int sys_leases_failing(struct request *req)
     request_own(req, listing.leases);
     int rc = asks_for_failing(req) ? read_limit(req, &listing.limit) : ERR_NOTFOUND;
     if (rc == OK)
-        rc = lease_each_failing(req, listing.limit > 0 ? listing.limit + 1 : 0, describe, &listing);
+        rc =
+            lease_each_failing(req, asks_for_below(req), listing.limit > 0 ? listing.limit + 1 : 0, describe, &listing);
     if (rc != OK)
         return rc;
     if (listing.is_cut)

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
+from server.aws_faults import FaultyAws
 from server.test_aws import Mount
 
 from lib.authenticator import App
@@ -42,6 +43,37 @@ def test_a_lease_is_revoked_where_it_was_made_whoever_names_it(root: Client, tea
     assert len(moto.users()) == 1
     root.write("sys/leases/revoke", lease_id=lease).ok(204)
     assert moto.users() == set()
+
+
+@pytest.mark.parametrize("has_seal", [False, True])
+def test_leases_that_cannot_be_revoked_are_listed_in_their_namespace_and_above_whoever_else_looks(
+        team: Client, moto, has_seal: bool) -> None:
+    made = team.write("sys/namespaces/own", **({"seal": 'seal "shamir" { shares = 1 threshold = 1 }'} if has_seal else {})).ok(200)
+    if has_seal:
+        team.write("sys/namespaces/own/unseal", key=made.data["key_shares"][0]).ok(200)
+    team.write("sys/namespaces/other").ok(200)
+    own, other = (team.within(f"{team.namespace}/{name}") for name in ("own", "other"))
+
+    def listed(client: Client, below: bool) -> list[tuple[str, str]]:
+        data = client.read("sys/leases", type="irrevocable", include_child_namespaces=str(below).lower()).ok(200).data
+        return [(one["lease_id"], one["mount_id"]) for one in data["leases"]]
+
+    faults = FaultyAws(moto)
+    try:
+        aws = Mount(own, moto, "aws", faults.url)
+        aws.role().ok(204)
+        lease, accessor = aws.creds().ok(200).lease_id, own.read("sys/mounts/aws").ok(200).data["accessor"]
+        faults.is_down = True
+        for _ in range(6):
+            own.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400)
+        assert listed(other, False) == listed(other, True) == listed(team, False) == []
+        assert listed(own, False) == listed(team, True) == [(lease, accessor)]
+        assert team.read("sys/leases/count", type="irrevocable", include_child_namespaces="true").ok(200).data["counts"] == {accessor: 1}
+        faults.is_down = False
+        team.write("sys/leases/tidy").ok(202)
+        wait_for("it is revoked", lambda: listed(own, False) == [] and moto.users() == set(), timeout=10)
+    finally:
+        faults.stop()
 
 
 def test_deleting_a_namespace_revokes_all_that_it_has_given_out(root: Client, team: Client, moto) -> None:
@@ -90,6 +122,33 @@ def test_a_token_made_for_one_team_can_do_nothing_in_another(root: Client, team:
             answer.refused(403)
     root.delete("sys/mounts/kv").ok(204)
     root.delete(f"sys/namespaces/{other}").ok(200)
+
+
+def test_a_path_leads_to_what_is_there_now_whatever_it_led_to_before(root: Client, team: Client) -> None:
+    def answer() -> tuple[int, str | None]:
+        """Twice, since the server remembers where a path has led."""
+        first, second = (root.read(f"{team.namespace}/x/kv/a") for _ in range(2))
+        assert first.status == second.status
+        return second.status, second.data["of"] if second.status == 200 else None
+
+    def store(owner: Client, mount: str, path: str, name: str) -> None:
+        owner.write(f"sys/mounts/{mount}", type="kv").ok(204)
+        owner.write(f"{mount}/{path}", of=name).ok(204)
+
+    store(team, "x", "kv/a", "a mount")
+    assert answer() == (200, "a mount")
+    team.delete("sys/mounts/x").ok(204)
+    for name in ("the first namespace", "the second namespace"):
+        assert answer() == (404, None)
+        team.write("sys/namespaces/x").ok(200)
+        store(root.within(f"{team.namespace}/x"), "kv", "a", name)
+        assert answer() == (200, name)
+        root.write(f"sys/namespaces/api-lock/lock/{team.namespace}").ok(200)
+        assert answer() == (503, None)
+        root.write(f"sys/namespaces/api-lock/unlock/{team.namespace}").ok()
+        assert answer() == (200, name)
+        team.delete("sys/namespaces/x").ok(200)
+        wait_for("the namespace is gone", lambda: is_gone(team, "x"))
 
 
 def test_batch_tokens_are_good_in_their_own_namespace_alone(root: Client, team: Client) -> None:

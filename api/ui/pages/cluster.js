@@ -97,7 +97,7 @@ function snapshotsView(snapshots) {
 export default async function clusterPage() {
   const [state, health, snapshots, devices, stuck] = await Promise.all([
     read("sys/storage/raft/autopilot/state").then(({data}) => data, error => error),
-    ask("GET", "sys/health", {query: {standbyok: "true"}}).catch(() => ({})), snapshotsOf(), known("sys/audit"), known("sys/leases/count", {type: "irrevocable"})]);
+    ask("GET", "sys/health", {query: {standbyok: "true"}}).catch(() => ({})), snapshotsOf(), known("sys/audit"), known("sys/leases/count", {type: "irrevocable", include_child_namespaces: "true"})]);
   const held = health.quarantine && await known("sys/storage/raft/quarantine");
   const isRefused = state instanceof Error;
   const findings = [held && aboutRestore(held), ...(isRefused ? [] : aboutNodes(state)), ...aboutHealth(health), ...(isRefused ? [] : aboutSnapshots(snapshots)), ...aboutRest(devices, stuck)].filter(Boolean);

@@ -150,13 +150,15 @@ int lease_revoke_below(struct core *core, uint64_t epoch, const char *namespace_
 
 /*
  * Those that could not be revoked LEASE_FAILING_ATTEMPTS times or more, which are tried for ever all the same; at most
- * `limit` of them, 0 for all. Ends at the first visit that is not OK, with its code.
+ * `limit` of them, 0 for all. Those of the request's namespace, and with_below of all in it that are not sealed; during
+ * a visit, the request's records are those of the lease's namespace. Ends at the first visit that is not OK, with its
+ * code.
  */
-int lease_each_failing(struct request *req, size_t limit,
+int lease_each_failing(struct request *req, bool with_below, size_t limit,
                        int (*visit)(struct request *req, struct lease *lease, void *arg), void *arg) MUST_CHECK;
-/* How many there are. */
+/* How many there are, in all namespaces that are not sealed. */
 int lease_count_failing(struct request *req, size_t *ret_n) MUST_CHECK;
-/* Has the worker try them now, or the first thousand. */
+/* Has the worker try them now, or the first thousand: those in the request's namespace and below. */
 int lease_retry_failing(struct request *req) MUST_CHECK;
 
 /*
