@@ -3,7 +3,7 @@
 import shutil
 
 from selenium import webdriver
-from selenium.common.exceptions import StaleElementReferenceException
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 from selenium.webdriver.common.by import By
 
 from .process import wait_for
@@ -49,8 +49,8 @@ class Browser:
     def text(self):
         try:
             return self.driver.find_element(By.TAG_NAME, "body").text
-        except StaleElementReferenceException:
-            return ""
+        except (NoSuchElementException, StaleElementReferenceException):
+            return ""  # another page is on its way
 
     def sees(self, text):
         wait_for(f"the page says {text!r}", lambda: text in self.text(), timeout=10)

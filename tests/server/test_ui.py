@@ -159,26 +159,31 @@ def test_without_being_asked_for_there_is_no_user_interface(server):
     assert [get(server, path).status_code for path in ("/", "/ui", "/ui/", "/ui/main.js")] == [404] * 4
 
 
-def test_somebody_logs_in_to_an_application_with_what_he_is_here(nodes, site, browser):
+@pytest.mark.parametrize("namespace", [None, "office"])
+def test_somebody_logs_in_to_an_application_with_what_he_is_here(nodes, site, browser, namespace):
     """The application is another server of the kind, and its pages are where he begins and ends."""
-    site.root.write("sys/auth/staff", type="userpass").ok()
-    site.root.write("auth/staff/users/bob", password="p").ok()
+    if namespace:
+        site.root.write(f"sys/namespaces/{namespace}").ok()
+    admin, prefix = site.root.within(namespace), f"{namespace}/" if namespace else ""
+    admin.write("sys/auth/staff", type="userpass").ok()
+    admin.write("auth/staff/users/bob", password="p").ok()
     application = nodes.node(config_extra="ui = true")
     application.start()
     application.ready()
     back = f"{application.address}/ui/vault/auth/oidc/oidc/callback"
-    site.root.write("identity/oidc/client/application", redirect_uris=back, assignments="allow_all").ok()
-    client = site.root.read("identity/oidc/client/application").ok(200).data
+    admin.write("identity/oidc/client/application", redirect_uris=back, assignments="allow_all").ok()
+    client = admin.read("identity/oidc/client/application").ok(200).data
     application.root.write("sys/auth/oidc", type="oidc").ok()
-    application.root.write("auth/oidc/config", oidc_discovery_url=f"{site.address}/v1/identity/oidc/provider/default",
+    application.root.write("auth/oidc/config", oidc_discovery_url=f"{site.address}/v1/{prefix}identity/oidc/provider/default",
                            oidc_discovery_ca_pem=site.authority.ca_file.read_text(), oidc_client_id=client["client_id"],
                            oidc_client_secret=client["client_secret"], default_role="r").ok()
     application.root.write("auth/oidc/role/r", user_claim="sub", allowed_redirect_uris=back).ok()
     browser.open(application.address)
     browser.fill(method="Single")
     browser.press("Log in")
+    wait_for("the browser has come here", lambda: browser.driver.current_url.startswith(site.address))
     browser.fill(method="User name", username="bob", password="p")
-    browser.press("Another path or namespace")
+    browser.press("Another path" if namespace else "Another path or namespace")
     browser.fill(mount="staff")
     browser.press("Log in")
     browser.sees("Secrets engines")

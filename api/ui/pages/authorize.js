@@ -4,7 +4,7 @@
 import {Refused, read, session} from "../base/api.js";
 import {h} from "../base/dom.js";
 
-const PAGE = /^\/ui\/vault\/identity\/oidc\/provider\/([^/]+)\/authorize$/;
+const PAGE = /^\/ui\/vault\/(?:.+\/)?identity\/oidc\/provider\/([^/]+)\/authorize$/;
 /** Refusals that come after the server has found the application's address to be its own. */
 const ITS_OWN = ["access_denied", "unauthorized_client", "unsupported_response_type"];
 
