@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The user interface: what comes after '#/' names a page, which is made of what the server answers. A page is the module
 // of that name in pages/ or, for what is below a mount, in engines/: its default export makes it.
-import {ask, homeOf, namespace, session} from "./base/api.js";
-import {head, notice, problem} from "./base/parts.js";
-import {frame, renewed} from "./frame.js";
+//
+// All but the API is imported when it is needed: the server is asked while the browser still loads the login page.
+import {ask, homeOf, namespace, offeredLogins, session} from "./base/api.js";
 
 const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\/provider\/[^/]+\/authorize)$/;
 const PAGES = ["secrets", "enable", "leases", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap"];
 const MISSING = "This page cannot be loaded. If the server was updated, reload to get the new pages.";
-const ENDED = "Your session has ended. Log in again to continue: your unsaved changes are kept.";
 
 /** "#/kv/secret/a%20b?version=2" → the page of that. */
 async function chosenPage() {
@@ -34,8 +33,8 @@ async function entryPage() {
 }
 
 async function loginOrEntry() {
-  const [entry, login] = await Promise.all([entryPage(), import("./pages/login.js").then(({loginPage}) => loginPage())]);
-  return entry ?? [session.hasEnded && notice("warn", ENDED), login];
+  const [entry, offered, {loginPage}] = await Promise.all([entryPage(), offeredLogins(), import("./pages/login.js")]);
+  return entry ?? loginPage(offered);
 }
 
 const needsNobody = () => location.hash.startsWith("#/unwrap"); // a page for who has no login here
@@ -49,7 +48,7 @@ async function page() {
   fromElsewhere();
   const made = BEFORE.test(location.pathname) ? import("./pages/authorize.js").then(({authorizePage}) => authorizePage()) : chosenPage();
   try {
-    return (await Promise.all([made, renewed()]))[0];
+    return (await Promise.all([made, import("./frame.js").then(({renewed}) => renewed())]))[0];
   } catch (error) {
     const entry = IS_SHUT.includes(error.status) && await entryPage();
     if (entry) return entry;
@@ -57,11 +56,18 @@ async function page() {
   }
 }
 
+async function failure(error) {
+  const {head, problem} = await import("./base/parts.js");
+  return [head(error.status === 403 ? "You may not see this page" : "This page cannot be shown"), problem(error)];
+}
+
+const menu = async () => (session.token ? (await import("./frame.js")).frame() : null);
+
 /** What stands around the page, which is there before the server has answered for the page itself. */
-function surround() {
+function surround(frame) {
   document.querySelector(".frame")?.remove();
-  document.body.className = session.token ? "inside" : "";
-  if (session.token) document.getElementById("page").before(frame());
+  document.body.className = frame ? "inside" : "";
+  if (frame) document.getElementById("page").before(frame);
 }
 
 let latest = 0; // a slow answer must not take the place of a later page
@@ -71,10 +77,11 @@ async function show() {
   const mine = ++latest;
   const main = document.getElementById("page");
   main.ariaBusy = "true";
-  const made = [await page().catch(error => [head(error.status === 403 ? "You may not see this page" : "This page cannot be shown"), problem(error)])].flat(Infinity).filter(Boolean);
+  const made = [await page().catch(failure)].flat(Infinity).filter(Boolean);
+  const frame = await menu();
   if (mine !== latest) return;
   main.ariaBusy = null;
-  surround();
+  surround(frame);
   main.replaceChildren(...made);
   const title = main.querySelector("h1");
   document.title = title ? `${title.textContent} – Coffer` : "Coffer";
@@ -87,5 +94,5 @@ async function show() {
 }
 
 addEventListener("hashchange", show);
-if (!BEFORE.test(location.pathname)) surround();
+if (!BEFORE.test(location.pathname)) menu().then(frame => shown === null && surround(frame));
 show();

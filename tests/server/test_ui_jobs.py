@@ -27,8 +27,10 @@ def test_an_engine_is_described_anew_and_then_disabled(site, inside):
     inside.sees("Saved.")
     tuned = site.root.read("sys/mounts/old/tune").ok(200).data
     assert (tuned["description"], tuned["default_lease_ttl"]) == ("Accounts of the shop", 5400)
+    inside.fill_labelled("Type old to confirm", "ol")
     inside.press("Disable")
-    inside.fill_labelled("Type old to continue", "old")
+    assert "old/" in site.root.read("sys/mounts").ok(200).data
+    inside.fill_labelled("Type old to confirm", "d")
     inside.press("Disable")
     wait_for("it is gone", lambda: "old/" not in site.root.read("sys/mounts").ok(200).data)
 

@@ -111,6 +111,9 @@ export async function mounts() {
   return {secret: typed(secret), auth: typed(auth)};
 }
 
+/** The login methods that the server names to strangers: {"userpass/": {type, …}}. There may be no such namespace. */
+export const offeredLogins = async () => (await mounts().catch(() => null))?.auth ?? {};
+
 /** Does the work for all items, a few at a time, and gives the results in their order. */
 export async function each(items, work, atOnce = 6) {
   const results = [];

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Logging in: by each method that a person uses.
-import {ask, homeOf, mounts as enabled, namespace, orElse, session} from "../base/api.js";
+import {ask, homeOf, namespace, offeredLogins, session} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
 import {logo} from "../base/icons.js";
 import {METHODS as KINDS} from "../base/kinds.js";
-import {asked, button, choice, field} from "../base/parts.js";
+import {asked, button, choice, field, notice} from "../base/parts.js";
 
 const password = (mount, {username, password}) => [`auth/${mount}/login/${username}`, {password}];
 
@@ -21,6 +21,7 @@ const METHODS = {
 /** What stands at each field. */
 const LABELS = {username: "User name", password: "Password", token: "Token", role: "Role", jwt: "JWT", role_id: "Role ID", secret_id: "Secret ID"};
 const OPEN = ["username", "role", "role_id"]; // what others may see
+const ENDED = "Your session has ended. Log in again to continue: your unsaved changes are kept.";
 const BACK = /^\/ui\/vault\/auth\/(.+)\/oidc\/callback$/; // as in Vault, so that roles allow it already
 const BEGUN = "begun"; // the state of a login that has gone to a provider
 const HERE = "here"; // the page that it began on
@@ -79,8 +80,7 @@ async function enter(type, mount, given) {
 }
 
 /** Methods that the server tells to strangers, and then all others. */
-async function choices() {
-  const told = (await orElse(null, enabled()).catch(() => null))?.auth ?? {}; // there may be no such namespace
+function choices(told) {
   const mounts = Object.entries(told).map(([path, {type}]) => ({type, mount: path.slice(0, -1)}));
   const others = Object.keys(METHODS).filter(type => !(`${type}/` in told)).map(type => ({type, mount: type}));
   return [...mounts.filter(({type}) => type in METHODS), ...others];
@@ -93,14 +93,14 @@ const inputOf = name => field(LABELS[name], h("input", {
 
 const nameOf = ({type, mount}) => (type === mount ? KINDS[type].title : `${mount} – ${KINDS[type].title}`);
 
-export async function loginPage() {
-  let all = await choices();
+export function loginPage(offered) {
+  let all = choices(offered);
   const method = choice(all.map((one, n) => [n, nameOf(one)]), 0, {name: "method"});
   const mount = h("input", {name: "mount", autocomplete: "off", spellcheck: false});
   /** Another namespace has other methods: the one that was chosen stays, if it is there. */
   const move = async () => {
     moveTo(place.value.trim().replace(/^\/+|\/+$/g, ""));
-    const there = await choices();
+    const there = choices(await offeredLogins());
     const {type} = all[method.value]; // only now: it may have been chosen meanwhile
     all = there;
     const same = all.findIndex(one => one.type === type);
@@ -127,5 +127,5 @@ export async function loginPage() {
     h("p", {className: "other"}, h("a", {href: link("unwrap")}, "Open a secret that somebody handed to you")));
   method.onchange = show;
   show();
-  return page;
+  return [session.hasEnded && notice("warn", ENDED), page];
 }

@@ -3,7 +3,7 @@
 import {mounts, read, remove, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {ENGINES, METHODS} from "../base/kinds.js";
-import {action, button, field, head, panel, sure} from "../base/parts.js";
+import {action, button, field, head, panel} from "../base/parts.js";
 
 const SIDES = {
   secret: {kinds: ENGINES, api: "sys/mounts/", above: "", list: ["Secrets", link("secrets")], lends: "Credentials",
@@ -40,6 +40,13 @@ function settings(api, type, tuned, {lends}) {
     h("div", {className: "actions"}, button("Save", save, {kind: "main"})));
 }
 
+/** The name has to be typed, so that it is not another one that is lost. */
+function disabling(api, name, {loses, list}) {
+  const [disable, said] = button("Disable", () => remove(api).then(() => go(list[1])), {kind: "danger", disabled: true});
+  const typed = h("input", {autocomplete: "off", spellcheck: false, oninput: () => (disable.disabled = typed.value !== name)});
+  return h("form", null, h("p", null, loses), field(["Type ", h("code", null, name), " to confirm"], typed), h("div", {className: "actions"}, disable, said));
+}
+
 /** place: "secret/" or "auth/userpass/" */
 export default async function mountPage(place) {
   const name = place.startsWith("auth/") ? "auth" : "secret";
@@ -47,14 +54,9 @@ export default async function mountPage(place) {
   const path = place.slice(side.above.length), api = side.api + path.replace(/\/$/, "");
   const [{data: tuned}, all] = await Promise.all([read(`${api}/tune`), mounts()]);
   const type = all[name][path]?.type;
-  const disable = async () => {
-    if (!await sure(`Disable ${place}?`, {about: side.loses, verb: "Disable", typed: path.replace(/\/$/, "")})) return;
-    await remove(api);
-    go(side.list[1]);
-  };
   return [
     head(`Settings of ${path}`, {trail: [side.list], about: side.kinds[type]?.title ?? type, actions: action("All settings", link("paths", place), {image: "sliders"})}),
     settings(api, type, tuned, side),
-    panel(`Disable ${path}`, h("p", null, side.loses), h("div", {className: "actions"}, button("Disable", disable, {kind: "danger"}))),
+    panel(`Disable ${path}`, disabling(api, path.replace(/\/$/, ""), side)),
   ];
 }
