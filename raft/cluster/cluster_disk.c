@@ -4,13 +4,14 @@
  *
  * Below the first mark the core refuses what makes the store grow; below the second this node hands leadership over and
  * lets others lead. Both are far from the end, so that deleting, revoking and handing over still work. For the case
- * that somebody else fills the disk to the last block, a file beside each of the two keeps some room: it is given up
+ * that somebody else fills the disk to the last block, a file on each of these disks keeps some room: it is given up
  * when a write finds none, and made again when there is plenty. The same thread makes the log's files before they are
  * needed, and has the state's file written anew when it takes too much (cluster_compact.c).
  */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -21,7 +22,8 @@
 #define LOW_PART     10
 #define SCARCE_MAX   (UINT64_C(128) << 20)
 #define SCARCE_PART  40
-#define RESERVE_PART 4 /* of what is scarce */
+#define RESERVE_MAX  (UINT64_C(32) << 20)
+#define RESERVE_PART 80
 #define PATH_SIZE    4200
 
 struct marks {
@@ -47,7 +49,7 @@ static bool read_marks(const char *dir, struct marks *ret)
         return false;
     cluster_disk_marks((uint64_t)fs.f_blocks * fs.f_frsize, &ret->at);
     ret->free = (uint64_t)fs.f_bavail * fs.f_frsize;
-    ret->reserve = ret->at.scarce / RESERVE_PART;
+    ret->reserve = part_of((uint64_t)fs.f_blocks * fs.f_frsize, RESERVE_PART, RESERVE_MAX);
     return true;
 }
 
@@ -76,6 +78,13 @@ static void make_reserve(const char *dir, uint64_t size)
     if (posix_fallocate(fd, 0, (off_t)size) != 0)
         unlink(path);
     close(fd);
+}
+
+/* On the state's disk, the log needs no reserve of its own. */
+static bool needs_reserve(const char *dir, const char *state_dir)
+{
+    struct stat own, state;
+    return dir == state_dir || stat(dir, &own) != 0 || stat(state_dir, &state) != 0 || own.st_dev != state.st_dev;
 }
 
 /* Where blocks are copied on write, what a file had is free only after that. */
@@ -159,7 +168,7 @@ void cluster_disk_check(struct cluster *cluster)
         if (!read_marks(dirs[i], &marks))
             continue;
         enum cluster_room room = room_of(&marks, before);
-        if (room == CLUSTER_ROOM_ENOUGH && marks.free > marks.at.low + marks.reserve)
+        if (room == CLUSTER_ROOM_ENOUGH && marks.free > marks.at.low + marks.reserve && needs_reserve(dirs[i], dirs[1]))
             make_reserve(dirs[i], marks.reserve);
         if (i == 0 || room > worst) {
             worst = room;

@@ -254,7 +254,7 @@ def test_on_a_disk_that_others_filled_to_the_last_block_the_reserve_is_used_and_
     root.write("sys/mounts/kv", type="kv").ok(204)
     for number in range(30):
         root.write(f"kv/{number}", x="y" * 20_000).ok(204)
-    reserves = [node.data_dir / part / "reserve" for part in ("raft/log", "state")]
+    reserves = [node.data_dir / "state/reserve"]
 
     def whole():
         """Those that take up what they say."""
@@ -283,6 +283,18 @@ def test_on_a_disk_that_others_filled_to_the_last_block_the_reserve_is_used_and_
     assert root.read("kv/1").ok(200).data["x"] in ("y" * 20_000, "z" * 20_000)
 
 
+@pytest.mark.needs_root
+def test_the_log_has_a_reserve_of_its_own_only_on_a_disk_of_its_own(nodes, small_disk):
+    together, apart = nodes.node(), nodes.node()
+    (apart.data_dir / "raft").mkdir(parents=True)
+    (apart.data_dir / "raft/log").symlink_to(small_disk)
+    for node in (together, apart):
+        node.start()
+        node.ready()
+        wait_for("the state has its reserve", (node.data_dir / "state/reserve").exists)
+    assert (small_disk / "reserve").exists() and not (together.data_dir / "raft/log/reserve").exists()
+
+
 def fill_to_the_last_block(folder):
     """Where blocks are copied on write, room comes back for a while."""
     filler = folder / "filler"
@@ -305,7 +317,7 @@ def test_where_blocks_are_copied_on_write_a_full_disk_ends_nothing_either(nodes,
     root.write("sys/mounts/kv", type="kv").ok(204)
     for number in range(30):
         root.write(f"kv/{number}", x="y" * 20_000).ok(204)
-    wait_for("the reserves are there", lambda: all((node.data_dir / part / "reserve").exists() for part in ("raft/log", "state")))
+    wait_for("the reserves are there", lambda: (node.data_dir / "state/reserve").exists())
     filler = fill_to_the_last_block(btrfs)
     for number in range(30):
         assert root.read(f"kv/{number}").ok(200).data["x"] == "y" * 20_000
