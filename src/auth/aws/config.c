@@ -20,7 +20,7 @@ const struct field aws_auth_client_fields[] = {
      "The value that logins must have in the header X-Vault-AWS-IAM-Server-ID, so that they are valid for this server "
      "only."},
     {"allowed_sts_header_values", FIELD_LIST, "Additional headers that clients may sign."},
-    {"max_retries", FIELD_INT, "How often to retry a call to IAM; -1 for the usual number."},
+    {"max_retries", FIELD_INT, "How often to retry a call to IAM; -1 lets the server decide."},
     {0},
 };
 

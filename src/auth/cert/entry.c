@@ -50,7 +50,7 @@ const struct field cert_entry_fields[] = {
      "How often to ask an OCSP responder again that cannot be reached, for 5 seconds at most. Default: 0."},
     {"ocsp_this_update_max_age", FIELD_SIGNED_DURATION,
      "How old an OCSP response may be. Default: 0, which means that it counts as long as the responder says."},
-    {"lease", FIELD_INT, "The oldest name of token_ttl."},
+    {"lease", FIELD_INT, "A former name of token_ttl."},
     TOKEN_OLD_FIELDS,
     TOKEN_PARAM_FIELDS,
     {0},

@@ -64,7 +64,7 @@ static int lease_revoke(struct cli *cli)
 }
 
 static const struct option_def renew_options[] = {
-    {"increment", OPTION_DURATION, "How long to extend the lease. The server may grant less.", "i", NULL},
+    {"increment", OPTION_DURATION, "New TTL of the lease, counted from now. The server may grant less.", "i", NULL},
     {0},
 };
 

@@ -150,7 +150,7 @@ const struct command logical_commands[] = {
     {"patch", logical_patch, "Update some fields of stored data", "PATH [DATA K=V...]",
      "Sends a JSON merge patch: the given fields change, the others stay as they are. Data is given as for "
      "\"write\".\n\n"
-     "$ coffer patch auth/approle/role/aws-app token_ttl=2h\n",
+     "$ coffer patch pki/roles/web max_ttl=72h\n",
      force_option, 1, ARGS_ANY, COMMAND_FIELD},
     {"delete", logical_delete, "Delete secrets and settings", "PATH [DATA K=V...]",
      "Deletes the data at a path. It is not an error if there is none.\n\n"
@@ -168,7 +168,7 @@ const struct command logical_commands[] = {
      "Returns the response that was wrapped with -wrap-ttl. This works only once: if it fails, somebody else may have "
      "unwrapped the response before you. Without TOKEN, the token in use is unwrapped.\n\n"
      "$ coffer token create -wrap-ttl=5m -policy=app\n"
-     "$ coffer unwrap s.WrappingToken\n",
+     "$ coffer unwrap WRAPPING_TOKEN\n",
      NULL, 0, 1, COMMAND_FIELD},
     {"path-help", logical_path_help, "Show the help of an API path", "PATH",
      "Prints the server's help for a path, an engine or an auth method. With -format=json, prints it as OpenAPI.\n\n"

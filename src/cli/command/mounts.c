@@ -328,9 +328,10 @@ static int auth_move(struct cli *cli)
          NULL},                                                                                                        \
         {"listing-visibility", OPTION_TEXT, "unauth: list the mount to unauthenticated clients; hidden: do not.",      \
          NULL, NULL},                                                                                                  \
-        {"passthrough-request-headers", OPTION_LIST, "Request header to pass on to the engine.", NULL, NULL},          \
-        {"allowed-response-headers", OPTION_LIST, "Response header that the engine may set.", NULL, NULL},             \
-        {"plugin-version", OPTION_TEXT, "Plugin version to use.", NULL, NULL},                                         \
+        {"passthrough-request-headers", OPTION_LIST, "Request header to pass to the engine. No effect in Coffer.",     \
+         NULL, NULL},                                                                                                  \
+        {"allowed-response-headers", OPTION_LIST, "Header that the engine may set. No effect in Coffer.", NULL, NULL}, \
+        {"plugin-version", OPTION_TEXT, "Version of an external plugin, which Coffer does not have.", NULL, NULL},     \
         {"options", OPTION_MAP, "Engine-specific option.", NULL, NULL},                                                \
     {                                                                                                                  \
         "version", OPTION_NUMBER, "Version of the kv engine: 1 or 2.", NULL, NULL                                      \
@@ -339,11 +340,12 @@ static int auth_move(struct cli *cli)
 #define ENABLE_OPTIONS                                                                                                 \
     CONFIG_OPTIONS, {"path", OPTION_TEXT, "Path to mount it at. The default is its type.", NULL, NULL},                \
         {"plugin-name", OPTION_TEXT, "The type, if TYPE is the word plugin.", NULL, NULL},                             \
-        {"local", OPTION_FLAG, "Keep the mount local to this cluster: it is not replicated.", NULL, NULL},             \
-        {"seal-wrap", OPTION_FLAG, "Encrypt its data with the seal as well.", NULL, NULL},                             \
-        {"external-entropy-access", OPTION_FLAG, "Allow it to use an external source of entropy.", NULL, NULL},        \
+        {"local", OPTION_FLAG, "For servers that replicate to other clusters. No effect in Coffer.", NULL, NULL},      \
+        {"seal-wrap", OPTION_FLAG, "Encrypt its data with the seal as well. No effect in Coffer.", NULL, NULL},        \
+        {"external-entropy-access", OPTION_FLAG, "Use an external source of entropy. No effect in Coffer.", NULL,      \
+         NULL},                                                                                                        \
     {                                                                                                                  \
-        "force-no-cache", OPTION_FLAG, "Do not cache its data.", NULL, NULL                                            \
+        "force-no-cache", OPTION_FLAG, "Do not cache its data. No effect in Coffer.", NULL, NULL                       \
     }
 
 #define TOKEN_TYPE_OPTION                                                                                              \

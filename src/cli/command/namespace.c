@@ -212,7 +212,7 @@ static int namespace_unlock(struct cli *cli)
 
 #define CUSTOM_METADATA                                                                                                \
     {                                                                                                                  \
-        "custom-metadata", OPTION_MAP, "Metadata of your own, as key=value. Can be given several times.", NULL, NULL   \
+        "custom-metadata", OPTION_MAP, "Metadata of your own, as key=value.", NULL, NULL                               \
     }
 
 static const struct option_def create_options[] = {
@@ -228,8 +228,7 @@ static const struct option_def create_options[] = {
 
 static const struct option_def patch_options[] = {
     CUSTOM_METADATA,
-    {"remove-custom-metadata", OPTION_LIST, "Key of custom metadata to remove. Can be given several times.", NULL,
-     NULL},
+    {"remove-custom-metadata", OPTION_LIST, "Key of custom metadata to remove.", NULL, NULL},
     {0},
 };
 

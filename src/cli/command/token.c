@@ -186,7 +186,7 @@ static const struct option_def accessor_option[] = {
 
 static const struct option_def renew_options[] = {
     {"accessor", OPTION_FLAG, "The argument is an accessor, not a token.", NULL, NULL},
-    {"increment", OPTION_DURATION, "How long to extend the token. The server may grant less.", "i", NULL},
+    {"increment", OPTION_DURATION, "New TTL of the token, counted from now. The server may grant less.", "i", NULL},
     {0},
 };
 
