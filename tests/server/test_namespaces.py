@@ -151,6 +151,16 @@ def test_a_path_leads_to_what_is_there_now_whatever_it_led_to_before(root: Clien
         wait_for("the namespace is gone", lambda: is_gone(team, "x"))
 
 
+def test_a_template_names_a_group_by_an_id_that_ends_in_its_namespace(root: Client, team: Client) -> None:
+    team.write("sys/auth/userpass", type="userpass").ok(204)
+    team.write("auth/userpass/users/ann", password="pw", token_policies="p").ok(204)
+    auth = team.write("auth/userpass/login/ann", password="pw").ok(200).auth
+    group = team.write("identity/group", name="web", member_entity_ids=auth["entity_id"]).ok(200).data["id"]
+    team.write("sys/policies/acl/p", policy='path "kv/{{identity.groups.ids.' + group + '.name}}" { capabilities = ["read"] }').ok(204)
+    allowed = team.write("sys/capabilities", token=auth["client_token"], paths=["kv/web", "kv/other"]).ok(200).data
+    assert allowed == {"kv/web": ["read"], "kv/other": ["deny"]}
+
+
 def test_batch_tokens_are_good_in_their_own_namespace_alone(root: Client, team: Client) -> None:
     team.write("sys/policies/acl/p", policy='path "sys/mounts" { capabilities = ["read"] }').ok(204)
     token = team.write("auth/token/create", policies=["p"], type="batch").ok(200).auth["client_token"]

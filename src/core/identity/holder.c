@@ -234,14 +234,16 @@ static int alias_value(struct request *req, const json_t *entity, const char *na
     return rc;
 }
 
-/* "ids.<id>.name", "names.<name>.metadata.<key>": of a group that the entity is in. A name ends at the first dot. */
+/*
+ * "ids.<id>.name", "names.<name>.metadata.<key>": of a group that the entity is in. A name ends at the first dot; an ID
+ * has one of its own in a namespace.
+ */
 static int group_value(struct request *req, const json_t *entity, const char *name, const json_t **ret_value)
 {
     json_t *groups, *group;
     const char *id, *by_id = behind(name, "ids."), *by_name = behind(name, "names.");
     const char *which = by_id != NULL ? by_id : by_name;
-    size_t len = which != NULL ? strcspn(which, ".") : 0;
-    if (which == NULL || which[len] != '.')
+    if (which == NULL)
         return OK;
     int rc = all_groups(req, entity, &groups);
     if (rc != OK)
@@ -249,7 +251,8 @@ static int group_value(struct request *req, const json_t *entity, const char *na
     json_object_foreach(groups, id, group)
     {
         const char *own = json_str(group, by_id != NULL ? "id" : "name", "");
-        if (strlen(own) == len && strncmp(own, which, len) == 0)
+        size_t len = by_id != NULL ? strlen(own) : strcspn(which, ".");
+        if (strlen(own) == len && strncmp(own, which, len) == 0 && which[len] == '.')
             *ret_value = value_of(group, which + len + 1);
     }
     return OK;
