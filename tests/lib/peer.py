@@ -49,6 +49,13 @@ class Peer:
         return Link(self, (to.host, to.cluster_port), number or self.number_of(to))
 
 
+def _refused(problem: OSError) -> Refused:
+    """Python leaves a broken pipe in the thread's queue of OpenSSL errors, where a read of another connection finds it. A new
+    connection empties that queue."""
+    ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_hostname="none")
+    return Refused(str(problem))
+
+
 class Link:
     """One connection; each method sends one message."""
 
@@ -60,7 +67,7 @@ class Link:
             if not self.socket.recv(5):
                 raise Refused("it ended the connection")
         except OSError as problem:
-            raise Refused(str(problem)) from problem
+            raise _refused(problem) from problem
 
     def __enter__(self) -> Self:
         return self
@@ -72,7 +79,7 @@ class Link:
         try:
             self.socket.sendall(struct.pack(">IB", len(payload), kind) + payload)
         except OSError as problem:
-            raise Refused(str(problem)) from problem
+            raise _refused(problem) from problem
 
     def say(self, kind: int, payload: bytes = b"") -> None:
         self._frame(kind, struct.pack(">QQ", self.peer.number, self.to) + payload)

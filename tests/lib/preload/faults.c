@@ -75,12 +75,17 @@ static int64_t shifted(int64_t seconds, int64_t ns)
     return seconds * 1000000000 + ns + shift_ns();
 }
 
+static __typeof__(&clock_gettime) real_clock;
+
+/* Not at the first call: AddressSanitizer reads the clock within free(), which dlsym() calls. */
+__attribute__((constructor)) static void find_clock(void)
+{
+    real_clock = NEXT(clock_gettime);
+}
+
 int clock_gettime(clockid_t id, struct timespec *ret)
 {
-    static __typeof__(&clock_gettime) real;
-    if (real == NULL)
-        real = NEXT(clock_gettime);
-    int rc = real(id, ret);
+    int rc = real_clock != NULL ? real_clock(id, ret) : (int)syscall(SYS_clock_gettime, id, ret);
     if (rc == 0 && control != NULL && control->suspended_ns != 0 && id == CLOCK_MONOTONIC) {
         int64_t ns = ret->tv_sec * INT64_C(1000000000) + ret->tv_nsec - control->suspended_ns;
         *ret = (struct timespec){.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
