@@ -24,16 +24,22 @@ WEIGHT = """return [...performance.getEntriesByType("navigation"), ...performanc
   .reduce((sum, one) => sum + one.transferSize, 0)"""
 
 
-def visit(browser: Browser, node: Node) -> tuple[float, int]:
-    """In a new tab, with an empty cache: milliseconds, and bytes."""
-    browser.new_tab()
+def load(browser: Browser, node: Node) -> tuple[float, int]:
+    """With an empty cache: milliseconds, and bytes."""
     browser.driver.execute_cdp_cmd("Network.clearBrowserCache", {})
-    browser.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": WATCH})
-    time.sleep(1)  # the browser is busy with the new tab
+    time.sleep(1)  # the browser is busy with what came before
     browser.open(f"{node.address}/ui/")
     time.sleep(1)  # asking takes processor time from the page
     took = wait_for("there is a field", lambda: browser.driver.execute_script("return window.usable"))
     return took, browser.driver.execute_script(WEIGHT)
+
+
+def visit(browser: Browser, node: Node) -> tuple[float, float, int]:
+    """Milliseconds in a new tab, for which the browser starts a process, and once more in that tab; and bytes."""
+    browser.new_tab()
+    browser.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": WATCH})
+    first, weight = load(browser, node)
+    return first, load(browser, node)[0], weight
 
 
 def measure(cls: type[Node], times: int) -> str:
@@ -42,11 +48,12 @@ def measure(cls: type[Node], times: int) -> str:
         browser = Browser()
         try:
             node.ready()
-            took, weights = zip(*(visit(browser, node) for _ in range(times)), strict=True)
+            first, again, weights = zip(*(visit(browser, node) for _ in range(times)), strict=True)
         finally:
             browser.close()
             node.stop()
-    return f"{statistics.median(took):.0f} ms | {max(took):.0f} ms | {max(weights) / 1000:,.0f} KB"
+    took = [f"{statistics.median(column):,.0f} / {max(column):,.0f} ms" for column in (first, again)]
+    return " | ".join([*took, f"{max(weights) / 1000:,.0f} KB"])
 
 
 def main() -> None:
@@ -56,7 +63,7 @@ def main() -> None:
     options = parser.parse_args()
     lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `sh tests/bench/run.sh first-page` on {cpu_name()}: headless Chromium, "
               f"TLS on loopback, {options.times} visits with an empty cache."), "",
-             "| | median | slowest | transferred |", "|---|--:|--:|--:|",
+             "| | in a new tab: median / slowest | in an open tab: median / slowest | transferred |", "|---|--:|--:|--:|",
              f"| Coffer | {measure(Coffer, options.times)} |", f"| OpenBao | {measure(Bao, options.times)} |"]
     say("\n".join(lines))
     if not options.no_report:
