@@ -1,7 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a request costs in a namespace three levels deep, beside the same one in the root namespace, on one server, in turn.
-Run it with `run.sh namespaces`."""
+"""What a request costs in a namespace three levels deep, beside the same one in the root namespace. Run it with
+`run.sh namespaces`.
+
+The speed of a shared machine changes by more from one second to the next than the two differ. So both are measured at the same time,
+on two servers that swap their parts in each round."""
 import argparse
+import concurrent.futures
+import contextlib
 import pathlib
 import statistics
 import tempfile
@@ -13,6 +18,7 @@ from lib.node import Coffer
 from lib.process import wait_for
 
 DEEP = "payments/web/staging"
+CONNECTIONS = 32
 ASKED = ("kv v2 read", "kv v2 write")
 
 
@@ -31,42 +37,45 @@ def fill(root: Client) -> str:
     return team.write("auth/token/create", policies=["bench"], ttl="24h").ok(200).auth["client_token"]
 
 
-def measure(bed: Bed, work: str, rounds: int, seconds: int, tokens: dict[str, str]) -> None:
-    """In turn, and each first in every other round, so that both have the same neighbours on the machine."""
+def cpu_time(bed: Bed, token: str, work: str, namespace: str, seconds: int) -> float:
+    """Microseconds for one request."""
     method, path, body, with_token = WORKS[work][:4]
-    rates: dict[str, list[float]] = {place: [] for place in tokens}
-    cpu: dict[str, list[float]] = {place: [] for place in tokens}
-    for number in range(rounds):
-        for place, token in list(tokens.items())[::(-1) ** number]:
-            prefix = f"/v1/{place}/" if place else "/v1/"
-            WORKS["asked"] = method, path.replace("/v1/", prefix), body, with_token
-            bed.token = token
-            run = bed.run("asked", 64, seconds)
-            assert run["errors"] == 0
-            rates[place].append(run["rate"])
-            cpu[place].append(run["cpu"])
-    for place in tokens:
-        say(f"{work:12} in {place or 'the root namespace':22} {statistics.median(rates[place]):8.0f} a second "
-            f"({min(rates[place]):.0f} to {max(rates[place]):.0f}), {statistics.median(cpu[place]):.1f} µs of CPU time each")
-    more = [100 * (deep / top - 1) for top, deep in zip(cpu[""], cpu[DEEP], strict=True)]
+    asked = f"{work} in {namespace}"
+    WORKS[asked] = method, path.replace("/v1/", f"/v1/{namespace}/") if namespace else path, body, with_token
+    bed.token = token
+    run = bed.run(asked, CONNECTIONS, seconds)
+    assert run["errors"] == 0
+    return run["cpu"]
+
+
+def measure(servers: list[tuple[Bed, dict[str, str]]], work: str, rounds: int, seconds: int) -> None:
+    pairs = []
+    with concurrent.futures.ThreadPoolExecutor(len(servers)) as threads:
+        for number in range(rounds):
+            parts = zip(servers[::(-1) ** number], ("", DEEP), strict=True)
+            runs = [threads.submit(cpu_time, bed, tokens[place], work, place, seconds) for (bed, tokens), place in parts]
+            pairs.append([run.result() for run in runs])
+    top, deep = (statistics.median(column) for column in zip(*pairs, strict=True))
+    more = [100 * (in_deep / in_top - 1) for in_top, in_deep in pairs]
     error = 2 * statistics.stdev(more) / rounds ** 0.5
-    say(f"{work:12} takes {statistics.mean(more):+.1f} % of CPU time in the namespace (± {error:.1f}, twice the standard error)")
+    say(f"{work:12} {top:.1f} µs of CPU time in the root namespace, {deep:.1f} in {DEEP}: "
+        f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=10)
+    parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--seconds", type=int, default=2, help="of each round")
     options = parser.parse_args()
-    say(f"{cpu_name()}; one node, 64 connections, {options.rounds} rounds of {options.seconds} s")
-    with tempfile.TemporaryDirectory() as folder:
-        bed = Bed(Coffer, 1, pathlib.Path(folder), False)
-        try:
-            tokens = {"": bed.token, DEEP: fill(bed.cluster.root)}
-            for work in ASKED:
-                measure(bed, work, options.rounds, options.seconds, tokens)
-        finally:
-            bed.stop()
+    say(f"{cpu_name()}; two single nodes, {CONNECTIONS} connections each, {options.rounds} rounds of {options.seconds} s")
+    with contextlib.ExitStack() as stack:
+        servers = []
+        for _ in range(2):
+            bed = Bed(Coffer, 1, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False)
+            stack.callback(bed.stop)
+            servers.append((bed, {"": bed.token, DEEP: fill(bed.cluster.root)}))
+        for work in ASKED:
+            measure(servers, work, options.rounds, options.seconds)
 
 
 if __name__ == "__main__":
