@@ -30,7 +30,7 @@ static bool is_printable(int32_t code)
 
 static int check_characters(const char *path, size_t len, struct err *err)
 {
-    for (const char *p = path + utf8_plain_length(path, len); p < path + len;) {
+    for (const char *p = path; p < path + len;) {
         if (!is_printable(utf8_next(&p, path + len)))
             return err_set(err, ERR_INVALID, "the path contains a character that cannot be printed");
     }
@@ -66,17 +66,28 @@ static void spare_ocsp(char *path)
             *question = '_';
 }
 
-int path_canonical(const char *raw, char *ret, size_t size, struct err *err)
+static int decode(const char *raw, char *ret, size_t size, struct err *err)
 {
-    size_t len;
-    int rc = url_unescape(raw, strlen(raw), false, ret, size, &len);
+    size_t len = strlen(raw);
+    if (len < size && utf8_plain_length(raw, len) == len && strchr(raw, '%') == NULL) { /* nearly all */
+        memcpy(ret, raw, len + 1);
+        return OK;
+    }
+    int rc = url_unescape(raw, len, false, ret, size, &len);
     if (rc == ERR_TOO_LARGE)
         return err_set(err, rc, "the path is too long");
     if (rc != OK)
         return err_set(err, rc, "the path is not UTF-8, or not well encoded");
+    return check_characters(ret, len, err);
+}
+
+int path_canonical(const char *raw, char *ret, size_t size, struct err *err)
+{
+    int rc = decode(raw, ret, size, err);
+    if (rc != OK)
+        return rc;
     spare_ocsp(ret);
-    rc = check_characters(ret, len, err);
-    return rc == OK ? check_segments(ret, err) : rc;
+    return check_segments(ret, err);
 }
 
 bool path_has_double_slash(const char *raw)

@@ -3,12 +3,11 @@
 
 #include <string.h>
 
+#include "base/hash.h"
+
 static struct cache_slot *slot_of(struct cache *cache, const struct buf *key)
 {
-    uint64_t hash = 0xcbf29ce484222325u;
-    for (size_t i = 0; i < key->len; i++)
-        hash = (hash ^ key->data[i]) * 0x100000001b3u;
-    return &cache->slots[(hash ^ hash >> 32) % cache->n_slots];
+    return &cache->slots[hash_quickly(key->data, key->len) % cache->n_slots];
 }
 
 void *cache_get(struct cache *cache, const struct buf *key)

@@ -55,7 +55,7 @@ int url_unescape(const char *raw, size_t len, bool plus_is_space, char *ret, siz
         ret[n++] = c;
     }
     ret[n] = '\0';
-    for (const char *p = ret + utf8_plain_length(ret, n); p < ret + n;) {
+    for (const char *p = ret; p < ret + n;) {
         if (utf8_next(&p, ret + n) <= 0)
             return ERR_INVALID;
     }

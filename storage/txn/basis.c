@@ -149,7 +149,8 @@ bool basis_holds(struct basis *basis, struct txn *txn)
     if (basis->store != txn->store || txn->n_writes > 0 || txn_view(txn, &view) != OK)
         return false;
     uint64_t index = store_view_index(view);
-    for (size_t i = 0, end; i < basis->n; i = end) {
+    bool is_same_snapshot = index == atomic_load(&basis->index);
+    for (size_t i = 0, end; i < basis->n && !is_same_snapshot; i = end) {
         end = end_of_dir(basis, i);
         if (!dir_holds(basis, i, end, txn, index))
             return false;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
+
 #define PLACES       1024
 #define KEPT_LEN_MAX 104 /* the longest of a token, a policy or a version */
 
@@ -27,26 +29,11 @@ void path_keys_free(struct path_keys *keys)
     free(keys);
 }
 
-/* Eight bytes at a time. Whoever makes paths collide only has them computed anew. */
-static uint64_t hash(const char *text, size_t len)
-{
-    uint64_t sum = len, word;
-    for (; len >= sizeof word; text += sizeof word, len -= sizeof word) {
-        memcpy(&word, text, sizeof word);
-        sum = (sum ^ word) * UINT64_C(0x9e3779b97f4a7c15);
-        sum ^= sum >> 32;
-    }
-    word = 0;
-    memcpy(&word, text, len);
-    sum = (sum ^ word) * UINT64_C(0x9e3779b97f4a7c15);
-    return sum >> 32;
-}
-
 bool path_keys_get(const struct path_keys *keys, const char *path, size_t dir_len, size_t name_len,
                    unsigned char ret_key[STORE_KEY_SIZE])
 {
     size_t len = dir_len + name_len;
-    const struct place *place = &keys->places[hash(path, len) % PLACES];
+    const struct place *place = &keys->places[hash_quickly(path, len) % PLACES];
     if (len == 0 || place->len != len || place->dir_len != dir_len || memcmp(place->path, path, len) != 0)
         return false;
     memcpy(ret_key, place->key, STORE_KEY_SIZE);
@@ -57,7 +44,7 @@ void path_keys_put(struct path_keys *keys, const char *path, size_t dir_len, siz
                    const unsigned char key[STORE_KEY_SIZE])
 {
     size_t len = dir_len + name_len;
-    struct place *place = &keys->places[hash(path, len) % PLACES];
+    struct place *place = &keys->places[hash_quickly(path, len) % PLACES];
     if (len > KEPT_LEN_MAX)
         return;
     place->dir_len = (uint16_t)dir_len;

@@ -3,10 +3,11 @@
 `run.sh namespaces`.
 
 The speed of a shared machine changes by more from one second to the next than the two differ. So both are measured at the same time,
-on two servers that swap their parts in each round."""
+on two servers that share one core and swap their parts in each round."""
 import argparse
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import statistics
 import tempfile
@@ -19,6 +20,7 @@ from lib.process import wait_for
 
 DEEP = "payments/web/staging"
 CONNECTIONS = 32
+ON_ONE_CORE = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
 ASKED = ("kv v2 read", "kv v2 write")
 
 
@@ -71,7 +73,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         servers = []
         for _ in range(2):
-            bed = Bed(Coffer, 1, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False)
+            bed = Bed(Coffer, 1, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False, launcher=ON_ONE_CORE)
             stack.callback(bed.stop)
             servers.append((bed, {"": bed.token, DEEP: fill(bed.cluster.root)}))
         for work in ASKED:

@@ -99,12 +99,12 @@ void namespace_write_root(const char *id, char ret_root[NAMESPACE_ROOT_MAX])
 
 const char *namespace_root_of(struct request *req, const char *name)
 {
-    char root[NAMESPACE_ROOT_MAX];
+    char root[1 + NAMESPACE_ROOT_MAX] = "/";
     const char *id = namespace_id_in(name);
     if (id[0] == '\0')
         return "/";
-    namespace_write_root(id, root);
-    return arena_join(&req->arena, "/", root, NULL);
+    namespace_write_root(id, root + 1);
+    return arena_dup(&req->arena, root, sizeof root);
 }
 
 const char *namespace_common_of(struct request *req, const char *name)

@@ -15,13 +15,18 @@
 
 #define SLOTS          8192
 #define CACHE_SIZE_MAX (4u << 20)
+#define UUID_SIZE      sizeof "00000000-0000-0000-0000-000000000000"
 #define BEGINNING_MAX  256 /* each segment up to here may cost a look into the cache */
+
+struct names_of {
+    char id[NAMESPACE_ID_MAX + 1], uuid[UUID_SIZE], root[NAMESPACE_ROOT_MAX];
+};
 
 struct destination {
     atomic_int refs;
     uint64_t epoch; /* in another one, the records may have other keys */
     struct basis *basis;
-    char id[NAMESPACE_ID_MAX + 1], uuid[sizeof "00000000-0000-0000-0000-000000000000"], root[NAMESPACE_ROOT_MAX];
+    struct names_of names;
     size_t len; /* of the namespace's path */
     bool is_tainted;
 };
@@ -89,11 +94,12 @@ static const struct namespace *namespace_at(struct request *req, const struct de
 {
     if (found->len == 0)
         return &namespace_top;
+    const struct names_of *names = arena_dup(&req->arena, &found->names, sizeof found->names);
     struct namespace *namespace = arena_alloc(&req->arena, sizeof *namespace);
     *namespace = (struct namespace){
-        .id = arena_dup(&req->arena, found->id, sizeof found->id),
-        .uuid = arena_dup(&req->arena, found->uuid, sizeof found->uuid),
-        .root = arena_dup(&req->arena, found->root, sizeof found->root),
+        .id = names->id,
+        .uuid = names->uuid,
+        .root = names->root,
         .path = arena_strndup(&req->arena, path, found->len),
         .is_tainted = found->is_tainted,
     };
@@ -106,8 +112,7 @@ static const struct namespace *namespace_at(struct request *req, const struct de
 static bool can_be_kept(struct request *req, const struct namespace *namespace, const struct buf *key)
 {
     return req->epoch != 0 && key->len <= BEGINNING_MAX && namespace->locked_at == NULL &&
-           namespace_realm(req, namespace->id)[0] == '\0' &&
-           strlen(namespace->uuid) < sizeof((struct destination *)NULL)->uuid;
+           namespace_realm(req, namespace->id)[0] == '\0' && strlen(namespace->uuid) < UUID_SIZE;
 }
 
 /* Takes over the basis. */
@@ -119,9 +124,9 @@ static void keep(struct request *req, const struct buf *key, const struct namesp
                                         .basis = basis,
                                         .len = strlen(namespace->path),
                                         .is_tainted = namespace->is_tainted};
-    snprintf(destination->id, sizeof destination->id, "%s", namespace->id);
-    snprintf(destination->uuid, sizeof destination->uuid, "%s", namespace->uuid);
-    snprintf(destination->root, sizeof destination->root, "%s", namespace->root);
+    snprintf(destination->names.id, sizeof destination->names.id, "%s", namespace->id);
+    snprintf(destination->names.uuid, sizeof destination->names.uuid, "%s", namespace->uuid);
+    snprintf(destination->names.root, sizeof destination->names.root, "%s", namespace->root);
     cache_put(&cache, key, destination);
     unref_destination(destination);
 }
