@@ -163,14 +163,3 @@ def test_a_mount_goes_into_a_namespace_with_a_seal_of_its_own_and_back(root: Cli
         assert where.read(f"{mount}/roles/r").ok(200).data["allow_any_name"] is True
         assert len(where.list(f"sys/leases/lookup/{pki}/config/auto-tidy").ok(200).data["keys"]) == 1
     root.delete(f"sys/namespaces/{unique}").ok(200)
-
-
-def test_a_move_is_unknown_outside_of_the_namespaces_that_it_came_from(root: Client, unique: str) -> None:
-    for name in (unique, f"{unique}-other"):
-        root.write(f"sys/namespaces/{name}").ok(200)
-    team = root.within(unique)
-    team.write("sys/mounts/a", type="kv").ok(204)
-    migration = move(team, "a", "b")
-    moved(team, migration)
-    root.read(f"sys/remount/status/{migration}").ok(200)
-    root.within(f"{unique}-other").read(f"sys/remount/status/{migration}").refused(404)

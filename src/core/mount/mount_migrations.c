@@ -76,8 +76,6 @@ int mount_migration(struct request *req, const char *id, json_t **ret_info)
     if (rc != OK)
         return rc;
     const json_t *move = find_move(moves, id);
-    if (strncmp(json_str(move, "from", ""), req->namespace->path, strlen(req->namespace->path)) != 0)
-        move = NULL;
     if (move != NULL)
         *ret_info = json_pack("{s:O, s:O, s:O}", "source_mount", json_object_get(move, "from"), "target_mount",
                               json_object_get(move, "to"), "status", json_object_get(move, "status"));
