@@ -9,12 +9,14 @@ const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\
 const PAGES = ["secrets", "enable", "leases", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap"];
 const MISSING = "This page cannot be loaded. If the server was updated, reload to get the new pages.";
 
+function missing() {
+  throw new Error(MISSING);
+}
+
 /** "#/kv/secret/a%20b?version=2" → the page of that. */
 async function chosenPage() {
   const [, name = "secrets", path = "", query] = /^#\/(\w+)\/?([^?]*)\??(.*)$/.exec(location.hash) ?? [];
-  const {default: page} = await (PAGES.includes(name) ? import(`./pages/${name}.js`) : import(`./engines/${name}.js`)).catch(() => {
-    throw new Error(MISSING);
-  });
+  const {default: page} = await (PAGES.includes(name) ? import(`./pages/${name}.js`) : import(`./engines/${name}.js`)).catch(missing);
   return page(path.split("/").map(decodeURIComponent).join("/"), Object.fromEntries(new URLSearchParams(query)));
 }
 
@@ -48,7 +50,7 @@ async function page() {
   fromElsewhere();
   const made = BEFORE.test(location.pathname) ? import("./pages/authorize.js").then(({authorizePage}) => authorizePage()) : chosenPage();
   try {
-    return (await Promise.all([made, import("./frame.js").then(({renewed}) => renewed())]))[0];
+    return (await Promise.all([made, import("./frame.js").then(({renewed}) => renewed(), missing)]))[0];
   } catch (error) {
     const entry = IS_SHUT.includes(error.status) && await entryPage();
     if (entry) return entry;
@@ -61,7 +63,8 @@ async function failure(error) {
   return [head(error.status === 403 ? "You may not see this page" : "This page cannot be shown"), problem(error)];
 }
 
-const menu = async () => (session.token ? (await import("./frame.js")).frame() : null);
+/** None if its module cannot be loaded: the page then says why. */
+const menu = async () => (session.token ? (await import("./frame.js").catch(() => null))?.frame() : null);
 
 /** What stands around the page, which is there before the server has answered for the page itself. */
 function surround(frame) {

@@ -188,3 +188,16 @@ def test_somebody_logs_in_to_an_application_with_what_he_is_here(nodes, site, br
     browser.press("Log in")
     browser.sees("Secrets engines")
     assert browser.driver.current_url.startswith(application.address)
+
+
+def test_who_logs_in_after_the_server_was_updated_is_told_to_reload(site, browser):
+    run = browser.driver.execute_cdp_cmd
+    browser.open(f"{site.address}/ui/")
+    browser.fill(token=site.keys.root_token)
+    run("Network.enable", {})
+    run("Network.setBlockedURLs", {"urls": ["*/frame.js"]})
+    try:
+        browser.press("Log in")
+        browser.sees("reload to get the new pages")
+    finally:
+        run("Network.setBlockedURLs", {"urls": []})

@@ -173,6 +173,7 @@ def test_a_secret_is_handed_to_somebody_without_a_login_who_can_open_it_once(sit
         inside.new_tab()
         inside.open(f"{site.address}/ui/")
         inside.press("Open a secret that somebody handed to you")
+        inside.sees("This works only once")  # the login page has a field of that name, too
         inside.fill(token=token)
         inside.press("Open")
         inside.sees(says)

@@ -13,6 +13,7 @@
 #include "storage/barrier/realm.h"
 
 #define RETRIED_AT_ONCE 1000
+#define LISTED_AT_ONCE  1000
 
 static const char *failing_path(struct request *req, const struct lease *lease)
 {
@@ -88,16 +89,22 @@ static int visit_if_meant(struct request *req, const char *dir, const char *uid,
     return rc;
 }
 
+/* Page by page: who asks for ten must not have all of everybody's in memory. */
 static int walk_dir(struct request *req, const char *dir, struct walk *walk)
 {
-    json_t *uids;
-    int rc = txn_list(req->txn, dir, NULL, 0, &uids);
-    if (rc != OK)
-        return rc == ERR_SEALED ? OK : rc;
-    request_own(req, uids);
-    for (size_t i = 0; i < json_array_size(uids) && walk->left > 0 && rc == OK; i++)
-        rc = visit_if_meant(req, dir, json_string_value(json_array_get(uids, i)), walk);
-    return rc;
+    const char *after = NULL;
+    int rc = OK;
+    for (size_t n = LISTED_AT_ONCE; n == LISTED_AT_ONCE && walk->left > 0 && rc == OK;) {
+        json_t *uids = NULL;
+        rc = txn_list_next(req->txn, dir, after, LISTED_AT_ONCE, &uids);
+        n = json_array_size(uids);
+        for (size_t i = 0; i < n && walk->left > 0 && rc == OK; i++)
+            rc = visit_if_meant(req, dir, json_string_value(json_array_get(uids, i)), walk);
+        if (n > 0)
+            after = arena_strdup(&req->arena, json_string_value(json_array_get(uids, n - 1)));
+        json_decref(uids);
+    }
+    return rc == ERR_SEALED ? OK : rc;
 }
 
 int lease_each_failing(struct request *req, bool with_below, size_t limit,

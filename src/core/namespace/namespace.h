@@ -98,7 +98,7 @@ int namespace_find(struct request *req, const char *id, const struct namespace *
  */
 int namespace_resolve(struct request *req, const char *path, const struct namespace **ret_namespace,
                       size_t *ret_len) MUST_CHECK;
-/* The same at one price for any depth. For a request that is in the top, and has not written anything. */
+/* The same, mostly without reading records. For a request that is in the top, and has not written anything. */
 int namespace_resolve_cached(struct request *req, const char *path, const struct namespace **ret_namespace,
                              size_t *ret_len) MUST_CHECK;
 /* Wipes the names that this has kept. */

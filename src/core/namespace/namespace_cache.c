@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * namespace_cache.c — where paths have led before, so that a request costs the same at any depth.
+ * namespace_cache.c — where paths have led before, so that a request need not read a record for each level.
  *
  * A path is known by its beginning: the namespaces, and the first segment that is none ("team1/web/kv/"). As long as
  * the records that said so are unchanged (storage/txn/basis.h), all paths that begin so lead there.

@@ -267,8 +267,10 @@ def wait_stopped(world, node):
 
 
 def is_member(world, node):
-    leader = world.cluster.wait_leader(60)
-    answer = leader.client(world.cluster.root_token, timeout=10).read("sys/storage/raft/configuration").ok(200)
+    def told():  # leadership may move between finding the leader and asking it
+        answer = world.cluster.wait_leader(60).client(world.cluster.root_token, timeout=10).read("sys/storage/raft/configuration")
+        return None if answer.status == 307 else [answer.ok(200)]
+    [answer] = wait_for("a leader names the members", told, timeout=60)
     return node.name in {server["node_id"] for server in answer.data["config"]["servers"]}
 
 
