@@ -46,8 +46,8 @@ struct cluster_status {
     char leader_cluster_addr[CLUSTER_ADDR_MAX];
     uint64_t commit_index;
     uint64_t applied_index;
-    uint64_t last_index; /* of the log */
-    bool knows_time;     /* see cluster_time_ns() */
+    uint64_t first_index, last_index; /* of the log */
+    bool knows_time;                  /* see cluster_time_ns() */
 };
 
 /* What the leader may do with the members by itself: sys/storage/raft/autopilot/configuration. */

@@ -142,6 +142,7 @@ void cluster_publish(struct cluster *cluster)
     next.epoch = epoch_of(cluster, &standing);
     next.commit_index = standing.commit;
     next.applied_index = standing.applied;
+    next.first_index = standing.first;
     next.last_index = standing.last;
     bool has_changed = cluster->standing_changed;
     cluster->standing_changed = false;

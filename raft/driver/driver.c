@@ -219,6 +219,7 @@ void driver_standing(const struct driver *driver, struct driver_standing *ret)
         .leader = driver->leader_before,
         .commit = driver->raft.commit_index,
         .applied = driver->applied,
+        .first = driver->tail.first,
         .last = tail_last(&driver->tail),
         .lead_until = driver_lead_until(driver),
     };

@@ -205,7 +205,7 @@ struct driver_standing {
     enum cluster_role role;
     uint64_t term;
     uint64_t leader; /* 0 when none is known */
-    uint64_t commit, applied, last;
+    uint64_t commit, applied, first, last;
     uint64_t lead_until;
 };
 void driver_standing(const struct driver *driver, struct driver_standing *ret);

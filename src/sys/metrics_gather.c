@@ -58,6 +58,7 @@ static void add_raft(json_t *list, const struct cluster_status *status)
     add(list, M_COMMIT_INDEX, (double)status->commit_index);
     add(list, M_APPLIED_INDEX, (double)status->applied_index);
     add(list, M_PENDING, (double)(status->commit_index - status->applied_index));
+    add(list, M_FIRST_INDEX, (double)status->first_index);
     add(list, M_LAST_INDEX, (double)status->last_index);
 }
 

@@ -85,6 +85,8 @@ const struct metric_def metrics_table[METRICS] = {
                          "The index of the last log entry applied to the state."},
     [M_PENDING] = {"vault.raft-storage.stats.fsm_pending", METRIC_GAUGE, NULL,
                    "Log entries that are committed but not yet applied."},
+    [M_FIRST_INDEX] = {"coffer.raft.first_index", METRIC_GAUGE, NULL,
+                       "The index of the oldest log entry. A node that is further behind is sent the whole state."},
     [M_LAST_INDEX] = {"coffer.raft.last_index", METRIC_GAUGE, NULL, "The index of the last log entry."},
     [M_FOLLOWER_DELTA] = {"vault.raft_storage.follower.applied_index_delta", METRIC_GAUGE, "peer_id",
                           "The number of log entries that a follower is behind the leader. Only on the leader."},

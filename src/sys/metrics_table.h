@@ -48,6 +48,7 @@ enum metric_id {
     M_COMMIT_INDEX,
     M_APPLIED_INDEX,
     M_PENDING,
+    M_FIRST_INDEX,
     M_LAST_INDEX,
     M_FOLLOWER_DELTA,
     M_FOLLOWER_HEARD,

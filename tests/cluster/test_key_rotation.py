@@ -15,16 +15,6 @@ def new_token(cluster):
     return cluster.root.write("auth/token/create", policies=["root"]).ok(200).auth["client_token"]
 
 
-def lead(cluster, node):
-    """Has a node lead."""
-    def leads():
-        leader = cluster.wait_leader()
-        if leader is not node:
-            leader.root.write("sys/step-down", node_id=node.name)
-        return cluster.wait_leader() is node
-    wait_for(f"{node.name} leads", leads, every=0.5)
-
-
 def test_a_standby_reads_what_the_new_term_has_encrypted(cluster):
     cluster.root.write("sys/rotate").ok(204)
     token = new_token(cluster)
@@ -44,11 +34,11 @@ def test_every_node_goes_on_with_the_term_also_one_that_was_down(cluster):
     cluster.revive(away)
     cluster.wait_level()
     for node in cluster.nodes:
-        lead(cluster, node)
+        cluster.hand_over(node)
         assert term(cluster) == 4
         assert [cluster.root.read(f"cubbyhole/{name}").ok(200).data["x"] for name in ("before", 0, 1, 2)] == list("1012")
         cluster.root.write(f"cubbyhole/{node.name}", x="1").ok()
-    lead(cluster, away)
+    cluster.hand_over(away)
     cluster.root.write("sys/rotate").ok(204)
     assert term(cluster) == 5
     assert cluster.root.read("cubbyhole/node1").ok(200).data == {"x": "1"}
@@ -61,7 +51,7 @@ def test_a_leader_that_dies_before_it_uses_the_new_term_leaves_it_to_the_next(no
     first.stop()
     first.env["COFFER_FAILPOINTS"] = "rotate.after_commit=kill"
     cluster.revive(first)
-    lead(cluster, first)
+    cluster.hand_over(first)
     with pytest.raises(Exception):
         first.root.write("sys/rotate")
     first.process.proc.wait()
@@ -71,7 +61,7 @@ def test_a_leader_that_dies_before_it_uses_the_new_term_leaves_it_to_the_next(no
     cluster.root.write("cubbyhole/b", x="2").ok()
     first.env.pop("COFFER_FAILPOINTS")
     cluster.revive(first)
-    lead(cluster, first)
+    cluster.hand_over(first)
     assert (term(cluster), cluster.root.read("cubbyhole/a").data, cluster.root.read("cubbyhole/b").data) == \
         (2, {"x": "1"}, {"x": "2"})
 
@@ -90,7 +80,7 @@ def test_every_node_goes_on_with_the_new_root_key_also_one_that_was_down(nodes):
     cluster.revive(away)
     cluster.wait_level()
     for node in cluster.nodes:  # two of them have known only the first root key so far, or one of those between
-        lead(cluster, node)
+        cluster.hand_over(node)
         assert term(cluster) == 4
         assert [cluster.root.read(f"cubbyhole/{name}").ok(200).data["x"] for name in ("before", 0, 1, 2)] == list("1012")
     cluster.root.write("sys/rotate/root").ok(204)
@@ -102,7 +92,7 @@ def test_a_leader_that_dies_before_it_uses_the_new_root_key_leaves_it_to_the_nex
     first.stop()
     first.env["COFFER_FAILPOINTS"] = "rotate.after_commit=kill"
     cluster.revive(first)
-    lead(cluster, first)
+    cluster.hand_over(first)
     with pytest.raises(Exception):
         first.root.write("sys/rotate/root")
     first.process.proc.wait()
@@ -112,7 +102,7 @@ def test_a_leader_that_dies_before_it_uses_the_new_root_key_leaves_it_to_the_nex
     cluster.root.write("cubbyhole/b", x="2").ok()
     first.env.pop("COFFER_FAILPOINTS")
     cluster.revive(first)
-    lead(cluster, first)
+    cluster.hand_over(first)
     assert cluster.root.read("cubbyhole/b").ok(200).data == {"x": "2"}
 
 
@@ -137,7 +127,7 @@ def test_with_the_root_key_the_nodes_authority_is_replaced_and_who_was_away_or_s
     cluster.revive(*cluster.nodes)
     cluster.wait_level()
     for node in cluster.nodes:
-        lead(cluster, node)
+        cluster.hand_over(node)
         assert cluster.root.read("cubbyhole/a").ok(200).data == {"x": "1"}
     wait_for("all have a certificate of the same one", lambda: len({authority(node) for node in cluster.nodes}) == 1)
     assert (leader.data_dir / "raft" / "node.key").read_text() == key

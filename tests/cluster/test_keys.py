@@ -32,8 +32,7 @@ def test_a_node_that_was_down_opens_with_the_new_shares_and_has_all(cluster):
     away.start()  # sealed, it catches up with the log all the same
     wait_for("it opens", lambda: opens(away, done["keys"][:2]))
     wait_for("it stands by", lambda: away.health() == 429)
-    cluster.root.write("sys/step-down", node_id=away.name)
-    wait_for("it leads", lambda: cluster.wait_leader() is away)
+    cluster.hand_over(away)
     assert cluster.root.read("cubbyhole/a").ok(200).data == {"x": "1"}
 
 
@@ -83,8 +82,7 @@ def test_a_change_of_leaders_ends_what_had_begun(cluster):
     assert root.read("sys/rekey/init").ok(200).json["started"] is False
     root.write("sys/rekey/update", key=cluster.keys.shares[1], nonce=nonce).refused(400, "no barrier rekey in progress")
     root.write("sys/generate-root/update", key=cluster.keys.shares[1], nonce=attempt).refused(400, "no root generation")
-    root.write("sys/step-down", node_id=leader.name)
-    wait_for("the first one leads again", lambda: cluster.wait_leader() is leader)
+    cluster.hand_over(leader)
     assert leader.root.read("sys/rekey/init").ok(200).json["started"] is False
 
 

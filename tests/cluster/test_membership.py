@@ -292,8 +292,7 @@ def test_a_joiner_waits_for_the_clusters_data_and_tells_how_far_they_are(nodes):
     cluster = nodes.cluster(0)
     cluster.add_node("node1", env={"COFFER_FAILPOINTS": "raft.keep_little=error"}).ready()
     cluster.keys = cluster.nodes[0].keys
-    for number in range(40):  # more than the log keeps, so that the whole state is sent
-        cluster.root.write(f"sys/policies/acl/p{number}", policy='path "a" { capabilities = ["read"] }').ok(204)
+    cluster.outrun_log()
     joiner = cluster.add_node("node2", env={"COFFER_FAILPOINTS": "store.import_chunk=sleep:6000@2"})
     joining = threading.Thread(target=lambda: cluster.join(joiner))
     joining.start()
@@ -327,8 +326,7 @@ def test_who_leads_no_more_stops_sending_its_state(nodes):
     cluster.ready()
     leader, away = cluster.wait_leader(), cluster.standbys()[0]
     away.kill()
-    for number in range(40):  # more than the log keeps, so that the whole state is sent
-        cluster.root.write(f"sys/policies/acl/p{number}", policy='path "a" { capabilities = ["read"] }').ok(204)
+    cluster.outrun_log()
     gate = away.folder / "gate"
     gate.touch()
     away.env["COFFER_FAILPOINTS"] = f"store.import_chunk=hold:{gate}"

@@ -80,10 +80,10 @@ def test_a_removed_node_is_refused_by_who_joined_later(nodes: Any) -> None:
         cluster.add_node(name, env={"COFFER_FAILPOINTS": "raft.keep_little=error"})
     cluster.ready()
     gone = remove(cluster)
-    for number in range(30):
-        cluster.root.write(f"sys/policies/acl/p{number}", policy='path "a" { capabilities = ["read"] }').ok(204)
+    cluster.outrun_log()
     late = cluster.add_node("node4")
     cluster.join(late)
+    assert "receiving the state from" in late.process.text()
     with pytest.raises(Refused), Peer(gone).link(late, Peer(late).number) as link:
         for _ in range(20):
             link.lead(standing(cluster)[0])

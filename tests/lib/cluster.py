@@ -5,6 +5,8 @@
     cluster.kill_leader()
     cluster.wait_leader().client(cluster.root_token).read("kv/a").ok()
 """
+import functools
+
 from .client import NoAnswer
 from .node import node_class
 from .process import wait_for
@@ -86,6 +88,29 @@ class Cluster:
         wait_for(f"{count} voters", found, timeout)
 
     # ---- What happens to it ----
+
+    def hand_over(self, heir):
+        """Has a node lead. The leader refuses until it has heard that the node is unsealed."""
+        def leads():
+            leader = self.wait_leader()
+            if leader is not heir:
+                leader.client(self.root_token).write("sys/step-down", node_id=heir.name)
+            return self.wait_leader() is heir
+        wait_for(f"{heir.name} leads", leads, every=0.5)
+
+    def outrun_log(self):
+        """Writes until the leader's log has none of the entries that it has now: then it can only send the whole state.
+        For nodes with the failpoint raft.keep_little."""
+        root = self.root
+
+        def index(which):
+            gauges = root.read("sys/metrics").ok(200).json["Gauges"]
+            return next(gauge["Value"] for gauge in gauges if gauge["Name"] == f"coffer.raft.{which}_index")
+
+        def is_gone(last):
+            root.write("cubbyhole/filler", x="1").ok(204)
+            return index("first") > last + 1
+        wait_for("the log is shortened", functools.partial(is_gone, index("last")), every=0.01)
 
     def kill_leader(self):
         leader = self.wait_leader()
