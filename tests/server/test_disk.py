@@ -352,8 +352,7 @@ def test_a_snapshot_leaves_so_much_room_that_the_server_goes_on_taking_secrets(n
     root.write("sys/mounts/kv", type="kv").ok(204)
     for number in range(20):
         root.write(f"kv/{number}", x="y" * 100_000).ok(204)
-    size = len(root.read("sys/storage/raft/snapshot").ok(200).raw)
-    fill(small_disk, size + (1 << 20))
+    fill(small_disk, 20 * 100_000 + (1 << 20))
     refused = root.read("sys/storage/raft/snapshot").refused(503)
     assert "a snapshot needs up to" in refused.errors[0]
     root.write("kv/new", x="1").ok(204)
