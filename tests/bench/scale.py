@@ -39,11 +39,13 @@ def disk_mb(node):
 def make_leases(bed, count):
     """In portions, so that the way there can be seen."""
     bed.token, own = bed.cluster.root_token, bed.token
-    made, rate = 0, 1000
+    made, rate = 0, 20_000
     while made < count:
-        seconds = max(1, min(20, round((count - made) / rate)))
-        result = bed.run(MAKE, MAKERS, seconds)
-        rate = max(1, result["rate"])
+        seconds = min(20, int((count - made) / rate / 2))
+        if seconds == 0:  # wrk runs for whole seconds: a single client makes the last ones, so that there are not too many
+            made += int(bed.run(MAKE, 1, 1)["rate"])
+            continue
+        rate = max(1, bed.run(MAKE, MAKERS, seconds)["rate"])
         made += int(rate * seconds)
         say(f"  {made:,} leases, {rate:,.0f}/s")
     bed.token = own
