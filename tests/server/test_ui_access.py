@@ -17,12 +17,14 @@ RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"
 CHECK = """const done = arguments[1];
 axe.run(document, {runOnly: arguments[0]}).then(({violations}) =>
   done(violations.flatMap(({id, nodes}) => nodes.map(({html, failureSummary}) => `${id}: ${html}: ${failureSummary}`))), error => done([String(error)]))"""
+PERSON = "<id>"  # of the entity that has logged in
 PAGES = {
     "secrets": "Secrets engines", "kv/secret/": "app/", "kv/secret/app/db": "Version 1", "kv/secret/app/db?edit=1": "Add a field",
     "kv/secret/app/db?view=versions": "Settings of this secret", "kv/secret/?new=1": "New secret", "enable/secret": "Databases", "enable/secret?type=kv": "Keep earlier",
     "mount/secret/": "Disable secret/", "unwrap": "Open a secret", "leases": "in use now", "logins": "token/", "policies": "default", "policies/default": "Paths that exist here", "people": "People", "people/groups": "Groups",
     "people/applications": "Applications", "people/new": "New person", "people/group/": "New group", "namespaces": "New namespace", "cluster": "Snapshots", "paths/sys/": "All settings", "paths/sys/?at=/mounts/{path}": "Enable a secrets engine",
     "pki/authority/": "Issue a certificate", "transit/cipher/": "New key", "transit/cipher/letters": "Decrypt", "ssh/shell/": "Create the authority", "aws/cloudy/": "no roles yet",
+    "people/user/userpass/ann": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",
 }
 
 
@@ -32,6 +34,14 @@ def axe() -> str:
         return subprocess.run(build("axe"), capture_output=True, text=True, check=True).stdout
     except Unavailable as why:
         pytest.skip(f"there is no checker: {why}")
+
+
+@pytest.fixture(scope="module")
+def person(site: Node) -> str:
+    """The ID of somebody who has logged in."""
+    site.root.write("sys/auth/userpass", type="userpass").ok()
+    site.root.write("auth/userpass/users/ann", password="a password").ok()
+    return site.root.write("auth/userpass/login/ann", password="a password").ok().auth["entity_id"]
 
 
 @pytest.fixture(scope="module")
@@ -59,12 +69,12 @@ def complaints(browser: Browser, axe: str) -> list[str]:
     return browser.driver.execute_async_script(CHECK, RULES)
 
 
-@pytest.mark.parametrize("width, scheme", [(1280, "light"), (390, "dark")])
-def test_no_page_breaks_a_rule_of_accessibility_or_is_wider_than_the_screen(site, engines, axe, inside, screen, width, scheme):
+@pytest.mark.parametrize("width, scheme", [(1280, "light"), (320, "dark")])  # WCAG asks for 320
+def test_no_page_breaks_a_rule_of_accessibility_or_is_wider_than_the_screen(site, engines, person, axe, inside, screen, width, scheme):
     screen(width, scheme)
     found = {}
     for page, text in PAGES.items():
-        visit(inside, f"#/{page}")
+        visit(inside, f"#/{page}".replace(PERSON, person))
         inside.sees(text)
         found[page] = complaints(inside, axe)
         if inside.driver.execute_script("return document.documentElement.scrollWidth") > width:

@@ -18,7 +18,7 @@ export const panel = (title, ...content) => h("section", {className: "panel"}, t
 
 /** A table of rows, each an array of cells; the first names the row. */
 export function table(headings, rows) {
-  const isUsed = n => n === 0 || rows.length === 0 || rows.some(cells => cells[n] || cells[n] === 0); // no heading above nothing
+  const isUsed = n => n === 0 || rows.length === 0 || rows.some(cells => [cells[n]].flat().some(part => part || part === 0)); // no heading above nothing
   const used = headings?.map((_, n) => isUsed(n));
   const columns = (cells, make) => cells.map((cell, n) => used?.[n] !== false && make(cell, n));
   return h("table", null,

@@ -50,7 +50,7 @@ async function overview() {
   });
   const body = table(["For", "Held by", "Path", "Leases", ""], groups.map(({prefix, leases}, n) => [
     h("a", {href: link("leases", prefix)}, purpose(prefix)), holders[n], h("code", null, prefix), leases.length.toLocaleString("en"), h("div", {className: "actions"}, revokeAll(prefix, again))]));
-  return [top, filter("Filter by role, person, application or path", body), panel(null, body)];
+  return [top, filter("Filter by role, user or path", body), panel(null, body)];
 }
 
 /** A field that leaves those rows of a table that have what is typed. */

@@ -10,7 +10,7 @@ import {nameOf} from "./list.js";
 function policyTable(granted) {
   const policies = [...new Set(granted.map(([policy]) => policy))].sort();
   if (policies.length === 0) return empty("No policies: they may log in, and nothing else.");
-  return table(["May do", "Through"], policies.map(policy => [h("a", {href: link("policies", policy)}, policy),
+  return table(["Policy", "Through"], policies.map(policy => [h("a", {href: link("policies", policy)}, policy),
     granted.filter(([name]) => name === policy).map(([, through], n) => [n > 0 && ", ", through])]));
 }
 
