@@ -3,7 +3,10 @@
 `run.sh namespaces`.
 
 The speed of a shared machine changes by more from one second to the next than the two differ. So both are measured at the same time,
-on two servers that share one core and swap their parts in each round."""
+on two servers that share one core and swap their parts in each round.
+
+A longer URL costs something by itself. So the root namespace has two mounts: `kv`, and one whose path is as long as that of the
+namespace's."""
 import argparse
 import concurrent.futures
 import contextlib
@@ -18,49 +21,56 @@ from lib.client import Client
 from lib.node import Coffer
 from lib.process import wait_for
 
-DEEP = "payments/web/staging"
+DEEP = "payments/web/staging/"
+LONG = "invoices/web/staging/"  # no namespace
 CONNECTIONS = 32
 ON_ONE_CORE = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
 ASKED = ("kv v2 read", "kv v2 write")
 
+Server = tuple[Bed, dict[str, str]]  # and a token for each place: what stands before "kv/" in a path
 
-def fill(root: Client) -> str:
-    """The same secrets as in the root namespace; the token of one who may use them."""
+
+def fill(admin: Client, above: str, policy: str) -> str:
+    """The benchmark's secrets in a new mount; the token of one who may use them."""
+    admin.write(f"sys/mounts/{above}kv", type="kv", options={"version": "2"}).ok(204)
+    wait_for("the mount is ready", lambda: admin.read(f"{above}kv/config").status == 200)
+    for key in range(KEYS):
+        admin.write(f"{above}kv/data/key-{key}", data={"value": VALUE}).ok(200)
+    admin.write(f"sys/policies/acl/{policy}", policy=POLICY.replace("kv/", f"{above}kv/")).ok(204)
+    return admin.write("auth/token/create", policies=[policy], ttl="24h").ok(200).auth["client_token"]
+
+
+def make_namespace(root: Client) -> Client:
     above = ""
-    for name in DEEP.split("/"):
+    for name in DEEP.rstrip("/").split("/"):
         root.within(above).write(f"sys/namespaces/{name}").ok(200)
         above = f"{above}/{name}"
-    team = root.within(DEEP)
-    team.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
-    wait_for("the mount is ready", lambda: team.read("kv/config").status == 200)
-    for key in range(KEYS):
-        team.write(f"kv/data/key-{key}", data={"value": VALUE}).ok(200)
-    team.write("sys/policies/acl/bench", policy=POLICY).ok(204)
-    return team.write("auth/token/create", policies=["bench"], ttl="24h").ok(200).auth["client_token"]
+    return root.within(above)
 
 
-def cpu_time(bed: Bed, token: str, work: str, namespace: str, seconds: int) -> float:
+def cpu_time(server: Server, work: str, place: str, seconds: int) -> float:
     """Microseconds for one request."""
+    bed, tokens = server
     method, path, body, with_token = WORKS[work][:4]
-    asked = f"{work} in {namespace}"
-    WORKS[asked] = method, path.replace("/v1/", f"/v1/{namespace}/") if namespace else path, body, with_token
-    bed.token = token
+    asked = f"{work} in {place}"
+    WORKS[asked] = method, path.replace("/v1/", f"/v1/{place}"), body, with_token
+    bed.token = tokens[place]
     run = bed.run(asked, CONNECTIONS, seconds)
     assert run["errors"] == 0
     return run["cpu"]
 
 
-def measure(servers: list[tuple[Bed, dict[str, str]]], work: str, rounds: int, seconds: int) -> None:
+def measure(servers: list[Server], work: str, beside: str, rounds: int, seconds: int) -> None:
     pairs = []
     with concurrent.futures.ThreadPoolExecutor(len(servers)) as threads:
         for number in range(rounds):
-            parts = zip(servers[::(-1) ** number], ("", DEEP), strict=True)
-            runs = [threads.submit(cpu_time, bed, tokens[place], work, place, seconds) for (bed, tokens), place in parts]
+            parts = zip(servers[::(-1) ** number], (beside, DEEP), strict=True)
+            runs = [threads.submit(cpu_time, server, work, place, seconds) for server, place in parts]
             pairs.append([run.result() for run in runs])
     top, deep = (statistics.median(column) for column in zip(*pairs, strict=True))
     more = [100 * (in_deep / in_top - 1) for in_top, in_deep in pairs]
     error = 2 * statistics.stdev(more) / rounds ** 0.5
-    say(f"{work:12} {top:.1f} µs of CPU time in the root namespace, {deep:.1f} in {DEEP}: "
+    say(f"{work:12} {top:.1f} µs of CPU time for {beside}kv/ in the root namespace, {deep:.1f} for kv/ in {DEEP}: "
         f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
 
 
@@ -75,9 +85,11 @@ def main() -> None:
         for _ in range(2):
             bed = Bed(Coffer, 1, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False, launcher=ON_ONE_CORE)
             stack.callback(bed.stop)
-            servers.append((bed, {"": bed.token, DEEP: fill(bed.cluster.root)}))
+            root = bed.cluster.root
+            servers.append((bed, {"": bed.token, LONG: fill(root, LONG, "other"), DEEP: fill(make_namespace(root), "", "bench")}))
         for work in ASKED:
-            measure(servers, work, options.rounds, options.seconds)
+            for beside in ("", LONG):
+                measure(servers, work, beside, options.rounds, options.seconds)
 
 
 if __name__ == "__main__":
