@@ -253,5 +253,6 @@ def test_after_a_forced_restore_the_cluster_has_an_authority_of_its_own(filled, 
     other = nodes.cluster(1).ready()
     former = {authority(node) for node in (*filled.nodes, *other.nodes)}
     force(filled, save(other), other.keys)
-    wait_for("it is replaced", lambda: authority(filled.wait_leader()) not in former)
+    # At once, unless the cluster is so young that its first node has not listed its key yet: then with the next minute's look.
+    wait_for("it is replaced", lambda: authority(filled.wait_leader()) not in former, timeout=75)
     assert not any((node.data_dir / "raft" / "trusted.crt").exists() for node in filled.nodes)
