@@ -127,12 +127,12 @@ def test_shares_that_were_replaced_while_a_standby_held_them_do_not_become_the_u
     unseal_to_migrate(heir, cluster.keys)
     leader.keys = cluster.keys
     answer = rekey(leader, cluster.keys.shares[:2], RECOVERY, secret_shares=1, secret_threshold=1)
-    cluster.root.write("sys/step-down", node_id=heir.name).ok(204)
+    wait_for("it is known to be unsealed", lambda: cluster.root.write("sys/step-down", node_id=heir.name).status == 204)
     wait_for("it leads, and says why not", lambda: "the recovery key was replaced" in heir.process.text())
     heir.client(cluster.root_token).write("sys/seal").ok(204)
     wait_for("another one leads", lambda: cluster.leader() not in (None, heir))
     unseal_to_migrate(heir, Keys(answer["keys_base64"], 1, cluster.root_token))
-    cluster.root.write("sys/step-down", node_id=heir.name).ok(204)
+    wait_for("it is known to be unsealed", lambda: cluster.root.write("sys/step-down", node_id=heir.name).status == 204)
     wait_for("it leads, and has changed the seal", lambda: heir.health() == 200 and heir.status()["migration"] is False)
     heir.stop()
     heir.config_extra = ""
