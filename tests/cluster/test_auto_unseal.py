@@ -103,7 +103,7 @@ def test_a_cluster_opened_by_people_becomes_one_that_opens_itself_while_it_serve
     for share in cluster.keys.shares[:cluster.keys.threshold]:
         first.api("PUT", "sys/unseal", key=share, migrate=True).ok(200)
     wait_for("it stands by again", lambda: first.health() == 429)
-    cluster.root.write("sys/step-down", node_id=first.name).ok(204)
+    cluster.step_down_to(first)
     wait_for("it leads, and has changed the seal", lambda: first.health() == 200 and first.status()["migration"] is False)
     for node in cluster.nodes:
         if node is not first:
@@ -127,12 +127,12 @@ def test_shares_that_were_replaced_while_a_standby_held_them_do_not_become_the_u
     unseal_to_migrate(heir, cluster.keys)
     leader.keys = cluster.keys
     answer = rekey(leader, cluster.keys.shares[:2], RECOVERY, secret_shares=1, secret_threshold=1)
-    wait_for("it is known to be unsealed", lambda: cluster.root.write("sys/step-down", node_id=heir.name).status == 204)
+    cluster.step_down_to(heir)
     wait_for("it leads, and says why not", lambda: "the recovery key was replaced" in heir.process.text())
     heir.client(cluster.root_token).write("sys/seal").ok(204)
     wait_for("another one leads", lambda: cluster.leader() not in (None, heir))
     unseal_to_migrate(heir, Keys(answer["keys_base64"], 1, cluster.root_token))
-    wait_for("it is known to be unsealed", lambda: cluster.root.write("sys/step-down", node_id=heir.name).status == 204)
+    cluster.step_down_to(heir)
     wait_for("it leads, and has changed the seal", lambda: heir.health() == 200 and heir.status()["migration"] is False)
     heir.stop()
     heir.config_extra = ""
@@ -152,7 +152,7 @@ def test_a_standby_forgets_the_shares_once_another_node_has_changed_the_seal(nod
         unseal_to_migrate(node, cluster.keys)
     key = [base64.b64decode(cluster.keys.shares[0])]
     assert other.process.find_in_memory(key)
-    cluster.root.write("sys/step-down", node_id=heir.name).ok(204)
+    cluster.step_down_to(heir)
     wait_for("it is changed", lambda: heir.health() == 200 and heir.status()["migration"] is False)
     wait_for("the standby has forgotten them", lambda: not other.process.find_in_memory(key))
 

@@ -250,7 +250,7 @@ def test_addresses_may_be_names_and_ipv6(nodes):
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     for heir in (cluster.nodes[2], cluster.nodes[1]):
         leader = cluster.wait_leader()
-        leader.client(cluster.root_token).write("sys/step-down", node_id=heir.name).ok(204)
+        cluster.step_down_to(heir)
         assert cluster.wait_leader(other_than=leader) is heir
         sent_on = cluster.nodes[0].client(cluster.root_token).read("kv/a")
         assert sent_on.status == 307 and sent_on.headers["Location"] == f"{heir.address}/v1/kv/a"
@@ -268,7 +268,7 @@ def test_a_node_may_come_back_at_another_address(cluster):
     wait_for("the list follows", lambda: cluster.members()[moved.name]["address"].endswith(f":{moved.cluster_port}"))
     cluster.wait_level()
     leader = cluster.wait_leader()
-    leader.client(cluster.root_token).write("sys/step-down", node_id=moved.name).ok(204)
+    cluster.step_down_to(moved)
     assert cluster.wait_leader(other_than=leader) is moved
     assert leader.client().read("sys/mounts").headers["Location"].startswith(moved.address)
 

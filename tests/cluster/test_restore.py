@@ -178,7 +178,7 @@ def forced(filled, nodes):
 def is_of_the_snapshot(cluster, node):
     """The node leads, serves the snapshot's state and takes writes."""
     if node is not cluster.wait_leader():
-        cluster.root.write("sys/step-down", node_id=node.name).ok(204)
+        cluster.step_down_to(node)
     wait_for(f"{node.name} leads", lambda: cluster.leader() is node)
     client = node.client(cluster.root_token)
     assert client.read("kv/of").ok(200).data == {"value": "other"}
@@ -249,10 +249,18 @@ def authority(node):
     return (node.data_dir / "raft" / "ca.crt").read_text()
 
 
+def wait_keys_listed(cluster):
+    """A new cluster takes a moment to list all keys. From then on, a new leader replaces the first authority."""
+    def is_replaced():
+        cluster.hand_over(cluster.standbys()[0])
+        return any("replaced the certificate authority" in node.process.text() for node in cluster.nodes)
+    wait_for("all keys are listed", is_replaced, every=0.5)
+
+
 def test_after_a_forced_restore_the_cluster_has_an_authority_of_its_own(filled, nodes):
+    wait_keys_listed(filled)
     other = nodes.cluster(1).ready()
     former = {authority(node) for node in (*filled.nodes, *other.nodes)}
     force(filled, save(other), other.keys)
-    # At once, unless the cluster is so young that its first node has not listed its key yet: then with the next minute's look.
-    wait_for("it is replaced", lambda: authority(filled.wait_leader()) not in former, timeout=75)
+    wait_for("it is replaced", lambda: authority(filled.wait_leader()) not in former)
     assert not any((node.data_dir / "raft" / "trusted.crt").exists() for node in filled.nodes)

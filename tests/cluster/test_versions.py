@@ -53,8 +53,7 @@ def test_while_one_is_old_it_can_take_over_and_the_exchange_can_be_undone(mixed)
     first, second, third = mixed.nodes
     exchange(mixed, first, NEXT)
     exchange(mixed, second, NEXT)
-    mixed.wait_leader().client(mixed.root_token).write("sys/step-down", node_id=third.name)
-    wait_for("the old one leads", lambda: mixed.wait_leader() is third)
+    mixed.hand_over(third)
     write(mixed, "a", "by the old")
     for node in (first, second):
         exchange(mixed, node, {})

@@ -89,8 +89,18 @@ class Cluster:
 
     # ---- What happens to it ----
 
+    def step_down_to(self, heir):
+        """One hand-over, which must be accepted as soon as the leader has heard that the node is unsealed."""
+        def is_accepted():
+            answer = self.root.write("sys/step-down", node_id=heir.name)
+            if answer.status == 400 and "that node is sealed" in answer.errors[0]:
+                return False
+            answer.ok(204)
+            return True
+        wait_for(f"{heir.name} is known to be unsealed", is_accepted)
+
     def hand_over(self, heir):
-        """Has a node lead. The leader refuses until it has heard that the node is unsealed."""
+        """Has a node lead."""
         def leads():
             leader = self.wait_leader()
             if leader is not heir:

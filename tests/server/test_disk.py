@@ -352,10 +352,12 @@ def test_a_snapshot_leaves_so_much_room_that_the_server_goes_on_taking_secrets(n
     root.write("sys/mounts/kv", type="kv").ok(204)
     for number in range(20):
         root.write(f"kv/{number}", x="y" * 100_000).ok(204)
-    fill(small_disk, 20 * 100_000 + (1 << 20))
+    filler = fill(small_disk, 20 * 100_000 + (1 << 20))
     refused = root.read("sys/storage/raft/snapshot").refused(503)
     assert "a snapshot needs up to" in refused.errors[0]
     root.write("kv/new", x="1").ok(204)
+    filler.unlink()
+    root.read("sys/storage/raft/snapshot").ok(200)
 
 
 def test_what_a_full_log_refuses_it_refuses_again_until_there_is_room_and_the_node_can_be_sealed(nodes):
