@@ -95,6 +95,8 @@ static void on_tick(uv_timer_t *tick)
     cluster_time_tick(cluster);
     cluster_peers_tick(cluster);
     cluster_add_tick(cluster);
+    cluster_change_progress(cluster);
+
     random_stir();
 }
 
@@ -320,7 +322,9 @@ static void run_stop(struct cluster *cluster, struct task *task)
     cluster->driver = NULL;
     worker_stop(&cluster->writer);
     call_finish_settled(cluster);
+    cluster_change_progress(cluster);
     fail_waiting(&cluster->bootstrapping);
+
     fail_waiting(&cluster->reopen);
     for (unsigned i = 0; i < cluster->n_peers; i++)
         fail_waiting(&cluster->peers[i].adding);

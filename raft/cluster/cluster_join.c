@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Beginning a cluster, joining one, and its members coming and going. */
+/* Beginning a cluster, joining one, and adding members to it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -330,47 +330,4 @@ int cluster_add_member(struct cluster *cluster, const char *csr, const char *nod
     copy_text(call->addr, sizeof call->addr, cluster_addr);
     call->flag = non_voter;
     return call_wait(call, 2 * CLUSTER_WAIT_MS, err);
-}
-
-/* The number of the member that a call names; 0 when there is none. */
-static uint64_t number_of(struct cluster *cluster, const struct call *call)
-{
-    const struct raft_server *server =
-        cluster->driver == NULL ? NULL : configuration_find_node(driver_configuration(cluster->driver), call->node_id);
-    return server == NULL ? 0 : server->id;
-}
-
-static void run_remove(struct cluster *cluster, struct task *task)
-{
-    struct call *call = call_of(task);
-    int rc = cluster->driver == NULL
-                 ? ERR_NOTLEADER
-                 : driver_remove_member(cluster->driver, number_of(cluster, call), call, &call->err);
-    if (rc != OK)
-        call_finish(call, rc, 0);
-}
-
-int cluster_remove_member(struct cluster *cluster, const char *node_id, struct err *err)
-{
-    struct call *call = call_new(cluster, run_remove);
-    copy_text(call->node_id, sizeof call->node_id, node_id);
-    return call_wait(call, CLUSTER_WAIT_MS, err);
-}
-
-static void run_set_voter(struct cluster *cluster, struct task *task)
-{
-    struct call *call = call_of(task);
-    int rc = cluster->driver == NULL
-                 ? ERR_NOTLEADER
-                 : driver_set_voter(cluster->driver, number_of(cluster, call), call->flag, call, &call->err);
-    if (rc != OK)
-        call_finish(call, rc, 0);
-}
-
-int cluster_set_voter(struct cluster *cluster, const char *node_id, bool is_voter, struct err *err)
-{
-    struct call *call = call_new(cluster, run_set_voter);
-    copy_text(call->node_id, sizeof call->node_id, node_id);
-    call->flag = is_voter;
-    return call_wait(call, CLUSTER_WAIT_MS, err);
 }

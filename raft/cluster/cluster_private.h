@@ -192,6 +192,8 @@ struct cluster {
     struct buf frame;
     struct cluster_assembly assembly;
     struct call *bootstrapping;
+    struct task *changes; /* calls that wait for another change of the members to end */
+
     struct task *finished, **finished_end; /* requests that are answered once the standing is published */
     uint64_t members_seen;                 /* a digest of those whom the net was told of */
     uint64_t complained;                   /* when the log last said who calls and is no member */
@@ -357,5 +359,9 @@ void cluster_add_heard(struct cluster *cluster, struct cluster_peer *peer);
 /* Those who answered, but had to wait for another change. */
 void cluster_add_progress(struct cluster *cluster);
 void cluster_add_tick(struct cluster *cluster);
+
+/* ---- cluster_change.c ---- */
+/* Tries the calls again that wait for their turn. Without a driver, they fail. */
+void cluster_change_progress(struct cluster *cluster);
 
 #endif

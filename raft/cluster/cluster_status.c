@@ -149,6 +149,8 @@ void cluster_publish(struct cluster *cluster)
     if (has_changed) {
         cluster_time_settle(cluster);
         cluster_add_progress(cluster);
+        cluster_change_progress(cluster);
+
         cluster_peers_refresh(cluster);
         find_leader(cluster, standing.leader, &next);
         if (next.leader_id[0] != '\0' && cluster->net != NULL)

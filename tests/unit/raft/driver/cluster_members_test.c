@@ -106,6 +106,38 @@ static void several_who_join_at_once_all_become_members(void **state)
     rig_wait_equal();
 }
 
+struct removal {
+    pthread_t thread;
+    int leader, node, rc;
+};
+
+static void *remove_one(void *arg)
+{
+    struct removal *removal = arg;
+    struct err err = {0};
+    removal->rc = cluster_remove_member(rig.nodes[removal->leader].cluster, rig.nodes[removal->node].node_id, &err);
+    return NULL;
+}
+
+static void several_who_are_removed_at_once_are_all_removed(void **state)
+{
+    (void)state;
+    struct removal removals[RIG_NODES - 1];
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
+    uint64_t index;
+    rig_form(RIG_NODES);
+    int leader = rig_leader();
+    for (int i = 0; i < RIG_NODES - 1; i++) {
+        removals[i] = (struct removal){.leader = leader, .node = (leader + 1 + i) % RIG_NODES};
+        assert_int_equal(pthread_create(&removals[i].thread, NULL, remove_one, &removals[i]), 0);
+    }
+    for (int i = 0; i < RIG_NODES - 1; i++)
+        pthread_join(removals[i].thread, NULL);
+    for (int i = 0; i < RIG_NODES - 1; i++)
+        assert_int_equal(removals[i].rc, OK);
+    assert_int_equal(cluster_members(rig.nodes[leader].cluster, members, &index), 1);
+}
+
 int main(int argc, char **argv)
 {
     static const struct CMUnitTest tests[] = {
@@ -114,6 +146,8 @@ int main(int argc, char **argv)
         RIG_TEST("only a leader adds members", only_a_leader_adds_members),
         RIG_TEST("a member that lags too far gets the state", a_member_that_lags_too_far_gets_the_state),
         RIG_TEST("several who join at once all become members", several_who_join_at_once_all_become_members),
+        RIG_TEST("several who are removed at once are all removed", several_who_are_removed_at_once_are_all_removed),
+
     };
     if (argc > 1) /* one of them: its sentence, or with * a part of it */
         cmocka_set_test_filter(argv[1]);

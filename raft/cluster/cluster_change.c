@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Removing a member, or changing its vote. The driver makes one change at a time, and starts some by itself, such as
+ * listing a new address. A caller cannot know of those, so it waits for its turn.
+ */
+#include <string.h>
+
+#include "raft/cluster/cluster_private.h"
+#include "raft/driver/member.h"
+
+#define TURN_TIMEOUT_MS 10000
+
+/* The number of the member that a call names; 0 when there is none. */
+static uint64_t number_of(struct cluster *cluster, const struct call *call)
+{
+    const struct raft_server *server = configuration_find_node(driver_configuration(cluster->driver), call->node_id);
+    return server == NULL ? 0 : server->id;
+}
+
+static void wait_for_turn(struct cluster *cluster, struct call *call)
+{
+    struct task **end = &cluster->changes;
+    while (*end != NULL)
+        end = &(*end)->next;
+    call->task.next = NULL;
+    *end = &call->task;
+}
+
+/* `rc` is the driver's response. If it is OK, the driver finishes the call. */
+static void settle(struct cluster *cluster, struct call *call, int rc)
+{
+    if (rc == ERR_BUSY && cluster_now() < call->deadline) {
+        call->err = (struct err){0};
+        wait_for_turn(cluster, call);
+    } else if (rc != OK) {
+        call_finish(call, rc, 0);
+    }
+}
+
+static void run_remove(struct cluster *cluster, struct task *task)
+{
+    struct call *call = (struct call *)task;
+    int rc = ERR_NOTLEADER;
+    if (cluster->driver != NULL)
+        rc = driver_remove_member(cluster->driver, number_of(cluster, call), call, &call->err);
+    settle(cluster, call, rc);
+}
+
+static void run_set_voter(struct cluster *cluster, struct task *task)
+{
+    struct call *call = (struct call *)task;
+    int rc = ERR_NOTLEADER;
+    if (cluster->driver != NULL)
+        rc = driver_set_voter(cluster->driver, number_of(cluster, call), call->flag, call, &call->err);
+    settle(cluster, call, rc);
+}
+
+void cluster_change_progress(struct cluster *cluster)
+{
+    struct task *next = cluster->changes;
+    cluster->changes = NULL;
+    while (next != NULL) {
+        struct task *task = next;
+        next = task->next;
+        task->run(cluster, task);
+    }
+}
+
+static int change(struct call *call, const char *node_id, struct err *err)
+{
+    memcpy(call->node_id, node_id, strnlen(node_id, sizeof call->node_id - 1));
+    call->deadline = cluster_now() + TURN_TIMEOUT_MS;
+    return call_wait(call, TURN_TIMEOUT_MS + CLUSTER_WAIT_MS, err);
+}
+
+int cluster_remove_member(struct cluster *cluster, const char *node_id, struct err *err)
+{
+    return change(call_new(cluster, run_remove), node_id, err);
+}
+
+int cluster_set_voter(struct cluster *cluster, const char *node_id, bool is_voter, struct err *err)
+{
+    struct call *call = call_new(cluster, run_set_voter);
+    call->flag = is_voter;
+    return change(call, node_id, err);
+}
