@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from lib import settings
+from lib import addresses, settings
 from lib.acme import Account, b64
 from lib.dns import NameServer
 from lib.process import wait_for
@@ -35,11 +35,8 @@ ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")
 @pytest.fixture(scope="module")
 def address():
     """An address of this machine that is no loopback's. SILENT is another."""
-    for one in (ADDRESS, SILENT):
-        subprocess.run(["ip", "address", "add", f"{one}/32", "dev", "lo"], check=False, capture_output=True)
-    yield ADDRESS
-    for one in (ADDRESS, SILENT):
-        subprocess.run(["ip", "address", "delete", f"{one}/32", "dev", "lo"], check=False, capture_output=True)
+    with addresses.local(ADDRESS), addresses.local(SILENT):
+        yield ADDRESS
 
 
 @pytest.fixture

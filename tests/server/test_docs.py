@@ -23,7 +23,7 @@ import sys
 import pytest
 
 from cli_play import mask
-from lib import settings
+from lib import addresses, settings
 from lib.databases import PASSWORD, PostgreSQL
 from lib.dns import NameServer
 from lib.kubernetes_api import Kubernetes
@@ -110,11 +110,10 @@ def shop_in_the_dns(place):
     if os.geteuid() != 0:
         pytest.skip("only root can give this machine another address")
     address = f"198.18.7.{1 + int(os.environ.get('PYTEST_XDIST_WORKER', 'gw0')[2:])}"
-    subprocess.run(["ip", "address", "add", f"{address}/32", "dev", "lo"], check=False, capture_output=True)
-    names = NameServer(address, place)
-    yield names
-    names.close()
-    subprocess.run(["ip", "address", "delete", f"{address}/32", "dev", "lo"], check=False, capture_output=True)
+    with addresses.local(address):
+        names = NameServer(address, place)
+        yield names
+        names.close()
 
 
 @pytest.fixture

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Further addresses for this machine, outside of 127.0.0.0/8. It takes root to add them."""
+import contextlib
+import subprocess
+from collections.abc import Iterator
+
+
+@contextlib.contextmanager
+def local(address: str) -> Iterator[str]:
+    """By a route: whenever an interface gets or loses an address, the browsers of other tests abort their requests."""
+    route = ["local", f"{address}/32", "dev", "lo"]
+    subprocess.run(["ip", "route", "add", *route], check=False, capture_output=True)
+    try:
+        yield address
+    finally:
+        subprocess.run(["ip", "route", "delete", *route], check=False, capture_output=True)
