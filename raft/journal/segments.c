@@ -11,9 +11,9 @@
 #include "base/failpoint.h"
 #include "base/file.h"
 
-#define FIRST      4096       /* position */
-#define SIZE_LEAST (1u << 20) /* of a file with its header: small while the log is, so that a small node is */
-#define SIZE_MOST  (16u << 20)
+#define FIRST      4096        /* position */
+#define SIZE_LEAST (1u << 20)  /* of a file with its header: small while the log is, so that a small node is */
+#define SIZE_MOST  (4u << 20)  /* up to three files are partly or wholly unused */
 #define SIZE_FULL  (64u << 10) /* on a full disk */
 #define SIZE_TEST  (64u << 10) /* so that there are many */
 
