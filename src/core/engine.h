@@ -228,11 +228,13 @@ int mount_get_text(struct request *req, const char *path, struct buf *ret_text) 
 int mount_get_exactly(struct request *req, const char *path, json_t **ret_value) MUST_CHECK;
 /* The same for what many requests read and holds no secret; it must not be changed: see txn_get_shared(). */
 int mount_get_shared(struct request *req, const char *path, json_t **ret_value) MUST_CHECK;
+/* OK if there is a record, else ERR_NOTFOUND. It is not decrypted. */
+int mount_has(struct request *req, const char *path) MUST_CHECK;
 /* Settings: what is usual, an object in JSON, with what was written over it. The request's. */
 int mount_get_settings(struct request *req, const char *path, const char *usual, json_t **ret_settings) MUST_CHECK;
 int mount_put(struct request *req, const char *path, const json_t *value) MUST_CHECK;
-/* The same for what is read with mount_get_shared(); the value must not be changed any more. */
-int mount_put_shared(struct request *req, const char *path, json_t *value) MUST_CHECK;
+/* The same for a value that is JSON text already. */
+int mount_put_text(struct request *req, const char *path, const struct buf *text) MUST_CHECK;
 /* Takes over the reference. */
 int mount_put_new(struct request *req, const char *path, json_t *value) MUST_CHECK;
 int mount_delete(struct request *req, const char *path) MUST_CHECK;

@@ -270,6 +270,12 @@ int txn_get(struct txn *txn, const char *path, json_t **ret_value)
     return rc == OK ? parse_found(txn, &found, ret_value) : rc;
 }
 
+int txn_has(struct txn *txn, const char *path)
+{
+    struct found found;
+    return find_record(txn, path, &found);
+}
+
 int txn_get_text(struct txn *txn, const char *path, struct buf *ret_text)
 {
     struct found found;

@@ -71,8 +71,12 @@ int txn_get_text(struct txn *txn, const char *path, struct buf *ret_text) MUST_C
  * first.
  */
 int txn_get_shared(struct txn *txn, const char *path, json_t **ret_value) MUST_CHECK;
+/* OK if there is a record, else ERR_NOTFOUND. It counts as read, but is not decrypted. */
+int txn_has(struct txn *txn, const char *path) MUST_CHECK;
 /* The value is copied (as text); the caller keeps its reference. ERR_INVALID for a bad path. */
 int txn_put(struct txn *txn, const char *path, const json_t *value) MUST_CHECK;
+/* The same for a value that is JSON text already. */
+int txn_put_text(struct txn *txn, const char *path, const struct buf *text) MUST_CHECK;
 /*
  * The same for a record that is read with txn_get_shared(): it is kept as it is written, so that the next reader need
  * not parse it. The value must not be changed any more.

@@ -106,15 +106,18 @@ static int put_with_markers(struct txn *txn, struct path path, const void *data,
     return OK;
 }
 
-int txn_put(struct txn *txn, const char *path_text, const json_t *value)
+int txn_put_text(struct txn *txn, const char *path_text, const struct buf *text)
 {
     struct path path;
     int rc = txn_path(txn, path_text, &path);
-    if (rc != OK)
-        return rc;
+    return rc == OK ? put_with_markers(txn, path, text->data, text->len) : rc;
+}
+
+int txn_put(struct txn *txn, const char *path_text, const json_t *value)
+{
     buf_clear(&txn->scratch);
     json_put(&txn->scratch, value);
-    return put_with_markers(txn, path, txn->scratch.data, txn->scratch.len);
+    return txn_put_text(txn, path_text, &txn->scratch);
 }
 
 int txn_put_shared(struct txn *txn, const char *path_text, json_t *value)

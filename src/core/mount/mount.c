@@ -260,6 +260,11 @@ int mount_get_text(struct request *req, const char *path, struct buf *ret_text)
     return say(req, txn_get_text(req->txn, below_mount(req, path), ret_text), "cannot read from storage");
 }
 
+int mount_has(struct request *req, const char *path)
+{
+    return say(req, txn_has(req->txn, below_mount(req, path)), "cannot read from storage");
+}
+
 int mount_get_exactly(struct request *req, const char *path, json_t **ret_value)
 {
     struct buf text = BUF_INIT;
@@ -297,10 +302,10 @@ int mount_put(struct request *req, const char *path, const json_t *value)
     return rc == OK ? say(req, txn_put(req->txn, below_mount(req, path), value), "cannot write to storage") : rc;
 }
 
-int mount_put_shared(struct request *req, const char *path, json_t *value)
+int mount_put_text(struct request *req, const char *path, const struct buf *text)
 {
     int rc = mount_check_stays(req);
-    return rc == OK ? say(req, txn_put_shared(req->txn, below_mount(req, path), value), "cannot write to storage") : rc;
+    return rc == OK ? say(req, txn_put_text(req->txn, below_mount(req, path), text), "cannot write to storage") : rc;
 }
 
 int mount_put_new(struct request *req, const char *path, json_t *value)

@@ -14,8 +14,8 @@
 /* ---- Reading ---- */
 
 struct seen {
-    const json_t *key;
-    struct kv_version version;
+    struct kv_key key;
+    const struct kv_version *version;
     bool is_gone;
 };
 
@@ -24,14 +24,13 @@ struct seen {
 static int see_version(struct request *req, struct seen *ret)
 {
     int64_t number = field_int(req, "version", 0);
-    int rc = kv_key_see(req, &ret->key);
+    int rc = kv_key_load(req, &ret->key);
     if (rc != OK)
         return rc;
-    if (number <= 0)
-        number = kv_key_current(ret->key);
-    if (!kv_key_version(ret->key, number, &ret->version))
+    ret->version = kv_key_version(&ret->key, number > 0 ? number : ret->key.current);
+    if (ret->version == NULL)
         return ERR_NOTFOUND;
-    ret->is_gone = kv_version_is_gone(req, &ret->version);
+    ret->is_gone = kv_version_is_gone(req, ret->version);
     if (ret->is_gone)
         reply_status(req, 404);
     return OK;
@@ -42,7 +41,7 @@ static void reply_with_metadata(struct request *req, const struct seen *seen, st
 {
     text->len--; /* its last brace */
     json_put_name(text, "metadata");
-    kv_key_put_version(text, seen->key, &seen->version);
+    kv_key_put_version(text, &seen->key, seen->version);
     buf_puts(text, "}");
     reply_data_text(req, text);
 }
@@ -55,7 +54,7 @@ int kv_data_read(struct request *req)
     if (rc == OK && seen.is_gone)
         buf_puts(&text, "{\"data\":null}");
     else if (rc == OK)
-        rc = kv_version_text(req, seen.key, seen.version.number, &text);
+        rc = kv_version_text(req, &seen.key, seen.version->number, &text);
     if (rc == OK)
         reply_with_metadata(req, &seen, &text);
     buf_close(&text);
@@ -81,7 +80,7 @@ int kv_subkeys_read(struct request *req)
     json_t *data = NULL;
     int rc = see_version(req, &seen);
     if (rc == OK && !seen.is_gone)
-        rc = kv_version_load(req, seen.key, seen.version.number, &data);
+        rc = kv_version_load(req, &seen.key, seen.version->number, &data);
     if (rc != OK)
         return rc;
     bool is_empty = json_is_object(data) && json_object_size(data) == 0;
@@ -111,29 +110,29 @@ static bool read_cas(const json_t *value, int64_t *ret_cas)
     return json_is_integer(value) || json_is_null(value);
 }
 
-static int check_cas(struct request *req, const json_t *key, const struct kv_limits *config)
+static int check_cas(struct request *req, const struct kv_key *key, const struct kv_limits *config)
 {
     const json_t *value = json_object_get(field_json(req, "options"), "cas");
     int64_t cas;
-    if (value == NULL && (config->cas_required || json_flag(key, "cas_required", false)))
+    if (value == NULL && (config->cas_required || key->limits.cas_required))
         return fail(req, ERR_INVALID, "check-and-set parameter required for this call");
     if (value == NULL)
         return OK;
     if (!read_cas(value, &cas))
         return fail(req, ERR_INVALID, "error parsing check-and-set parameter");
-    if (cas != kv_key_current(key))
+    if (cas != key->current)
         return fail(req, ERR_INVALID, "check-and-set parameter did not match the current version");
     return OK;
 }
 
-static void reply_version(struct request *req, const json_t *key, const struct kv_version *version)
+static void reply_version(struct request *req, const struct kv_key *key, const struct kv_version *version)
 {
     struct buf text = BUF_INIT;
     kv_key_put_version(&text, key, version);
     reply_data_text(req, &text);
 }
 
-static int add_and_reply(struct request *req, json_t *key, const struct kv_limits *config, json_t *data)
+static int add_and_reply(struct request *req, struct kv_key *key, const struct kv_limits *config, json_t *data)
 {
     struct kv_version version;
     int rc = kv_version_add(req, key, config, data, &version);
@@ -155,15 +154,16 @@ static int given_data(struct request *req, json_t **ret_data)
 int kv_data_write(struct request *req)
 {
     struct kv_limits config;
-    json_t *data, *key;
+    struct kv_key key;
+    json_t *data;
     int rc = given_data(req, &data);
     if (rc == OK)
         rc = kv_config_load(req, &config);
     if (rc == OK)
         rc = kv_key_load_or_make(req, &key);
     if (rc == OK)
-        rc = check_cas(req, key, &config);
-    return rc == OK ? add_and_reply(req, key, &config, data) : rc;
+        rc = check_cas(req, &key, &config);
+    return rc == OK ? add_and_reply(req, &key, &config, data) : rc;
 }
 
 /* RFC 7396: takes over the first, borrows the second; returns the outcome. */
@@ -187,7 +187,7 @@ static json_t *merge_patch(json_t *target, json_t *patch)
     return merged;
 }
 
-static int patch_version(struct request *req, json_t *key, const struct kv_version *version,
+static int patch_version(struct request *req, struct kv_key *key, const struct kv_version *version,
                          const struct kv_limits *config, json_t *patch)
 {
     json_t *data;
@@ -202,55 +202,54 @@ static int patch_version(struct request *req, json_t *key, const struct kv_versi
 int kv_data_patch(struct request *req)
 {
     struct kv_limits config;
-    struct kv_version version;
-    json_t *patch, *key;
+    const struct kv_version *version = NULL;
+    struct kv_key key;
+    json_t *patch;
     int rc = given_data(req, &patch);
     if (rc == OK)
         rc = kv_config_load(req, &config);
     if (rc == OK)
         rc = kv_key_load(req, &key);
-    if (rc == OK && !kv_key_version(key, kv_key_current(key), &version))
+    if (rc == OK && (version = kv_key_version(&key, key.current)) == NULL)
         rc = ERR_NOTFOUND;
     if (rc == OK)
-        rc = check_cas(req, key, &config);
+        rc = check_cas(req, &key, &config);
     if (rc != OK)
         return rc;
-    if (!kv_version_is_gone(req, &version))
-        return patch_version(req, key, &version, &config, patch);
-    reply_version(req, key, &version);
+    if (!kv_version_is_gone(req, version))
+        return patch_version(req, &key, version, &config, patch);
+    reply_version(req, &key, version);
     reply_status(req, 404);
     return OK;
 }
 
 /* ---- Deleting ---- */
 
-typedef int version_change(struct request *req, json_t *key, struct kv_version *version,
+typedef int version_change(struct request *req, const struct kv_key *key, struct kv_version *version,
                            const struct kv_limits *config);
 
-static int mark_deleted(struct request *req, json_t *key, struct kv_version *version, const struct kv_limits *config)
+static int mark_deleted(struct request *req, const struct kv_key *key, struct kv_version *version,
+                        const struct kv_limits *config)
 {
-    (void)config;
-    if (kv_version_is_gone(req, version))
-        return OK;
-    version->deleted_ns = request_time_ns(req);
-    kv_key_set_version(key, version);
+    (void)key, (void)config;
+    if (!kv_version_is_gone(req, version))
+        version->deleted_ns = request_time_ns(req);
     return OK;
 }
 
-static int mark_undeleted(struct request *req, json_t *key, struct kv_version *version, const struct kv_limits *config)
+static int mark_undeleted(struct request *req, const struct kv_key *key, struct kv_version *version,
+                          const struct kv_limits *config)
 {
-    if (version->is_destroyed)
-        return OK;
-    version->deleted_ns = kv_key_deletion_ns(key, config, request_time_ns(req));
-    kv_key_set_version(key, version);
+    if (!version->is_destroyed)
+        version->deleted_ns = kv_key_deletion_ns(key, config, request_time_ns(req));
     return OK;
 }
 
-static int mark_destroyed(struct request *req, json_t *key, struct kv_version *version, const struct kv_limits *config)
+static int mark_destroyed(struct request *req, const struct kv_key *key, struct kv_version *version,
+                          const struct kv_limits *config)
 {
     (void)config;
     version->is_destroyed = true;
-    kv_key_set_version(key, version);
     return kv_version_erase(req, key, version->number);
 }
 
@@ -258,17 +257,18 @@ static int mark_destroyed(struct request *req, json_t *key, struct kv_version *v
 static int change_versions(struct request *req, const json_t *numbers, version_change *change)
 {
     struct kv_limits config;
-    struct kv_version version;
-    json_t *key, *number;
-    size_t i;
+    struct kv_key key;
     int rc = kv_config_load(req, &config);
     if (rc == OK)
         rc = kv_key_load(req, &key);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    json_array_foreach(numbers, i, number) if (rc == OK && kv_key_version(key, json_integer_value(number), &version))
-        rc = change(req, key, &version, &config);
-    return rc == OK ? kv_key_save(req, key) : rc;
+    for (size_t i = 0; i < json_array_size(numbers) && rc == OK; i++) {
+        struct kv_version *version = kv_key_version(&key, json_integer_value(json_array_get(numbers, i)));
+        if (version != NULL)
+            rc = change(req, &key, version, &config);
+    }
+    return rc == OK ? kv_key_save(req, &key) : rc;
 }
 
 static int change_given(struct request *req, const char *complaint, version_change *change)
@@ -296,11 +296,11 @@ int kv_versions_destroy(struct request *req)
 
 int kv_data_delete(struct request *req)
 {
-    json_t *key;
+    struct kv_key key;
     int rc = kv_key_load(req, &key);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    json_t *numbers = json_pack("[I]", (json_int_t)kv_key_current(key));
+    json_t *numbers = json_pack("[I]", (json_int_t)key.current);
     request_own(req, numbers);
     return change_versions(req, numbers, mark_deleted);
 }

@@ -19,28 +19,26 @@
 
 /* ---- Reading ---- */
 
-static json_t *describe(const json_t *key)
+static json_t *describe(const struct kv_key *key)
 {
-    struct kv_limits limits;
-    json_t *data = json_object(), *custom = json_map_at(key, "custom");
-    kv_limits_read(key, &limits);
-    kv_limits_describe(data, &limits);
+    json_t *data = json_object(), *custom = kv_key_custom(key);
+    kv_limits_describe(data, &key->limits);
     json_object_set_new(data, "versions", kv_key_describe_versions(key));
-    json_object_set_new(data, "current_version", json_integer(kv_key_current(key)));
-    json_object_set_new(data, "oldest_version", json_integer(json_int(key, "oldest", 0)));
-    json_object_set_new(data, "created_time", kv_time(json_int(key, "created", 0)));
-    json_object_set_new(data, "updated_time", kv_time(json_int(key, "updated", 0)));
-    json_object_set_new(data, "current_metadata_version", json_integer(json_int(key, "metadata_version", 0)));
-    json_object_set_new(data, "custom_metadata", custom != NULL ? json_incref(custom) : json_null());
+    json_object_set_new(data, "current_version", json_integer(key->current));
+    json_object_set_new(data, "oldest_version", json_integer(key->oldest));
+    json_object_set_new(data, "created_time", kv_time(key->created_ns));
+    json_object_set_new(data, "updated_time", kv_time(key->updated_ns));
+    json_object_set_new(data, "current_metadata_version", json_integer(key->metadata_version));
+    json_object_set_new(data, "custom_metadata", custom != NULL ? custom : json_null());
     return data;
 }
 
 int kv_metadata_read(struct request *req)
 {
-    json_t *key;
+    struct kv_key key;
     int rc = kv_key_load(req, &key);
     if (rc == OK)
-        reply_data(req, describe(key));
+        reply_data(req, describe(&key));
     return rc;
 }
 
@@ -63,17 +61,18 @@ int kv_metadata_scan(struct request *req)
 static int find_info(struct request *req, const char *name, json_t **ret_info)
 {
     const char *dir = capture(req, "path");
-    json_t *key;
+    struct arena arena; /* a list may have very many keys */
+    struct kv_key key;
     if (name[strlen(name) - 1] == '/') {
         *ret_info = json_object(); /* of a directory nothing is known */
         return OK;
     }
-    int rc = mount_get(req, arena_printf(&req->arena, "meta/%s%s", dir != NULL ? dir : "", name), &key);
-    if (rc != OK)
-        return rc;
-    *ret_info = describe(key);
-    json_decref(key);
-    return OK;
+    arena_init(&arena);
+    int rc = kv_key_load_at(req, arena_join(&arena, "meta/", dir != NULL ? dir : "", name, NULL), &arena, &key);
+    if (rc == OK)
+        *ret_info = describe(&key);
+    arena_close(&arena);
+    return rc;
 }
 
 int kv_metadata_list_detailed(struct request *req)
@@ -176,36 +175,33 @@ static int merge_custom(struct request *req, json_t *custom, json_t *given)
 }
 
 /* is_patch: what is there already stays unless it is named. */
-static int take_custom(struct request *req, json_t *key, bool is_patch)
+static int take_custom(struct request *req, struct kv_key *key, bool is_patch)
 {
-    json_t *sent = json_object_get(request_data(req), "custom_metadata"), *there = json_map_at(key, "custom");
+    json_t *sent = json_object_get(request_data(req), "custom_metadata");
     if (sent == NULL)
         return OK;
     if (json_is_null(sent)) {
-        json_object_del(key, "custom");
+        key->custom = NULL;
         return OK;
     }
     if (!json_is_object(sent))
         return fail(req, ERR_INVALID,
                     "error converting input for field \"custom_metadata\": expected an object of strings");
-    json_t *custom = is_patch && there != NULL ? json_copy(there) : json_object();
+    json_t *custom = is_patch && key->custom != NULL ? kv_key_custom(key) : json_object();
     int rc = merge_custom(req, custom, sent);
-    if (json_object_size(custom) > 0)
-        json_object_set(key, "custom", custom);
-    else
-        json_object_del(key, "custom");
+    kv_key_set_custom(key, custom);
     json_decref(custom);
     return rc;
 }
 
 /* ---- Writing ---- */
 
-static int check_metadata_cas(struct request *req, const json_t *key, const struct kv_limits *config)
+static int check_metadata_cas(struct request *req, const struct kv_key *key, const struct kv_limits *config)
 {
-    int64_t current = json_int(key, "metadata_version", 0);
-    bool is_new = kv_key_current(key) == 0 && current == 0;
+    int64_t current = key->metadata_version;
+    bool is_new = key->current == 0 && current == 0;
     if (!field_given(req, "metadata_cas")) {
-        if (config->metadata_cas_required || json_flag(key, "metadata_cas_required", false))
+        if (config->metadata_cas_required || key->limits.metadata_cas_required)
             return fail(req, ERR_INVALID, "metadata check-and-set parameter required for this call");
         return OK;
     }
@@ -235,13 +231,12 @@ static void warn_of_mandate(struct request *req, const char *name, bool is_manda
     reply_warn(req, "\"%s\" set to false, but is mandated by backend config. This value will be ignored.", name);
 }
 
-static int change_key(struct request *req, json_t *key, bool is_patch)
+static int change_key(struct request *req, struct kv_key *key, bool is_patch)
 {
-    struct kv_limits config, limits;
+    struct kv_limits config, limits = key->limits;
     int rc = kv_config_load(req, &config);
     if (rc != OK)
         return rc;
-    kv_limits_read(key, &limits);
     rc = kv_limits_take_fields(req, &limits);
     if (rc == OK)
         rc = take_custom(req, key, is_patch);
@@ -251,38 +246,37 @@ static int change_key(struct request *req, json_t *key, bool is_patch)
         return rc;
     warn_of_mandate(req, "cas_required", config.cas_required);
     warn_of_mandate(req, "metadata_cas_required", config.metadata_cas_required);
-    kv_limits_write(key, &limits);
-    json_object_set_new(key, "updated", json_integer(request_time_ns(req)));
-    json_object_set_new(key, "metadata_version", json_integer(json_int(key, "metadata_version", 0) + 1));
+    key->limits = limits;
+    key->updated_ns = request_time_ns(req);
+    key->metadata_version++;
     return kv_key_save(req, key);
 }
 
 int kv_metadata_write(struct request *req)
 {
-    json_t *key;
+    struct kv_key key;
     if (!changes_something(req))
         return OK;
     int rc = kv_key_load_or_make(req, &key);
-    return rc == OK ? change_key(req, key, false) : rc;
+    return rc == OK ? change_key(req, &key, false) : rc;
 }
 
 int kv_metadata_patch(struct request *req)
 {
-    json_t *key;
+    struct kv_key key;
     int rc = kv_key_load(req, &key);
     if (rc != OK || !changes_something(req))
         return rc;
-    return change_key(req, key, true);
+    return change_key(req, &key, true);
 }
 
 int kv_metadata_delete(struct request *req)
 {
-    json_t *key, *row;
-    const char *number;
+    struct kv_key key;
     int rc = kv_key_load(req, &key);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    json_object_foreach(json_map_at(key, "versions"), number, row) if (rc == OK) rc =
-        mount_delete(req, arena_printf(&req->arena, "ver/%s/%s", json_str(key, "id", ""), number));
+    for (size_t i = 0; i < key.n_versions && rc == OK; i++)
+        rc = kv_version_erase(req, &key, key.versions[i].number);
     return rc == OK ? mount_delete(req, arena_printf(&req->arena, "meta/%s", capture(req, "path"))) : rc;
 }

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "core/engine.h"
+#include "secrets/kv/kv_record.h"
 
 #define KV_VERSIONS_DEFAULT 10
 #define KV_VERSIONS_MAX     10000
@@ -42,13 +43,6 @@ bool kv_path_is_dir(const char *path);
 
 /* ---- The mount's limits (kv_config.c); a key has such ones too ---- */
 
-struct kv_limits {
-    int64_t max_versions; /* 0: not given */
-    bool cas_required;
-    bool metadata_cas_required;
-    int64_t delete_after_s; /* 0: not given; below: never */
-};
-
 int kv_config_load(struct request *req, struct kv_limits *ret_config) MUST_CHECK;
 int kv_config_read(struct request *req);
 int kv_config_write(struct request *req);
@@ -59,46 +53,38 @@ void kv_limits_describe(json_t *data, const struct kv_limits *limits);
 /* Takes over what the caller gave. ERR_INVALID. */
 int kv_limits_take_fields(struct request *req, struct kv_limits *limits) MUST_CHECK;
 
-/* ---- A key (kv_key.c). Its record is owned by the request. ---- */
-
-struct kv_version {
-    int64_t number;
-    int64_t created_ns;
-    int64_t deleted_ns; /* 0: never; may lie in the future */
-    bool is_destroyed;
-};
+/* ---- A key (kv_key.c) ---- */
 
 /* The key that the path names. ERR_NOTFOUND without a sentence. */
-int kv_key_load(struct request *req, json_t **ret_key) MUST_CHECK;
-/* The same to look at only; all requests share it. */
-int kv_key_see(struct request *req, const json_t **ret_key) MUST_CHECK;
-/* The same, or a new one without versions. */
-int kv_key_load_or_make(struct request *req, json_t **ret_key) MUST_CHECK;
-/* The key must not be changed any more. */
-int kv_key_save(struct request *req, json_t *key) MUST_CHECK;
+int kv_key_load(struct request *req, struct kv_key *ret_key) MUST_CHECK;
+/* The same by the path of its record, into an arena of the caller's. */
+int kv_key_load_at(struct request *req, const char *path, struct arena *arena, struct kv_key *ret_key) MUST_CHECK;
+/* The key that the path names, or a new one without versions. */
+int kv_key_load_or_make(struct request *req, struct kv_key *ret_key) MUST_CHECK;
+int kv_key_save(struct request *req, const struct kv_key *key) MUST_CHECK;
 int kv_key_exists(struct request *req, bool *ret_exists);
-int64_t kv_key_current(const json_t *key);
-bool kv_key_version(const json_t *key, int64_t number, struct kv_version *ret_version);
-void kv_key_set_version(json_t *key, const struct kv_version *version);
+/* The custom metadata: a new reference, or NULL if there is none. */
+json_t *kv_key_custom(const struct kv_key *key);
+void kv_key_set_custom(struct kv_key *key, const json_t *custom);
 /* Writes Vault's metadata of a version. */
-void kv_key_put_version(struct buf *out, const json_t *key, const struct kv_version *version);
+void kv_key_put_version(struct buf *out, const struct kv_key *key, const struct kv_version *version);
 /* "1": {created_time, deletion_time, destroyed}, …: a new reference. */
-json_t *kv_key_describe_versions(const json_t *key);
+json_t *kv_key_describe_versions(const struct kv_key *key);
 /* When a version that is made or undeleted now ends by itself; 0: never. */
-int64_t kv_key_deletion_ns(const json_t *key, const struct kv_limits *config, int64_t now_ns);
+int64_t kv_key_deletion_ns(const struct kv_key *key, const struct kv_limits *config, int64_t now_ns);
 bool kv_version_is_gone(const struct request *req, const struct kv_version *version);
 /* RFC 3339, "" for 0: a new reference. */
 json_t *kv_time(int64_t wall_ns);
 
 /* ---- What a version holds ---- */
 
-int kv_version_load(struct request *req, const json_t *key, int64_t number, json_t **ret_data) MUST_CHECK;
+int kv_version_load(struct request *req, const struct kv_key *key, int64_t number, json_t **ret_data) MUST_CHECK;
 /* Appends {"data": …}, as it is stored and as it is answered. */
-int kv_version_text(struct request *req, const json_t *key, int64_t number, struct buf *ret_text) MUST_CHECK;
+int kv_version_text(struct request *req, const struct kv_key *key, int64_t number, struct buf *ret_text) MUST_CHECK;
 /* Adds a version to the key, drops those that are too many, and writes all of it. */
-int kv_version_add(struct request *req, json_t *key, const struct kv_limits *config, json_t *data,
+int kv_version_add(struct request *req, struct kv_key *key, const struct kv_limits *config, const json_t *data,
                    struct kv_version *ret_version) MUST_CHECK;
-int kv_version_erase(struct request *req, const json_t *key, int64_t number) MUST_CHECK;
+int kv_version_erase(struct request *req, const struct kv_key *key, int64_t number) MUST_CHECK;
 
 /* ---- Handlers ---- */
 

@@ -24,15 +24,15 @@ static int make_version(struct request *req, const char *path, json_t *data)
 {
     const struct kv_limits none = {.max_versions = 0};
     struct kv_version version;
-    json_t *key;
+    struct kv_key key;
     if (req->captures == NULL)
         req->captures = json_object();
     json_object_set_new(req->captures, "path", json_string(path));
     int rc = kv_key_load_or_make(req, &key);
     if (rc != OK)
         return rc;
-    json_object_set_new(key, "oldest", json_integer(1));
-    return kv_version_add(req, key, &none, data, &version);
+    key.oldest = 1;
+    return kv_version_add(req, &key, &none, data, &version);
 }
 
 static int convert_record(struct request *req, const char *path, struct step *step)
