@@ -9,6 +9,7 @@ import time
 import pytest
 
 from lib import settings
+from lib.process import wait_for
 from lib.raw import Raw, ask, status_of
 from lib.watch import Watch
 
@@ -314,6 +315,7 @@ def test_a_client_that_leaves_early_takes_nothing_along(server, root, kv):
 def test_a_flood_without_a_token_makes_nothing_grow(server, path, body):
     client = server.client()
     client.write(path, **body)
+    wait_for("the log has made its spare file", lambda: len(list(server.data_dir.rglob("log/*.log"))) >= 2)
     memory, disk = server.process.memory_kb(), disk_use(server.data_dir)
     for number in range(400):
         answer = client.write(path, **{key: value if key != "server_id" else f"n{number}" for key, value in body.items()})
