@@ -24,6 +24,7 @@ from lib.process import wait_for
 DEEP = "payments/web/staging/"
 LONG = "invoices/web/staging/"  # no namespace
 CONNECTIONS = 32
+WARM_UP_S = 4
 ON_ONE_CORE = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
 ASKED = ("kv v2 read", "kv v2 write")
 
@@ -74,6 +75,13 @@ def measure(servers: list[Server], work: str, beside: str, rounds: int, seconds:
         f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
 
 
+def warm_up(servers: list[Server], work: str) -> None:
+    """A write costs more once a secret has all its versions, because it then deletes the oldest."""
+    for server in servers:
+        for place in server[1]:
+            cpu_time(server, work, place, WARM_UP_S)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=20)
@@ -88,6 +96,7 @@ def main() -> None:
             root = bed.cluster.root
             servers.append((bed, {"": bed.token, LONG: fill(root, LONG, "other"), DEEP: fill(make_namespace(root), "", "bench")}))
         for work in ASKED:
+            warm_up(servers, work)
             for beside in ("", LONG):
                 measure(servers, work, beside, options.rounds, options.seconds)
 
