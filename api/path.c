@@ -40,7 +40,7 @@ static int check_characters(const char *path, size_t len, struct err *err)
 static int check_segments(const char *path, struct err *err)
 {
     for (const char *p = path;;) {
-        size_t n = (size_t)(strchrnul(p, '/') - p);
+        size_t n = strcspn(p, "/");
         bool is_last = p[n] == '\0';
         if (n == 0 && !is_last)
             return err_set(err, ERR_INVALID, "the path has an empty segment");

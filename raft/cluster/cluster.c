@@ -96,7 +96,6 @@ static void on_tick(uv_timer_t *tick)
     cluster_peers_tick(cluster);
     cluster_add_tick(cluster);
     cluster_change_progress(cluster);
-
     random_stir();
 }
 
@@ -324,7 +323,6 @@ static void run_stop(struct cluster *cluster, struct task *task)
     call_finish_settled(cluster);
     cluster_change_progress(cluster);
     fail_waiting(&cluster->bootstrapping);
-
     fail_waiting(&cluster->reopen);
     for (unsigned i = 0; i < cluster->n_peers; i++)
         fail_waiting(&cluster->peers[i].adding);

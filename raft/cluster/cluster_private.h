@@ -192,8 +192,7 @@ struct cluster {
     struct buf frame;
     struct cluster_assembly assembly;
     struct call *bootstrapping;
-    struct task *changes; /* calls that wait for another change of the members to end */
-
+    struct task *changes;                  /* calls that wait for another change of the members to end */
     struct task *finished, **finished_end; /* requests that are answered once the standing is published */
     uint64_t members_seen;                 /* a digest of those whom the net was told of */
     uint64_t complained;                   /* when the log last said who calls and is no member */

@@ -112,18 +112,6 @@ static void name_key(struct crypt *crypt, const char *dir, size_t dir_len, const
         memcpy(ret_half, time, PATH_TIME_SIZE);
 }
 
-/* A directory is kept like a path without a name, which no record has. */
-static void kept_dir_key(const struct barrier *barrier, struct crypt *crypt, struct path_keys *keys, const char *dir,
-                         size_t dir_len, unsigned char ret_key[STORE_KEY_SIZE])
-{
-    if (keys != NULL && path_keys_get(keys, dir, dir_len, 0, ret_key))
-        return;
-    memset(ret_key, 0, STORE_KEY_SIZE);
-    dir_key(barrier, crypt, dir, dir_len, ret_key);
-    if (keys != NULL)
-        path_keys_put(keys, dir, dir_len, 0, ret_key);
-}
-
 int barrier_path_key(struct barrier *barrier, const char *path, size_t dir_len, size_t name_len,
                      const unsigned char *known_dir, unsigned char ret_key[STORE_KEY_SIZE])
 {
@@ -135,7 +123,7 @@ int barrier_path_key(struct barrier *barrier, const char *path, size_t dir_len, 
         if (known_dir != NULL)
             memcpy(ret_key, known_dir, STORE_DIR_SIZE);
         else
-            kept_dir_key(barrier, slot->crypt, keys, path, dir_len, ret_key);
+            dir_key(barrier, slot->crypt, path, dir_len, ret_key);
         name_key(slot->crypt, path, dir_len, path + dir_len, name_len, ret_key + STORE_DIR_SIZE);
         if (keys != NULL)
             path_keys_put(keys, path, dir_len, name_len, ret_key);

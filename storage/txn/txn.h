@@ -78,8 +78,8 @@ int txn_put(struct txn *txn, const char *path, const json_t *value) MUST_CHECK;
 /* The same for a value that is JSON text already. */
 int txn_put_text(struct txn *txn, const char *path, const struct buf *text) MUST_CHECK;
 /*
- * The same for a record that is read with txn_get_shared(): it is kept as it is written, so that the next reader need
- * not parse it. The value must not be changed any more.
+ * Like txn_put(), for a record that is read with txn_get_shared(): it is kept as it is written, so that the next reader
+ * need not parse it. The value must not be changed any more.
  */
 int txn_put_shared(struct txn *txn, const char *path, json_t *value) MUST_CHECK;
 /* OK also when there is nothing. */

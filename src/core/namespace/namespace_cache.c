@@ -70,45 +70,24 @@ void namespace_cache_clear(void)
 /* Up to the end of the segment that begins at `at`, with the slash or the zero behind it. */
 static struct buf beginning(const char *path, size_t at)
 {
-    return (struct buf){.data = (unsigned char *)path, .len = (size_t)(strchrnul(path + at, '/') - path) + 1};
+    return (struct buf){.data = (unsigned char *)path, .len = at + strcspn(path + at, "/") + 1};
 }
 
 /* ---- Finding ---- */
 
 /* A reference, or NULL. */
-static struct destination *look_up(struct request *req, const struct buf *key)
-{
-    struct destination *found = cache_get(&cache, key);
-    if (found == NULL || (found->epoch == req->epoch && basis_holds(found->basis, req->txn)))
-        return found;
-    unref_destination(found);
-    return NULL;
-}
-
-/* Tries the beginnings with from..to namespaces. At most one can hold: it says that its last segment is none. */
-static struct destination *find_between(struct request *req, const char *path, size_t from, size_t to,
-                                        size_t *ret_depth)
-{
-    struct buf key = beginning(path, 0);
-    for (size_t depth = 0; depth <= to && key.len <= BEGINNING_MAX; depth++) {
-        struct destination *found = depth >= from ? look_up(req, &key) : NULL;
-        if (found != NULL) {
-            *ret_depth = depth;
-            return found;
-        }
-        if (path[key.len - 1] == '\0')
-            break;
-        key = beginning(path, key.len);
-    }
-    return NULL;
-}
-
-/* Tenants are usually nested alike, so the depth of the request before is tried first. */
 static struct destination *find(struct request *req, const char *path)
 {
-    static _Thread_local size_t depth;
-    struct destination *found = find_between(req, path, depth, depth, &depth);
-    return found != NULL ? found : find_between(req, path, 0, SIZE_MAX, &depth);
+    for (struct buf key = beginning(path, 0); key.len <= BEGINNING_MAX; key = beginning(path, key.len)) {
+        struct destination *found = cache_get(&cache, &key);
+        if (found != NULL && found->epoch == req->epoch && basis_holds(found->basis, req->txn))
+            return found;
+        if (found != NULL)
+            unref_destination(found);
+        if (path[key.len - 1] == '\0')
+            break;
+    }
+    return NULL;
 }
 
 static const struct namespace *namespace_at(struct request *req, const struct destination *found, const char *path)

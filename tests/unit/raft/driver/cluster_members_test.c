@@ -106,36 +106,61 @@ static void several_who_join_at_once_all_become_members(void **state)
     rig_wait_equal();
 }
 
-struct removal {
+struct change {
     pthread_t thread;
-    int leader, node, rc;
+    struct cluster *leader;
+    const char *node_id;
+    int rc;
 };
 
 static void *remove_one(void *arg)
 {
-    struct removal *removal = arg;
+    struct change *change = arg;
     struct err err = {0};
-    removal->rc = cluster_remove_member(rig.nodes[removal->leader].cluster, rig.nodes[removal->node].node_id, &err);
+    change->rc = cluster_remove_member(change->leader, change->node_id, &err);
     return NULL;
+}
+
+static void *demote_one(void *arg)
+{
+    struct change *change = arg;
+    struct err err = {0};
+    change->rc = cluster_set_voter(change->leader, change->node_id, false, &err);
+    return NULL;
+}
+
+/* Asks the leader for a change of n other members at the same time. Each has to succeed. */
+static void change_at_once(int leader, int n, void *(*ask)(void *))
+{
+    struct change changes[RIG_NODES];
+    for (int i = 0; i < n; i++) {
+        changes[i] = (struct change){.leader = rig.nodes[leader].cluster,
+                                     .node_id = rig.nodes[(leader + 1 + i) % RIG_NODES].node_id};
+        assert_int_equal(pthread_create(&changes[i].thread, NULL, ask, &changes[i]), 0);
+    }
+    for (int i = 0; i < n; i++)
+        pthread_join(changes[i].thread, NULL);
+    for (int i = 0; i < n; i++)
+        assert_int_equal(changes[i].rc, OK);
 }
 
 static void several_who_are_removed_at_once_are_all_removed(void **state)
 {
     (void)state;
-    struct removal removals[RIG_NODES - 1];
     struct cluster_member members[CLUSTER_MEMBERS_MAX];
     uint64_t index;
     rig_form(RIG_NODES);
     int leader = rig_leader();
-    for (int i = 0; i < RIG_NODES - 1; i++) {
-        removals[i] = (struct removal){.leader = leader, .node = (leader + 1 + i) % RIG_NODES};
-        assert_int_equal(pthread_create(&removals[i].thread, NULL, remove_one, &removals[i]), 0);
-    }
-    for (int i = 0; i < RIG_NODES - 1; i++)
-        pthread_join(removals[i].thread, NULL);
-    for (int i = 0; i < RIG_NODES - 1; i++)
-        assert_int_equal(removals[i].rc, OK);
+    change_at_once(leader, RIG_NODES - 1, remove_one);
     assert_int_equal(cluster_members(rig.nodes[leader].cluster, members, &index), 1);
+}
+
+static void several_who_are_demoted_at_once_all_lose_their_votes(void **state)
+{
+    (void)state;
+    rig_form(RIG_NODES);
+    change_at_once(rig_leader(), RIG_NODES - 2, demote_one);
+    rig_wait_voters(2);
 }
 
 int main(int argc, char **argv)
@@ -147,6 +172,8 @@ int main(int argc, char **argv)
         RIG_TEST("a member that lags too far gets the state", a_member_that_lags_too_far_gets_the_state),
         RIG_TEST("several who join at once all become members", several_who_join_at_once_all_become_members),
         RIG_TEST("several who are removed at once are all removed", several_who_are_removed_at_once_are_all_removed),
+        RIG_TEST("several who are demoted at once all lose their votes",
+                 several_who_are_demoted_at_once_all_lose_their_votes),
 
     };
     if (argc > 1) /* one of them: its sentence, or with * a part of it */
