@@ -2,9 +2,9 @@
 /*
  * cluster_private.h — the parts of the cluster to each other.
  *
- * Five kinds of threads: callers; the loop, which alone touches driver, net and peers; the writer, which alone writes
- * the journal; the applier, which applies to the store what the loop does not apply itself; the mover, which brings to
- * the store's file what was applied. They hand each other tasks.
+ * Five kinds of threads: callers; the loop, which alone touches driver, net and peers; the writer and the applier,
+ * which write to the journal and apply to the store what the loop does not do itself; the mover, which brings to the
+ * store's file what was applied. They hand each other tasks.
  */
 #ifndef COFFER_RAFT_CLUSTER_PRIVATE_H
 #define COFFER_RAFT_CLUSTER_PRIVATE_H
@@ -200,6 +200,7 @@ struct cluster {
     /* workers */
     struct worker writer, applier, watcher, mover;
     struct task watch, move;
+    atomic_size_t n_unwritten; /* tasks of the writer: while it has none, the loop may write the journal */
     struct cluster_moving moving;
     atomic_bool sync_wanted; /* the driver waits to hear what of the state is durable */
     struct cluster_note note;

@@ -6,8 +6,9 @@
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 
-#define GROUP_MAX 128
-#define RETRY_MS  200
+#define GROUP_MAX     128
+#define RETRY_MS      200
+#define AT_ONCE_BYTES (16u << 10) /* of some dozens of writes */
 
 struct write_task {
     struct task task;
@@ -18,9 +19,12 @@ struct write_task {
     struct entry *entries[];
 };
 
+static void run_written(struct cluster *cluster, struct task *task);
+
 static struct write_task *new_write(enum journal_kind kind, struct entry *const *entries, size_t n, uint64_t first)
 {
     struct write_task *write = must_have(calloc(1, sizeof *write + n * sizeof(struct entry *)));
+    write->task.run = run_written;
     write->kind = kind;
     write->first = first;
     write->n = n;
@@ -38,6 +42,7 @@ static void free_write(struct write_task *write)
 
 static void submit(struct cluster *cluster, struct write_task *write)
 {
+    atomic_fetch_add(&cluster->n_unwritten, 1);
     if (!task_queue_put(&cluster->writer.queue, &write->task, NULL))
         free_write(write);
 }
@@ -68,17 +73,8 @@ static void run_written(struct cluster *cluster, struct task *task)
 static void tell_early(struct cluster *cluster, struct write_task *write)
 {
     struct write_task *told = new_write(write->kind, write->entries, write->n, write->first);
-    told->task.run = run_written;
     write->is_told = true;
     cluster_post(cluster, &told->task);
-}
-
-void cluster_write_append(struct cluster *cluster, struct entry *const *entries, size_t n)
-{
-    struct write_task *write = new_write(JOURNAL_APPEND, entries, n, 0);
-    if (failpoint("bug.ack_before_durable"))
-        tell_early(cluster, write);
-    submit(cluster, write);
 }
 
 struct stuck_task {
@@ -104,6 +100,12 @@ void cluster_post_stuck(struct cluster *cluster, bool is_log, bool is_stuck)
 
 /* ---- The writer's thread ---- */
 
+static struct journal_op op_of(const struct write_task *write)
+{
+    return (struct journal_op){.kind = write->kind, .entries = write->entries, .n = write->n, .first = write->first};
+}
+
+/* OK or ERR_NOSPACE. */
 static int write_once(struct cluster *cluster, const struct journal_op *ops, size_t n, struct err *err)
 {
     if (failpoint("raft.before_append"))
@@ -111,6 +113,8 @@ static int write_once(struct cluster *cluster, const struct journal_op *ops, siz
     int rc = journal_write(cluster->journal, ops, n, err);
     if (rc == OK)
         (void)failpoint("raft.after_append");
+    else if (rc != ERR_NOSPACE)
+        cluster_die("cannot write the log, and the state of the disk is unknown: %s", err_text(err));
     return rc;
 }
 
@@ -119,12 +123,7 @@ static bool write_group(struct cluster *cluster, const struct journal_op *ops, s
 {
     struct err err = {0};
     bool was_stuck = false;
-    for (;;) {
-        int rc = write_once(cluster, ops, n, &err);
-        if (rc == OK)
-            break;
-        if (rc != ERR_NOSPACE)
-            cluster_die("cannot write the log, and the state of the disk is unknown: %s", err_text(&err));
+    while (write_once(cluster, ops, n, &err) != OK) {
         if (!was_stuck) {
             log_error("raft", "%s. No writes are acknowledged until there is free disk space", err_text(&err));
             cluster_post_stuck(cluster, true, true);
@@ -148,17 +147,42 @@ void cluster_write_tasks(struct cluster *cluster, struct task *tasks)
         struct write_task *group[GROUP_MAX];
         size_t n = 0;
         for (; tasks != NULL && n < GROUP_MAX; tasks = tasks->next, n++) {
-            struct write_task *write = group[n] = (struct write_task *)tasks;
-            ops[n] = (struct journal_op){
-                .kind = write->kind, .entries = write->entries, .n = write->n, .first = write->first};
+            group[n] = (struct write_task *)tasks;
+            ops[n] = op_of(group[n]);
         }
         bool is_written = write_group(cluster, ops, n);
+        atomic_fetch_sub(&cluster->n_unwritten, n);
         for (size_t i = 0; i < n; i++) {
-            group[i]->task.run = run_written;
             if (is_written)
                 cluster_post(cluster, &group[i]->task);
             else
                 free_write(group[i]);
         }
     }
+}
+
+/* ---- Few, on the loop ---- */
+
+/*
+ * Waking the writer, and being woken by it, takes as long as a fast disk's flush. The loop must not wait for a disk
+ * while others wait for its heartbeats; but the only member has nothing else to do.
+ */
+static bool write_at_once(struct cluster *cluster, const struct write_task *write)
+{
+    const struct journal_op op = op_of(write);
+    struct err err = {0};
+    bool is_alone = cluster->n_peers == 0 && cluster->n_members == 1 && atomic_load(&cluster->n_unwritten) == 0;
+    return is_alone && write->n == 1 && write->entries[0]->len <= AT_ONCE_BYTES &&
+           write_once(cluster, &op, 1, &err) == OK;
+}
+
+void cluster_write_append(struct cluster *cluster, struct entry *const *entries, size_t n)
+{
+    struct write_task *write = new_write(JOURNAL_APPEND, entries, n, 0);
+    if (failpoint("bug.ack_before_durable"))
+        tell_early(cluster, write);
+    if (write_at_once(cluster, write))
+        cluster_post(cluster, &write->task);
+    else
+        submit(cluster, write);
 }

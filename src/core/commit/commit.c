@@ -16,13 +16,16 @@
 static void wait_until(struct commit *commit, int64_t until_us, bool wants_batches)
 {
     commit->wants_batches = wants_batches;
+    commit->is_asleep = true;
     if (until_us == COMMIT_NEVER) {
         pthread_cond_wait(&commit->wake, &commit->mutex);
     } else {
         struct timespec until = cond_deadline_us(until_us - clock_steady_us());
         (void)pthread_cond_timedwait(&commit->wake, &commit->mutex, &until);
     }
-    commit->wants_batches = false;
+    commit->is_asleep = commit->wants_batches = false;
+    while (commit->has_stand_in)
+        pthread_cond_wait(&commit->wake, &commit->mutex);
 }
 
 static void note_whether_busy(struct commit *commit)
@@ -110,10 +113,11 @@ static void send_or_wait(struct commit *commit, int64_t now_us, int64_t at_most_
         wait_until(commit, due_us < at_most_us ? due_us : at_most_us, from_us <= now_us);
 }
 
+/* Without an entry it sleeps no longer than with one: a stand-in may send one meanwhile. */
 static void step(struct commit *commit)
 {
     struct flight *oldest = TAILQ_FIRST(&commit->flights);
-    int64_t now_us = clock_steady_us(), hangs_us = oldest != NULL ? oldest->sent_us + PATIENCE_US : COMMIT_NEVER;
+    int64_t now_us = clock_steady_us(), hangs_us = (oldest != NULL ? oldest->sent_us : now_us) + PATIENCE_US;
     if (oldest != NULL && oldest->is_done)
         land(commit, oldest);
     else if (oldest != NULL && (commit->stopping || now_us >= hangs_us))
@@ -129,10 +133,49 @@ static void *committer(void *arg)
     struct commit *commit = arg;
     pthread_setname_np(pthread_self(), "committer");
     pthread_mutex_lock(&commit->mutex);
-    while (!commit->closing || commit->n_flights > 0 || commit->queue.small.n + commit->queue.large.n > 0)
+    while (!commit->closing || commit->n_flights > 0 || commit_queue_length(&commit->queue) > 0)
         step(commit);
     pthread_mutex_unlock(&commit->mutex);
     return NULL;
+}
+
+/* ---- Standing in: for a write that comes alone, waking the thread would take longer than doing its work. ---- */
+
+static bool begin_standing_in(struct commit *commit)
+{
+    if (!commit->is_asleep || commit->has_stand_in || commit->stopping)
+        return false;
+    commit->has_stand_in = true;
+    commit->wants_batches = false;
+    return true;
+}
+
+/* Returns whether the thread has to be woken. If not, the next batch may do that: the thread knows what it wants. */
+static bool end_standing_in(struct commit *commit)
+{
+    const struct flight *oldest = TAILQ_FIRST(&commit->flights);
+    commit->has_stand_in = false;
+    commit->wants_batches = commit->is_asleep;
+    return !commit->is_asleep || commit_queue_length(&commit->queue) > 0 || (oldest != NULL && oldest->is_done);
+}
+
+/* Of a batch that was just queued. Returns whether the thread has to be woken. */
+static bool send_if_alone(struct commit *commit)
+{
+    bool is_alone = commit->queue.small.n == 1 && commit->queue.large.n == 0 && !commit->is_busy;
+    if (!is_alone || commit->n_pauses > 0 || !begin_standing_in(commit))
+        return commit->wants_batches;
+    send_next(commit);
+    return end_standing_in(commit);
+}
+
+bool commit_land_if_alone(struct commit *commit, struct flight *flight)
+{
+    if (flight->group->next != NULL || flight->has_large || !begin_standing_in(commit))
+        return true;
+    if (flight == TAILQ_FIRST(&commit->flights))
+        land(commit, flight);
+    return end_standing_in(commit);
 }
 
 /* ---- For others ---- */
@@ -212,7 +255,7 @@ void commit_submit(struct commit *commit, uint64_t epoch, const char *client, st
     *waiting = (struct waiting){.epoch = epoch, .batch = batch, .cb = cb, .arg = arg, .since_us = clock_steady_us()};
     pthread_mutex_lock(&commit->mutex);
     commit_queue_add(commit, client, waiting);
-    bool is_wanted = commit->wants_batches;
+    bool is_wanted = send_if_alone(commit);
     pthread_mutex_unlock(&commit->mutex);
     if (is_wanted)
         pthread_cond_broadcast(&commit->wake);

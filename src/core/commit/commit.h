@@ -41,8 +41,8 @@ void commit_stop(struct commit *commit);
 
 typedef void commit_cb(void *arg, int rc);
 /*
- * Takes over the batch. client: whose it is (turns_client()), or NULL for the node's own. cb is called once, from the
- * committer's or the cluster's thread, and must only queue: OK when it is durable and applied; ERR_CONFLICT;
+ * Takes over the batch. client: whose it is (turns_client()), or NULL for the node's own. cb is called once, from any
+ * thread, perhaps before this returns, and must only queue: OK when it is durable and applied; ERR_CONFLICT;
  * ERR_NOTLEADER, ERR_NOSPACE (did not happen); ERR_UNAVAILABLE (may have).
  */
 void commit_submit(struct commit *commit, uint64_t epoch, const char *client, struct batch *batch, commit_cb *cb,

@@ -84,8 +84,10 @@ static void entry_done(void *arg, int rc, uint64_t index)
     flight->rc = rc;
     flight->index = index;
     flight->done_us = now_us;
+    bool is_wanted = commit_land_if_alone(commit, flight);
     pthread_mutex_unlock(&commit->mutex);
-    pthread_cond_broadcast(&commit->wake); /* only now: whoever wakes up wants the lock */
+    if (is_wanted)
+        pthread_cond_broadcast(&commit->wake); /* only now: whoever wakes up wants the lock */
 }
 
 static void give_up(struct commit *commit, struct flight *flight)

@@ -64,13 +64,15 @@ struct commit {
     pthread_cond_t wake; /* batches came that are wanted, a flight is done, a pause is over, or stopping */
     struct commit_queue queue;
     bool wants_batches; /* the committer waits for them, not only for a flight: else nobody wakes it for each one */
-    bool stopping;      /* nothing is committed any more */
-    bool closing;       /* and nothing comes: the thread may end */
+    bool is_asleep;     /* until it wakes, another thread may stand in for it */
+    bool has_stand_in;
+    bool stopping; /* nothing is committed any more */
+    bool closing;  /* and nothing comes: the thread may end */
     int n_pauses;
     bool is_busy;  /* a group was taken and is not done with */
     int n_landing; /* flights whose fate the cluster has told, or is just telling */
 
-    /* The committer thread's own. */
+    /* The committer thread's own, or its stand-in's. */
     TAILQ_HEAD(flights, flight) flights; /* the oldest first */
     int n_flights;
     bool has_given_up; /* nobody waits for any of them */
@@ -82,10 +84,16 @@ struct commit {
 
 #define COMMIT_NEVER INT64_MAX
 
+/* ---- commit.c: under the mutex, which it may let go of in between ---- */
+
+/* Of a flight that is done, and may be freed then. Returns whether the committer's thread has to be woken. */
+bool commit_land_if_alone(struct commit *commit, struct flight *flight);
+
 /* ---- commit_queue.c: under the mutex ---- */
 
 void commit_queue_init(struct commit_queue *queue);
 void commit_queue_add(struct commit *commit, const char *client, struct waiting *waiting);
+size_t commit_queue_length(const struct commit_queue *queue);
 /* From when on there is something to take, by clock_steady_us(): 0 for now, or COMMIT_NEVER. */
 int64_t commit_queue_due(const struct commit_queue *queue);
 /* What the next entry may be made of. If it has large batches, commit_queue_end_large() says when it is done with. */
@@ -100,7 +108,7 @@ void commit_pace_note(struct commit_pace *pace, int64_t sent_us, int64_t done_us
 /* When another entry may follow these n, of which the last was sent then; or COMMIT_NEVER. */
 int64_t commit_pace_next(const struct commit_pace *pace, int n, int64_t last_sent_us);
 
-/* ---- commit_flight.c: on the committer's thread, without the mutex ---- */
+/* ---- commit_flight.c: on the committer's thread or its stand-in's, without the mutex ---- */
 
 /* Takes over the group. NULL if nothing of it could be sent. */
 struct flight *commit_flight_send(struct commit *commit, struct waiting *group);

@@ -27,6 +27,11 @@ void commit_queue_add(struct commit *commit, const char *client, struct waiting 
     atomic_fetch_add(&commit->metrics->commit_waiting, 1);
 }
 
+size_t commit_queue_length(const struct commit_queue *queue)
+{
+    return queue->small.n + queue->large.n;
+}
+
 /* Appends the next of all who wait, as long as there is room. Returns the new end of the list. */
 static struct waiting **take_some(struct commit *commit, struct turns *turns, int n_max, size_t size_max,
                                   struct waiting **last)
