@@ -12,12 +12,15 @@
 #include "raft/cluster/cluster_private.h"
 
 #define EVERY_MS   10000
+#define LATEST_MS  60000
+#define QUIET_MS   500
 #define SPREAD_MS  8000
 #define PIECE      100 /* records in a transaction, at most */
 #define LOOK_MS    50  /* at least so often it looks how full memory is */
 #define RETRY_MS   200
-#define DUE        (32u << 20) /* bytes in memory: a move begins */
-#define FULL       (64u << 20) /* nothing more is applied */
+#define MUCH       (2u << 20)  /* bytes in memory: a move is worth putting off */
+#define DUE        (48u << 20) /* a move begins */
+#define FULL       (80u << 20) /* nothing more is applied */
 #define PERIOD_MAX 50          /* ms */
 #define WAIT_MAX   1000
 
@@ -38,10 +41,18 @@ static int rest(const struct cluster_moving *moving, const struct store_memory *
     return ms < 1 ? 0 : ms < LOOK_MS ? (int)ms : LOOK_MS;
 }
 
+/* Later while much is being written: the more records a move has, the more of them share a page. */
+static bool is_time(const struct cluster_moving *moving, const struct store_memory *memory)
+{
+    uint64_t now = cluster_now();
+    bool is_busy = memory->waiting >= MUCH && now < moving->changed + QUIET_MS;
+    return now >= moving->began + (is_busy ? LATEST_MS : EVERY_MS);
+}
+
 /* The list of members is read from the file, too, by who looks at a server from outside (store_peek()). */
 static bool is_due(const struct cluster *cluster, const struct store_memory *memory, uint64_t members)
 {
-    return cluster_now() >= cluster->moving.next || memory->waiting >= DUE || members != cluster->moving.members ||
+    return is_time(&cluster->moving, memory) || memory->waiting >= DUE || members != cluster->moving.members ||
            atomic_load(&cluster->sync_wanted);
 }
 
@@ -130,11 +141,13 @@ static int look(struct cluster *cluster)
         return move_piece(cluster);
     store_memory(cluster->options.store, &memory);
     store_position(cluster->options.store, &position, NULL);
+    if (position.index != moving->index)
+        moving->changed = cluster_now();
+    moving->index = position.index;
     if (!is_due(cluster, &memory, position.configuration_index))
         return LOOK_MS;
     moving->members = position.configuration_index;
     moving->began = cluster_now();
-    moving->next = moving->began + EVERY_MS;
     moving->records = 0;
     return move_piece(cluster);
 }

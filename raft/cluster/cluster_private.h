@@ -133,13 +133,14 @@ struct cluster_compacting {
 /* cluster_move.c; the mover's alone, but for the last */
 struct cluster_moving {
     bool is_running;
-    atomic_bool is_stuck; /* there is no room on the disk */
-    uint64_t began, next; /* ms: the last move; the next one */
-    size_t piece;         /* records in a transaction: fewer where the disk has little room */
-    size_t records;       /* that it has moved, at most */
-    uint64_t members;     /* the index of the list of members that went with it */
-    uint64_t told;        /* the index that the driver knows to be durable */
-    uint64_t applied;     /* the applier's: when it was last done */
+    atomic_bool is_stuck;    /* there is no room on the disk */
+    uint64_t began;          /* ms: the last move */
+    uint64_t index, changed; /* of the state; ms: when that was first seen */
+    size_t piece;            /* records in a transaction: fewer where the disk has little room */
+    size_t records;          /* that it has moved, at most */
+    uint64_t members;        /* the index of the list of members that went with it */
+    uint64_t told;           /* the index that the driver knows to be durable */
+    uint64_t applied;        /* the applier's: when it was last done */
 };
 
 /* cluster_replay.c; the applier's alone */

@@ -552,6 +552,38 @@ def test_who_is_killed_while_the_state_is_moved_to_its_file_has_all_that_was_ack
     assert [node.root.read(f"kv/{i}").ok(200).data["x"] for i in range(len(acknowledged))] == acknowledged
 
 
+def test_while_much_is_written_the_state_is_moved_to_its_file_only_at_a_pause(node):
+    def write():
+        client.write("kv/busy", x="x" * 12_000).ok(204)
+        time.sleep(0.02)
+        return time.monotonic()
+    client, state = node.ready().root, node.data_dir / "state" / "data.mdb"
+    fill_with_data(node)
+    time.sleep(1)  # the first list of members is moved at once
+    before, times = state.stat().st_mtime_ns, [write()]
+    while times[-1] < times[0] + 11:
+        times.append(write())
+    was_slow = len(times) < 300 or any(later - earlier > 0.4 for earlier, later in itertools.pairwise(times))  # a busy machine
+    assert state.stat().st_mtime_ns == before or was_slow
+    wait_for("it is moved", lambda: state.stat().st_mtime_ns != before)
+
+
+def test_while_the_only_members_log_hangs_it_serves_reads_and_tells_a_writer_that_the_outcome_is_open(nodes, tmp_path):
+    gate = tmp_path / "gate"
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"raft.before_append=hold:{gate}"})
+    node.start()
+    node.ready()
+    fill_with_data(node)
+    gate.touch()
+    try:
+        node.root.write("kv/late", x="1").refused(503)
+        assert node.health() == 200 and node.root.read("kv/1").ok(200).data == {"x": "value-1"}
+        node.root.read("kv/late").refused(404)
+    finally:
+        gate.unlink()
+    wait_for("it has taken effect", lambda: node.root.read("kv/late").status == 200)
+
+
 def test_a_log_that_has_lost_what_was_applied_is_refused(nodes):
     """As after a disk that says too early that it has written; here the server itself does."""
     node = nodes.node(env={"COFFER_FAILPOINTS": "bug.ack_before_durable=error,raft.before_append=sleep:200"})
