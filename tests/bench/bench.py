@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import platform
+import re
 import resource
 import statistics
 import subprocess
@@ -30,6 +31,7 @@ PICTURE = REPORT.with_suffix(".svg")
 BEGIN, END = "<!-- figures: begin -->", "<!-- figures: end -->"
 VALUE = "x" * 200
 KEYS = 1000
+HANDSHAKERS = 8  # enough to keep the cores busy: waking up costs CPU time, too
 
 # name: method, path, body, needs a token? What writes comes last: the servers go on with that for a while after the response.
 WORKS = {
@@ -116,6 +118,16 @@ class Bed:
         return {"rate": served / (result["us"] / 1e6), "p50": result["p50_us"] / 1000, "p99": result["p99_us"] / 1000,
                 "cpu": cpu * 1e6 / max(1, served), "client_cpu": client_cpu * 1e6 / max(1, served),
                 "errors": result["errors"]}
+
+    def handshake_cpu(self, seconds):
+        """Microseconds of CPU time for a connection that ends after a full TLS handshake."""
+        leader = self.cluster.wait_leader()
+        command = ["openssl", "s_time", "-new", "-time", str(seconds), "-connect", f"{leader.host}:{leader.port}"]
+        cpu = self.cpu_seconds()
+        clients = [subprocess.Popen(command, env={**os.environ, "OPENSSL_CONF": os.devnull}, stdout=subprocess.PIPE, text=True)
+                   for _ in range(HANDSHAKERS)]
+        connections = sum(int(re.search(r"(\d+) connections in", client.communicate()[0])[1]) for client in clients)
+        return (self.cpu_seconds() - cpu) * 1e6 / connections
 
     def time_to_serving(self):
         """From exec to the first answer of sys/health, and from the last share to serving, of a node with data."""
@@ -215,6 +227,8 @@ def measure(cls, size, options, folder):
         if size == 1:
             figures["start"] = bed.time_to_serving()
             say("  start: answers after %.2f s, serves after %.2f s" % figures["start"])
+            figures["handshake"] = bed.handshake_cpu(options.seconds)
+            say(f"  a TLS handshake: {figures['handshake']:.0f} µs CPU")
         figures["work"] = measure_work(bed, options, options.connections)
         figures["audited"] = measure_audited(bed, options) if options.audit else {}
         if size > 1:
@@ -280,6 +294,8 @@ def report(ours, theirs, options):
     if 1 in options.sizes:
         lines.append("| from start to the first answer / to serving, unsealed | %.2f / %.2f s | %.2f / %.2f s |"
                      % (*ours[1]["start"], *theirs[1]["start"]))
+        lines.append("| CPU time for a new TLS connection without a request | "
+                     + " | ".join(f"{f[1]['handshake']:.0f} µs" for f in (ours, theirs)) + " |")
     if 3 in options.sizes and options.failovers:
         lines.append(f"| kill -9 of the leader to the first write: median / worst of {options.failovers} | "
                      + " | ".join(f"{statistics.median(f[3]['failover']):.2f} / {max(f[3]['failover']):.2f} s"
