@@ -21,7 +21,7 @@
 
 #define ELECTION_MS  300
 #define HEARTBEAT_MS 50
-#define KEEP_ENTRIES 32768
+#define KEEP_ENTRIES 65536
 #define KEEP_BYTES   (64u << 20)
 
 /* Goes on while the machine is suspended: what was promised before ends meanwhile. */

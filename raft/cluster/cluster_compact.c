@@ -16,10 +16,12 @@
 #define FACTOR     1.9 /* random names alone make it 1.8; full pages, 1.2 */
 #define AT_REST    1.4 /* where nothing is added; otherwise full pages would soon be split again */
 
-static bool is_wasteful(const struct store_stats *stats, const struct cluster_compacting *compacting)
+static bool is_wasteful(struct cluster *cluster, const struct store_stats *stats)
 {
+    const struct cluster_compacting *compacting = &cluster->compacting;
     const struct store_stats *last = &compacting->last;
-    bool is_at_rest = stats->bytes_file == last->bytes_file && stats->records <= last->records;
+    bool is_at_rest =
+        stats->bytes_file == last->bytes_file && stats->records <= last->records && !cluster_move_has_much(cluster);
     double factor = is_at_rest ? AT_REST : FACTOR;
     return stats->bytes_file >= SIZE_MIN &&
            (double)stats->bytes_file > factor * compacting->mean * (double)stats->records;
@@ -95,7 +97,7 @@ static bool measure(struct cluster *cluster, const struct store_stats *stats, ui
         return false;
     }
     cluster->compacting.mean = stats->records > 0 ? (double)*ret_live / (double)stats->records : 0;
-    return is_forced() || is_wasteful(stats, &cluster->compacting);
+    return is_forced() || is_wasteful(cluster, stats);
 }
 
 /* Not while a peer is sent the state, which keeps the file as it is: both would be slow, and take room. */
@@ -113,7 +115,7 @@ void cluster_compact_watch(struct cluster *cluster)
     compacting->next = cluster_now() + CHECK_MS;
     if (store_stats(cluster->options.store, &stats) != OK)
         return;
-    bool is_due = (is_forced() || is_wasteful(&stats, compacting)) && measure(cluster, &stats, &live);
+    bool is_due = (is_forced() || is_wasteful(cluster, &stats)) && measure(cluster, &stats, &live);
     compacting->last = stats;
     if (!is_due)
         return;

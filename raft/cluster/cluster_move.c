@@ -19,8 +19,8 @@
 #define LOOK_MS    50  /* at least so often it looks how full memory is */
 #define RETRY_MS   200
 #define MUCH       (2u << 20)  /* bytes in memory: a move is worth putting off */
-#define DUE        (48u << 20) /* a move begins */
-#define FULL       (80u << 20) /* nothing more is applied */
+#define DUE        (64u << 20) /* a move begins */
+#define FULL       (96u << 20) /* nothing more is applied */
 #define PERIOD_MAX 50          /* ms */
 #define WAIT_MAX   1000
 
@@ -157,6 +157,13 @@ void cluster_move_watch(struct cluster *cluster, struct task *tasks)
     (void)tasks;
     while (worker_rest(&cluster->mover, look(cluster)))
         ;
+}
+
+bool cluster_move_has_much(struct cluster *cluster)
+{
+    struct store_memory memory;
+    store_memory(cluster->options.store, &memory);
+    return memory.waiting + memory.moving >= MUCH;
 }
 
 /* ---- When it cannot keep up ---- */

@@ -264,6 +264,8 @@ void cluster_post_stuck(struct cluster *cluster, bool is_log, bool is_stuck);
 void cluster_move_watch(struct cluster *cluster, struct task *tasks);
 /* The driver is told as soon as more of the state is durable. */
 void cluster_apply_sync(struct cluster *cluster);
+/* Whether so much is on its way to the file that it will change many pages. */
+bool cluster_move_has_much(struct cluster *cluster);
 /* Whether there is more in memory than can be moved; */
 bool cluster_move_is_behind(struct cluster *cluster);
 /* on the applier's thread: waits then. */
