@@ -11,18 +11,20 @@
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 
-#define EVERY_MS   10000
-#define LATEST_MS  60000
-#define QUIET_MS   500
-#define SPREAD_MS  8000
-#define PIECE      100 /* records in a transaction, at most */
-#define LOOK_MS    50  /* at least so often it looks how full memory is */
-#define RETRY_MS   200
-#define MUCH       (2u << 20)  /* bytes in memory: a move is worth putting off */
-#define DUE        (64u << 20) /* a move begins */
-#define FULL       (96u << 20) /* nothing more is applied */
-#define PERIOD_MAX 50          /* ms */
-#define WAIT_MAX   1000
+#define EVERY_MS    10000
+#define LATEST_MS   60000
+#define QUIET_MS    500
+#define SPREAD_MS   8000
+#define PIECE       100 /* pages that a transaction changes, about */
+#define PAGE        4096
+#define IN_PAGE_MAX 4  /* records of a move, as far as a piece counts on it */
+#define LOOK_MS     50 /* at least so often it looks how full memory is */
+#define RETRY_MS    200
+#define MUCH        (2u << 20)  /* bytes in memory: a move is worth putting off */
+#define DUE         (64u << 20) /* a move begins */
+#define FULL        (96u << 20) /* nothing more is applied */
+#define PERIOD_MAX  50          /* ms */
+#define WAIT_MAX    1000
 
 /* ---- How fast ---- */
 
@@ -102,10 +104,18 @@ static void note_stuck(struct cluster *cluster, bool is_stuck, const struct err 
 }
 
 /* Where a whole piece has no room, a smaller one may; then they grow again. */
-static void adapt(struct cluster_moving *moving, bool had_room)
+static void adapt(struct cluster_moving *moving, bool had_room, size_t whole)
 {
     size_t piece = had_room ? 2 * moving->piece : moving->piece / 2;
-    moving->piece = piece < 1 ? 1 : piece > PIECE ? PIECE : piece;
+    moving->piece = piece < 1 ? 1 : piece > whole ? whole : piece;
+}
+
+/* A record changes a page of its own, unless the move has more records than the file has pages. */
+static size_t whole_piece(struct store *store, size_t records)
+{
+    struct store_stats stats;
+    size_t in_page = store_stats(store, &stats) == OK ? records / (stats.bytes_file / PAGE + 1) : 0;
+    return PIECE * (in_page < 1 ? 1 : in_page > IN_PAGE_MAX ? IN_PAGE_MAX : in_page);
 }
 
 /* Returns how long to rest, in ms. */
@@ -119,15 +129,15 @@ static int move_piece(struct cluster *cluster)
     int rc = store_move(cluster->options.store, n, &is_done, &err);
     if (rc != OK && rc != ERR_NOSPACE)
         cluster_die("cannot write the state to disk: %s", err_text(&err));
-    if (rc != OK || is_done || n == PIECE) /* what only a small piece finds is no room yet */
+    if (rc != OK || is_done || n >= PIECE) /* what only a small piece finds is no room yet */
         note_stuck(cluster, rc != OK, &err);
     moving->piece = n;
-    adapt(moving, rc == OK);
+    store_memory(cluster->options.store, &memory);
+    adapt(moving, rc == OK, whole_piece(cluster->options.store, memory.moving_records));
     if (rc != OK)
         return RETRY_MS;
     moving->records += n;
     moving->is_running = !is_done;
-    store_memory(cluster->options.store, &memory);
     return is_done ? LOOK_MS : rest(moving, &memory);
 }
 
