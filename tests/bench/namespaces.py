@@ -2,8 +2,9 @@
 """What a request costs in a namespace three levels deep, beside the same one in the root namespace. Run it with
 `run.sh namespaces`.
 
-The speed of a shared machine changes by more from one second to the next than the two differ. So both are measured at the same time,
-on two servers that share one core and swap their parts in each round.
+First the rates, as the main benchmark measures them: on three nodes, one after the other. But the speed of a shared machine changes
+from one second to the next, which hides small differences. So the CPU time of both is also measured at the same time, on two servers
+that share one core and swap their parts in each round.
 
 A longer URL costs something by itself. So the root namespace has two mounts: `kv`, and one whose path is as long as that of the
 namespace's."""
@@ -24,6 +25,7 @@ from lib.process import wait_for
 DEEP = "payments/web/staging/"
 LONG = "invoices/web/staging/"  # no namespace
 CONNECTIONS = 32
+RATE_CONNECTIONS = 128
 WARM_UP_S = 4
 ON_ONE_CORE = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
 ASKED = ("kv v2 read", "kv v2 write")
@@ -49,37 +51,56 @@ def make_namespace(root: Client) -> Client:
     return root.within(above)
 
 
-def cpu_time(server: Server, work: str, place: str, seconds: int) -> float:
-    """Microseconds for one request."""
+def start(stack: contextlib.ExitStack, nodes: int, **options: list[str]) -> Server:
+    bed = Bed(Coffer, nodes, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False, **options)
+    stack.callback(bed.stop)
+    root = bed.cluster.root
+    return bed, {"": bed.token, LONG: fill(root, LONG, "other"), DEEP: fill(make_namespace(root), "", "bench")}
+
+
+def run(server: Server, work: str, place: str, seconds: int, connections: int = CONNECTIONS) -> dict[str, float]:
     bed, tokens = server
     method, path, body, with_token = WORKS[work][:4]
     asked = f"{work} in {place}"
     WORKS[asked] = method, path.replace("/v1/", f"/v1/{place}"), body, with_token
     bed.token = tokens[place]
-    run = bed.run(asked, CONNECTIONS, seconds)
-    assert run["errors"] == 0
-    return run["cpu"]
+    figures = bed.run(asked, connections, seconds)
+    assert figures["errors"] == 0
+    return figures
 
 
-def measure(servers: list[Server], work: str, beside: str, rounds: int, seconds: int) -> None:
+def compare(work: str, unit: str, beside: str, pairs: list[list[float]]) -> None:
+    """Each pair is of one round: the figure in the root namespace, and that in the other."""
+    top, deep = (statistics.median(column) for column in zip(*pairs, strict=True))
+    more = [100 * (in_deep / in_top - 1) for in_top, in_deep in pairs]
+    error = 2 * statistics.stdev(more) / len(pairs) ** 0.5
+    say(f"{work:12} {top:,.1f} {unit} for {beside}kv/ in the root namespace, {deep:,.1f} for kv/ in {DEEP}: "
+        f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
+
+
+def measure_rate(server: Server, work: str, rounds: int, seconds: int) -> None:
+    pairs = []
+    for number in range(rounds):
+        rates = {place: run(server, work, place, seconds, RATE_CONNECTIONS)["rate"] for place in ("", DEEP)[::(-1) ** number]}
+        pairs.append([rates[""], rates[DEEP]])
+    compare(work, "requests a second", "", pairs)
+
+
+def measure_cpu(servers: list[Server], work: str, beside: str, rounds: int, seconds: int) -> None:
     pairs = []
     with concurrent.futures.ThreadPoolExecutor(len(servers)) as threads:
         for number in range(rounds):
             parts = zip(servers[::(-1) ** number], (beside, DEEP), strict=True)
-            runs = [threads.submit(cpu_time, server, work, place, seconds) for server, place in parts]
-            pairs.append([run.result() for run in runs])
-    top, deep = (statistics.median(column) for column in zip(*pairs, strict=True))
-    more = [100 * (in_deep / in_top - 1) for in_top, in_deep in pairs]
-    error = 2 * statistics.stdev(more) / rounds ** 0.5
-    say(f"{work:12} {top:.1f} µs of CPU time for {beside}kv/ in the root namespace, {deep:.1f} for kv/ in {DEEP}: "
-        f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
+            runs = [threads.submit(run, server, work, place, seconds) for server, place in parts]
+            pairs.append([one.result()["cpu"] for one in runs])
+    compare(work, "µs of CPU time", beside, pairs)
 
 
 def warm_up(servers: list[Server], work: str) -> None:
     """A write costs more once a secret has all its versions, because it then deletes the oldest."""
     for server in servers:
         for place in server[1]:
-            cpu_time(server, work, place, WARM_UP_S)
+            run(server, work, place, WARM_UP_S)
 
 
 def main() -> None:
@@ -87,18 +108,19 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--seconds", type=int, default=2, help="of each round")
     options = parser.parse_args()
-    say(f"{cpu_name()}; two single nodes, {CONNECTIONS} connections each, {options.rounds} rounds of {options.seconds} s")
+    say(f"{cpu_name()}; {options.rounds} rounds of {options.seconds} s\nthree nodes, {RATE_CONNECTIONS} connections:")
     with contextlib.ExitStack() as stack:
-        servers = []
-        for _ in range(2):
-            bed = Bed(Coffer, 1, pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), False, launcher=ON_ONE_CORE)
-            stack.callback(bed.stop)
-            root = bed.cluster.root
-            servers.append((bed, {"": bed.token, LONG: fill(root, LONG, "other"), DEEP: fill(make_namespace(root), "", "bench")}))
+        cluster = start(stack, 3)
+        for work in ASKED:
+            warm_up([cluster], work)
+            measure_rate(cluster, work, options.rounds, options.seconds)
+    say(f"two single nodes on one core, {CONNECTIONS} connections each:")
+    with contextlib.ExitStack() as stack:
+        servers = [start(stack, 1, launcher=ON_ONE_CORE) for _ in range(2)]
         for work in ASKED:
             warm_up(servers, work)
             for beside in ("", LONG):
-                measure(servers, work, beside, options.rounds, options.seconds)
+                measure_cpu(servers, work, beside, options.rounds, options.seconds)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@
 #   sh tests/bench/run.sh fair            how long one client waits for another; about ten minutes
 #   sh tests/bench/run.sh instructions    what a request costs Coffer, told alike by a busy machine; needs valgrind
 #   sh tests/bench/run.sh migration       what it takes to import a million secrets of OpenBao; about five minutes
-#   sh tests/bench/run.sh namespaces      what a request costs in a namespace; three minutes
+#   sh tests/bench/run.sh namespaces      what a request costs in a namespace; seven minutes
 #   sh tests/bench/run.sh many-namespaces what ten thousand namespaces change; about ten minutes
 #   sh tests/bench/run.sh first-page      how soon the web UI can be used; two minutes
 set -eu
