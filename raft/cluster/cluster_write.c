@@ -151,13 +151,13 @@ void cluster_write_tasks(struct cluster *cluster, struct task *tasks)
             ops[n] = op_of(group[n]);
         }
         bool is_written = write_group(cluster, ops, n);
-        atomic_fetch_sub(&cluster->n_unwritten, n);
         for (size_t i = 0; i < n; i++) {
             if (is_written)
                 cluster_post(cluster, &group[i]->task);
             else
                 free_write(group[i]);
         }
+        atomic_fetch_sub(&cluster->n_unwritten, n); /* only now: the driver hears of writes in their order */
     }
 }
 
