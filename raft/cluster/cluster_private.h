@@ -202,6 +202,7 @@ struct cluster {
     struct worker writer, applier, watcher, mover;
     struct task watch, move;
     atomic_size_t n_unwritten; /* tasks of the writer: while it has none, the loop may write the journal */
+    atomic_bool is_log_slow;   /* the last write was */
     struct cluster_moving moving;
     atomic_bool sync_wanted; /* the driver waits to hear what of the state is durable */
     struct cluster_note note;

@@ -2,12 +2,14 @@
 /* The writer: all that waits goes into one transaction of the journal, so that one flush serves many entries. */
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 
 #define GROUP_MAX     128
 #define RETRY_MS      200
+#define SLOW_US       2000        /* for a write: beside that, waking a thread does not count */
 #define AT_ONCE_BYTES (16u << 10) /* of some dozens of writes */
 
 struct write_task {
@@ -108,9 +110,11 @@ static struct journal_op op_of(const struct write_task *write)
 /* OK or ERR_NOSPACE. */
 static int write_once(struct cluster *cluster, const struct journal_op *ops, size_t n, struct err *err)
 {
+    int64_t began_us = clock_steady_us();
     if (failpoint("raft.before_append"))
         return err_set(err, ERR_NOSPACE, "a test pretends that there is no space left");
     int rc = journal_write(cluster->journal, ops, n, err);
+    atomic_store(&cluster->is_log_slow, clock_steady_us() - began_us > SLOW_US);
     if (rc == OK)
         (void)failpoint("raft.after_append");
     else if (rc != ERR_NOSPACE)
@@ -165,15 +169,16 @@ void cluster_write_tasks(struct cluster *cluster, struct task *tasks)
 
 /*
  * Waking the writer, and being woken by it, takes as long as a fast disk's flush. The loop must not wait for a disk
- * while others wait for its heartbeats; but the only member has nothing else to do.
+ * while others wait for its heartbeats; but the only member has little else to do. On a slow disk even that would be
+ * late: the answer to one write would wait for the next.
  */
 static bool write_at_once(struct cluster *cluster, const struct write_task *write)
 {
     const struct journal_op op = op_of(write);
     struct err err = {0};
     bool is_alone = cluster->n_peers == 0 && cluster->n_members == 1 && atomic_load(&cluster->n_unwritten) == 0;
-    return is_alone && write->n == 1 && write->entries[0]->len <= AT_ONCE_BYTES &&
-           write_once(cluster, &op, 1, &err) == OK;
+    return is_alone && !atomic_load(&cluster->is_log_slow) && write->n == 1 &&
+           write->entries[0]->len <= AT_ONCE_BYTES && write_once(cluster, &op, 1, &err) == OK;
 }
 
 void cluster_write_append(struct cluster *cluster, struct entry *const *entries, size_t n)
