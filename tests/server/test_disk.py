@@ -563,8 +563,9 @@ def test_while_much_is_written_the_state_is_moved_to_its_file_only_at_a_pause(no
     before, times = state.stat().st_mtime_ns, [write()]
     while times[-1] < times[0] + 11:
         times.append(write())
-    was_slow = len(times) < 300 or any(later - earlier > 0.4 for earlier, later in itertools.pairwise(times))  # a busy machine
-    assert state.stat().st_mtime_ns == before or was_slow
+    if len(times) < 300 or any(later - earlier > 0.4 for earlier, later in itertools.pairwise(times)):
+        pytest.skip("this machine was too busy to write without a pause")
+    assert state.stat().st_mtime_ns == before
     wait_for("it is moved", lambda: state.stat().st_mtime_ns != before)
 
 
