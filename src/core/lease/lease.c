@@ -79,6 +79,7 @@ struct lease *lease_of(struct request *req, json_t *record)
         .filed_s = json_int(record, "filed", 0),
         .renewable = json_flag(record, "renewable", false),
         .comes_round = json_flag(record, "comes_round", is_static_role(record)),
+        .is_locked_out = json_flag(record, "locked_out", false),
         .epoch = (uint64_t)json_int(record, "epoch", 0),
         .deadline_s = json_int(record, "deadline", 0),
         .due_s = json_int(record, "due", 0),
@@ -112,6 +113,7 @@ int lease_store(struct request *req, struct lease *lease)
     set_int(record, "attempts", lease->attempts);
     set_int(record, "calls", lease->calls);
     json_object_set_new(record, "renewable", json_boolean(lease->renewable));
+    json_object_set_new(record, "locked_out", json_boolean(lease->is_locked_out));
     json_object_set_new(record, "error", json_string(error));
     lease->error = json_str(record, "error", "");
     return put(req, id_path(req, lease->id), record);

@@ -42,6 +42,7 @@ struct lease {
     int64_t filed_s;          /* under what time it stands in the order of expiry */
     bool renewable;
     bool comes_round;   /* see lease_terms */
+    bool is_locked_out; /* while revoking: the credential no longer works, and only the clean-up is left */
     uint64_t epoch;     /* in which it was begun */
     int64_t deadline_s; /* by when its request, and every call it made, has certainly ended; 0 once active */
     int64_t due_s;      /* since when it should be revoked; 0 before */
