@@ -1,0 +1,299 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A local IAM that behaves as the real one does under load: calls take time, are throttled, and see new users late.
+
+    with StrictIam(rate=20) as iam:
+        root.write("aws/config/root", **iam.root_config())
+
+It runs on threads of the calling process, and checks each call's signature. It evaluates no policies: Coffer's own user may do
+everything (or what the manual grants it), and all others nothing but sts:GetCallerIdentity. For sessions, use moto.py.
+"""
+import calendar
+import contextlib
+import dataclasses
+import hashlib
+import hmac
+import http.server
+import random
+import re
+import socket
+import socketserver
+import threading
+import time
+import urllib.parse
+import uuid
+from collections.abc import Iterator
+from email.message import Message
+from typing import Any, Self
+from xml.sax.saxutils import escape
+
+from . import settings
+from .iam_account import ACCOUNT, Account, Key, Params, Refusal, Result, User
+
+REGION = "us-east-1"  # IAM's home region: it accepts no other in a signature
+OWN_USER = "coffer"
+VERSION = "2010-05-08"
+STS_ACTIONS = {"GetCallerIdentity", "AssumeRole", "AssumeRoleWithWebIdentity", "GetFederationToken", "GetSessionToken"}
+CLOCK_SKEW_MAX_S = 15 * 60
+BURST_S = 0.25
+AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=(?P<key>[^/]+)/(?P<scope>[^,]+), ?"
+                           r"SignedHeaders=(?P<headers>[^,]+), ?Signature=(?P<signature>[0-9a-f]{64})")
+DEFAULT_TO_CALLER = {"GetUser", "CreateAccessKey", "ListAccessKeys", "UpdateAccessKey", "DeleteAccessKey"}
+
+
+def documented_actions() -> set[str]:
+    """Those in the policy that the manual gives Coffer's own user."""
+    page = (settings.TOP / "docs/secrets/aws.md").read_text()
+    policy = re.search(r"^## What Coffer may do$.*?^```json$(.*?)^```$", page, re.DOTALL | re.MULTILINE)[1]
+    return set(re.findall(r'"iam:(\w+)"', policy))
+
+
+@dataclasses.dataclass
+class Call:
+    time: float  # time.monotonic(), when it took effect or was refused
+    action: str
+    user: str  # the parameter UserName
+    error: str  # IAM's code; empty if the call succeeded
+
+    @property
+    def throttled(self) -> bool:
+        return self.error == "Throttling"
+
+
+class TokenBucket:
+    def __init__(self) -> None:
+        self.tokens, self.filled_at = 0.0, float("-inf")
+
+    def take(self, rate: float, burst: float) -> bool:
+        now = time.monotonic()
+        self.tokens = min(burst, self.tokens + (now - self.filled_at) * rate) if rate > 0 else 0
+        self.filled_at = now
+        if self.tokens < 1:
+            return False
+        self.tokens -= 1
+        return True
+
+
+def to_xml(value: object) -> str:
+    if isinstance(value, dict):
+        return "".join(f"<{name}>{to_xml(inner)}</{name}>" for name, inner in value.items())
+    if isinstance(value, list):
+        return "".join(f"<member>{to_xml(member)}</member>" for member in value)
+    return escape(str(value))
+
+
+def document(name: str, content: dict[str, Any]) -> bytes:
+    return f'<{name} xmlns="https://iam.amazonaws.com/doc/2010-05-08/">{to_xml(content)}</{name}>'.encode()
+
+
+def signature_of(secret: str, scope: str, signed: str, path: str, headers: Message, body: bytes) -> str:
+    """Signature Version 4 of a POST."""
+    lines = "".join(f"{name}:{' '.join(headers.get(name, '').split())}\n" for name in signed.split(";"))
+    canonical = f"POST\n{path}\n\n{lines}\n{signed}\n{hashlib.sha256(body).hexdigest()}"
+    key = f"AWS4{secret}".encode()
+    for part in scope.split("/"):
+        key = hmac.digest(key, part.encode(), "sha256")
+    text = f"AWS4-HMAC-SHA256\n{headers['X-Amz-Date']}\n{scope}\n{hashlib.sha256(canonical.encode()).hexdigest()}"
+    return hmac.digest(key, text.encode(), "sha256").hex()
+
+
+def check_scope(scope: str, service: str, date: str) -> None:
+    day, region, *rest = [*scope.split("/"), ""]
+    if day != date[:8] or rest != [service, "aws4_request", ""]:
+        raise Refusal(403, "SignatureDoesNotMatch", f"Credential should be scoped to correct service and date: '{service}'.")
+    if service == "iam" and region != REGION:
+        raise Refusal(403, "SignatureDoesNotMatch", "Credential should be scoped to a valid region.")
+    if abs(calendar.timegm(time.strptime(date, "%Y%m%dT%H%M%SZ")) - time.time()) > CLOCK_SKEW_MAX_S:
+        raise Refusal(403, "SignatureDoesNotMatch", f"Signature expired: {date} is more than 15 min. from now.")
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: "Server"
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
+        status, answer = self.server.iam.serve(self.path, self.headers, body)
+        self.wfile.write(f"HTTP/1.1 {status} {self.responses[status][0]}\r\nContent-Type: text/xml\r\n"
+                         f"Content-Length: {len(answer)}\r\n\r\n".encode() + answer)
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+    request_queue_size = 1024
+
+    def __init__(self, iam: "StrictIam", host: str) -> None:
+        super().__init__((host, settings.free_port()), Handler)
+        self.iam, self.accepted = iam, 0
+        self.open: set[socket.socket] = set()
+
+    def process_request(self, request: socket.socket, address: tuple[str, int]) -> None:
+        self.accepted += 1
+        self.open.add(request)
+        super().process_request(request, address)
+
+    def finish_request(self, request: socket.socket, address: tuple[str, int]) -> None:
+        with contextlib.suppress(ConnectionError):  # a client may be killed, or give up
+            super().finish_request(request, address)
+
+    def close_request(self, request: socket.socket) -> None:
+        self.open.discard(request)
+        super().close_request(request)
+
+
+class StrictIam:
+    """rate, burst, latency, visible_within and allowed are attributes, and may be changed at any time.
+
+    rate:             calls a second that are admitted; None for all
+    burst:            calls that are admitted at once after a pause; by default those of a quarter of a second, and at least 2
+    latency:          seconds that a call takes, throttled or not; it takes effect in the middle
+    visible_within:   a new user is NoSuchEntity for a random time up to this many seconds, chosen by seed
+    least_privileges: Coffer's own user may call only the actions that the manual names (the set `allowed`)
+    page_size:        the most members in one page of a list
+    """
+
+    def __init__(self, rate: float | None = None, *, burst: float | None = None, latency: float = 0.1, visible_within: float = 1.0,
+                 seed: int = 0, least_privileges: bool = False, page_size: int = 1000, host: str = "127.0.0.1") -> None:
+        self.rate, self.burst, self.latency, self.visible_within = rate, burst, latency, visible_within
+        self.allowed = documented_actions() if least_privileges else None
+        choose = random.Random(seed)
+        self.account = Account(lambda: choose.uniform(0, self.visible_within), page_size)
+        self.lock = threading.Lock()  # for the account and the log
+        self._log: list[Call] = []
+        self._bucket, self._running = TokenBucket(), threading.Event()
+        self._running.set()
+        own = self.account.add_key(self.account.add_user(User(OWN_USER)))
+        self.access_key, self.secret_key = own.id, own.secret
+        self._server = Server(self, host)
+        self.url = f"http://{host}:{self._server.server_address[1]}"
+        threading.Thread(target=self._server.serve_forever, args=(0.1,), daemon=True).start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def stop(self) -> None:
+        self._server.shutdown()
+        self._server.server_close()
+        self.drop_connections()
+        self._running.set()
+
+    # ---- For tests ----
+
+    def root_config(self, **more: object) -> dict[str, object]:
+        """For aws/config/root."""
+        return {"access_key": self.access_key, "secret_key": self.secret_key, "region": REGION,
+                "iam_endpoint": self.url, "sts_endpoint": self.url, **more}
+
+    def users(self) -> set[str]:
+        """The names of all users but Coffer's own, visible or not."""
+        with self.lock:
+            return {user.name for user in self.account.users.values()} - {OWN_USER}
+
+    def user(self, name: str) -> User:
+        """To look at, or to change as somebody else would."""
+        return self.account.users[name.lower()]
+
+    def add_user(self, name: str, path: str = "/") -> User:
+        """One that somebody else created long ago."""
+        with self.lock:
+            return self.account.add_user(User(name, path))
+
+    def add_key(self, name: str) -> Key:
+        with self.lock:
+            return self.account.add_key(self.user(name))
+
+    def live_keys(self) -> dict[str, str]:
+        """The ID of each key that works, with its user's name; without those of Coffer's own user."""
+        with self.lock:
+            return {key.id: key.user for key in self.account.keys.values() if key.status == "Active" and key.user != OWN_USER}
+
+    def inline_policies(self, name: str) -> dict[str, str]:
+        """A user's documents by name."""
+        return dict(self.user(name).inline)
+
+    def calls(self, since: float = 0) -> list[Call]:
+        """In the order in which they took effect or were refused. since is a time.monotonic()."""
+        with self.lock:
+            return [call for call in self._log if call.time >= since]
+
+    @property
+    def connections(self) -> int:
+        """TCP connections accepted so far."""
+        return self._server.accepted
+
+    @property
+    def open_connections(self) -> int:
+        return len(self._server.open)
+
+    def drop_connections(self) -> None:
+        for connection in self._server.open.copy():
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+
+    @contextlib.contextmanager
+    def hanging(self) -> Iterator[None]:
+        """Calls get no answer meanwhile. They take effect afterwards, even if their client has given up."""
+        self._running.clear()
+        try:
+            yield
+        finally:
+            self._running.set()
+
+    # ---- One call ----
+
+    def serve(self, path: str, headers: Message, body: bytes) -> tuple[int, bytes]:
+        params = Params(urllib.parse.parse_qsl(body.decode(errors="replace"), keep_blank_values=True))
+        action, user, request = params.get("Action", ""), params.get("UserName", ""), {"RequestId": uuid.uuid4()}
+        time.sleep(self.latency / 2)
+        self._running.wait()
+        with self.lock:
+            try:
+                result = self._execute(self._authenticate(action, path, headers, body), action, params)
+                content = {f"{action}Result": result} if result is not None else {}
+                status, error, answer = 200, "", document(f"{action}Response", content | {"ResponseMetadata": request})
+            except Refusal as refusal:
+                content = {"Error": {"Type": "Sender", "Code": refusal.code, "Message": refusal.message}}
+                status, error, answer = refusal.status, refusal.code, document("ErrorResponse", content | request)
+            self._log.append(Call(time.monotonic(), action, user, error))
+        time.sleep(self.latency / 2)
+        return status, answer
+
+    def _authenticate(self, action: str, path: str, headers: Message, body: bytes) -> User:
+        if "Authorization" not in headers:
+            raise Refusal(403, "MissingAuthenticationToken", "Request is missing Authentication Token")
+        given, date = AUTHORIZATION.fullmatch(headers["Authorization"]), headers.get("X-Amz-Date", "")
+        if not given or "host" not in given["headers"].split(";") or not re.fullmatch(r"\d{8}T\d{6}Z", date):
+            raise Refusal(400, "IncompleteSignature", "The request signature does not conform to AWS standards.")
+        check_scope(given["scope"], "sts" if action in STS_ACTIONS else "iam", date)
+        key = self.account.keys.get(given["key"])
+        if key is None or key.status != "Active" or "X-Amz-Security-Token" in headers:
+            raise Refusal(403, "InvalidClientTokenId", "The security token included in the request is invalid.")
+        if given["signature"] != signature_of(key.secret, given["scope"], given["headers"], path, headers, body):
+            raise Refusal(403, "SignatureDoesNotMatch", "The request signature we calculated does not match the signature you provided.")
+        return self.user(key.user)
+
+    def _execute(self, caller: User, action: str, params: Params) -> Result:
+        if action == "GetCallerIdentity":  # STS has a rate of its own, and this action needs no permission
+            return {"Arn": caller.arn, "UserId": caller.id, "Account": ACCOUNT}
+        if action not in self.account.actions or params.get("Version") != VERSION:
+            raise Refusal(400, "InvalidAction", f"Could not find operation {action} for version {params.get('Version')}")
+        if self.rate is not None and not self._bucket.take(self.rate, self.burst or max(2, self.rate * BURST_S)):
+            raise Refusal(400, "Throttling", "Rate exceeded")
+        params.validate()
+        self._authorize(caller, action)
+        if action == "CreateUser" and params.tags():
+            self._authorize(caller, "TagUser")
+        if action in DEFAULT_TO_CALLER:
+            params.setdefault("UserName", caller.name)
+        return self.account.actions[action](params)
+
+    def _authorize(self, caller: User, action: str) -> None:
+        if caller.name != OWN_USER or (self.allowed is not None and action not in self.allowed):
+            raise Refusal(403, "AccessDenied", f"User: {caller.arn} is not authorized to perform: iam:{action} "
+                                               f"because no identity-based policy allows the iam:{action} action")
