@@ -20,7 +20,8 @@ SIM_SEEDS=${SIM_SEEDS:-2000}
 CHAOS_SECONDS=${CHAOS_SECONDS:-300}
 CHAOS_SEED=${CHAOS_SEED:-$(date +%s)}
 RECORDED=${RECORDED:-../shared/released} # made by released.py in it
-RELEASE=58f3790
+FIRST_RELEASE=58f3790
+RELEASES="$FIRST_RELEASE a75b8110"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
 LOGS=$TOP/build/logs # what each part said, and what its tests leave for a second try
@@ -250,32 +251,53 @@ cluster() {
 }
 
 lint() {
-    build test && sh tests/lint.sh "$RELEASE"
+    build test && sh tests/lint.sh "$FIRST_RELEASE"
 }
 
 lint_if_known() {
-    if git cat-file -e "$RELEASE^{commit}" 2>/dev/null; then
+    if git cat-file -e "$FIRST_RELEASE^{commit}" 2>/dev/null; then
         step lint "linters, on new files"
     else
         leave_out lint "git's history, to know which files are new"
     fi
 }
 
-# What was recorded of the released version is answered as it was; and no route, field, command, flag or setting is gone.
+# surface_of RELEASE: its routes, fields, commands, flags and settings. The first described reads and deletes with the fields of
+# writes.
+surface_of() {
+    if [ "$1" = "$FIRST_RELEASE" ]; then
+        grep -Ev '^route (GET|DELETE) [^ ]+ .*:' "$RECORDED/$1/surface.txt"
+    else
+        cat "$RECORDED/$1/surface.txt"
+    fi
+}
+
+# replay RELEASE: what was recorded of it is answered as it was, but for what tests/corrected names; and nothing of its surface
+# is gone.
+replay() {
+    say "replaying $1"
+    differs=0
+    alone "$VENV/bin/python" "$RECORDED/released.py" check build/test/coffer "$RECORDED/$1" --port 21000 \
+        --corrected "tests/corrected/$1.txt" || differs=1
+    surface_of "$1" >build/surface.txt &&
+        alone "$VENV/bin/python" "$RECORDED/released.py" surface-check build/surface.txt build/test/coffer --port 21000 || differs=1
+    return $differs
+}
+
 released() {
     build test || return 1
-    set -- alone "$VENV/bin/python" "$RECORDED/released.py"
-    # It described reads and deletes with the fields of writes.
-    grep -Ev '^route (GET|DELETE) [^ ]+ .*:' "$RECORDED/$RELEASE/surface.txt" >build/surface.txt
-    "$@" check build/test/coffer "$RECORDED/$RELEASE" --port 21000 &&
-        "$@" surface-check build/surface.txt build/test/coffer --port 21000
+    status=0
+    for release in $RELEASES; do
+        replay "$release" || status=1
+    done
+    return $status
 }
 
 released_if_recorded() {
-    if [ -d "$RECORDED/$RELEASE" ]; then
-        step released "answers as the released version"
+    if [ -d "$RECORDED" ]; then
+        step released "answers as the released versions"
     else
-        leave_out released "$RECORDED/$RELEASE, which is not there"
+        leave_out released "$RECORDED, which is not there"
     fi
 }
 
