@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "auth/fetch.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/encoding.h"
 #include "http/curl.h"
 #include "base/json.h"
+#include "http/keep_alive.h"
 #include "http/trust.h"
 #include "core/request/request.h"
 
@@ -40,39 +43,50 @@ static size_t take(char *data, size_t size, size_t n, void *arg)
 
 static CURL *call_new(const struct fetch *fetch, struct answer *answer)
 {
+    const char *const settings[] = {fetch->ca_pem != NULL ? fetch->ca_pem : "", fetch->trusts_machine ? "+" : "", NULL};
     CURL *curl = curl_call_new(fetch->url, CONNECT_MS, CALL_MS, answer->text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
     trust(curl, fetch);
-    if (fetch->bearer != NULL) {
-        curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
-        curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, fetch->bearer);
-    }
-    if (fetch->basic != NULL) {
-        curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
-        curl_easy_setopt(curl, CURLOPT_USERPWD, fetch->basic);
-    }
+    if (!fetch->is_once)
+        keep_alive_attach(curl, fetch->url, settings);
     return curl;
 }
 
-/* ret_headers and ret_text last until the call is over. */
-static void post(CURL *curl, const struct fetch *fetch, struct curl_slist **ret_headers, char **ret_text)
+/* As a plain header: libcurl would store credentials that are given as options with the connection. */
+static struct curl_slist *authorization_of(const struct fetch *fetch)
 {
-    *ret_headers = NULL;
+    struct buf line = BUF_INIT;
+    if (fetch->basic != NULL) {
+        char *encoded = must_have(malloc(BASE64_SIZE(strlen(fetch->basic))));
+        base64_encode(fetch->basic, strlen(fetch->basic), encoded);
+        buf_printf(&line, "Authorization: Basic %s", encoded);
+        free(encoded);
+    } else if (fetch->bearer != NULL) {
+        buf_printf(&line, "Authorization: Bearer %s", fetch->bearer);
+    }
+    struct curl_slist *headers = line.len > 0 ? curl_slist_append(NULL, buf_str(&line)) : NULL;
+    buf_close(&line);
+    return headers;
+}
+
+/* ret_headers and ret_text last until the call is over. */
+static void set_request(CURL *curl, const struct fetch *fetch, struct curl_slist **ret_headers, char **ret_text)
+{
+    *ret_headers = authorization_of(fetch);
     *ret_text = NULL;
     if (fetch->body != NULL) {
-        *ret_headers = curl_slist_append(NULL, "Content-Type: application/json");
+        *ret_headers = curl_slist_append(*ret_headers, "Content-Type: application/json");
         *ret_text = json_format(fetch->body);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, *ret_text);
     } else if (fetch->form != NULL) {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->form);
     } else if (fetch->bytes != NULL) {
-        *ret_headers = curl_slist_append(NULL, fetch->bytes_type);
+        *ret_headers = curl_slist_append(*ret_headers, fetch->bytes_type);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)fetch->bytes_len);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->bytes);
     }
-    if (*ret_headers != NULL)
-        curl_easy_setopt(curl, CURLOPT_HTTPHEADER, *ret_headers);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, *ret_headers);
 }
 
 /* Whoever logs in may have written it: a line of his own would be another header, or another request. */
@@ -109,11 +123,11 @@ int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status,
     if (fetch->bearer != NULL && !is_one_word(fetch->bearer))
         return err_set(err, ERR_INVALID, "a token must contain only ASCII characters, and no spaces");
     CURL *curl = call_new(fetch, &answer);
-    post(curl, fetch, &headers, &text);
+    set_request(curl, fetch, &headers, &text);
     CURLcode code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     take_headers(curl, fetch->headers);
-    curl_easy_cleanup(curl);
+    curl_call_free(curl);
     curl_slist_free_all(headers);
     json_text_free(text);
     *ret_status = (int)status;

@@ -24,6 +24,7 @@ struct fetch {
     const void *bytes;   /* or else these; bytes_type: "Content-Type: …" */
     size_t bytes_len;
     const char *bytes_type;
+    bool is_once;    /* must not be sent twice, so it gets a connection of its own */
     size_t size_max; /* of the answer; 0: 1 MiB */
     json_t *headers; /* {"link": ""}: becomes what the answer has under these names; NULL: nobody wants to know */
 };

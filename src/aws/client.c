@@ -8,6 +8,7 @@
 #include "aws/keys.h"
 #include "http/curl.h"
 #include "base/secret.h"
+#include "http/keep_alive.h"
 
 #define CONNECT_MS_MAX  5000
 #define RETRIES_DEFAULT 4
@@ -128,6 +129,8 @@ int aws_client_new(const struct aws_account *account, int (*may_go)(void *arg), 
         rc = aws_sts_targets(account, client->sts, &client->n_sts, err);
     if (rc == OK)
         rc = set_keys(client, account, err);
+    if (rc == OK) /* by access key: libcurl leaves the secret key with the connection */
+        keep_alive_attach(client->curl, client->iam.url, (const char *[]){buf_str(&client->access_key), NULL});
     if (rc == OK)
         *ret_client = client;
     else
@@ -139,7 +142,7 @@ void aws_client_free(struct aws_client *client)
 {
     if (client == NULL)
         return;
-    curl_easy_cleanup(client->curl);
+    curl_call_free(client->curl);
     curl_slist_free_all(client->headers);
     buf_close(&client->access_key);
     buf_close(&client->answer);
@@ -162,6 +165,7 @@ static int send_once(struct aws_client *client, const struct buf *body, const st
     /* On a connection used before, libcurl repeats by itself a call whose answer did not come. */
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, once ? 1L : 0L);
     CURLcode code = curl_easy_perform(curl);
+    ret->maybe_done |= keep_alive_has_resent(curl);
     if (code != CURLE_OK) {
         ret->maybe_done |= code != CURLE_COULDNT_CONNECT && code != CURLE_COULDNT_RESOLVE_HOST &&
                            code != CURLE_COULDNT_RESOLVE_PROXY && code != CURLE_SSL_CONNECT_ERROR &&

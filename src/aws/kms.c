@@ -75,7 +75,7 @@ int aws_kms_call(const struct aws_kms *kms, const char *action, const json_t *bo
     int rc = code == CURLE_OK
                  ? read_answer(status, &answer, ret_answer, err)
                  : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", buf_str(&url), curl_easy_strerror(code));
-    curl_easy_cleanup(curl);
+    curl_call_free(curl);
     curl_slist_free_all(headers);
     json_text_free(text);
     buf_close(&url);

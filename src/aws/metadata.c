@@ -32,7 +32,7 @@ static int ask_once(struct arena *arena, const struct aws_question *question, co
                      "%s answered with HTTP status %ld", question->url, status);
     else
         *ret_text = aws_trimmed(arena_strdup(arena, buf_str(&answer)));
-    curl_easy_cleanup(curl);
+    curl_call_free(curl);
     curl_slist_free_all(headers);
     buf_close(&answer);
     return rc;

@@ -26,6 +26,7 @@
 #include "core/seal/seal_private.h"
 #include "core/snapshot/snapshot_auto.h"
 #include "core/version.h"
+#include "http/keep_alive.h"
 
 void core_wake(struct core *core)
 {
@@ -248,6 +249,7 @@ void core_drop_caches(struct core *core)
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();
+    keep_alive_close_all();
     for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
         if ((*engine)->forget != NULL)
             (*engine)->forget();
@@ -384,4 +386,5 @@ void lifecycle_stop(struct core *core)
     pthread_cond_broadcast(&core->changed);
     pthread_mutex_unlock(&core->mutex);
     pthread_join(core->lifecycle, NULL);
+    keep_alive_close_all();
 }

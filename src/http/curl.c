@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "crypto/pem.h"
+#include "http/keep_alive.h"
 #include "http/trust.h"
 
 CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf *answer)
@@ -21,6 +22,12 @@ CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf 
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, answer);
     trust_machine(handle, NULL);
     return handle;
+}
+
+void curl_call_free(CURL *handle)
+{
+    keep_alive_detach(handle);
+    curl_easy_cleanup(handle);
 }
 
 void curl_set_pem(CURL *handle, CURLoption option, const char *pem)

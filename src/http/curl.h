@@ -12,9 +12,10 @@
 /*
  * A handle for one call, or several: http and https alone, no redirects, certificates are checked, and the answer's
  * body is appended by buf_take(). total_ms 0: it may take any time. The caller sets what else he wants, and frees it
- * with curl_easy_cleanup().
+ * with curl_call_free(). Its connections end with it, unless keep_alive.h keeps them.
  */
 CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf *answer);
+void curl_call_free(CURL *handle);
 
 /*
  * Sets an option that takes a PEM, CURLOPT_CAINFO_BLOB, to a text; not when that is NULL or empty. Where the library

@@ -32,6 +32,8 @@
     X(CURLHcode, return, curl_easy_header,                                                                             \
       (CURL * handle, const char *name, size_t index, unsigned origin, int request, struct curl_header **header),      \
       (handle, name, index, origin, request, header))                                                                  \
+    X(CURLSH *, return, curl_share_init, (void), ())                                                                   \
+    X(CURLSHcode, return, curl_share_cleanup, (CURLSH * share), (share))                                               \
     X(void, , curl_free, (void *memory), (memory))                                                                     \
     X(struct curl_slist *, return, curl_slist_append, (struct curl_slist * list, const char *text), (list, text))      \
     X(void, , curl_slist_free_all, (struct curl_slist * list), (list))                                                 \
@@ -48,6 +50,7 @@ static struct {
 #undef MEMBER
     CURLcode (*easy_setopt)(CURL *handle, CURLoption option, ...);
     CURLcode (*easy_getinfo)(CURL *handle, CURLINFO info, ...);
+    CURLSHcode (*share_setopt)(CURLSH *share, CURLSHoption option, ...);
 } table;
 
 static const struct library_function functions[] = {
@@ -56,6 +59,7 @@ static const struct library_function functions[] = {
 #undef ENTRY
         {"curl_easy_setopt", offsetof(__typeof__(table), easy_setopt)},
     {"curl_easy_getinfo", offsetof(__typeof__(table), easy_getinfo)},
+    {"curl_share_setopt", offsetof(__typeof__(table), share_setopt)},
     {0},
 };
 
@@ -105,4 +109,14 @@ CURLcode(curl_easy_getinfo)(CURL *handle, CURLINFO info, ...)
     void *ret_value = va_arg(args, void *);
     va_end(args);
     return curl()->easy_getinfo(handle, info, ret_value);
+}
+
+/* Only for the options that take an int. */
+CURLSHcode(curl_share_setopt)(CURLSH *share, CURLSHoption option, ...)
+{
+    va_list args;
+    va_start(args, option);
+    int value = va_arg(args, int);
+    va_end(args);
+    return curl()->share_setopt(share, option, value);
 }

@@ -8,6 +8,7 @@
 #include "auth/aws/aws_auth_private.h"
 #include "http/curl.h"
 #include "base/json.h"
+#include "http/keep_alive.h"
 
 #define CONNECT_MS 5000L
 #define CALL_MS    10000L
@@ -102,6 +103,7 @@ int signed_request_send(struct request *req, const json_t *config, const struct 
         return rc;
     CURL *curl = curl_call_new(url, CONNECT_MS, CALL_MS, &answer);
     struct curl_slist *headers = headers_of(signed_request);
+    keep_alive_attach(curl, url, (const char *[]){NULL});
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     if (signed_request->body != NULL)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, signed_request->body);
@@ -111,7 +113,7 @@ int signed_request_send(struct request *req, const json_t *config, const struct 
     buf_str(&answer);
     rc = code == CURLE_OK ? read_answer(req, status, type, &answer, ret_caller)
                           : fail(req, ERR_UPSTREAM, "error making upstream request: %s", curl_easy_strerror(code));
-    curl_easy_cleanup(curl);
+    curl_call_free(curl);
     curl_slist_free_all(headers);
     buf_close(&answer);
     return rc;

@@ -54,6 +54,7 @@ static int ask_for_tokens(struct request *req, const json_t *config, const json_
     const struct fetch fetch = {.url = json_str(told, "token_endpoint", ""),
                                 .ca_pem = json_str(config, "oidc_discovery_ca_pem", ""),
                                 .form = buf_str(&form),
+                                .is_once = true, /* a provider revokes the tokens of a code that it sees twice */
                                 .basic = basic.len > 0 ? buf_str(&basic) : NULL};
     int rc = fetch_json(req, &fetch, ret_status, ret_tokens, err);
     buf_close(&form);

@@ -134,7 +134,7 @@ static void call_open(struct call *call)
 
 static void call_close(struct call *call)
 {
-    curl_easy_cleanup(call->curl);
+    curl_call_free(call->curl);
     curl_slist_free_all(call->headers);
     buf_close(&call->answer);
 }
