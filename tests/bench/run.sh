@@ -4,6 +4,7 @@
 #
 #   sh tests/bench/run.sh                 everything; the figures go into docs/performance.md
 #   sh tests/bench/run.sh --help          less of it, or longer
+#   sh tests/bench/run.sh credentials     IAM and database users, all asked for and revoked at once; about twenty minutes
 #   sh tests/bench/run.sh scale           what a million leases change; about half an hour
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
 #   sh tests/bench/run.sh writes          writes with distance between the nodes, and their bytes on the disk; ten minutes
@@ -20,7 +21,8 @@ VENV=$TOP/build/venv
 
 sh deploy/install-deps.sh test
 sh deploy/make-venv.sh "$VENV" tests/requirements.txt
-if [ -z "${COFFER_BIN:-}" ]; then
+case " $* " in *" --binary"[\ =]*) is_named=yes ;; *) is_named=${COFFER_BIN:-} ;; esac
+if [ -z "$is_named" ]; then
     cmake --preset release -DCOFFER_TESTS=OFF >build/release.configure.log
     cmake --build --preset release --target coffer -- --quiet
     export COFFER_BIN="$TOP/build/release/coffer"
@@ -28,7 +30,7 @@ fi
 cc -shared -fPIC -D_GNU_SOURCE -O2 -o build/new_sessions.so tests/bench/new_sessions.c
 bench=bench
 case ${1:-} in
-scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
+credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
     bench=$(echo "$1" | tr - _)
     shift
     ;;
