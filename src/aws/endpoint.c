@@ -44,6 +44,14 @@ static void put_url(const char *url, struct aws_target *ret)
     snprintf(ret->url, sizeof ret->url, "%s%s", url, url[len - 1] == '/' ? "" : "/");
 }
 
+/* "eu-north-1", "us-gov-west-1". Other services with IAM's API have region names of their own. */
+static bool is_of_aws(const char *region)
+{
+    const char *last = strrchr(region, '-');
+    return last != strchr(region, '-') && last[1] != '\0' && last[1 + strspn(last + 1, "0123456789")] == '\0';
+}
+
+/* Behind a proxy or a private endpoint, too, IAM accepts only the signature of its partition's home region. */
 static void target_iam(const struct aws_account *account, const char *region, struct aws_target *ret)
 {
     const struct aws_partition *partition = aws_partition_of(region);
@@ -54,7 +62,8 @@ static void target_iam(const struct aws_account *account, const char *region, st
     else
         snprintf(url, sizeof url, "https://iam.%s.%s", partition->home, partition->domain);
     put_url(endpoint != NULL ? endpoint : url, ret);
-    snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:iam", endpoint != NULL ? region : partition->home);
+    snprintf(ret->signing, sizeof ret->signing, "aws:amz:%s:iam",
+             endpoint == NULL || is_of_aws(region) ? partition->home : region);
 }
 
 /* One that each region has. */

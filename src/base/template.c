@@ -368,7 +368,7 @@ int template_render(const char *text, const struct template_field *fields, struc
     return rc;
 }
 
-static char *make_allowed(struct arena *arena, const char *text)
+const char *template_clean_name(struct arena *arena, const char *text)
 {
     char *name = arena_strdup(arena, text);
     for (char *at = name; *at != '\0'; at++) {
@@ -392,6 +392,6 @@ int template_name(const char *text, const struct template_field *fields, size_t 
                        strlen(name), max);
     if (strcmp(name, other) == 0)
         return err_set(err, ERR_INVALID, "the username template makes the same name twice; it needs a random part");
-    *ret_name = make_allowed(arena, name);
+    *ret_name = template_clean_name(arena, name);
     return OK;
 }

@@ -34,5 +34,7 @@ int template_render(const char *text, const struct template_field *fields, struc
  */
 int template_name(const char *text, const struct template_field *fields, size_t max, struct arena *arena,
                   const char **ret_name, struct err *err) MUST_CHECK;
+/* A copy with '_' for each byte that such a name must not have; owned by the arena. */
+const char *template_clean_name(struct arena *arena, const char *text);
 
 #endif

@@ -133,7 +133,7 @@ def test_sts_is_asked_elsewhere_when_it_does_not_answer(root, aws, faults):
     assert data["sts_fallback_regions"] == ["us-east-2", "eu-central-1"]
     aws.role(credential_type="session_token").ok(204)
     aws.creds().ok(200)
-    aws.configure(aws.moto.url)
+    aws.configure(aws.moto.url, sts_fallback_endpoints=[], sts_fallback_regions="")
     assert root.read(f"{aws.path}/config/root").data["sts_fallback_endpoints"] is None
 
 

@@ -5,6 +5,7 @@
 #include "auth/aws/aws_auth_private.h"
 #include "aws/kept.h"
 #include "aws/partition.h"
+#include "aws_mount/aws_mount.h"
 #include "base/json.h"
 
 const struct field aws_auth_client_fields[] = {
@@ -73,6 +74,8 @@ int aws_auth_client_write(struct request *req)
     if (rc != OK)
         return rc;
     fields_into(req, config);
+    if ((rc = aws_mount_take_credentials(req, config)) != OK)
+        return rc;
     const struct aws_account account = account_of(config, "");
     rc = aws_account_check(&account, &err);
     return rc == OK ? mount_put(req, "config/client", config) : fail_with(req, &err);
@@ -146,11 +149,13 @@ static int ask_for_role(struct request *req, struct aws_client *client, const js
     aws_param(&params, "RoleSessionName", "coffer");
     aws_param(&params, "ExternalId", json_str(record, "external_id", ""));
     int rc = aws_call(client, AWS_STS, "AssumeRole", &params, 0, &answer, &err);
-    if (rc == OK)
+    if (rc == OK) {
         *ret = aws_keys_in(&req->arena, answer.xml, "AssumeRoleResult");
-    else
+    } else {
+        aws_mount_log_refusal(req, "assuming the role in another account", &err);
         rc = fail(req, rc == ERR_NOTFOUND ? ERR_INVALID : rc, "cannot take on %s: %s", json_str(record, "sts_role", ""),
                   err_text(&err));
+    }
     aws_answer_close(&answer);
     aws_params_close(&params);
     return rc;

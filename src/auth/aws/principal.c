@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
+#include "aws_mount/aws_mount.h"
 
 /* ---- ARNs ---- */
 
@@ -108,10 +109,11 @@ int principal_look_up(struct request *req, const struct principal *principal, co
         *ret_arn = arena_strdup(&req->arena, aws_xml_text(answer.xml, calls[i].arn));
         *ret_id = arena_strdup(&req->arena, aws_xml_text(answer.xml, calls[i].id));
         rc = check_account(req, principal, *ret_arn);
+    } else if (rc == ERR_NOTFOUND) {
+        rc = refuse_unknown(req, principal);
     } else {
-        rc = rc == ERR_NOTFOUND
-                 ? refuse_unknown(req, principal)
-                 : fail(req, rc, "error fetching %s \"%s\": %s", principal->type, principal->name, err_text(&err));
+        aws_mount_log_refusal(req, "looking up a user or role", &err);
+        rc = fail(req, rc, "error fetching %s \"%s\": %s", principal->type, principal->name, err_text(&err));
     }
     aws_answer_close(&answer);
     aws_params_close(&params);

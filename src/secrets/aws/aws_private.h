@@ -26,7 +26,7 @@ int aws_config_root_write(struct request *req);
 int aws_config_lease_read(struct request *req);
 int aws_config_lease_write(struct request *req);
 
-/* The stored config/root, which the request keeps. Where there is none it is empty, and all is as usual. */
+/* The stored config/root, which the request keeps. With defaults for what was never written. */
 int aws_config_get(struct request *req, json_t **ret_config) MUST_CHECK;
 const char *aws_config_template(const json_t *config);
 extern const char aws_template_default[];
@@ -43,7 +43,7 @@ int aws_config_terms(struct request *req, int64_t *ret_ttl_s, int64_t *ret_max_t
 /* A client that goes on only while the request may. Free it. */
 int aws_client_open(struct request *req, const json_t *config, struct aws_client **ret_client) MUST_CHECK;
 
-/* The request fails with "Error <doing>: <what AWS said>". */
+/* The request fails with "Error <doing>: <what AWS said>", and AWS's error code is logged. */
 int aws_fail(struct request *req, const char *doing, const struct err *err);
 
 /* ---- rotate.c ---- */
@@ -79,6 +79,10 @@ int aws_sts_issue(struct request *req, const char *name, const json_t *role, con
 /* A name out of the configured template. type: "IAM" or "STS". */
 int aws_name_for(struct request *req, const json_t *config, const char *role_name, const char *type,
                  const char **ret_name) MUST_CHECK;
+
+/* sts_groups.c: adds the session policies of a role with iam_groups to a call's parameters. Calls IAM. */
+int aws_sts_limit_by_groups(struct request *req, struct aws_client *client, const json_t *role,
+                            struct aws_params *params) MUST_CHECK;
 
 /* ---- static_role.c, static_key.c: a user who stays, and whose key is replaced ---- */
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
 
+#include "aws_mount/aws_mount.h"
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/lease/lease.h"
@@ -31,9 +32,15 @@ const struct field aws_config_lease_fields[] = {
 
 /* ---- config/root ---- */
 
+/* A list that is not set is null, as Go writes it. */
+static const char usual[] =
+    "{\"access_key\": \"\", \"secret_key\": \"\", \"region\": \"\", \"iam_endpoint\": \"\", \"sts_endpoint\": \"\","
+    "\"sts_region\": \"\", \"username_template\": \"\", \"sts_fallback_endpoints\": null,"
+    "\"sts_fallback_regions\": null, \"max_retries\": -1}";
+
 int aws_config_get(struct request *req, json_t **ret_config)
 {
-    return mount_get_settings(req, "config/root", "{}", ret_config);
+    return mount_get_settings(req, "config/root", usual, ret_config);
 }
 
 const char aws_template_default[] =
@@ -77,26 +84,23 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
 
 int aws_fail(struct request *req, const char *doing, const struct err *err)
 {
+    aws_mount_log_refusal(req, doing, err);
     /* For the caller, what AWS does not find or has already is a wrong request like any other. */
     int code = err->code == ERR_NOTFOUND || err->code == ERR_EXISTS ? ERR_INVALID : err->code;
     return fail(req, code, "Error %s: %s", doing, err_text(err));
 }
 
-static const char *const fallbacks[] = {"sts_fallback_endpoints", "sts_fallback_regions"};
-#define N_FALLBACKS (sizeof fallbacks / sizeof fallbacks[0])
-
 int aws_config_root_read(struct request *req)
 {
     json_t *config;
-    int rc = mount_get(req, "config/root", &config);
+    int rc = mount_has(req, "config/root");
+    if (rc == OK)
+        rc = aws_config_get(req, &config);
     if (rc != OK)
         return rc;
     json_object_del(config, "secret_key");
     json_object_set_new(config, "username_template", json_string(aws_config_template(config)));
-    for (size_t i = 0; i < N_FALLBACKS; i++) /* which older versions did not store */
-        if (json_object_get(config, fallbacks[i]) == NULL)
-            json_object_set_new(config, fallbacks[i], json_null());
-    reply_data(req, config);
+    reply_data(req, json_incref(config));
     return OK;
 }
 
@@ -121,38 +125,41 @@ static int check_targets(struct request *req, const json_t *config)
     return rc == OK ? OK : fail_with(req, &err);
 }
 
-static int warn_of_change(struct request *req, const json_t *config)
+/* One half of another key would spoil the stored one, which nobody else knows after a rotation. */
+static int check_key_is_whole(struct request *req, const char *stored_key)
 {
-    json_t *former;
-    int rc = aws_config_get(req, &former);
-    if (rc != OK)
-        return rc;
-    bool is_other = strcmp(json_str(former, "access_key", ""), json_str(config, "access_key", "")) != 0;
-    return is_other ? lease_warn_of_change(req, "access_key") : OK;
+    const char *key = field_str(req, "access_key", "");
+    bool is_other = key[0] != '\0' && strcmp(key, stored_key) != 0;
+    bool is_half = field_given(req, "secret_key") ? !field_given(req, "access_key") : is_other;
+    return is_half ? fail(req, ERR_INVALID, "access_key and secret_key must be given together") : OK;
 }
 
-static json_t *field_list_or_null(struct request *req, const char *name)
+static void take_fields(struct request *req, json_t *config)
 {
-    json_t *list = field_json(req, name);
-    return json_array_size(list) > 0 ? json_incref(list) : json_null();
+    static const char *const lists[] = {"sts_fallback_endpoints", "sts_fallback_regions"};
+    fields_into(req, config);
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        if (json_array_size(json_object_get(config, lists[i])) == 0)
+            json_object_set_new(config, lists[i], json_null());
 }
 
 int aws_config_root_write(struct request *req)
 {
-    static const char *const texts[] = {"access_key",   "secret_key", "region",           "iam_endpoint",
-                                        "sts_endpoint", "sts_region", "username_template"};
-    json_t *config = json_object();
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        json_object_set_new(config, texts[i], json_string(field_str(req, texts[i], "")));
-    for (size_t i = 0; i < N_FALLBACKS; i++)
-        json_object_set_new(config, fallbacks[i], field_list_or_null(req, fallbacks[i]));
-    json_object_set_new(config, "max_retries", json_integer(field_int(req, "max_retries", -1)));
-    request_own(req, config);
-    int rc = check_targets(req, config);
+    json_t *config;
+    int rc = aws_config_get(req, &config);
+    if (rc != OK)
+        return rc;
+    const char *stored_key = arena_strdup(&req->arena, json_str(config, "access_key", ""));
+    take_fields(req, config);
+    rc = check_key_is_whole(req, stored_key);
+    if (rc == OK)
+        rc = aws_mount_take_credentials(req, config);
+    if (rc == OK)
+        rc = check_targets(req, config);
     if (rc == OK)
         rc = check_template(req, aws_config_template(config));
-    if (rc == OK)
-        rc = warn_of_change(req, config);
+    if (rc == OK && strcmp(json_str(config, "access_key", ""), stored_key) != 0)
+        rc = lease_warn_of_change(req, "access_key");
     return rc == OK ? mount_put(req, "config/root", config) : rc;
 }
 

@@ -10,7 +10,7 @@ const struct field aws_role_fields[] = {
     {"role_arns", FIELD_LIST, "ARNs of the AWS roles that can be assumed (assumed_role)."},
     {"policy_arns", FIELD_LIST, "ARNs of managed policies to attach to the user, or to restrict the session with."},
     {"policy_document", FIELD_STRING, "IAM policy as JSON, for the user or to restrict the session with."},
-    {"iam_groups", FIELD_LIST, "IAM groups to add the user to (iam_user)."},
+    {"iam_groups", FIELD_LIST, "IAM groups to add the user to, or whose policies limit the session."},
     {"iam_tags", FIELD_KV, "Tags for the user (iam_user)."},
     {"default_sts_ttl", FIELD_DURATION, "Default lifetime of a session; 0 for 1h."},
     {"max_sts_ttl", FIELD_DURATION, "Maximum lifetime of a session; 0 for the mount's maximum."},

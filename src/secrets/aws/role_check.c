@@ -34,7 +34,7 @@ static const struct {
     {"role_arns", ASSUMED_ROLE, "assumed_role"},
     {"policy_arns", IAM_USER | ASSUMED_ROLE | FEDERATION_TOKEN, "iam_user, assumed_role or federation_token"},
     {"policy_document", IAM_USER | ASSUMED_ROLE | FEDERATION_TOKEN, "iam_user, assumed_role or federation_token"},
-    {"iam_groups", IAM_USER, "iam_user"},
+    {"iam_groups", IAM_USER | ASSUMED_ROLE | FEDERATION_TOKEN, "iam_user, assumed_role or federation_token"},
     {"iam_tags", IAM_USER, "iam_user"},
     {"user_path", IAM_USER, "iam_user"},
     {"permissions_boundary_arn", IAM_USER, "iam_user"},
@@ -110,13 +110,14 @@ static int check_texts(const json_t *role, struct err *err)
 
 static int check_needs(const json_t *role, unsigned bits, struct err *err)
 {
-    bool has_policy = has(role, "policy_document") || has(role, "policy_arns");
-    if ((bits & IAM_USER) && !has_policy && !has(role, "iam_groups"))
+    bool has_policy = has(role, "policy_document") || has(role, "policy_arns") || has(role, "iam_groups");
+    if ((bits & IAM_USER) && !has_policy)
         return err_set(err, ERR_INVALID,
                        "credential_type iam_user needs a policy: policy_document, policy_arns or iam_groups");
     if ((bits & FEDERATION_TOKEN) && !has_policy)
-        return err_set(err, ERR_INVALID,
-                       "credential_type federation_token needs a policy: policy_document or policy_arns");
+        return err_set(
+            err, ERR_INVALID,
+            "credential_type federation_token needs a policy: policy_document or policy_arns, or iam_groups");
     return OK;
 }
 

@@ -50,19 +50,22 @@ static int check_not_own(const struct holder *holder, const char *id, struct err
 
 /* ---- Taking over ---- */
 
-/* What he has already stays for one period more; of two, the newer. */
-static int find_newest(struct request *req, const struct holder *holder, json_t *role)
+/* The user's present key stays for one more period. Of two, that is the active one; if both are alike, the newer. */
+static int find_key_in_use(struct request *req, const struct holder *holder, json_t *role)
 {
     struct aws_answer answer;
     struct err err = {0};
-    const char *id, *newest = "";
+    const char *id, *best_created = "";
+    bool best_is_active = false;
     int rc = aws_call_user(holder->client, "ListAccessKeys", holder->username, NULL, NULL, &answer, &err);
     for (size_t i = 0; rc == OK && (id = aws_xml_member(answer.xml, AWS_KEYS_PATH, i, "AccessKeyId")) != NULL; i++) {
         const char *created = aws_xml_member(answer.xml, AWS_KEYS_PATH, i, "CreateDate");
+        bool is_active = strcmp(aws_xml_member(answer.xml, AWS_KEYS_PATH, i, "Status"), "Active") == 0;
         rc = check_not_own(holder, id, &err);
-        if (strcmp(created, newest) < 0)
+        if (is_active != best_is_active ? best_is_active : strcmp(created, best_created) < 0)
             continue;
-        newest = created;
+        best_created = created;
+        best_is_active = is_active;
         json_object_set_new(role, "access_key", json_string(id));
     }
     aws_answer_close(&answer);
@@ -78,7 +81,7 @@ int aws_static_take_over(struct request *req, json_t *role)
         rc = find_id(req, &holder, &id);
     if (rc == OK) {
         json_object_set_new(role, "id", json_string(id));
-        rc = find_newest(req, &holder, role);
+        rc = find_key_in_use(req, &holder, role);
     }
     aws_client_free(holder.client);
     return rc;

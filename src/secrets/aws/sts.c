@@ -7,12 +7,15 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/template.h"
 #include "core/lease/lease.h"
 #include "core/mount/mount.h"
 #include "secrets/aws/aws_private.h"
 
 #define TTL_DEFAULT_S       3600
 #define FEDERATION_NAME_MAX 32
+#define SESSION_NAME_MIN    2
+#define SESSION_NAME_MAX    64
 
 struct sts_call {
     const char *action;
@@ -20,6 +23,7 @@ struct sts_call {
     const char *arn;    /* below it; or NULL */
     const char *doing;
     bool wants_user; /* AWS gives it to the key of an IAM user alone */
+    bool is_limited; /* by the role's policies */
     int64_t ttl_s;   /* that is asked for */
     struct aws_params params;
 };
@@ -33,10 +37,27 @@ static int64_t wanted_ttl_s(struct request *req, const json_t *role)
     return ttl > most ? most : ttl;
 }
 
-static void limit_session(struct sts_call *call, const json_t *role)
+static int limit_session(struct request *req, struct aws_client *client, const json_t *role, struct sts_call *call)
 {
+    if (json_array_size(json_list_at(role, "iam_groups")) > 0)
+        return aws_sts_limit_by_groups(req, client, role, &call->params);
     aws_param(&call->params, "Policy", json_str(role, "policy_document", ""));
     aws_param_list(&call->params, "PolicyArns", json_list_at(role, "policy_arns"), ".arn");
+    return OK;
+}
+
+/* The session's name is all that AWS's records say of who asked, so by default it is as long and telling as a user's.
+ */
+static int name_session(struct request *req, const json_t *config, const char *name, const char **ret_session)
+{
+    const char *given = field_str(req, "role_session_name", "");
+    if (given[0] == '\0')
+        return aws_name_for(req, config, name, "IAM", ret_session);
+    if (strlen(given) < SESSION_NAME_MIN || strlen(given) > SESSION_NAME_MAX)
+        return fail(req, ERR_INVALID, "role_session_name must have %d to %d characters", SESSION_NAME_MIN,
+                    SESSION_NAME_MAX);
+    *ret_session = template_clean_name(&req->arena, given);
+    return OK;
 }
 
 static int choose_arn(struct request *req, const char *name, const json_t *role, const char **ret_arn)
@@ -53,11 +74,13 @@ static int choose_arn(struct request *req, const char *name, const json_t *role,
     return OK;
 }
 
-static int fill_assume_role(struct request *req, const char *name, const json_t *role, const char *session,
+static int fill_assume_role(struct request *req, const char *name, const json_t *role, const json_t *config,
                             struct sts_call *call)
 {
-    const char *arn = NULL;
+    const char *arn = NULL, *session = NULL;
     int rc = choose_arn(req, name, role, &arn);
+    if (rc == OK)
+        rc = name_session(req, config, name, &session);
     if (rc != OK)
         return rc;
     call->action = "AssumeRole";
@@ -65,17 +88,21 @@ static int fill_assume_role(struct request *req, const char *name, const json_t 
     call->arn = "AssumedRoleUser/Arn";
     call->doing = "assuming role";
     aws_param(&call->params, "RoleArn", arn);
-    aws_param(&call->params, "RoleSessionName", field_str(req, "role_session_name", session));
+    aws_param(&call->params, "RoleSessionName", session);
     aws_param(&call->params, "ExternalId", json_str(role, "external_id", ""));
     aws_param_tags(&call->params, "Tags", json_map_at(role, "session_tags"));
-    limit_session(call, role);
+    call->is_limited = true;
     return OK;
 }
 
-static int fill_federation_token(struct request *req, const char *name, const json_t *role, const char *session,
+static int fill_federation_token(struct request *req, const char *name, const json_t *role, const json_t *config,
                                  struct sts_call *call)
 {
-    (void)name;
+    const char *session;
+    (void)role;
+    int rc = aws_name_for(req, config, name, "STS", &session);
+    if (rc != OK)
+        return rc;
     if (strlen(session) > FEDERATION_NAME_MAX)
         return fail(req, ERR_INVALID, "the username template makes a name of %zu characters; %d are allowed here",
                     strlen(session), FEDERATION_NAME_MAX);
@@ -85,15 +112,15 @@ static int fill_federation_token(struct request *req, const char *name, const js
     call->wants_user = true;
     call->doing = "generating STS keys";
     aws_param(&call->params, "Name", session);
-    limit_session(call, role);
+    call->is_limited = true;
     return OK;
 }
 
-static int fill_session_token(struct request *req, const char *name, const json_t *role, const char *session,
+static int fill_session_token(struct request *req, const char *name, const json_t *role, const json_t *config,
                               struct sts_call *call)
 {
     const char *serial = json_str(role, "mfa_serial_number", ""), *code = field_str(req, "mfa_code", "");
-    (void)session;
+    (void)config;
     if (*serial != '\0' && *code == '\0')
         return fail(req, ERR_INVALID, "role \"%s\" has an MFA device; give its mfa_code", name);
     call->action = "GetSessionToken";
@@ -141,41 +168,48 @@ static int reply_session(struct request *req, const struct sts_call *call, const
     return rc;
 }
 
-static int send(struct request *req, const json_t *config, struct sts_call *call)
+static int ask(struct request *req, struct aws_client *client, const struct sts_call *call)
 {
-    struct aws_client *client;
     struct aws_answer answer;
     struct err err = {0};
+    int rc = aws_call(client, AWS_STS, call->action, &call->params, 0, &answer, &err);
+    rc = rc == OK ? reply_session(req, call, &answer) : aws_fail(req, call->doing, &err);
+    aws_answer_close(&answer);
+    return rc;
+}
+
+static int send(struct request *req, const json_t *config, const json_t *role, struct sts_call *call)
+{
+    struct aws_client *client;
     int rc = aws_client_open(req, config, &client);
     if (rc != OK)
         return rc;
-    if (call->wants_user && aws_client_is_temporary(client)) {
+    if (call->wants_user && aws_client_is_temporary(client))
         rc = fail(req, ERR_INVALID,
                   "Error %s: sts:%s needs the key of an IAM user, and this server has that of a role: write one to "
                   "config/root",
                   call->doing, call->action);
-    } else {
-        rc = aws_call(client, AWS_STS, call->action, &call->params, 0, &answer, &err);
-        rc = rc == OK ? reply_session(req, call, &answer) : aws_fail(req, call->doing, &err);
-        aws_answer_close(&answer);
-    }
+    if (rc == OK && call->is_limited)
+        rc = limit_session(req, client, role, call);
+    if (rc == OK)
+        rc = ask(req, client, call);
     aws_client_free(client);
     return rc;
 }
 
 static int fill(struct request *req, const char *name, const json_t *role, const char *credential_type,
-                const char *session, struct sts_call *call)
+                const json_t *config, struct sts_call *call)
 {
     static const struct {
         const char *type;
-        int (*fill)(struct request *req, const char *name, const json_t *role, const char *session,
+        int (*fill)(struct request *req, const char *name, const json_t *role, const json_t *config,
                     struct sts_call *call);
     } kinds[] = {{"assumed_role", fill_assume_role},
                  {"federation_token", fill_federation_token},
                  {"session_token", fill_session_token}};
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         if (credential_type != NULL && strcmp(kinds[i].type, credential_type) == 0)
-            return kinds[i].fill(req, name, role, session, call);
+            return kinds[i].fill(req, name, role, config, call);
     }
     return fail(req, ERR_INVALID, "role \"%s\" has no credential_type", name);
 }
@@ -183,16 +217,13 @@ static int fill(struct request *req, const char *name, const json_t *role, const
 int aws_sts_issue(struct request *req, const char *name, const json_t *role, const char *credential_type)
 {
     struct sts_call call = {.params = AWS_PARAMS_INIT, .ttl_s = wanted_ttl_s(req, role)};
-    const char *session = NULL;
     json_t *config;
     int rc = aws_config_get(req, &config);
     if (rc == OK)
-        rc = aws_name_for(req, config, name, "STS", &session);
-    if (rc == OK)
-        rc = fill(req, name, role, credential_type, session, &call);
+        rc = fill(req, name, role, credential_type, config, &call);
     if (rc == OK) {
         aws_param(&call.params, "DurationSeconds", arena_printf(&req->arena, "%lld", (long long)call.ttl_s));
-        rc = send(req, config, &call);
+        rc = send(req, config, role, &call);
     }
     aws_params_close(&call.params);
     return rc;

@@ -222,7 +222,7 @@ static void regions_choose_endpoints(void **state)
     account = account_in("eu-west-1");
     account.iam_endpoint = account.sts_endpoint = "http://127.0.0.1:5000";
     account.sts_region = "eu-west-3";
-    assert_target(&account, AWS_IAM, "http://127.0.0.1:5000/", "aws:amz:eu-west-1:iam");
+    assert_target(&account, AWS_IAM, "http://127.0.0.1:5000/", "aws:amz:us-east-1:iam");
     assert_target(&account, AWS_STS, "http://127.0.0.1:5000/", "aws:amz:eu-west-3:sts");
     account.sts_endpoint = "http://proxy.example/aws/sts";
     assert_target(&account, AWS_STS, "http://proxy.example/aws/sts/", "aws:amz:eu-west-3:sts");

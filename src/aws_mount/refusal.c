@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * refusal.c — tells the operator when AWS refuses a mount's calls: usually the mount's own permissions are wrong, which
+ * the client cannot mend. Only the code is logged, since AWS's message can quote what the client sent.
+ */
+#include <ctype.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "aws_mount/aws_mount.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "core/mount/mount.h"
+
+#define QUIET_MS   60000
+#define RECENT_MAX 64 /* so at most this many lines a minute, however many mounts fail */
+#define CODE_MAX   63
+
+struct recent {
+    char what[128]; /* the mount's UUID and the code */
+    int64_t quiet_until_ms;
+};
+
+static struct recent recents[RECENT_MAX];
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+/* An unused or expired slot; NULL if this was logged recently, or too much else was. */
+static struct recent *slot_for(const char *what, int64_t now_ms)
+{
+    struct recent *slot = NULL;
+    for (size_t i = 0; i < RECENT_MAX; i++) {
+        if (recents[i].quiet_until_ms <= now_ms)
+            slot = &recents[i];
+        else if (strcmp(recents[i].what, what) == 0)
+            return NULL;
+    }
+    return slot;
+}
+
+static bool is_news(const char *what)
+{
+    int64_t now_ms = clock_steady_ms();
+    pthread_mutex_lock(&mutex);
+    struct recent *slot = slot_for(what, now_ms);
+    if (slot != NULL) {
+        snprintf(slot->what, sizeof slot->what, "%s", what);
+        slot->quiet_until_ms = now_ms + QUIET_MS;
+    }
+    pthread_mutex_unlock(&mutex);
+    return slot != NULL;
+}
+
+/* aws_call() words a refusal as "AccessDenied: …". 0 for any other message. */
+static int code_length(const char *message)
+{
+    int len = 0;
+    while (len < CODE_MAX && (isalnum((unsigned char)message[len]) || message[len] == '.'))
+        len++;
+    return isupper((unsigned char)message[0]) && message[len] == ':' ? len : 0;
+}
+
+void aws_mount_log_refusal(struct request *req, const char *doing, const struct err *err)
+{
+    const char *message = err_text(err);
+    int len = code_length(message);
+    if (len > 0 && is_news(arena_printf(&req->arena, "%s %.*s", req->mount->uuid, len, message)))
+        log_warn("aws", "AWS refused a call of the mount %s with %.*s while %s; repeats are not logged for a minute",
+                 request_whole_path(req, req->mount->path), len, message, doing);
+}
