@@ -167,6 +167,10 @@ int sys_leases_revoke_prefix(struct request *req);
 int sys_leases_revoke_force(struct request *req);
 extern const struct field sys_lease_fields[];
 
+/* leases_list.c */
+int sys_leases_list_below(struct request *req);
+extern const struct field sys_leases_list_fields[];
+
 /* leases_failing.c */
 int sys_leases_failing(struct request *req);
 int sys_leases_count(struct request *req);

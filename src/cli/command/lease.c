@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "cli/client/api.h"
+#include "cli/command/lease.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/output/progress.h"
 
 static int lease_lookup(struct cli *cli)
 {
@@ -35,11 +38,22 @@ static int revoke_by_force(struct cli *cli, const char *prefix)
     return cli_success(cli, "Success! Force revoked any leases with prefix: %s", prefix);
 }
 
+static bool wants_progress(struct cli *cli)
+{
+    return progress_has_terminal() && cli->format == FORMAT_TABLE && !option_flag(cli, "detach") &&
+           option_text(cli, "wrap-ttl") == NULL;
+}
+
+/* The revocation is queued before anything is counted: nothing may delay it, or take a token's last use. */
 static int revoke_prefix(struct cli *cli, const char *prefix, bool sync)
 {
     json_t *body = json_pack("{s:b}", "sync", sync), *secret;
+    int64_t asked_ms = clock_steady_ms();
+    int code;
     if (api_write(cli, cli_printf(cli, "sys/leases/revoke-prefix/%s", prefix), body, &secret))
         return cli_fail(cli, "Error revoking leases with prefix %s", prefix);
+    if (!sync && wants_progress(cli) && lease_watch_queued(cli, prefix, asked_ms, &code))
+        return code;
     if (!sync)
         return cli_success(cli, "All revocation operations queued successfully!");
     return cli_success(cli, "Success! Revoked any leases with prefix: %s", prefix);
@@ -68,7 +82,19 @@ static const struct option_def renew_options[] = {
     {0},
 };
 
+static const struct option_def list_options[] = {
+    {"limit", OPTION_NUMBER, "List at most this many leases; 0 for all. The default is 10000.", NULL, NULL},
+    {"role", OPTION_TEXT, "List only the leases of this role.", NULL, NULL},
+    {"state", OPTION_TEXT,
+     "List only leases in these states, separated by commas: pending, active, revoking, failing, ended, verifying, "
+     "recurring.",
+     NULL, NULL},
+    {0},
+};
+
 static const struct option_def revoke_options[] = {
+    {"detach", OPTION_FLAG, "With -prefix: return once the revocation is queued, without showing its progress.", NULL,
+     NULL},
     {"force", OPTION_FLAG,
      "With -prefix: delete the leases even if the credentials cannot be revoked. Use it only when the credentials no "
      "longer exist.",
@@ -84,6 +110,11 @@ const struct command lease_commands[] = {
      "Each credential that the server creates has a lease. When the lease expires, the credential is revoked.\n\n"
      "$ coffer lease revoke aws/creds/my-ec2-role/2f6a614c\n",
      NULL, 0, 0, 0},
+    {"lease list", lease_list, "List leases", "[PREFIX]",
+     "Lists the leases and tokens below a prefix, with their role, state and expiry.\n\n"
+     "$ coffer lease list aws/\n"
+     "$ coffer lease list -role=my-ec2-role -state=failing -format=json\n",
+     list_options, 0, 1, COMMAND_FORMAT},
     {"lease lookup", lease_lookup, "Show a lease", "ID",
      "Shows when a lease was issued and when it expires.\n\n"
      "$ coffer lease lookup aws/creds/my-ec2-role/2f6a614c\n",
@@ -93,9 +124,15 @@ const struct command lease_commands[] = {
      "$ coffer lease renew -increment=1h aws/creds/my-ec2-role/2f6a614c\n",
      renew_options, 1, 2, COMMAND_FIELD},
     {"lease revoke", lease_revoke, "Revoke a lease and its credential", "ID",
-     "Revokes a credential before it expires or, with -prefix, all credentials of a role or engine.\n\n"
+     "Revokes a credential before it expires or, with -prefix, all credentials of a role or engine. On a terminal, "
+     "-prefix shows a progress bar until all are revoked. Interrupting it does not stop the revocation.\n\n"
      "$ coffer lease revoke aws/creds/my-ec2-role/2f6a614c\n"
      "$ coffer lease revoke -prefix aws/creds/my-ec2-role\n",
      revoke_options, 1, 1, 0},
+    {"lease watch", lease_watch, "Show the progress of revocations", "[PREFIX]",
+     "Waits until the revocations below a prefix are complete, and shows their progress. It revokes nothing itself. "
+     "The exit status is 2 if they stop making progress.\n\n"
+     "$ coffer lease watch aws/creds/my-ec2-role\n",
+     NULL, 0, 1, 0},
     {0},
 };

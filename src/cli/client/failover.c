@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/client/failover.h"
+
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/options.h"
+
+static bool is_https(const char *address)
+{
+    return strncmp(address, "https://", 8) == 0;
+}
+
+static bool is_direct(struct cli *cli)
+{
+    const char *agent = option_text(cli, "agent-address"), *address = option_text(cli, "address");
+    return (agent == NULL || *agent == '\0') && (address == NULL || strncmp(address, "unix://", 7) != 0) &&
+           !option_flag(cli, "disable-redirects");
+}
+
+void failover_init(struct failover *failover, struct cli *cli)
+{
+    const char *own = cli_printf(cli, "%s", api_address(cli));
+    json_t *reply, *node;
+    size_t i;
+    *failover = (struct failover){.addresses = cli_keep(cli, json_pack("[s]", own))};
+    if (!is_direct(cli) || api_call(cli, "GET", "sys/ha-status", NULL, NULL, &reply) != OK)
+        return;
+    json_array_foreach(json_list_at(json_map_at(reply, "data"), "nodes"), i, node)
+    {
+        const char *address = json_str(node, "api_address", "");
+        if (*address != '\0' && (is_https(address) || !is_https(own)) && !json_list_has(failover->addresses, address))
+            json_array_append_new(failover->addresses, json_string(address));
+    }
+}
+
+bool failover_may_help(const struct cli *cli)
+{
+    return !cli->is_dry_run && (cli->status == 0 || cli->status == 429 || cli->status >= 500);
+}
+
+void failover_next(struct failover *failover, struct cli *cli)
+{
+    size_t n = json_array_size(failover->addresses);
+    if (n < 2)
+        return;
+    failover->current = (failover->current + 1) % n;
+    json_object_set(cli->options, "address", json_array_get(failover->addresses, failover->current));
+}

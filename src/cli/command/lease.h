@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lease.h — between the files of `coffer lease`. Functions that are commands return the exit code. */
+#ifndef COFFER_CLI_LEASE_H
+#define COFFER_CLI_LEASE_H
+
+#include "cli/cli_private.h"
+
+/* ---- lease_list.c ---- */
+
+int lease_list(struct cli *cli);
+/*
+ * Reads one page of the leases below a prefix, and moves the query's cursor to the next; it is "" after the last.
+ * ret_page is a new reference. Errors as api_call(); ERR_UNSUPPORTED if the server has no such pages.
+ */
+int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page) MUST_CHECK;
+bool lease_has_next_page(const json_t *query);
+
+/* ---- lease_watch.c ---- */
+
+int lease_watch(struct cli *cli);
+/*
+ * Shows the progress of a revocation that was requested at asked_ms (steady clock), until it is complete. Returns
+ * false, and has printed nothing, if the server or the token does not allow that.
+ */
+bool lease_watch_queued(struct cli *cli, const char *prefix, int64_t asked_ms, int *ret_code);
+
+#endif

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lease_list.c — `coffer lease list`, and the pages that it shares with `coffer lease watch`. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/command/lease.h"
+#include "cli/options.h"
+#include "cli/output/output.h"
+
+#define USUAL_LIMIT 10000
+
+/* Other servers ignore the parameters: they answer with names, or with 404 and no error when there are none. */
+static bool is_plain_list(const struct cli *cli, int rc, const json_t *reply)
+{
+    if (rc == OK)
+        return json_object_get(json_map_at(reply, "data"), "next_cursor") == NULL;
+    return cli->status == 404 && json_array_size(json_list_at(reply, "errors")) == 0;
+}
+
+/* Not api_list(), which keeps every answer until the command ends. */
+int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page)
+{
+    json_object_set_new(query, "list", json_string("true"));
+    int rc = api_fetch(cli, "GET", cli_printf(cli, "sys/leases/lookup/%s", prefix), json_incref(query), NULL);
+    json_t *reply = cli->status != 0 ? json_read(cli->body.data, cli->body.len) : NULL;
+    if (is_plain_list(cli, rc, reply)) {
+        buf_clear(&cli->failure);
+        buf_puts(&cli->failure, "this server cannot list leases with their states. To see their IDs, use: coffer list "
+                                "sys/leases/lookup/PREFIX");
+        rc = ERR_UNSUPPORTED;
+    }
+    if (rc == OK) {
+        *ret_page = json_incref(json_map_at(reply, "data"));
+        json_object_set_new(query, "cursor", json_string(json_str(*ret_page, "next_cursor", "")));
+    }
+    json_decref(reply);
+    return rc;
+}
+
+bool lease_has_next_page(const json_t *query)
+{
+    return *json_str(query, "cursor", "") != '\0';
+}
+
+static json_t *query_of(struct cli *cli)
+{
+    json_t *query = cli_keep(cli, json_pack("{s:s}", "detailed", "true"));
+    option_into(cli, "role", query, NULL);
+    option_into(cli, "state", query, NULL);
+    return query;
+}
+
+/* Adds them to `leases`, by ID. */
+static int collect(struct cli *cli, const char *prefix, size_t limit, json_t *leases, bool *ret_is_cut)
+{
+    json_t *query = query_of(cli), *page, *lease;
+    size_t i;
+    *ret_is_cut = false;
+    do {
+        int rc = lease_read_page(cli, prefix, query, &page);
+        if (rc != OK)
+            return rc;
+        json_array_foreach(json_list_at(page, "leases"), i, lease)
+        {
+            *ret_is_cut = json_object_size(leases) == limit;
+            if (!*ret_is_cut)
+                json_object_set(leases, json_str(lease, "lease_id", ""), lease);
+        }
+        json_decref(page);
+    } while (lease_has_next_page(query) && !*ret_is_cut);
+    return OK;
+}
+
+static json_t *sorted_by_id(struct cli *cli, const json_t *leases)
+{
+    json_t *list = cli_keep(cli, json_array());
+    const char **ids = text_keys(leases, NULL);
+    for (const char **id = ids; *id != NULL; id++)
+        json_array_append(list, json_object_get(leases, *id));
+    free((void *)ids);
+    return list;
+}
+
+static int print_table(struct cli *cli, const json_t *list)
+{
+    static const char *const members[] = {"lease_id", "role", "state", "expire_time", "revoke_error"};
+    struct table table;
+    json_t *lease;
+    size_t i, columns = 4;
+    json_array_foreach(list, i, lease) columns = *json_str(lease, "revoke_error", "") != '\0' ? 5 : columns;
+    table_init(&table, &cli->arena, columns);
+    table_header(&table, "Lease ID", "Role", "State", "Expires", "Error");
+    json_array_foreach(list, i, lease)
+    {
+        for (size_t column = 0; column < columns; column++)
+            table_cell(&table, json_str(lease, members[column], ""));
+    }
+    return output_table(&table);
+}
+
+static int print_leases(struct cli *cli, const json_t *list)
+{
+    if (cli->format != FORMAT_TABLE)
+        return output_value(cli, list);
+    return json_array_size(list) > 0 ? print_table(cli, list) : cli_success(cli, "No leases found.");
+}
+
+int lease_list(struct cli *cli)
+{
+    const char *prefix = cli->argc > 0 ? cli_trim_path(cli, cli->argv[0]) : "";
+    int64_t limit = option_number(cli, "limit", USUAL_LIMIT);
+    json_t *leases = cli_keep(cli, json_object());
+    bool is_cut;
+    if (limit < 0)
+        return cli_mistake("-limit must not be negative");
+    api_stop_wrapping(cli);
+    if (collect(cli, prefix, limit > 0 ? (size_t)limit : SIZE_MAX, leases, &is_cut) != OK)
+        return cli_fail(cli, "Error listing leases");
+    int code = print_leases(cli, sorted_by_id(cli, leases));
+    fflush(stdout);
+    if (is_cut)
+        fprintf(stderr, "WARNING! There are more than these %lld leases. Use -limit=0 to list all.\n",
+                (long long)limit);
+    return code;
+}

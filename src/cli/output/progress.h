@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * progress.h — a progress bar on standard error: one line that is redrawn in place, and never wider than the terminal.
+ */
+#ifndef COFFER_CLI_PROGRESS_H
+#define COFFER_CLI_PROGRESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct progress {
+    int64_t total;
+    int64_t done;    /* drawn as '#' */
+    int64_t started; /* includes done; the others are drawn as '=' */
+    /* ASCII. The same in ever fewer words, ended by NULL: the first that fits is shown. */
+    const char *const *labels;
+};
+
+/* Whether both outputs go to a terminal that can redraw a line. */
+bool progress_has_terminal(void);
+void progress_draw(const struct progress *progress);
+
+#endif

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * leases_list.c — LIST sys/leases/lookup/<prefix> with `detailed` or `summary`: all leases below the prefix, by pages.
+ *
+ * It shows no more than the token could collect with plain requests: a directory is entered only if the token may list
+ * it, and times and errors are shown only for leases that it may look up.
+ */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "core/lease/lease_list.h"
+#include "core/policy/policy.h"
+#include "core/token/token.h"
+#include "sys/handlers.h"
+
+#define DETAILED_MAX 1000
+
+const struct field sys_leases_list_fields[] = {
+    LIST_FIELDS,
+    {"detailed", FIELD_BOOL, "Return a page of the leases at any depth below the prefix, with role, state and times."},
+    {"summary", FIELD_BOOL, "Return the number of leases in each state, for a page of those below the prefix."},
+    {"cursor", FIELD_STRING, "With detailed or summary: the next_cursor of the previous page."},
+    {"role", FIELD_STRING, "With detailed or summary: only leases of this role."},
+    {"state", FIELD_LIST,
+     "With detailed or summary: only leases in these states: pending, active, revoking, failing, ended, verifying, "
+     "recurring."},
+    {"since", FIELD_INT,
+     "With summary: count pending and active leases as `newer` if they were issued at or after this Unix time; 0 or "
+     "less: so many seconds from now."},
+    {0},
+};
+
+struct page {
+    struct request *req;
+    struct acl *acl;
+    const char *role; /* "": any */
+    unsigned states;  /* one bit for each that is wanted */
+
+    json_t *leases; /* of `detailed` */
+    size_t limit;
+
+    int64_t since_s; /* of `summary` */
+    json_int_t counts[STATUS_COUNT], newer, locked_out;
+    const char *error;
+};
+
+/* ---- Rights ---- */
+
+/* A policy that filters the names of a list cannot be applied to this answer, so it hides the directory. */
+static bool may_enter(void *arg, const char *dir)
+{
+    const struct page *page = arg;
+    struct request *req = page->req;
+    const char *path = request_whole_path(req, arena_join(&req->arena, "sys/leases/lookup/", dir, NULL));
+    struct acl_verdict verdict = acl_check_wrapped(page->acl, OP_LIST, path, req->data, req->wrap_ttl_s);
+    return verdict.allowed && verdict.sudo && verdict.names_filter == NULL;
+}
+
+static bool may_look_up(const struct page *page, const char *id)
+{
+    struct request *req = page->req;
+    const char *path = request_whole_path(req, "sys/leases/lookup");
+    json_t *body = json_pack("{s:s}", "lease_id", id);
+    bool may = acl_check_wrapped(page->acl, OP_UPDATE, path, body, req->wrap_ttl_s).allowed;
+    json_decref(body);
+    return may;
+}
+
+/* ---- Filters ---- */
+
+static int read_states(struct request *req, unsigned *ret_states)
+{
+    const json_t *names = field_json(req, "state");
+    unsigned states = json_array_size(names) == 0 ? ~0u : 0;
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        unsigned status = 0;
+        while (status < STATUS_COUNT &&
+               strcmp(lease_status_names[status], json_string_value(json_array_get(names, i))) != 0)
+            status++;
+        if (status == STATUS_COUNT)
+            return fail(req, ERR_INVALID,
+                        "state must be pending, active, revoking, failing, ended, verifying or recurring");
+        states |= 1u << status;
+    }
+    *ret_states = states;
+    return OK;
+}
+
+static bool is_wanted(const struct page *page, const struct lease_entry *entry)
+{
+    return (page->states >> entry->status & 1) != 0 && (*page->role == '\0' || strcmp(page->role, entry->role) == 0);
+}
+
+/* ---- detailed ---- */
+
+static json_t *time_or_null(int64_t when_s)
+{
+    char text[40];
+    if (when_s <= 0)
+        return json_null();
+    clock_format_rfc3339(clock_ns_of_s(when_s), text, sizeof text);
+    return json_string(text);
+}
+
+static bool describe(void *arg, const struct lease_entry *entry)
+{
+    struct page *page = arg;
+    if (!is_wanted(page, entry))
+        return true;
+    json_t *lease = json_pack("{s:s, s:s, s:s, s:b}", "lease_id", entry->id, "role", entry->role, "state",
+                              lease_status_names[entry->status], "locked_out", entry->is_locked_out);
+    if (may_look_up(page, entry->id)) {
+        json_object_set_new(lease, "issue_time", time_or_null(entry->issued_s));
+        json_object_set_new(lease, "expire_time", time_or_null(entry->expires_s));
+        json_object_set_new(lease, "revoke_error", json_string(entry->error));
+    }
+    json_array_append_new(page->leases, lease);
+    return json_array_size(page->leases) < page->limit;
+}
+
+/* ---- summary ---- */
+
+static bool count(void *arg, const struct lease_entry *entry)
+{
+    struct page *page = arg;
+    if (!is_wanted(page, entry))
+        return true;
+    page->counts[entry->status]++;
+    page->locked_out += entry->is_locked_out;
+    page->newer += entry->status <= STATUS_ACTIVE && entry->issued_s >= page->since_s;
+    if (entry->status == STATUS_FAILING && *page->error == '\0' && may_look_up(page, entry->id))
+        page->error = entry->error;
+    return true;
+}
+
+/* limited_uses tells a client not to poll: each request would cost its token a use. */
+static json_t *summary_of(const struct page *page)
+{
+    json_t *counts = json_object();
+    for (size_t i = 0; i < STATUS_COUNT; i++)
+        json_object_set_new(counts, lease_status_names[i], json_integer(page->counts[i]));
+    return json_pack("{s:o, s:I, s:I, s:I, s:s, s:b}", "counts", counts, "locked_out", page->locked_out, "newer",
+                     page->newer, "since", (json_int_t)page->since_s, "revoke_error", page->error, "limited_uses",
+                     page->req->token->num_uses != 0);
+}
+
+/* ---- The route ---- */
+
+static int check_request(struct request *req, struct page *page)
+{
+    int64_t limit = field_int(req, "limit", 0);
+    if (req->names_filter != NULL)
+        return fail(req, ERR_DENIED, "permission denied: a policy filters this list, so it can only be read plainly");
+    if (field_given(req, "after"))
+        return fail(req, ERR_INVALID, "with detailed or summary, use cursor instead of after");
+    page->limit = limit > 0 && limit < DETAILED_MAX ? (size_t)limit : DETAILED_MAX;
+    page->since_s = field_int(req, "since", 0);
+    if (page->since_s <= 0)
+        page->since_s += request_time_s(req);
+    page->role = field_str(req, "role", "");
+    return read_states(req, &page->states);
+}
+
+static int answer_page(struct request *req, struct page *page, bool is_summary)
+{
+    const char *prefix = capture(req, "prefix"), *cursor;
+    const struct lease_listing listing = {.prefix = prefix != NULL ? prefix : "",
+                                          .cursor = field_str(req, "cursor", ""),
+                                          .may_enter = may_enter,
+                                          .visit = is_summary ? count : describe,
+                                          .arg = page};
+    int rc = lease_list_page(req, &listing, &cursor);
+    if (rc != OK)
+        return rc;
+    json_t *data = is_summary ? summary_of(page) : json_pack("{s:O}", "leases", page->leases);
+    json_object_set_new(data, "next_cursor", json_string(cursor));
+    reply_data(req, data);
+    return OK;
+}
+
+int sys_leases_list_below(struct request *req)
+{
+    bool is_summary = field_bool(req, "summary", false);
+    if (!is_summary && !field_bool(req, "detailed", false))
+        return sys_leases_list(req);
+    struct page page = {.req = req, .leases = json_array(), .error = ""};
+    request_own(req, page.leases);
+    int rc = check_request(req, &page);
+    if (rc == OK)
+        rc = policy_acl(req, req->token, NULL, &page.acl);
+    if (rc != OK)
+        return rc;
+    rc = answer_page(req, &page, is_summary);
+    acl_unref(page.acl);
+    return rc;
+}
