@@ -432,8 +432,8 @@ def main() -> None:
     options = arguments()
     if options.binary:
         os.environ["COFFER_BIN"] = options.binary
-    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{shlex.join(['sh', 'tests/bench/run.sh', 'credentials', *sys.argv[1:]])}`: "
-             f"{os.cpu_count()} cores, {cpu_name()}; one node; TLS."]
+    command = shlex.join(["sh", "tests/bench/run.sh", "credentials", *sys.argv[1:]])
+    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; one node; TLS."]
     aims = {}
     for run, parts in ((run_iam, {"iam"}), (run_databases, DIALECTS)):
         if any(part in parts for part in options.parts):

@@ -2,6 +2,7 @@
 """What is looked at in the end, as a table: each check tells world.violated(...) what it finds.
 
 What can be seen only while it happens is looked at then: in load.py (uses, leases) and world.py (service, crashes).
+Users and leases are compared after each round, too.
 """
 import collections
 import re
@@ -11,8 +12,10 @@ import time
 from lib import settings
 
 from . import load as clients
+from .targets import role_of
 from .world import BUILT
 
+AGREE = "users and leases agree"
 ACTIVE = re.compile(r"this node is active, epoch (\d+)")
 RESPONSE_ID = re.compile(r'"id":\s*"([0-9a-f-]{36})"')
 
@@ -40,7 +43,7 @@ def nothing_lost(world, load):
 
 
 def leases(world, load):
-    """Those that ended are gone, those that last work, and AWS has a user for each lease and no other."""
+    """Those that ended are gone, those that last work, and each target has a user for each lease and no other."""
     limit = time.monotonic() + (clients.LEASE_S + clients.LATE_S) * settings.PATIENCE
     ending = [one for one in load.credentials if one.ends_by < limit]
     while ending and time.monotonic() < limit:
@@ -48,32 +51,54 @@ def leases(world, load):
         time.sleep(0.2)
     for one in load.credentials:
         clients.check_credential(load, one)
-    if world.moto:
-        compare_users(world, limit)
+    for target in world.targets.values():
+        compare_users(world, target, limit + clients.LATE_S * settings.PATIENCE)
 
 
-def live_leases(root):
-    """Without those that have ended: one whose request failed half-way stays on record until nothing can come of it."""
-    found = []
-    for role in ("short", "long"):
-        answer = root.list(f"sys/leases/lookup/aws/creds/{role}").ok(200, 404)
-        for name in answer.data["keys"] if answer.status == 200 else ():
-            lease = root.write("sys/leases/lookup", lease_id=f"aws/creds/{role}/{name}")
+def keys_below(root, prefix):
+    answer = root.list(f"sys/leases/lookup/{prefix}").ok(200, 404)
+    return [key.rstrip("/") for key in answer.data["keys"]] if answer.status == 200 else []
+
+
+def live_leases(root, target):
+    """Their roles. Without those that have ended: one whose request failed half-way stays on record until nothing can come of it."""
+    found = collections.Counter()
+    for role in keys_below(root, f"{target.mount}/creds"):
+        for name in keys_below(root, f"{target.mount}/creds/{role}"):
+            lease = root.write("sys/leases/lookup", lease_id=f"{target.mount}/creds/{role}/{name}")
             if lease.status == 200 and lease.data["ttl"] > 0:
-                found.append(name)
+                found[role] += 1
     return found
 
 
-def compare_users(world, limit):
-    limit += clients.LATE_S * settings.PATIENCE
+def compare_users(world, target, limit):
     while True:
-        users, count = len(world.moto.users()), len(live_leases(world.cluster.root))
-        if users == count or time.monotonic() > limit:
+        users, live = collections.Counter(map(role_of, target.users())), live_leases(world.cluster.root, target)
+        if users == live or time.monotonic() > limit:
             break
         time.sleep(1)
-    print(f"  {users} users in AWS, {count} leases", flush=True)
-    if users != count:
-        world.violated("AWS has a user for each lease and no other", f"{users} users, {count} leases")
+    print(f"  {users.total()} users in {target.name}, {live.total()} leases", flush=True)
+    if users != live:
+        world.violated(AGREE, f"{target.name} in the end: roles with a user but no live lease {sorted(users - live)}, "
+                              f"with a live lease but no user {sorted(live - users)}")
+
+
+def compare_under_load(world, load, target):
+    """A lease is on record for as long as its user exists, and what a client was given has both until its end. Only what was so
+    both before and after the leases were listed counts. False if they could not be listed."""
+    before, given = target.users(), clients.sample(load, target.credential, len(load.credentials))
+    reply = clients.Session(load, load.seed).ask("LIST", f"sys/leases/lookup/{target.mount}/creds", timeout=5)
+    if reply.outcome != "ok" or reply.status not in (200, 404):
+        return False
+    leased = {key.rstrip("/") for key in reply.json["data"]["keys"]} if reply.status == 200 else set()
+    users = target.users()
+    lasting = {one.name for one in given if one.ends_at > time.monotonic()}
+    for what, names in (("users without a lease", {user for user in before & users if role_of(user) not in leased}),
+                        ("roles whose lease is gone early", lasting - leased),
+                        ("roles whose user is gone early", lasting - set(map(role_of, users)))):
+        if names:
+            world.violated(AGREE, f"{target.name}: {what}: {sorted(names)}")
+    return True
 
 
 def digests(world, _load):
@@ -132,7 +157,7 @@ def request_of(line):
 CHECKS = (
     ("registers and policies are linearizable", linearizable, ("coffer", "bao")),
     ("acknowledged writes are there", nothing_lost, ("coffer", "bao")),
-    ("leases and AWS", leases, ("coffer", "bao")),
+    ("leases and users", leases, ("coffer", "bao")),
     ("states", digests, ("coffer",)),
     ("epochs", epochs, ("coffer",)),
     ("audit logs", audited, ("coffer", "bao")),

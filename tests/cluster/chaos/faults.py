@@ -3,6 +3,7 @@
 
 What a fault leaves down or sealed is started and unsealed afterwards (World.mend): heal does the rest only.
 """
+import contextlib
 import dataclasses
 import errno
 import shutil
@@ -15,6 +16,7 @@ from lib.process import wait_for
 
 from .network import OUTSIDE, Network
 from .removed import Liar
+from .targets import IAM_RATE, Aws, Postgres
 
 
 def nothing(_world, _begun):
@@ -208,6 +210,35 @@ def reset_clock(_world, nodes):
         node.faults.shift_clock(0)
 
 
+# ---- The targets ----
+
+def throttle_iam(world, choose):
+    """Another tool uses up most of the account's rate."""
+    world.targets[Aws].iam.rate = choose.uniform(1, 5)
+
+
+def unthrottle_iam(world, _begun):
+    world.targets[Aws].iam.rate = IAM_RATE
+
+
+def hang_iam(world, _choose):
+    hanging = contextlib.ExitStack()
+    hanging.enter_context(world.targets[Aws].iam.hanging())
+    return hanging
+
+
+def release_iam(_world, hanging):
+    hanging.close()
+
+
+def crash_database(world, _choose):
+    world.targets[Postgres].database.crash()
+
+
+def start_database(world, _begun):
+    world.targets[Postgres].database.start()
+
+
 # ---- What operators do ----
 
 def ask(node, world, path, **body):
@@ -344,7 +375,7 @@ def all_nodes(world, _choose):
     return world.nodes
 
 
-COFFER = ("coffer",)  # what goes through the preload
+COFFER = ("coffer",)  # what goes through the preload, or concerns the targets
 DATA = ("/data/", "/data/raft/", "/data/state/")
 
 FAULTS = {fault.name: fault for fault in (
@@ -376,6 +407,9 @@ FAULTS = {fault.name: fault for fault in (
     Fault("clock-one", set_clock(one(any_node)), reset_clock, where=COFFER),
     # When all start anew at the same wrong hour, nobody is left who could know better.
     Fault("clock-all", set_clock(all_nodes), reset_clock, where=COFFER, not_with=("kill-all",)),
+    Fault("iam-throttles", throttle_iam, unthrottle_iam, lasts=(1, 8), where=COFFER),
+    Fault("iam-hangs", hang_iam, release_iam, lasts=(1, 8), where=COFFER),
+    Fault("database-crash", crash_database, start_database, where=COFFER),
     Fault("seal-leader", seal(leader_or_any)),
     Fault("seal-one", seal(any_node)),
     Fault("step-down", step_down, lasts=(0, 1)),

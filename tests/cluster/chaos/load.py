@@ -6,6 +6,7 @@ An answer is "ok" (the server's word, whatever it is), "nothing" (it certainly d
 import concurrent.futures
 import contextlib
 import dataclasses
+import functools
 import itertools
 import json
 import math
@@ -13,16 +14,16 @@ import random
 import threading
 import time
 
-import botocore.exceptions
 import requests
+
+from .targets import LEASE_S, Aws, Postgres
 
 NOTHING_DONE = ("no active Vault instance found", "Vault is sealed")
 UNCERTAIN = "may have been done"  # Coffer: without these words a 503 did nothing
 CAS_REFUSED = "check-and-set parameter did not match"
-LEASE_S = 15
+WRONG_CLOCK = "Signature expired"  # IAM, to a node whose clock is an hour off
 LATE_S = 30  # after the end and after healing
 USES = 5
-EC2_ONLY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]}
 READ_GATE = 'path "kv/data/gate" { capabilities = ["%s"] }'
 READER = 'path "kv/data/gate" { capabilities = ["read"] }'
 
@@ -123,12 +124,8 @@ class Load:
             time.sleep(0.1)  # OpenBao: the engine is still being set up
         root.write("sys/audit/file", type="file", options={"file_path": "audit.log"}).ok()
         root.write("sys/policies/acl/reader", policy=READER).ok()
-        if self.world.moto:
-            root.write("sys/mounts/aws", type="aws").ok(204)
-            root.write("aws/config/root", **self.world.moto.root_config()).ok(204)
-            root.write("aws/config/lease", lease=f"{LEASE_S}s", lease_max="24h").ok(204)
-            for role in ("short", "long"):
-                root.write(f"aws/roles/{role}", credential_type="iam_user", policy_document=json.dumps(EC2_ONLY)).ok(204)
+        for target in self.world.targets.values():
+            target.configure(root)
 
     def start(self):
         for thread in self.threads:
@@ -326,7 +323,7 @@ def spend(helper, token):
     return sum(helper.ask("GET", "kv/data/gate", token=token, patience=1).status == 200 for _ in range(USES - 2))
 
 
-# ---- Leases: IAM users, and tokens that end ----
+# ---- Leases: IAM users, database users, and tokens that end ----
 
 @dataclasses.dataclass(eq=False)
 class Credential:
@@ -337,40 +334,47 @@ class Credential:
     ends_by: float  # and at the latest: infinite, when a renewal's outcome is unknown
 
 
-def ask_for_credentials(load, session, _number):
+def ask_for_keys(load, session, _number):
+    return ask_for_users(load, session, load.world.targets[Aws])
+
+
+def ask_for_logins(load, session, _number):
+    return ask_for_users(load, session, load.world.targets[Postgres])
+
+
+def ask_for_users(load, session, target):
     while True:
-        asked = time.monotonic()
-        role = "long" if session.choose.random() < 0.1 else "short"
-        reply = session.ask("GET", f"aws/creds/{role}", timeout=5)  # with four calls to AWS
-        if reply.outcome == "ok" and reply.status == 200:
-            key, duration = reply.json["data"]["access_key"], reply.json["lease_duration"]
-            ends = asked + duration, time.monotonic() + duration
-            if role == "long":
-                ends = lengthen(session, reply.json["lease_id"], ends)
-            client = load.world.moto.client("ec2", key, reply.json["data"]["secret_key"])
-            note_credential(load, Credential("IAM key", key, moto_check(load, client), *ends))
+        role = f"r{next(load.ids)}"
+        reply = session.ask("POST", f"{target.mount}/roles/{role}", target.role)
+        if reply.outcome == "ok" and reply.status < 300:
+            ask_for_user(load, session, target, role)
         elif reply.outcome == "ok":
-            load.odd("asking for credentials", reply)
+            load.odd("writing a role", reply)
         time.sleep(0.7)
         yield
+
+
+def ask_for_user(load, session, target, role):
+    """One in ten is kept until tomorrow."""
+    asked = time.monotonic()
+    reply = session.ask("GET", f"{target.mount}/creds/{role}", timeout=5)  # with several calls to the target
+    if reply.outcome == "ok" and reply.status == 200:
+        duration = reply.json["lease_duration"]
+        ends = asked + duration, time.monotonic() + duration
+        if session.choose.random() < 0.1:
+            ends = lengthen(session, reply.json["lease_id"], ends)
+        note_credential(load, Credential(target.credential, role, functools.partial(target.works, reply.json["data"]), *ends))
+    elif reply.outcome == "ok" and not reply.says(WRONG_CLOCK):
+        load.odd(f"asking for a user in {target.name}", reply)
 
 
 def lengthen(session, lease_id, ends):
     """Until tomorrow."""
     asked = time.monotonic()
-    reply = session.ask("PUT", "sys/leases/renew", {"lease_id": lease_id, "increment": "24h"})
+    reply = session.ask("PUT", "sys/leases/renew", {"lease_id": lease_id, "increment": "24h"}, timeout=5)
     if reply.status == 200 and reply.outcome == "ok":
         return asked + reply.json["lease_duration"], time.monotonic() + reply.json["lease_duration"]
     return (ends[0], math.inf) if reply.outcome == "unknown" else ends
-
-
-def moto_check(load, client):
-    def works():
-        try:
-            return load.world.moto.may(client.describe_instances) == "yes"
-        except botocore.exceptions.BotoCoreError:
-            return None
-    return works
 
 
 def ask_for_tokens(load, session, number):
@@ -394,9 +398,17 @@ def ask_for_tokens(load, session, number):
 
 def check_keys(load, _session, _number):
     while True:
-        for credential in sample(load, "IAM key", 3):
+        for credential in sample(load, Aws.credential, 3):
             check_credential(load, credential)
         time.sleep(0.2)
+        yield
+
+
+def check_logins(load, _session, _number):
+    while True:
+        for credential in sample(load, Postgres.credential, 1):  # each takes a process and a password hash
+            check_credential(load, credential)
+        time.sleep(0.5)
         yield
 
 
@@ -429,4 +441,5 @@ def check_credential(load, credential):
 
 COMMON = (use_registers, use_registers, use_registers, use_registers, keep_ledger, change_policies, use_up_tokens,
           ask_for_tokens)
-WORKERS = {"coffer": COMMON + (ask_for_credentials, ask_for_credentials, check_keys), "bao": COMMON}
+WITH_TARGETS = (ask_for_keys, ask_for_keys, check_keys, ask_for_logins, ask_for_logins, check_logins)
+WORKERS = {"coffer": COMMON + WITH_TARGETS, "bao": COMMON}

@@ -5,7 +5,7 @@
     network.impair("a fault", network.between({"node1"}, {"node2", "node3"}), loss=1)
     network.relieve("a fault")
 
-Where this process is, is a host too: OUTSIDE, with the clients and the local AWS.
+Where this process is, is a host too: OUTSIDE, with the clients, IAM and the database.
 """
 import fcntl
 import itertools

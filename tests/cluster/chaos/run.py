@@ -6,7 +6,7 @@
     build/venv/bin/python tests/cluster/chaos/run.py --self-test        each planted bug is noticed
     build/venv/bin/python tests/cluster/chaos/run.py --server bao …     the same with OpenBao
 
-Needs root, Go, and the test preset built. All of it lives in namespaces of its own, so that nothing is left behind.
+Needs root, Go, PostgreSQL, and the test preset built. All of it lives in namespaces of its own, so that nothing is left behind.
 Ends with 0, or with 1 when anything was violated: then with the seed, the command that repeats it, and the logs.
 With 3 when service came back late and all else was as it should be: on a machine that is too busy it may.
 """
@@ -75,6 +75,7 @@ class Run:
                       if fault.lasts[0] < given.longest]
         self.happened = {}
         self.served = []
+        self.compared = dict.fromkeys(world.targets.values(), 0)
 
     def go(self):
         until = time.monotonic() + self.given.seconds
@@ -107,6 +108,8 @@ class Run:
         took = world.wait_served()
         world.note("served", after=round(took, 3))
         self.served.append(took)
+        for target in self.compared:
+            self.compared[target] += checks.compare_under_load(world, world.load, target)
         names = " + ".join(fault.name for fault in chosen)
         print(f"{number:4} {names}: {held:.1f} s; served {took:.2f} s after healing; "
               f"{len(world.violations)} violations", flush=True)
@@ -127,6 +130,8 @@ class Run:
             ordered = sorted(self.served)
             print(f"served again after healing: median {ordered[len(ordered) // 2]:.2f} s, worst {ordered[-1]:.2f} s; "
                   f"not counted: {self.world.watch.lost_s():.1f} s in which this program could not run")
+        for target, rounds in self.compared.items():
+            print(f"{target.summary()}; users and leases compared after {rounds} rounds")
         print("answers: " + ", ".join(f"{what} {times}" for what, times in sorted(load.statuses.items())))
 
 

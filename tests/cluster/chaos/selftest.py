@@ -25,7 +25,7 @@ PLANTED = (
             "bug.read_without_leadership=error,core.before_deactivate=sleep:1000,raft.before_apply=sleep:20", "pause-leader",
             ("every key is linearizable",)),
     Planted("dropped intent", "bug.dropped_intent=error", "kill-leader",
-            ("AWS has a user for each lease and no other",)),
+            ("users and leases agree",)),
     Planted("a removed node is believed", "bug.hears_removed=error", "removed-speaks",
             ("no acknowledged write is lost", "every key is linearizable", "equal state at equal index", "no node ends by itself",
              "each node comes back")),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What faults happen to: a cluster whose nodes have each a network, a small disk and a clock of their own, and an AWS."""
+"""What faults happen to: a cluster whose nodes have each a network, a small disk and a clock of their own, and its targets."""
 import concurrent.futures
 import json
 import pathlib
@@ -11,12 +11,12 @@ from lib import settings
 from lib.certs import Authority
 from lib.client import NoAnswer
 from lib.cluster import Cluster
-from lib.moto import Moto
 from lib.node import Bao, Coffer
 from lib.process import BUG, wait_for
 from lib.watch import Watch
 
 from .network import OUTSIDE, Network
+from .targets import Aws, Postgres
 
 DISK_MB = 256
 BUILT = settings.TOP / "build"
@@ -45,7 +45,7 @@ class World:
         names = [f"node{number}" for number in range(1, size + 1)]
         self.network = Network(names, BUILT / "chaos" / "network")
         self.authority = Authority(folder)
-        self.moto = Moto(folder, self.network.addresses[OUTSIDE]) if server == "coffer" else None
+        self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if server == "coffer"}
         self.cluster = Cluster(folder, self.authority, 0, cls={"coffer": Coffer, "bao": DirectBao}[server])
         self.may_end, self.outsiders = {}, set()
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * size)
@@ -204,8 +204,10 @@ class World:
 
     def stop(self):
         """No more is expected of anything."""
-        for process in [node.process for node in self.cluster.nodes] + [self.moto.process if self.moto else None]:
-            if process is not None:
-                process.kill()
+        for node in self.cluster.nodes:
+            if node.process is not None:
+                node.process.kill()
+        for target in self.targets.values():
+            target.stop()
         self.network.stop()
         self.events.close()
