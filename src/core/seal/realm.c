@@ -60,10 +60,10 @@ int realm_put_record(struct request *req, const char *realm, const char *parent,
     return rc;
 }
 
-bool realm_is_known(struct request *req, const char *realm)
+bool realm_is_unknown(struct request *req, const char *realm)
 {
     const json_t *record;
-    return realm[0] != '\0' && realm_read_record(req, realm, &record) == OK && record != NULL;
+    return realm[0] != '\0' && realm_read_record(req, realm, &record) == OK && record == NULL;
 }
 
 int realm_parent(struct request *req, const char *realm, const char **ret_parent)

@@ -40,8 +40,8 @@ int realm_read_order(struct request *req, const char *text, const json_t *pgp_ke
 const char *realm_of(struct request *req);
 struct barrier *realm_barrier(struct request *req);
 
-/* Whether there is such a realm. */
-bool realm_is_known(struct request *req, const char *realm);
+/* Whether there is certainly no such realm. False for the root, and when the node was sealed and cannot tell. */
+bool realm_is_unknown(struct request *req, const char *realm);
 /* The realm in which the namespace that has this seal is registered. Of the arena; "" also when it is gone. */
 int realm_parent(struct request *req, const char *realm, const char **ret_parent) MUST_CHECK;
 

@@ -111,7 +111,7 @@ static int denied(struct request *req)
 static int load_record(struct request *req, const char *hash, json_t **ret_record)
 {
     int rc = txn_get_shared(req->txn, token_record_path(req, hash), ret_record);
-    if (rc == ERR_SEALED && !realm_is_known(req, namespace_realm(req, namespace_id_in(hash))))
+    if (rc == ERR_SEALED && realm_is_unknown(req, namespace_realm(req, namespace_id_in(hash))))
         rc = ERR_NOTFOUND;
     if (rc == OK)
         request_own(req, *ret_record);
