@@ -3,6 +3,7 @@
  * cors.c — sys/config/cors.
  */
 #include "core/request/cors.h"
+#include "core/request/settings.h"
 #include "sys/handlers.h"
 
 const struct field sys_cors_fields[] = {
@@ -25,6 +26,12 @@ int sys_cors_read(struct request *req)
 
 int sys_cors_write(struct request *req)
 {
+    json_t *stored;
+    int rc = cors_settings(req, &stored);
+    if (rc != OK)
+        return rc;
+    settings_keep(req, stored);
+    json_decref(stored);
     return cors_enable(req, field_json(req, "allowed_origins"), field_json(req, "allowed_headers"),
                        field_bool(req, "allow_credentials", false));
 }

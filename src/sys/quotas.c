@@ -15,6 +15,7 @@
 #include "core/request/quota_leases.h"
 #include "core/request/quota_storage.h"
 #include "core/request/request.h"
+#include "core/request/settings.h"
 #include "sys/handlers.h"
 
 #define RATE_MAX  1e9
@@ -80,13 +81,14 @@ int sys_quota_config_read(struct request *req)
     return rc;
 }
 
-/* What is not given is set back. */
 int sys_quota_config_write(struct request *req)
 {
-    json_t *record, *exempt = field_json(req, "rate_limit_exempt_paths");
+    json_t *record;
     int rc = load(req, &record);
     if (rc != OK)
         return rc;
+    settings_keep(req, json_object_get(record, "config"));
+    json_t *exempt = field_json(req, "rate_limit_exempt_paths");
     json_object_set_new(record, "config",
                         json_pack("{s:b, s:b, s:o}", "enable_rate_limit_audit_logging",
                                   field_bool(req, "enable_rate_limit_audit_logging", false),
@@ -125,6 +127,19 @@ static int read_rule(struct request *req, const char *type, json_t **ret_data)
     json_object_set_new(data, "type", json_string(type));
     *ret_data = data;
     return OK;
+}
+
+/*
+ * A write with both the path and the limit replaces the rule, since Terraform removes a role or a block_interval by
+ * leaving it out. Any other write keeps what it does not name.
+ */
+static int keep_rule(struct request *req, const char *type, const char *limit)
+{
+    json_t *record;
+    int rc = load(req, &record);
+    if (rc == OK && !(field_given(req, "path") && field_given(req, limit)))
+        settings_keep(req, json_object_get(json_object_get(record, type), capture(req, "name")));
+    return rc;
 }
 
 static int delete_rule(struct request *req, const char *type)
@@ -283,7 +298,9 @@ static int read_rate(struct request *req, json_t **ret_rate)
 int sys_quota_write(struct request *req)
 {
     json_t *rate = NULL;
-    int rc = read_rate(req, &rate);
+    int rc = keep_rule(req, RATE, "rate");
+    if (rc == OK)
+        rc = read_rate(req, &rate);
     if (rc != OK)
         return rc;
     int64_t interval = field_int(req, "interval", 0);
@@ -320,6 +337,9 @@ int sys_lease_quota_read(struct request *req)
 
 int sys_lease_quota_write(struct request *req)
 {
+    int rc = keep_rule(req, LEASES, "max_leases");
+    if (rc != OK)
+        return rc;
     int64_t max = field_int(req, "max_leases", 0);
     if (field_str(req, "role", "")[0] != '\0')
         return fail(req, ERR_INVALID, "a limit of leases for one role is not supported: leave out 'role'");
@@ -368,9 +388,12 @@ static int read_namespace(struct request *req, const char **ret_path)
 
 int sys_storage_quota_write(struct request *req)
 {
+    int rc = keep_rule(req, STORAGE, "max_bytes");
+    if (rc != OK)
+        return rc;
     int64_t max = field_int(req, "max_bytes", 0);
     const char *path = NULL;
-    int rc = max > 0 ? read_namespace(req, &path) : fail(req, ERR_INVALID, "'max_bytes' must be greater than 0");
+    rc = max > 0 ? read_namespace(req, &path) : fail(req, ERR_INVALID, "'max_bytes' must be greater than 0");
     return rc == OK ? store_rule(req, STORAGE, json_pack("{s:s, s:I}", "path", path, "max_bytes", (json_int_t)max))
                     : rc;
 }

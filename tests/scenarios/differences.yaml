@@ -1025,6 +1025,14 @@
   bao: '"failed to parse CRL: *"'
   in: [cert]
 
+# ---- Settings ----
+
+- why: A write keeps the settings that it leaves out; OpenBao resets them on these paths.
+  at: ["*allow_credentials", "*allowed_headers.1?", "data.bound_service_account_namespace_selector*", data.algorithm,
+       "data.jwt_supported_algs*", data.default_role, "warnings*"]
+  request: "GET *[?]kept"
+  in: [cors, jwt, kubernetes, mfa]
+
 # ---- mfa ----
 
 - why: A name that is taken, and a method that is in use, are the client's mistakes, not the server's.

@@ -101,7 +101,7 @@ def test_an_interval_that_is_over_lets_in_again(ready):
     assert time.monotonic() < until
 
 
-def test_the_configuration_names_what_is_exempt_and_is_replaced_as_a_whole(ready):
+def test_the_configuration_names_what_is_exempt_until_the_list_is_cleared(ready):
     data = ready.root.read("sys/quotas/config").ok(200).data
     assert data["enable_rate_limit_response_headers"] is False and "sys/health" in data["rate_limit_exempt_paths"]
     limit(ready.root, "all", rate=1000000, interval=LONG).ok(204)
@@ -112,7 +112,7 @@ def test_the_configuration_names_what_is_exempt_and_is_replaced_as_a_whole(ready
         "rate_limit_exempt_paths": ["kv/a"]}
     for _ in range(3):
         ready.root.read("kv/a").ok(200)
-    ready.root.write("sys/quotas/config").ok(204)
+    ready.root.write("sys/quotas/config", rate_limit_exempt_paths=[]).ok(204)
     assert ready.root.read("sys/quotas/config").ok(200).data["rate_limit_exempt_paths"] == []
     ready.root.read("kv/a").ok(200)
     ready.root.read("kv/a").refused(429)

@@ -7,6 +7,7 @@
 #include "aws/partition.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
+#include "core/request/settings.h"
 
 const struct field aws_auth_client_fields[] = {
     {"access_key", FIELD_LINE, "The ID of the access key that IAM users and roles are looked up with."},
@@ -112,6 +113,9 @@ static const char *sts_path(struct request *req, const char *account)
 
 int aws_auth_sts_write(struct request *req)
 {
+    int rc = settings_keep_record(req, sts_path(req, capture(req, "account_id")));
+    if (rc != OK)
+        return rc;
     const char *role = field_str(req, "sts_role", ""), *external_id = field_str(req, "external_id", "");
     if (role[0] == '\0')
         return fail(req, ERR_INVALID, "sts role cannot be empty");

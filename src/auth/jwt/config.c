@@ -7,6 +7,7 @@
 #include "crypto/jwt.h"
 #include "crypto/x509_text.h"
 #include "core/request/carried.h"
+#include "core/request/settings.h"
 
 /* What is kept as it was given, and shown again. The secret is not. */
 static const struct {
@@ -29,8 +30,50 @@ static json_t *empty(int kind)
     return kind == LIST ? json_array() : kind == MAP ? json_object() : json_string("");
 }
 
-/* All of it is written anew each time; only namespace_in_state stays as it was. */
-static json_t *take_parts(struct request *req, const json_t *before)
+/* The sources of keys, of which a configuration has exactly one, and the settings that belong to each. */
+static const char *const sources[][5] = {
+    {"oidc_discovery_url", "oidc_discovery_ca_pem", "oidc_client_id", "oidc_client_secret"},
+    {"jwks_url", "jwks_ca_pem"},
+    {"jwt_validation_pubkeys"},
+    {"jwks_pairs"},
+};
+
+#define N_SOURCES (sizeof sources / sizeof sources[0])
+
+static bool is_set(const struct request *req, const char *name)
+{
+    return json_string_length(field_json(req, name)) > 0 || json_array_size(field_json(req, name)) > 0;
+}
+
+/* A new source of keys takes the place of the stored one. */
+static void drop_other_sources(const struct request *req, json_t *stored)
+{
+    bool has_source = false;
+    for (size_t i = 0; i < N_SOURCES; i++)
+        has_source |= is_set(req, sources[i][0]);
+    for (size_t i = 0; has_source && i < N_SOURCES; i++)
+        for (const char *const *name = sources[i]; !is_set(req, sources[i][0]) && *name != NULL; name++)
+            json_object_del(stored, *name);
+}
+
+/* The client's secret is never sent to another provider: whoever changes the address may not know it. */
+static int keep_stored(struct request *req, json_t *stored)
+{
+    drop_other_sources(req, stored);
+    if (field_given(req, "oidc_client_id") && !is_set(req, "oidc_client_id"))
+        json_object_del(stored, "oidc_client_secret");
+    bool keeps_secret =
+        !field_given(req, "oidc_client_secret") && json_str(stored, "oidc_client_secret", "")[0] != '\0';
+    if (keeps_secret && is_set(req, "oidc_discovery_url") &&
+        strcmp(field_str(req, "oidc_discovery_url", ""), json_str(stored, "oidc_discovery_url", "")) != 0)
+        return fail(req, ERR_INVALID,
+                    "both 'oidc_client_id' and 'oidc_client_secret' must be set for OIDC: the stored secret is not "
+                    "sent to another 'oidc_discovery_url'");
+    settings_keep(req, stored);
+    return OK;
+}
+
+static json_t *take_parts(struct request *req)
 {
     json_t *config = json_object();
     for (size_t i = 0; i < N_PARTS; i++) {
@@ -39,9 +82,7 @@ static json_t *take_parts(struct request *req, const json_t *before)
     }
     char *role = arena_lower(&req->arena, field_str(req, "default_role", ""));
     json_object_set_new(config, "default_role", json_string(role));
-    json_object_set_new(
-        config, "namespace_in_state",
-        json_boolean(field_bool(req, "namespace_in_state", json_flag(before, "namespace_in_state", true))));
+    json_object_set_new(config, "namespace_in_state", json_boolean(field_bool(req, "namespace_in_state", true)));
     request_own(req, config);
     return config;
 }
@@ -192,9 +233,11 @@ int jwt_config_write(struct request *req)
 {
     json_t *before = NULL;
     int rc = load(req, &before);
+    if (rc == OK)
+        rc = keep_stored(req, before);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
-    json_t *config = take_parts(req, before);
+    json_t *config = take_parts(req);
     rc = jwt_pairs_take(req, config);
     if (rc == OK)
         rc = check_response(req, config);

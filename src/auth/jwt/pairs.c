@@ -25,6 +25,8 @@ static int take_one(struct request *req, const json_t *given, json_t *pairs)
 static json_t *read_list(json_t *given)
 {
     json_t *list = NULL;
+    if (json_is_string(given) && json_string_length(given) == 0)
+        return json_array();
     if (json_is_string(given) &&
         json_parse(json_string_value(given), json_string_length(given), &list, &(struct err){0}) != OK)
         return NULL;

@@ -40,13 +40,18 @@ int jwt_role_load(struct request *req, const char *name, json_t **ret_role)
 
 /* ---- Checking ---- */
 
-/* These three are as each request says, or as usual: not as they were. */
+/* As given, or else as stored; the default if that is empty. */
+static const char *kind_of(struct request *req, const json_t *role, const char *name, const char *fallback)
+{
+    const char *kind = field_str(req, name, json_str(role, name, ""));
+    return kind[0] != '\0' ? arena_strdup(&req->arena, kind) : fallback;
+}
+
 static int take_kinds(struct request *req, json_t *role)
 {
-    const char *type = field_str(req, "role_type", ""), *match = field_str(req, "bound_claims_type", "string");
-    const char *callback = field_str(req, "callback_mode", "client");
-    if (type[0] == '\0')
-        type = "oidc";
+    const char *type = kind_of(req, role, "role_type", "oidc");
+    const char *match = kind_of(req, role, "bound_claims_type", "string");
+    const char *callback = kind_of(req, role, "callback_mode", "client");
     if (strcmp(type, "jwt") != 0 && strcmp(type, "oidc") != 0)
         return fail(req, ERR_INVALID, "invalid 'role_type': %.64s", type);
     if (strcmp(match, "string") != 0 && strcmp(match, "glob") != 0)

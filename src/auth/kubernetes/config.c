@@ -6,6 +6,7 @@
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/file.h"
 #include "base/json.h"
+#include "core/request/settings.h"
 #include "crypto/jwt.h"
 #include "crypto/x509_text.h"
 
@@ -38,8 +39,7 @@ static int check_authority(struct request *req, const char *pem)
     return OK;
 }
 
-/* Written anew as a whole each time. */
-int kubernetes_config_write(struct request *req)
+static int store(struct request *req)
 {
     json_t *pems = field_json(req, "pem_keys");
     const char *ca_pem = field_str(req, "kubernetes_ca_cert", "");
@@ -59,6 +59,16 @@ int kubernetes_config_write(struct request *req)
     if (rc == OK)
         rc = check_authority(req, ca_pem);
     return rc == OK ? mount_put(req, "config", config) : rc;
+}
+
+/*
+ * A write with the host replaces everything: the reviewer's token must not be sent to another cluster, and Terraform
+ * removes a setting by leaving it out.
+ */
+int kubernetes_config_write(struct request *req)
+{
+    int rc = field_given(req, "kubernetes_host") ? OK : settings_keep_record(req, "config");
+    return rc == OK ? store(req) : rc;
 }
 
 /* ERR_NOTFOUND without a sentence. */

@@ -4,6 +4,7 @@
 
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/json.h"
+#include "core/request/settings.h"
 #include "core/token/token_params.h"
 #include "core/token/ttl.h"
 
@@ -52,6 +53,17 @@ static int check(struct request *req, const json_t *role)
     return OK;
 }
 
+/* The list and the selector are one bound. If a new list left the selector in place, it would not narrow the role. */
+static void keep_selector(struct request *req, const json_t *role)
+{
+    const char *name = "bound_service_account_namespace_selector";
+    if (field_given(req, lists[1]))
+        return;
+    json_t *kept = json_pack("{s:O*}", name, json_object_get(role, name));
+    settings_keep(req, kept);
+    json_decref(kept);
+}
+
 int kubernetes_role_write(struct request *req)
 {
     const char *name = capture(req, "name");
@@ -64,6 +76,7 @@ int kubernetes_role_write(struct request *req)
         role = json_pack("{s:s, s:s}", "audience", "", "alias_name_source", "serviceaccount_uid");
         request_own(req, role);
     }
+    keep_selector(req, role);
     rc = token_params_take(req, role, token_old_names);
     if (rc == OK)
         rc = ttl_check_period(req, json_int(role, "token_period", 0));

@@ -69,7 +69,6 @@ static json_t *read_selector(const char *text)
     return NULL;
 }
 
-/* As elsewhere, a role that is written without one has none then. */
 int namespace_selector_take(struct request *req, json_t *role)
 {
     const char *text = field_str(req, SELECTOR, "");

@@ -83,6 +83,24 @@ int cors_read(struct request *req, json_t **ret_config)
     return OK;
 }
 
+static bool is_usual(const char *header)
+{
+    for (size_t i = 0; i < sizeof usual_headers / sizeof usual_headers[0]; i++)
+        if (strcmp(header, usual_headers[i]) == 0)
+            return true;
+    return false;
+}
+
+int cors_settings(struct request *req, json_t **ret_settings)
+{
+    int rc = cors_read(req, ret_settings);
+    json_t *headers = rc == OK ? json_list_at(*ret_settings, "allowed_headers") : NULL;
+    for (size_t i = json_array_size(headers); i-- > 0;)
+        if (is_usual(json_string_value(json_array_get(headers, i))))
+            json_array_remove(headers, i);
+    return rc;
+}
+
 /* They stand in headers of answers. */
 static int check_names(struct request *req, const char *what, const json_t *names)
 {

@@ -25,6 +25,8 @@ void cors_judge(struct core *core, const char *origin, struct arena *arena, stru
 
 /* What is set: {"enabled", "allowed_origins", …}; a new reference. */
 int cors_read(struct request *req, json_t **ret_config) MUST_CHECK;
+/* The same as it was written, without the headers that are always allowed. */
+int cors_settings(struct request *req, json_t **ret_settings) MUST_CHECK;
 /* ERR_INVALID, said. headers: besides those that clients send anyway; or NULL. */
 int cors_enable(struct request *req, const json_t *origins, const json_t *headers, bool allows_credentials) MUST_CHECK;
 int cors_disable(struct request *req) MUST_CHECK;

@@ -5,6 +5,7 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/lease/lease.h"
+#include "core/request/settings.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
 
@@ -167,6 +168,9 @@ int aws_config_root_write(struct request *req)
 
 int aws_config_lease_write(struct request *req)
 {
+    int rc = settings_keep_record(req, "config/lease");
+    if (rc != OK)
+        return rc;
     int64_t lease = field_int(req, "lease", 0), most = field_int(req, "lease_max", 0);
     if (!field_given(req, "lease"))
         return fail(req, ERR_INVALID, "'lease' is a required parameter");

@@ -70,8 +70,9 @@ static bool is_as_asked(const json_t *alias, const char *accessor, const char *n
 /* alias: NULL for a new one. */
 static int write_alias(struct request *req, json_t *alias)
 {
-    const char *name = field_str(req, "name", ""), *accessor = field_str(req, "mount_accessor", ""),
-               *wanted = field_str(req, "canonical_id", "");
+    const char *name = arena_strdup(&req->arena, field_str(req, "name", json_str(alias, "name", "")));
+    const char *accessor = arena_strdup(&req->arena, field_str(req, "mount_accessor", json_str(alias, "accessor", "")));
+    const char *wanted = field_str(req, "canonical_id", "");
     json_t *group;
     if (name[0] == '\0')
         return fail(req, ERR_INVALID, "missing alias name");

@@ -113,14 +113,14 @@ int mfa_enforcement_write(struct request *req)
 {
     const char *name = capture(req, "name");
     const json_t *all;
-    bool is_for_somebody = false;
     int rc = mfa_all(req, MFA_ENFORCEMENTS, &all);
     if (rc != OK)
         return rc;
     const json_t *before = json_object_get(all, name);
     json_t *enforcement = before != NULL ? json_copy((json_t *)before) : new_enforcement(name);
     request_own(req, enforcement);
-    if (!field_given(req, "mfa_method_ids"))
+    bool is_for_somebody = before != NULL;
+    if (before == NULL && !field_given(req, "mfa_method_ids"))
         return fail(req, ERR_INVALID, "missing method ids");
     for (size_t i = 0; rc == OK && i < N_LISTS; i++) {
         if (!field_given(req, lists[i].name))

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "core/request/settings.h"
 #include "core/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
 
@@ -62,10 +63,10 @@ static const char *find_named(const json_t *all, const char *name)
     return NULL;
 }
 
-/* What is not given is as usual again, but for the name. */
 static json_t *read_method(struct request *req, const json_t *before, const char *id)
 {
     json_t *method = json_read(usual, sizeof usual - 1);
+    settings_keep(req, before);
     fields_into(req, method);
     json_object_set_new(method, "id", json_string(id));
     json_object_set_new(method, "name", json_string(field_str(req, "method_name", json_str(before, "name", ""))));

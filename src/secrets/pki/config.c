@@ -162,15 +162,17 @@ int pki_config_issuers_read(struct request *req)
 /* Also root/replace, by which the one that is called "next" takes over. */
 int pki_config_issuers_write(struct request *req)
 {
-    const char *ref = field_str(req, "default", strcmp(req->mount_relative, "root/replace") == 0 ? "next" : "");
     json_t *issuer, *config;
+    int rc = item_config(req, &issuer_items, &config);
+    if (rc != OK)
+        return rc;
+    bool is_replacing = strcmp(req->mount_relative, "root/replace") == 0;
+    const char *ref = field_str(req, "default", is_replacing ? "next" : json_str(config, "default", ""));
     if (ref[0] == '\0' || strcmp(ref, "default") == 0)
         return fail(req, ERR_INVALID, "Invalid issuer specification; must be non-empty and can't be 'default'.");
-    int rc = item_find(req, &issuer_items, ref, &issuer);
+    rc = item_find(req, &issuer_items, ref, &issuer);
     if (rc == ERR_INVALID)
         return err_wrap(&req->err, "Error resolving issuer reference");
-    if (rc == OK)
-        rc = item_config(req, &issuer_items, &config);
     if (rc != OK)
         return rc;
     json_object_set(config, "default", json_object_get(issuer, "id"));

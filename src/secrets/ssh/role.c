@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "core/request/field.h"
+#include "core/request/settings.h"
 #include "secrets/ssh/ssh_private.h"
 #include "storage/txn/names.h"
 
@@ -47,7 +48,7 @@ json_t *ssh_names(struct request *req, const char *text)
 
 /* ---- Requests ---- */
 
-int ssh_role_write(struct request *req)
+static int store(struct request *req)
 {
     const char *type = arena_lower(&req->arena, field_str(req, "key_type", ""));
     bool is_otp = strcmp(type, "otp") == 0;
@@ -63,6 +64,13 @@ int ssh_role_write(struct request *req)
     json_object_set_new(role, "key_type", json_string(type));
     int rc = is_otp ? ssh_role_check_otp(req, role) : ssh_role_check_ca(req, role);
     return rc == OK ? mount_put(req, path_of(req, capture(req, "role")), role) : rc;
+}
+
+/* A write with key_type replaces the role: Terraform takes a permission away by leaving it out. */
+int ssh_role_write(struct request *req)
+{
+    int rc = field_given(req, "key_type") ? OK : settings_keep_record(req, path_of(req, capture(req, "role")));
+    return rc == OK ? store(req) : rc;
 }
 
 int ssh_role_read(struct request *req)

@@ -8,7 +8,8 @@ static const struct route routes[] = {
     /* Who may. */
     {"roles/", OP_LIST, ssh_role_list, 0, "List the roles.", list_fields, NULL},
     {"roles/@role", OP_READ, ssh_role_read, 0, "Read a role.", NULL, NULL},
-    {"roles/@role", OP_UPDATE, ssh_role_write, 0, "Create or replace a role.", ssh_role_fields, NULL},
+    {"roles/@role", OP_UPDATE, ssh_role_write, 0, "Create or replace a role; without key_type, change it.",
+     ssh_role_fields, NULL},
     {"roles/@role", OP_DELETE, ssh_role_delete, 0,
      "Delete a role; certificates and passwords already created with it stay valid.", NULL, NULL},
 
