@@ -15,6 +15,7 @@
 #include "api/outcome.h"
 #include "api/probe.h"
 #include "api/redirect.h"
+#include "api/second_stop.h"
 #include "api/ui.h"
 #include "api/upload.h"
 #include "base/buf.h"
@@ -48,20 +49,6 @@ struct front {
 
 /* ---- Answering ---- */
 
-/* A standby that its own redirects lead back to: better an error that says so than a client going round. */
-static int send_loop(struct request *req, struct http_call *call)
-{
-    const char *text = arena_printf(
-        &req->arena,
-        "this node is a standby, and the address that it knows of the active node, %.*s, leads back to it; set "
-        "api_addr on every node to an address of that node alone, or have the load balancer send requests only to "
-        "the node that answers 200 at /v1/sys/health",
-        (int)(strstr(req->redirect, "/v1/") - req->redirect), req->redirect);
-    struct refusal refusal = {.status = 503, .text = text};
-    call_refuse(call, &refusal);
-    return refusal.status;
-}
-
 /* What is too large for memory is not passed on; and some clients want to go themselves. */
 static bool may_forward(const struct http_call *call)
 {
@@ -69,34 +56,65 @@ static bool may_forward(const struct http_call *call)
     return (header == NULL || header[0] == '\0') && call->body_file.fd < 0;
 }
 
-/* All nodes have the load balancer's address for their own: a redirect may end here again. */
-static bool leads_back(struct gateway *gateway, const struct request *req, const struct http_call *call)
+static bool is_unix(const struct gateway *gateway, const struct http_call *call)
 {
-    if (req->redirect == NULL || !redirect_is_loop(call->host, req->redirect))
-        return false;
-    if (!atomic_exchange(&gateway->has_told_shared, true))
-        log_warn("api", "requests are forwarded to the active node, because its api_addr also leads to this node. Give "
-                        "each node an api_addr of its own, or set request_forwarding = true");
-    return true;
+    return gateway->config->listeners[call->listener].is_unix;
+}
+
+/* location: where the call would be redirected to, or NULL. */
+static enum second_stop find_stop(const struct gateway *gateway, const struct http_call *call, const char *location)
+{
+    if (location == NULL)
+        return SECOND_STOP_NO;
+    return second_stop_find(gateway->core, is_unix(gateway, call), call->host, location);
 }
 
 /*
- * Standard clients follow no redirect where snapshots are saved and restored, so that is always passed on; elsewhere
- * standbys redirect, if they are not told to forward, and their redirects lead somewhere else.
+ * Standard clients follow no redirect where snapshots are saved and restored, and none from a unix socket. Other
+ * requests are redirected, unless the node is told to forward or may be their second stop.
  */
-static bool should_forward(const struct request *req, const struct front *front)
+static bool should_forward(const struct request *req, const struct front *front, enum second_stop stop)
 {
-    struct gateway *gateway = front->gateway;
+    const struct gateway *gateway = front->gateway;
     if (!request_was_untouched(req) || req->rc == ERR_SEALED || !may_forward(front->call))
         return false;
-    return gateway->config->request_forwarding || call_has_raw_body(req->path) || leads_back(gateway, req, front->call);
+    return gateway->config->request_forwarding || call_has_raw_body(req->path) || is_unix(gateway, front->call) ||
+           stop != SECOND_STOP_NO;
+}
+
+static void warn_of_shared_address(struct gateway *gateway)
+{
+    if (!gateway->config->request_forwarding && !atomic_exchange(&gateway->has_told_shared, true))
+        log_warn("api", "requests are forwarded to the active node, because its api_addr also leads to other nodes. "
+                        "Give each node an api_addr of its own, or set request_forwarding = true");
+}
+
+/* Why a request gets neither a redirect nor the active node's response; owned by the arena. */
+static const char *explain_stop(struct request *req, enum second_stop stop)
+{
+    int len = (int)(strstr(req->redirect, "/v1/") - req->redirect);
+    if (stop != SECOND_STOP_SHARED_ADDRESS)
+        return arena_printf(&req->arena,
+                            "node is not active, and a redirect might be lost: send this request to the active node, "
+                            "%.*s, or send it without X-Vault-No-Request-Forwarding",
+                            len, req->redirect);
+    return arena_printf(
+        &req->arena,
+        "this node is a standby, and the address that it knows of the active node, %.*s, leads back to it; set "
+        "api_addr on every node to an address of that node alone, or have the load balancer send requests only to "
+        "the node that answers 200 at /v1/sys/health",
+        len, req->redirect);
 }
 
 /* Returns the status. */
-static int send_outcome(struct request *req, struct http_call *call)
+static int send_outcome(struct request *req, struct http_call *call, enum second_stop stop)
 {
-    if (req->redirect != NULL && redirect_is_loop(call->host, req->redirect))
-        return send_loop(req, call);
+    if (stop != SECOND_STOP_NO && request_was_untouched(req)) {
+        call_refuse(call, &(struct refusal){.status = 503, .text = explain_stop(req, stop)});
+        return 503;
+    }
+    if (stop != SECOND_STOP_NO)
+        req->redirect = NULL; /* its own error, a 503, says whether it may have taken effect */
     struct http_reply reply = outcome_of(req);
     http_reply(call, &reply);
     if (reply.file != NULL)
@@ -110,10 +128,13 @@ static void on_done(struct request *req)
     struct front *front = req->front;
     if (req->token != NULL && req->inline_login == NULL)
         http_call_is_known(front->call, request_tenant(req));
-    if (should_forward(req, front)) {
+    enum second_stop stop = find_stop(front->gateway, front->call, req->redirect);
+    if (should_forward(req, front, stop)) {
+        if (stop == SECOND_STOP_SHARED_ADDRESS)
+            warn_of_shared_address(front->gateway);
         forward_call(front->gateway->forward, front->call, req->opened);
     } else {
-        int status = send_outcome(req, front->call);
+        int status = send_outcome(req, front->call, stop);
         metrics_count_response(core_metrics(req->core), status, req->arrived_us);
     }
     request_free(req);
@@ -136,13 +157,29 @@ static json_t *header_values(const struct request *req, const char *name)
     return call_header_values(((const struct front *)req->front)->call, name);
 }
 
+/*
+ * An upload cannot be forwarded. So that a restore works just after a restart, a former leader still redirects one
+ * that names this very node in Host: the Go client would name its first stop there.
+ */
+static bool may_redirect_upload(const struct gateway *gateway, const struct http_call *head, const char *location)
+{
+    enum second_stop stop = find_stop(gateway, head, location);
+    return stop == SECOND_STOP_NO ||
+           (stop == SECOND_STOP_FORMER_LEADER && redirect_is_loop(head->host, core_options(gateway->core)->api_addr));
+}
+
 /* Both for whom they are asked, as on_call() does. */
 static int may_upload(void *ctx, struct http_call *head, size_t size, struct arena *arena, const char **ret_location)
 {
     const struct gateway *gateway = ctx;
     struct refusal refusal;
     int rc = forwarded_for(&gateway->forwarded_for[head->listener], head, arena, &refusal);
-    return rc == OK ? upload_ask(gateway->core, head, size, arena, ret_location) : refusal.status;
+    const char *location = NULL;
+    int status = rc == OK ? upload_ask(gateway->core, head, size, arena, &location) : refusal.status;
+    if (status == 307 && !may_redirect_upload(gateway, head, location))
+        return 503;
+    *ret_location = location;
+    return status;
 }
 
 static int may_be_large(void *ctx, struct http_call *head, struct arena *arena)

@@ -31,13 +31,27 @@ static bool same(const char *a, size_t a_len, const char *b, size_t b_len)
     return a_len == b_len && strncasecmp(a, b, a_len) == 0;
 }
 
+static bool same_authority(struct authority a, struct authority b)
+{
+    return same(a.host, a.host_len, b.host, b.host_len) && same(a.port, a.port_len, b.port, b.port_len);
+}
+
+static const char *usual_port(const char *url)
+{
+    return strncasecmp(url, "http://", 7) == 0 ? "80" : "443";
+}
+
 bool redirect_is_loop(const char *host, const char *location)
 {
-    const char *rest = strstr(location, "://");
-    if (host == NULL || rest == NULL)
+    const char *rest = strstr(location, "://"), *port = usual_port(location);
+    return host != NULL && rest != NULL && same_authority(parse_authority(host, port), parse_authority(rest + 3, port));
+}
+
+bool redirect_same_server(const char *url, const char *other)
+{
+    const char *rest = strstr(url, "://"), *other_rest = strstr(other, "://");
+    if (rest == NULL || other_rest == NULL)
         return false;
-    const char *usual_port = strncasecmp(location, "http://", 7) == 0 ? "80" : "443";
-    struct authority asked = parse_authority(host, usual_port), sent = parse_authority(rest + 3, usual_port);
-    return same(asked.host, asked.host_len, sent.host, sent.host_len) &&
-           same(asked.port, asked.port_len, sent.port, sent.port_len);
+    return same_authority(parse_authority(rest + 3, usual_port(url)),
+                          parse_authority(other_rest + 3, usual_port(other)));
 }

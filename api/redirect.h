@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * redirect.h — whether a redirect would go round in circles.
- *
- * Nothing that we could put into a redirect comes back with every client: command lines and SDKs keep no cookies, and
- * a parameter more would break whoever signs or matches the path. But each sends, in Host, where it believes to be. If
- * that is the address that a redirect would name, the address leads to this standby and not to the active node, and
- * following it again would end here again.
+ * redirect.h — compares the addresses in Host headers and URLs. A port that is not named is the scheme's.
  */
 #ifndef COFFER_API_REDIRECT_H
 #define COFFER_API_REDIRECT_H
 
 #include <stdbool.h>
 
-/* host: as the client sent it, or NULL; location: an absolute URL. A port that is not named is the scheme's. */
+/* Whether the client has asked for this very server already. host: as it was sent, or NULL; location: an absolute URL.
+ */
 bool redirect_is_loop(const char *host, const char *location);
+/* Whether two absolute URLs have the same host and port. False if one is not a URL, such as "". */
+bool redirect_same_server(const char *url, const char *other);
 
 #endif

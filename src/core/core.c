@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "core/cluster/leadership.h"
 #include "core/core_private.h"
 #include "core/data_dir.h"
 #include "core/mount/mount_cache.h"
@@ -284,6 +285,8 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
         rc = file_make_dir(state, 0700, err);
     if (rc == OK)
         rc = store_open(state, &core->store, err);
+    if (rc == OK)
+        leadership_note_start(core);
     if (rc == OK)
         rc = open_cluster(core, err);
     if (rc == OK)

@@ -50,9 +50,10 @@ struct core {
 
     atomic_uint_least64_t epoch; /* in which this node is active; 0: it is not */
     atomic_int_least64_t active_since_ns;
-    atomic_bool hands_over; /* its leadership: requests that come now are turned away */
-    atomic_int n_taken_on;  /* requests that began in the epoch and are not answered yet */
-    atomic_int draining;    /* enum core_drain */
+    atomic_int_least64_t led_recently_until_ms; /* steady clock; cluster/leadership.h */
+    atomic_bool hands_over;                     /* its leadership: requests that come now are turned away */
+    atomic_int n_taken_on;                      /* requests that began in the epoch and are not answered yet */
+    atomic_int draining;                        /* enum core_drain */
     atomic_bool is_initialized;
     atomic_bool is_joining;                 /* joining != NULL */
     atomic_int_least64_t hindered_until_ms; /* steady clock; no audit device took an entry: 0: all is well */

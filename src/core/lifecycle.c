@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/cluster/autopilot.h"
+#include "core/cluster/leadership.h"
 #include "core/core_private.h"
 #include "core/mount/mount_cache.h"
 #include "core/namespace/namespace_admin.h"
@@ -46,6 +47,7 @@ void core_wake_expiry(struct core *core)
 void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
 {
     struct core *core = ctx;
+    leadership_note(core, status);
     pthread_mutex_lock(&core->mutex);
     core->status = *status;
     pthread_cond_broadcast(&core->changed);

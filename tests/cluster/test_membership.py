@@ -252,8 +252,8 @@ def test_addresses_may_be_names_and_ipv6(nodes):
         leader = cluster.wait_leader()
         cluster.step_down_to(heir)
         assert cluster.wait_leader(other_than=leader) is heir
-        sent_on = cluster.nodes[0].client(cluster.root_token).read("kv/a")
-        assert sent_on.status == 307 and sent_on.headers["Location"] == f"{heir.address}/v1/kv/a"
+        assert cluster.nodes[0].client().read("sys/leader").json["leader_address"] == heir.address
+        cluster.nodes[0].root.read("sys/mounts").ok(200)  # it has led, so it forwards to the heir's cluster address
         heir.client(cluster.root_token).write("kv/a", x="1").ok(204)
 
 
@@ -270,7 +270,7 @@ def test_a_node_may_come_back_at_another_address(cluster):
     leader = cluster.wait_leader()
     cluster.step_down_to(moved)
     assert cluster.wait_leader(other_than=leader) is moved
-    assert leader.client().read("sys/mounts").headers["Location"].startswith(moved.address)
+    assert leader.client().read("sys/leader").json["leader_address"] == moved.address
 
 
 def test_a_leader_that_has_moved_puts_its_own_address_into_the_list(nodes):

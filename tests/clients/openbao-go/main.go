@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // An operator's day with github.com/openbao/openbao/api/v2; or, with the argument "watch", a program that keeps its token
-// alive. BAO_ADDR, BAO_CACERT and BAO_TOKEN (root) say where; the first thing that is not as it should be ends it with
+// alive; or, with "ledger", writers (ledger.go). BAO_ADDR, BAO_CACERT and BAO_TOKEN (root) say where; the first thing that is not as it should be ends it with
 // status 1.
 package main
 
@@ -149,6 +149,10 @@ func main() {
 	check("making a client", err)
 	if len(os.Args) > 1 && os.Args[1] == "watch" {
 		watch(root)
+	}
+	if len(os.Args) > 1 && os.Args[1] == "ledger" {
+		keepLedger(root, os.Args[2], os.Args[3:])
+		return
 	}
 	lookAround(ctx, root)
 	rotate(ctx, root)

@@ -14,6 +14,7 @@
 #include "api/cors.h"
 #include "api/forward.h"
 #include "api/gateway.h"
+#include "api/second_stop.h"
 #include "api/ui.h"
 #include "base/json.h"
 #include "base/pool.h"
@@ -67,6 +68,12 @@ const struct core_options *core_options(const struct core *core)
 bool request_was_untouched(const struct request *req)
 {
     return req->rc == ERR_STANDBY || req->rc == ERR_SEALED;
+}
+
+enum second_stop second_stop_find(struct core *core, bool is_unix, const char *host, const char *location)
+{
+    (void)core, (void)is_unix, (void)host;
+    return strstr(location, "?second") != NULL ? SECOND_STOP_FORMER_LEADER : SECOND_STOP_NO;
 }
 
 /* ---- Forwarding: answers what it is given ---- */
@@ -249,6 +256,10 @@ static void forwarding(void **state)
                   "forwarded /v1/sys/storage/raft/snapshot");
     assert_answer("POST /v1/sys/storage/raft/snapshot-force?x HTTP/1.1\r\n" END "Content-Length: 2\r\n\r\n{}", "200 OK",
                   "forwarded /v1/sys/storage/raft/snapshot-force");
+    client_ask(PORT, "GET /v1/untouched/a?second HTTP/1.1\r\n" END "X-Vault-No-Request-Forwarding: 1\r\n\r\n", out,
+               sizeof out);
+    assert_non_null(strstr(out, "503 Service Unavailable"));
+    assert_null(strstr(out, "Location"));
     /* May have been done, or is of this node itself. */
     assert_answer("GET /v1/standby/a?x HTTP/1.1\r\n" END "\r\n", "307 Temporary Redirect", "");
     client_ask(PORT, "GET /v1/sealed/a HTTP/1.1\r\n" END "\r\n", out, sizeof out);
