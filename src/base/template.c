@@ -23,6 +23,7 @@
 struct parser {
     const char *start, *at, *end;
     const struct template_field *fields;
+    template_mask *mask; /* or NULL */
     struct arena *arena;
     struct err *err;
     int depth;
@@ -148,6 +149,8 @@ static int call(struct parser *parser, const struct template_func *func, const s
     if (n < func->args_min || n > func->args_max)
         return complain(parser, "a function was given too few or too many values");
     int rc = func->call(parser->arena, args, n, ret, parser->err);
+    if (rc == OK && parser->mask != NULL)
+        parser->mask(parser->arena, func->name, n > 0 ? args[n - 1].text : "", ret);
     if (rc == OK && strlen(ret->text) > TEMPLATE_VALUE_MAX)
         rc = complain(parser, "a value is too long");
     return rc;
@@ -348,13 +351,18 @@ static int parse_nodes(struct parser *parser, struct buf *out, enum stop *ret_st
     return OK;
 }
 
-int template_render(const char *text, const struct template_field *fields, struct arena *arena, const char **ret_text,
-                    struct err *err)
+int template_render_masked(const char *text, const struct template_field *fields, template_mask *mask,
+                           struct arena *arena, const char **ret_text, struct err *err)
 {
     struct buf out = BUF_INIT;
     enum stop stop;
-    struct parser parser = {
-        .start = text, .at = text, .end = text + strlen(text), .fields = fields, .arena = arena, .err = err};
+    struct parser parser = {.start = text,
+                            .at = text,
+                            .end = text + strlen(text),
+                            .fields = fields,
+                            .mask = mask,
+                            .arena = arena,
+                            .err = err};
     if (strlen(text) > TEMPLATE_TEXT_MAX)
         return err_set(err, ERR_INVALID, "template: longer than %d characters", TEMPLATE_TEXT_MAX);
     int rc = parse_nodes(&parser, &out, &stop);
@@ -368,11 +376,22 @@ int template_render(const char *text, const struct template_field *fields, struc
     return rc;
 }
 
+int template_render(const char *text, const struct template_field *fields, struct arena *arena, const char **ret_text,
+                    struct err *err)
+{
+    return template_render_masked(text, fields, NULL, arena, ret_text, err);
+}
+
+bool template_allows(char character)
+{
+    return isalnum((unsigned char)character) || (character != '\0' && strchr("+=,.@_-", character) != NULL);
+}
+
 const char *template_clean_name(struct arena *arena, const char *text)
 {
     char *name = arena_strdup(arena, text);
     for (char *at = name; *at != '\0'; at++) {
-        if (!isalnum((unsigned char)*at) && strchr("+=,.@_-", *at) == NULL)
+        if (!template_allows(*at))
             *at = '_';
     }
     return name;

@@ -30,4 +30,13 @@ struct template_func {
 /* NULL when there is no such function. */
 const struct template_func *template_func_find(const char *name, size_t len);
 
+/* Whether a name may have this character. */
+bool template_allows(char character);
+
+/* May change the result of a function. argument: its last one, or "". */
+typedef void template_mask(struct arena *arena, const char *function, const char *argument, struct value *result);
+/* template_render(), which calls mask (may be NULL) after each function. */
+int template_render_masked(const char *text, const struct template_field *fields, template_mask *mask,
+                           struct arena *arena, const char **ret_text, struct err *err) MUST_CHECK;
+
 #endif

@@ -7,6 +7,6 @@ coffer_layer(coffer_cli
             output/output.c command/pgp_keys.c command/plugin.c command/policy.c program.c prompt.c command/raft.c command/rekey.c command/second_factor.c
             client/request.c command/seal_status.c output/secret_reply.c command/snapshot.c command/send_file.c command/ssh.c output/text.c
             output/text_json.c output/text_table.c output/text_yaml.c command/token.c command/transit.c client/token_helper.c
-            client/failover.c command/lease_list.c command/lease_watch.c output/progress.c
+            client/failover.c command/lease_list.c command/lease_orphans.c command/lease_watch.c output/progress.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

@@ -20,7 +20,7 @@ coffer_layer(coffer_core SOURCES
     policy/policy.c policy/policy_acl.c policy/policy_match.c policy/policy_decide.c policy/policy_describe.c
     policy/policy_record.c policy/policy_store.c policy/policy_rights.c policy/password.c policy/password_store.c identity/holder.c identity/member.c identity/registry.c identity/template.c
     lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_revoke.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_wish.c
-    lease/lease_list.c
+    lease/lease_list.c lease/orphans.c lease/orphans_claims.c
     lease/expiry.c lease/expiry_adopt.c lease/expiry_order.c lease/expiry_queue.c lease/expiry_tokens.c
     snapshot/snapshot.c snapshot/beside.c snapshot/snapshot_auto.c snapshot/snapshot_auto_work.c snapshot/snapshot_local.c
     snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c snapshot/restore.c snapshot/quarantine.c

@@ -13,6 +13,8 @@
  * OpenAPI document (x-vault-sudo), but nothing may be asked of it here.
  */
 static const char *const sudo_paths[] = {
+    "*/orphans",
+    "*/orphans/delete",
     "auth/token/accessors/",
     "sys/audit",
     "sys/audit/*",

@@ -92,6 +92,14 @@ static const struct option_def list_options[] = {
     {0},
 };
 
+static const struct option_def orphans_options[] = {
+    {"connection", OPTION_TEXT, "The connection to look at, if a database mount has several.", NULL, NULL},
+    {"delete", OPTION_FLAG, "Delete the users that are named after the mount.", NULL, NULL},
+    {"ignore-sealed-namespaces", OPTION_FLAG,
+     "Go on although a namespace is sealed. Users that it has leased then count as orphans.", NULL, NULL},
+    {0},
+};
+
 static const struct option_def revoke_options[] = {
     {"detach", OPTION_FLAG, "With -prefix: return once the revocation is queued, without showing its progress.", NULL,
      NULL},
@@ -119,6 +127,12 @@ const struct command lease_commands[] = {
      "Shows when a lease was issued and when it expires.\n\n"
      "$ coffer lease lookup aws/creds/my-ec2-role/2f6a614c\n",
      NULL, 1, 1, COMMAND_FIELD},
+    {"lease orphans", lease_orphans, "List or delete users that have no lease", "MOUNT [USERNAME...]",
+     "Lists the IAM or database users that look like those of a mount but have no lease, as after a restore. Another "
+     "server may have created them, so only those that you name are deleted.\n\n"
+     "$ coffer lease orphans aws\n"
+     "$ coffer lease orphans -delete aws vault-token-ci-1798287350-aB75sLx0Qk3NvR8TzUe2\n",
+     orphans_options, 1, ARGS_ANY, COMMAND_FORMAT},
     {"lease renew", lease_renew, "Renew a lease", "ID [INCREMENT]",
      "Extends a lease, at most to the maximum TTL of its role. The credential itself does not change.\n\n"
      "$ coffer lease renew -increment=1h aws/creds/my-ec2-role/2f6a614c\n",

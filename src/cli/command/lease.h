@@ -15,6 +15,10 @@ int lease_list(struct cli *cli);
 int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page) MUST_CHECK;
 bool lease_has_next_page(const json_t *query);
 
+/* ---- lease_orphans.c ---- */
+
+int lease_orphans(struct cli *cli);
+
 /* ---- lease_watch.c ---- */
 
 int lease_watch(struct cli *cli);

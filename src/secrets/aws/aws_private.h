@@ -140,6 +140,12 @@ int aws_user_delete(struct aws_client *client, const char *name, const json_t *g
 int aws_key_make(struct aws_client *client, const char *user, int (*forget)(void *arg, struct err *err), void *arg,
                  struct aws_user_made *ret, struct err *err) MUST_CHECK;
 
+/* ---- orphans.c ---- */
+
+extern const struct field aws_orphans_fields[], aws_orphans_delete_fields[];
+int aws_orphans_list(struct request *req);
+int aws_orphans_delete(struct request *req);
+
 /* aws_import.c: data of OpenBao and Vault. */
 extern const struct importer aws_importer;
 

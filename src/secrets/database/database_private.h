@@ -148,6 +148,12 @@ int database_make_password(struct request *req, const json_t *config, const json
 int database_set_password(struct request *req, const struct database *database, const json_t *statements,
                           const char *username, const char *password) MUST_CHECK;
 
+/* ---- orphans.c ---- */
+
+extern const struct field database_orphans_fields[], database_orphans_delete_fields[];
+int database_orphans_list(struct request *req);
+int database_orphans_delete(struct request *req);
+
 /* database_import.c: data of OpenBao and Vault. */
 extern const struct importer database_importer;
 

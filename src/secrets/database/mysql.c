@@ -57,6 +57,13 @@ static int each_row(struct sql_connection *connection, const char *text, void (*
     return OK;
 }
 
+static int each_user_mysql(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
+                           struct err *err)
+{
+    int rc = each_row(connection, "SELECT User FROM mysql.user WHERE User <> ''", visit, arg, err);
+    return rc == ERR_DENIED ? err_set(err, rc, "Coffer's login needs SELECT on mysql.user") : rc;
+}
+
 static void note_row(void *arg, const char *value)
 {
     (void)value;
@@ -151,7 +158,7 @@ static int drop_user_mysql(struct sql_connection *connection, const char *userna
         .name = "MySQL", .username_template = (template), .username_max = (max),                                       \
         .rotation = "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'", .escapes_backslash = true,           \
         .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = mysql_run,      \
-        .has_user = has_user_mysql, .drop_user = drop_user_mysql,                                                      \
+        .each_user = each_user_mysql, .has_user = has_user_mysql, .drop_user = drop_user_mysql,                        \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

@@ -122,6 +122,19 @@ static void put_as_is(struct buf *buf, const char *value, char quote)
     buf_puts(buf, value);
 }
 
+static int each_user_pg(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
+                        struct err *err)
+{
+    PGresult *result;
+    if (!pq.PQsendQuery(connection->pg, "SELECT rolname FROM pg_catalog.pg_roles"))
+        return postgresql_say(pq.PQerrorMessage(connection->pg), ERR_UPSTREAM, err);
+    int rc = take_result(connection, &result, err);
+    for (int i = 0; rc == OK && i < pq.PQntuples(result); i++)
+        visit(arg, pq.PQgetvalue(result, i, 0));
+    pq.PQclear(result);
+    return rc;
+}
+
 static int has_user_pg(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err)
 {
     PGresult *result;
@@ -178,6 +191,7 @@ const struct sql_driver sql_postgresql = {
     .name_login = postgresql_name_login,
     .run = run_pg,
     .hash_password = hash_password_pg,
+    .each_user = each_user_pg,
     .has_user = has_user_pg,
     .drop_user = drop_user_pg,
 };

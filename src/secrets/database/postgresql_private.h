@@ -12,6 +12,7 @@
     X(PQconndefaults)                                                                                                  \
     X(PQconninfoParse)                                                                                                 \
     X(PQconninfoFree)                                                                                                  \
+    X(PQgetvalue)                                                                                                      \
     X(PQstatus)                                                                                                        \
     X(PQerrorMessage)                                                                                                  \
     X(PQfinish)                                                                                                        \

@@ -54,6 +54,9 @@ struct sql_driver {
     /* Appends what the database keeps of a password, and takes in its place. NULL: it wants the password. */
     int (*hash_password)(struct sql_connection *connection, const char *username, const char *password, struct buf *ret,
                          struct err *err);
+    /* Calls visit with the name of each user. ERR_DENIED: the connection's user may not see them. */
+    int (*each_user)(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
+                     struct err *err);
     int (*has_user)(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err);
     /*
      * Takes a user away with all that he may and his open sessions; what he owns goes to who asks. He is locked out

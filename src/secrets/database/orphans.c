@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* orphans.c — database users that look like those of a connection and have no lease; see core/lease/orphans.h. */
+#include "core/lease/orphans.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "base/template_pattern.h"
+#include "core/request/request.h"
+#include "secrets/database/database_private.h"
+
+#define CONNECTION_FIELD                                                                                               \
+    {                                                                                                                  \
+        "connection", FIELD_STRING, "Name of the connection; required if the mount has several."                       \
+    }
+const struct field database_orphans_fields[] = {CONNECTION_FIELD, ORPHANS_LIST_FIELDS, {0}};
+const struct field database_orphans_delete_fields[] = {CONNECTION_FIELD, ORPHANS_DELETE_FIELDS, {0}};
+
+/* They belong to the request. */
+static int list_names(struct request *req, const char *dir, json_t **ret_names)
+{
+    int rc = mount_list(req, dir, ret_names);
+    if (rc == OK)
+        request_own(req, *ret_names);
+    return rc;
+}
+
+/* ---- What the connection's users look like ---- */
+
+static int add_patterns(struct request *req, const struct sql_driver *driver, const json_t *config,
+                        const char *role_name, json_t *patterns)
+{
+    const struct template_field fields[] = {{"DisplayName", NULL}, {"RoleName", role_name}, {0}};
+    const char *template = json_str(config, "username_template", "");
+    struct err err = {0};
+    int rc = template_patterns_add(patterns, *template != '\0' ? template : driver->username_template, fields,
+                                   driver->username_max, &err);
+    return rc == OK ? OK : fail_with(req, &err);
+}
+
+static int find_patterns(struct request *req, const struct sql_driver *driver, const char *connection,
+                         const json_t *config, json_t *patterns)
+{
+    json_t *names, *role;
+    int rc = list_names(req, "roles/", &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        rc = database_role_get(req, name, &role);
+        if (rc == OK && strcmp(json_str(role, "db_name", ""), connection) == 0)
+            rc = add_patterns(req, driver, config, name, patterns);
+    }
+    return rc;
+}
+
+/* ---- The database ---- */
+
+static void add_user(void *users, const char *name)
+{
+    json_object_set_new(users, name, json_object());
+}
+
+static int list_users(struct request *req, void *arg, json_t *users)
+{
+    const struct database *database = arg;
+    struct err err = {0};
+    int rc = database->driver->each_user(database->connection, add_user, users, &err);
+    return rc == OK ? OK : fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot list the users: %s", err_text(&err));
+}
+
+/* drop_user() puts the name into SQL as it is. It has matched a pattern, so it has no quote or backslash. */
+static int delete_user(struct request *req, void *arg, const char *name)
+{
+    const struct database *database = arg;
+    struct err err = {0};
+    int rc = database->driver->drop_user(database->connection, name, &err);
+    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
+}
+
+/* The user may be part of the URL. database_name_login() finds it there: "<driver> <user>@<address>". */
+static void claim_login(const json_t *config, struct orphan_claims *claims)
+{
+    struct buf login = BUF_INIT;
+    orphan_claim(claims, json_str(config, "username", ""), CLAIM_OWN_LOGIN);
+    if (database_name_login(config, NULL, &login) == OK) {
+        *strrchr(buf_str(&login), '@') = '\0';
+        orphan_claim(claims, strchr(buf_str(&login), ' ') + 1, CLAIM_OWN_LOGIN);
+    }
+    buf_close(&login);
+}
+
+static int claim_logins(struct request *req, const char *dir, struct orphan_claims *claims)
+{
+    json_t *names, *config;
+    int rc = list_names(req, dir, &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        rc = mount_get(req, arena_join(&req->arena, dir, json_string_value(json_array_get(names, i)), NULL), &config);
+        if (rc == OK) {
+            claim_login(config, claims);
+            json_decref(config);
+        }
+    }
+    return rc;
+}
+
+static int claim_users(struct request *req, void *arg, struct orphan_claims *claims)
+{
+    (void)arg;
+    int rc = claim_logins(req, "config/", claims);
+    if (rc == OK)
+        rc = claim_logins(req, "former-config/", claims);
+    return rc == OK ? orphan_claim_static_roles(req, claims) : rc;
+}
+
+/* ---- The routes ---- */
+
+static int choose_connection(struct request *req, const char **ret_name)
+{
+    json_t *names;
+    *ret_name = field_str(req, "connection", "");
+    if (**ret_name != '\0')
+        return OK;
+    int rc = list_names(req, "config/", &names);
+    if (rc != OK)
+        return rc;
+    if (json_array_size(names) != 1)
+        return fail(req, ERR_INVALID, "the mount has %zu connections: set connection to the name of one",
+                    json_array_size(names));
+    *ret_name = json_string_value(json_array_get(names, 0));
+    return OK;
+}
+
+static int run(struct request *req, int (*handle)(struct request *req, const struct orphan_target *target))
+{
+    struct database database = {0};
+    struct err err = {0};
+    json_t *config = NULL, *patterns = json_object();
+    const char *name;
+    int rc = choose_connection(req, &name);
+    if (rc == OK)
+        rc = database_config_get(req, name, &config);
+    if (rc == OK && database_open(req, config, &database, &err) != OK)
+        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
+    if (rc == OK)
+        rc = find_patterns(req, database.driver, name, config, patterns);
+    if (rc == OK)
+        rc =
+            handle(req, &(struct orphan_target){patterns, "username", list_users, delete_user, claim_users, &database});
+    database_close(&database);
+    json_decref(patterns);
+    return rc;
+}
+
+int database_orphans_list(struct request *req)
+{
+    return run(req, orphans_list);
+}
+
+int database_orphans_delete(struct request *req)
+{
+    return run(req, orphans_delete);
+}
