@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "core/namespace/namespace_rules.h"
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"
@@ -41,15 +42,15 @@ static size_t take(char *data, size_t size, size_t n, void *arg)
     return size * n;
 }
 
-static CURL *call_new(const struct fetch *fetch, struct answer *answer)
+static CURL *call_new(struct host_access host, const struct fetch *fetch, struct answer *answer)
 {
     const char *const settings[] = {fetch->ca_pem != NULL ? fetch->ca_pem : "", fetch->trusts_machine ? "+" : "", NULL};
-    CURL *curl = curl_call_new(fetch->url, CONNECT_MS, CALL_MS, answer->text);
+    CURL *curl = curl_call_new(host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
     trust(curl, fetch);
     if (!fetch->is_once)
-        keep_alive_attach(curl, fetch->url, settings);
+        keep_alive_attach(curl, host, fetch->url, settings);
     return curl;
 }
 
@@ -116,13 +117,16 @@ int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status,
     struct answer answer = {.text = ret_answer, .size_max = fetch->size_max != 0 ? fetch->size_max : BUF_TAKE_MAX};
     struct curl_slist *headers;
     char *text;
+    const struct host_access host = namespace_host_access(req);
     long status = 0;
     int rc = request_still_leading(req);
     if (rc != OK)
         return err_set(err, rc, "%s", err_text(&req->err));
     if (fetch->bearer != NULL && !is_one_word(fetch->bearer))
         return err_set(err, ERR_INVALID, "a token must contain only ASCII characters, and no spaces");
-    CURL *curl = call_new(fetch, &answer);
+    if ((rc = curl_check_url(host, fetch->url, err)) != OK)
+        return rc;
+    CURL *curl = call_new(host, fetch, &answer);
     set_request(curl, fetch, &headers, &text);
     CURLcode code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
@@ -132,7 +136,7 @@ int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status,
     json_text_free(text);
     *ret_status = (int)status;
     return code == CURLE_OK ? OK
-                            : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", fetch->url, curl_easy_strerror(code));
+                            : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", fetch->url, curl_call_strerror(code));
 }
 
 int fetch_json(struct request *req, const struct fetch *fetch, int *ret_status, json_t **ret_answer, struct err *err)

@@ -31,7 +31,8 @@ struct fetch {
 
 /*
  * ret_status: of HTTP, whatever it is. ret_answer: appended. ERR_UPSTREAM with a sentence when there is no answer;
- * ERR_INVALID for a bearer that can be none; ERR_NOTLEADER, ERR_TIMEOUT: end the request.
+ * ERR_INVALID for a bearer that can be none, or an address that the namespace may not call; ERR_NOTLEADER, ERR_TIMEOUT:
+ * end the request.
  */
 int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status, struct buf *ret_answer,
                 struct err *err) MUST_CHECK;

@@ -47,9 +47,9 @@ static int watch(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t u
     return client->may_go(client->arg) != OK;
 }
 
-static CURL *handle_new(struct aws_client *client)
+static CURL *handle_new(struct aws_client *client, struct host_access host)
 {
-    CURL *curl = curl_call_new(client->iam.url, CONNECT_MS_MAX, AWS_CALL_MS_MAX, &client->answer);
+    CURL *curl = curl_call_new(host, client->iam.url, CONNECT_MS_MAX, AWS_CALL_MS_MAX, &client->answer);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, watch);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, client);
@@ -121,16 +121,19 @@ int aws_client_new(const struct aws_account *account, int (*may_go)(void *arg), 
     client->is_unsigned = account->is_unsigned;
     client->may_go = may_go;
     client->arg = arg;
-    client->curl = handle_new(client);
+    client->curl = handle_new(client, account->host);
     int rc = aws_target_of(account, AWS_IAM, &client->iam, err);
     if (rc == OK)
         rc = aws_target_of(account, AWS_EC2, &client->ec2, err);
     if (rc == OK)
         rc = aws_sts_targets(account, client->sts, &client->n_sts, err);
     if (rc == OK)
+        rc = aws_account_permit(account, err);
+    if (rc == OK)
         rc = set_keys(client, account, err);
     if (rc == OK) /* by access key: libcurl leaves the secret key with the connection */
-        keep_alive_attach(client->curl, client->iam.url, (const char *[]){buf_str(&client->access_key), NULL});
+        keep_alive_attach(client->curl, account->host, client->iam.url,
+                          (const char *[]){buf_str(&client->access_key), NULL});
     if (rc == OK)
         *ret_client = client;
     else
@@ -170,7 +173,7 @@ static int send_once(struct aws_client *client, const struct buf *body, const st
         ret->maybe_done |= code != CURLE_COULDNT_CONNECT && code != CURLE_COULDNT_RESOLVE_HOST &&
                            code != CURLE_COULDNT_RESOLVE_PROXY && code != CURLE_SSL_CONNECT_ERROR &&
                            code != CURLE_PEER_FAILED_VERIFICATION;
-        return err_set(err, ERR_UPSTREAM, "cannot reach the AWS endpoint: %s", curl_easy_strerror(code));
+        return err_set(err, ERR_UPSTREAM, "cannot reach the AWS endpoint: %s", curl_call_strerror(code));
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     return aws_answer_read(&client->answer, status, ret, err);

@@ -17,6 +17,7 @@
 #include "aws/xml.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/host_access.h"
 
 /* How long one attempt may take; what is planned around calls (a lease's deadline) counts on it. */
 #define AWS_CALL_MS_MAX 10000
@@ -34,6 +35,7 @@ struct aws_account {
     const json_t *sts_fallback_endpoints, *sts_fallback_regions; /* lists of texts, of pairs if both are; or NULL */
     int64_t max_retries;                                         /* below zero: as we think right */
     bool is_unsigned;                                            /* for the calls that AWS takes from anybody */
+    struct host_access host;                                     /* what its owner may use of the server */
 };
 
 struct aws_client;

@@ -10,6 +10,11 @@
 /* The body of an answer with that HTTP status. Returns as aws_call() does. */
 int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret, struct err *err) MUST_CHECK;
 
+/* ---- permit.c ---- */
+
+/* Whether account->host allows its endpoints and, if it has no keys, the server's own identity. ERR_INVALID. */
+int aws_account_permit(const struct aws_account *account, struct err *err) MUST_CHECK;
+
 /* ---- endpoint.c ---- */
 
 #define AWS_STS_MAX 10

@@ -68,7 +68,8 @@ int aws_ec2_addresses(const struct aws_ec2_search *search, int (*may_go)(void *a
                                   .secret_key = keys->secret_key,
                                   .region = search->region,
                                   .ec2_endpoint = endpoint,
-                                  .max_retries = 2};
+                                  .max_retries = 2,
+                                  .host = HOST_UNRESTRICTED};
     struct aws_client *client = NULL;
     const char *next = "";
     int rc = account.region[0] != '\0' ? OK : find_region(&arena, &account.region, err);

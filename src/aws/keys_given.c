@@ -44,7 +44,8 @@ static int take_on_role(struct arena *arena, const char *role, const char *token
     const struct aws_account account = {.region = aws_env(arena, "AWS_REGION", "AWS_DEFAULT_REGION"),
                                         .sts_endpoint = aws_env(arena, "AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"),
                                         .max_retries = 2,
-                                        .is_unsigned = true};
+                                        .is_unsigned = true,
+                                        .host = HOST_UNRESTRICTED};
     const char *session = aws_env(arena, "AWS_ROLE_SESSION_NAME", NULL);
     struct aws_params params = AWS_PARAMS_INIT;
     struct aws_answer answer = {0};

@@ -63,7 +63,7 @@ int aws_kms_call(const struct aws_kms *kms, const char *action, const json_t *bo
     char *text = json_format(body), signing[80];
     long status = 0;
     put_url(kms, &url);
-    CURL *curl = curl_call_new(buf_str(&url), CONNECT_MS, CALL_MS, &answer);
+    CURL *curl = curl_call_new(HOST_UNRESTRICTED, buf_str(&url), CONNECT_MS, CALL_MS, &answer);
     snprintf(signing, sizeof signing, "aws:amz:%.40s:kms", kms->region);
     curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, signing);
     curl_easy_setopt(curl, CURLOPT_USERNAME, kms->keys.access_key);

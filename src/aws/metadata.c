@@ -18,7 +18,7 @@ static int ask_once(struct arena *arena, const struct aws_question *question, co
     struct buf answer = BUF_INIT;
     struct curl_slist *headers = question->header != NULL ? curl_slist_append(NULL, question->header) : NULL;
     long status = 0;
-    CURL *curl = curl_call_new(question->url, question->ms, question->ms, &answer);
+    CURL *curl = curl_call_new(HOST_UNRESTRICTED, question->url, question->ms, question->ms, &answer);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, question->method);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");

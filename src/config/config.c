@@ -134,6 +134,11 @@ const struct config_block config_blocks[] = {
      "[Protection against guessing](../auth/lockout.md), for `all` auth methods or for one of `userpass`, `ldap` and "
      "`approle`.",
      config_lockout_keys},
+    {"namespace", config_read_namespace, "namespace \"*\"",
+     "[What a namespace may use of the server](../namespaces.md#limit-what-a-team-may-use-of-the-server). The label is "
+     "its path, or `*` for all but the root namespace. Each setting comes from the nearest block at or above the "
+     "namespace that has it.",
+     config_namespace_keys},
     {"initialize", config_read_initialize, "initialize \"name\"",
      "[Requests that set up a new cluster](../deploying.md#initialising-a-cluster-from-its-configuration), each in a "
      "block `request \"name\"` with these settings.",
@@ -352,6 +357,7 @@ int config_load_over(const char *const *paths, size_t n, struct config *config, 
     int rc = OK;
     for (size_t i = 0; rc == OK && i < n; i++)
         rc = read_path(paths[i], &settings, err);
+    config_inherit_namespaces(config);
     if (rc == OK)
         rc = read_environment(config, err);
     if (rc == OK)
@@ -433,6 +439,7 @@ void config_free(struct config *config)
     json_decref(config->old_seal);
     json_decref(config->audit);
     json_decref(config->user_lockout);
+    json_decref(config->namespaces);
     json_decref(config->initialize);
     config_free_registration(&config->registration);
     config_free_telemetry(&config->telemetry);

@@ -55,6 +55,7 @@ struct core_options {
     json_t *retry_join;         /* array of objects with Vault's keys; or NULL */
     const json_t *user_lockout; /* by type of auth method, or "all": settings as of a mount; see lockout.h; or NULL */
     const json_t *sanitized_config; /* what sys/config/state/sanitized shows; or NULL */
+    const json_t *namespaces;       /* their rules: core/namespace/namespace_rules.h; or NULL */
     bool dev_mode;
     int drain_ms; /* how long sys/health turns load balancers away before this node stops serving */
 };

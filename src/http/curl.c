@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "http/curl.h"
 
+#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +9,28 @@
 #include "http/keep_alive.h"
 #include "http/trust.h"
 
-CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf *answer)
+/* Of the last address that this thread's call tried; its code is OK if that was allowed. */
+static _Thread_local struct err refusal;
+
+static curl_socket_t open_socket(void *rules, curlsocktype purpose, struct curl_sockaddr *address)
+{
+    (void)purpose;
+    refusal.code = host_check_address((struct host_access){.rules = rules}, &address->addr, &refusal);
+    if (refusal.code != OK)
+        return CURL_SOCKET_BAD;
+    return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+static void restrict_addresses(CURL *handle, struct host_access host)
+{
+    refusal.code = OK;
+    if (host.is_unrestricted)
+        return;
+    curl_easy_setopt(handle, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    curl_easy_setopt(handle, CURLOPT_OPENSOCKETDATA, host.rules);
+}
+
+CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
 {
     CURL *handle = must_have(curl_easy_init());
     curl_easy_setopt(handle, CURLOPT_URL, url);
@@ -21,6 +43,7 @@ CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf 
     curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, buf_take);
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, answer);
     trust_machine(handle, NULL);
+    restrict_addresses(handle, host);
     return handle;
 }
 
@@ -28,6 +51,39 @@ void curl_call_free(CURL *handle)
 {
     keep_alive_detach(handle);
     curl_easy_cleanup(handle);
+}
+
+const char *curl_call_strerror(CURLcode code)
+{
+    return code == CURLE_COULDNT_CONNECT && refusal.code != OK ? err_text(&refusal) : curl_easy_strerror(code);
+}
+
+/* name: as in a URL, so an IPv6 address has brackets, which are removed. A host's name is OK. */
+static int check_host(struct host_access host, char *name, struct err *err)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    name[strcspn(name, "]")] = '\0';
+    if (getaddrinfo(name + (name[0] == '['), NULL, &hints, &found) != 0)
+        return OK;
+    int rc = host_check_address(host, found->ai_addr, err);
+    freeaddrinfo(found);
+    return rc;
+}
+
+int curl_check_url(struct host_access host, const char *url, struct err *err)
+{
+    char *name = NULL;
+    int rc = OK; /* what libcurl cannot parse, it does not call */
+    if (host.is_unrestricted)
+        return OK;
+    CURLU *parts = must_have(curl_url());
+    if (curl_url_set(parts, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
+        curl_url_get(parts, CURLUPART_HOST, &name, 0) == CURLUE_OK)
+        rc = check_host(host, name, err);
+    curl_free(name);
+    curl_url_cleanup(parts);
+    return rc;
 }
 
 void curl_set_pem(CURL *handle, CURLoption option, const char *pem)

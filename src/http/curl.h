@@ -8,14 +8,23 @@
 #include <curl/curl.h>
 
 #include "base/buf.h"
+#include "base/host_access.h"
 
 /*
  * A handle for one call, or several: http and https alone, no redirects, certificates are checked, and the answer's
  * body is appended by buf_take(). total_ms 0: it may take any time. The caller sets what else he wants, and frees it
- * with curl_call_free(). Its connections end with it, unless keep_alive.h keeps them.
+ * with curl_call_free(). Its connections end with it, unless keep_alive.h keeps them. It connects only to addresses
+ * that `host` may reach.
  */
-CURL *curl_call_new(const char *url, long connect_ms, long total_ms, struct buf *answer);
+CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
 void curl_call_free(CURL *handle);
+/* Why this thread's last call failed: as curl_easy_strerror(), but it tells of a refused address. */
+const char *curl_call_strerror(CURLcode code);
+/*
+ * Refuses a URL whose host is an address that `host` may not reach. Ask before a call: through a proxy, the handle sees
+ * only the proxy's address. ERR_INVALID.
+ */
+int curl_check_url(struct host_access host, const char *url, struct err *err) MUST_CHECK;
 
 /*
  * Sets an option that takes a PEM, CURLOPT_CAINFO_BLOB, to a text; not when that is NULL or empty. Where the library

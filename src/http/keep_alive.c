@@ -157,9 +157,10 @@ static int count_request(void *arg, char *remote_ip, char *local_ip, int remote_
     return CURL_PREREQFUNC_OK;
 }
 
-void keep_alive_attach(CURL *handle, const char *url, const char *const *settings)
+void keep_alive_attach(CURL *handle, struct host_access host, const char *url, const char *const *settings)
 {
     struct buf key = BUF_INIT;
+    buf_printf(&key, "%d %p ", host.is_unrestricted, (const void *)host.rules);
     put_key(&key, url, settings);
     pthread_mutex_lock(&pool.mutex);
     struct cache *cache = take(&key);

@@ -13,18 +13,20 @@
 #include <curl/curl.h>
 #include <stdbool.h>
 
+#include "base/host_access.h"
+
 #define KEEP_ALIVE_CACHES_MAX 32 /* idle ones; the least recently used is closed first */
 #define KEEP_ALIVE_IDLE_MS    30000
 
 /*
  * Lets a handle from curl_call_new() use the connections of earlier calls with the same key, until curl_call_free().
- * The key is the origin of the URL and `settings`, a NULL-terminated list. It must name everything that was checked
- * when the connection was made, such as the CA.
+ * The key is the origin of the URL, `host` and `settings`, a NULL-terminated list. It must name everything that was
+ * checked when the connection was made, such as the CA.
  *
  * If a reused connection ends without a response, libcurl sends the request again. For a call that must not be made
  * twice, do not use this, or set CURLOPT_FRESH_CONNECT.
  */
-void keep_alive_attach(CURL *handle, const char *url, const char *const *settings);
+void keep_alive_attach(CURL *handle, struct host_access host, const char *url, const char *const *settings);
 /* Whether libcurl has sent a request twice. Ask once after each curl_easy_perform(). */
 bool keep_alive_has_resent(CURL *handle);
 /* For curl_call_free(): returns the handle's connections to the pool, if it has any. */

@@ -35,6 +35,30 @@ static void put_url(struct buf *ret, const char *path)
                getenv("KUBERNETES_SERVICE_PORT"), path);
 }
 
+/* HTTPS's own port may be left out. */
+static size_t length_without_port(const char *url)
+{
+    size_t len = strlen(url);
+    return len > 4 && strcmp(url + len - 4, ":443") == 0 ? len - 4 : len;
+}
+
+static bool is_same_origin(const char *a, const char *b)
+{
+    return length_without_port(a) == length_without_port(b) && strncmp(a, b, length_without_port(a)) == 0;
+}
+
+bool pod_is_own_api(const char *url)
+{
+    struct buf own = BUF_INIT;
+    if (!pod_is_here())
+        return false;
+    put_url(&own, "");
+    bool is_own = is_same_origin(url, buf_str(&own)) || is_same_origin(url, "https://kubernetes.default.svc") ||
+                  is_same_origin(url, "https://kubernetes.default.svc.cluster.local");
+    buf_close(&own);
+    return is_own;
+}
+
 /* Its token is read anew each time: it is replaced now and then. */
 static int put_token(struct buf *ret, struct err *err)
 {

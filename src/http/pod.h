@@ -13,6 +13,9 @@
 
 /* Whether this is one. */
 bool pod_is_here(void);
+/* Whether a URL, without a path, is that of this pod's API: by its address, or by the name that every cluster gives it.
+ */
+bool pod_is_own_api(const char *url);
 /* Whether a text can be the name of a pod or a namespace: then nothing in it leads elsewhere in a path. */
 bool pod_is_name(const char *text);
 

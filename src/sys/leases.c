@@ -9,6 +9,7 @@
 #include "core/lease/lease.h"
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
+#include "core/request/subject.h"
 #include "core/token/token.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
@@ -24,7 +25,7 @@ const struct field sys_lease_fields[] = {
 
 static int lease_id(struct request *req, const char **ret_id)
 {
-    *ret_id = field_str(req, "lease_id", field_str(req, "url_lease_id", ""));
+    *ret_id = request_lease_id(req);
     return (*ret_id)[0] != '\0' ? OK : fail(req, ERR_INVALID, "lease_id must be specified");
 }
 
@@ -34,7 +35,8 @@ static struct token *token_of(struct request *req, const char *id)
 {
     struct token *token;
     const char *name = strrchr(id, '/');
-    if (name == NULL || !token_is_hash(name + 1) || token_lookup_hash(req, name + 1, &token) != OK)
+    if (name == NULL || !token_is_hash(name + 1) || !namespace_has_name(req->namespace, name + 1) ||
+        token_lookup_hash(req, name + 1, &token) != OK)
         return NULL;
     return strncmp(token->path, id, (size_t)(name - id)) == 0 && token->path[name - id] == '\0' ? token : NULL;
 }

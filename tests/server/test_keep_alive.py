@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connections to other services stay open between calls: they are counted at a TLS server."""
-import base64
 import concurrent.futures
 import http.server
 import json
@@ -12,14 +11,15 @@ from collections.abc import Iterator
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+from server.aws_faults import FaultyAws
+from server.test_aws import Mount
 
 from lib.certs import Authority
 from lib.client import Answer, Client
 from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
-from server.aws_faults import FaultyAws
-from server.test_aws import Mount
+from lib.tenants import account_jwt
 
 pytestmark = pytest.mark.coffer_only
 
@@ -104,10 +104,7 @@ class Kubernetes:
                         token_reviewer_jwt=reviewer, disable_local_ca_jwt=True).ok(204)
 
     def login(self) -> Answer:
-        claims = {"kubernetes.io": {"namespace": "shop", "serviceaccount": {"name": "web", "uid": "u"}}}
-        parts = (json.dumps({"alg": "ES256"}), json.dumps(claims), "signature")
-        jwt = ".".join(base64.urlsafe_b64encode(part.encode()).decode().rstrip("=") for part in parts)
-        return self.root.write(f"{self.path}/login", role="r", jwt=jwt)
+        return self.root.write(f"{self.path}/login", role="r", jwt=account_jwt())
 
 
 @pytest.fixture

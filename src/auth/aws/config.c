@@ -7,6 +7,8 @@
 #include "aws/partition.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
+#include "core/mount/mount.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/settings.h"
 
 const struct field aws_auth_client_fields[] = {
@@ -168,9 +170,9 @@ static int ask_for_role(struct request *req, struct aws_client *client, const js
 /* What is kept is found again by who asks, whom, and for what: with another key in the configuration it is not. */
 static int take_on(struct request *req, struct aws_client *client, const json_t *config, const json_t *record)
 {
-    const char *name =
-        arena_join(&req->arena, aws_client_access_key(client), " ", json_str(config, "sts_endpoint", ""), " ",
-                   json_str(record, "sts_role", ""), " ", json_str(record, "external_id", ""), NULL);
+    const char *name = arena_join(&req->arena, req->mount->uuid, " ", aws_client_access_key(client), " ",
+                                  json_str(config, "sts_endpoint", ""), " ", json_str(record, "sts_role", ""), " ",
+                                  json_str(record, "external_id", ""), NULL);
     struct aws_keys keys;
     if (!aws_kept_take(&req->arena, name, AWS_KEPT_RENEW_S, &keys)) {
         int rc = ask_for_role(req, client, record, &keys);
@@ -197,7 +199,8 @@ int aws_auth_open(struct request *req, const struct principal *principal, struct
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     request_own(req, record);
-    const struct aws_account account = account_of(config, aws_partition_called(principal->partition)->home);
+    struct aws_account account = account_of(config, aws_partition_called(principal->partition)->home);
+    account.host = namespace_host_access(req);
     rc = aws_client_new(&account, may_go, req, ret_client, &err);
     if (rc != OK)
         return fail_with(req, &err);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
+#include "core/namespace/namespace_rules.h"
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"
@@ -34,6 +35,8 @@ static int find_target(struct request *req, const json_t *config, const struct s
         return fail(req, ERR_INVALID, "the request is signed for \"%.64s\", which is not a region",
                     signed_request->region);
     if ((by_client || endpoint[0] != '\0') && aws_target_of(&account, AWS_STS, &target, &err) != OK)
+        return fail_with(req, &err);
+    if (curl_check_url(namespace_host_access(req), target.url, &err) != OK)
         return fail_with(req, &err);
     *ret_url = arena_join(&req->arena, target.url, query[0] != '\0' ? "?" : "", query, NULL);
     return OK;
@@ -74,6 +77,18 @@ static int read_caller(struct request *req, const struct aws_xml *xml, struct pr
     return rc;
 }
 
+/* A namespace could point sts_endpoint at a page that only the server can reach: it gets STS's errors and no others. */
+static bool may_repeat(const struct request *req, const struct buf *answer)
+{
+    struct aws_xml *xml = NULL;
+    if (answer->len == 0 || namespace_host_access(req).is_unrestricted)
+        return answer->len > 0;
+    bool is_of_sts = aws_xml_parse(answer->data, answer->len, &xml, NULL) == OK &&
+                     aws_xml_only_text(xml, "ErrorResponse/Error/Code") != NULL;
+    aws_xml_free(xml);
+    return is_of_sts;
+}
+
 static int read_answer(struct request *req, long status, const char *type, const struct buf *answer,
                        struct principal *ret)
 {
@@ -81,7 +96,7 @@ static int read_answer(struct request *req, long status, const char *type, const
     if (status != 200)
         return fail(req, status >= 500 ? ERR_UPSTREAM : ERR_INVALID,
                     "error making upstream request: received error code %ld from STS: %.400s", status,
-                    answer->len > 0 ? (const char *)answer->data : "");
+                    may_repeat(req, answer) ? (const char *)answer->data : "");
     if (type == NULL || strncmp(type, "text/xml", 8) != 0 || (type[8] != '\0' && type[8] != ';') ||
         aws_xml_parse(answer->data, answer->len, &xml, NULL) != OK)
         return fail(req, ERR_INVALID, "error making upstream request: body of GetCallerIdentity is invalid");
@@ -101,9 +116,9 @@ int signed_request_send(struct request *req, const json_t *config, const struct 
         rc = request_still_leading(req);
     if (rc != OK)
         return rc;
-    CURL *curl = curl_call_new(url, CONNECT_MS, CALL_MS, &answer);
+    CURL *curl = curl_call_new(namespace_host_access(req), url, CONNECT_MS, CALL_MS, &answer);
     struct curl_slist *headers = headers_of(signed_request);
-    keep_alive_attach(curl, url, (const char *[]){NULL});
+    keep_alive_attach(curl, namespace_host_access(req), url, (const char *[]){NULL});
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     if (signed_request->body != NULL)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, signed_request->body);
@@ -112,7 +127,7 @@ int signed_request_send(struct request *req, const json_t *config, const struct 
     curl_easy_getinfo(curl, CURLINFO_CONTENT_TYPE, &type);
     buf_str(&answer);
     rc = code == CURLE_OK ? read_answer(req, status, type, &answer, ret_caller)
-                          : fail(req, ERR_UPSTREAM, "error making upstream request: %s", curl_easy_strerror(code));
+                          : fail(req, ERR_UPSTREAM, "error making upstream request: %s", curl_call_strerror(code));
     curl_call_free(curl);
     curl_slist_free_all(headers);
     buf_close(&answer);

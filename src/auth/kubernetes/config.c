@@ -6,9 +6,11 @@
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/file.h"
 #include "base/json.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/settings.h"
 #include "crypto/jwt.h"
 #include "crypto/x509_text.h"
+#include "http/pod.h"
 
 #define POD_FILES     "/var/run/secrets/kubernetes.io/serviceaccount/"
 #define POD_FILE_SIZE (64 << 10)
@@ -123,6 +125,24 @@ static const char *url_of(struct request *req, const char *host)
                         (int)(len - (host[len - 1] == '/')), host);
 }
 
+static int check_pod_token(struct request *req, const char *url)
+{
+    const struct host_access host = namespace_host_access(req);
+    struct err err = {0};
+    if (host_check_resource(host, HOST_POD_TOKEN, "using the server's service account token", &err) == OK &&
+        (pod_is_own_api(url) || host_check_endpoint(host, url, &err) == OK))
+        return OK;
+    return fail(req, err.code, "%s; set token_reviewer_jwt or disable_local_ca_jwt", err_text(&err));
+}
+
+static int borrow_pod_token(struct request *req, struct cluster_api *api)
+{
+    if (api->reviewer[0] != '\0')
+        return OK;
+    int rc = look_in_pod(req, POD_FILES "token", &api->reviewer);
+    return rc == OK && api->reviewer[0] != '\0' ? check_pod_token(req, api->host) : rc;
+}
+
 int cluster_api_find(struct request *req, struct cluster_api *ret)
 {
     json_t *config;
@@ -138,7 +158,7 @@ int cluster_api_find(struct request *req, struct cluster_api *ret)
     if (json_flag(config, "disable_local_ca_jwt", false))
         return OK;
     rc = look_in_pod(req, POD_FILES "ca.crt", &ret->ca_pem);
-    return rc == OK ? look_in_pod(req, POD_FILES "token", &ret->reviewer) : rc;
+    return rc == OK ? borrow_pod_token(req, ret) : rc;
 }
 
 int cluster_api_get(struct request *req, const struct cluster_api *api, const char *token, const char *path,

@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/library.h"
+#include "base/lookup.h"
 #include "crypto/pem.h"
 #include "base/text.h"
 #include "http/trust.h"
@@ -240,15 +241,55 @@ static int say_unreachable(LDAP *ldap, const char *url, int code, struct err *er
                : lib.ldap_err2string(code));
 }
 
-static int reach(LDAP *ldap, const json_t *config, const char *url, bool is_ldaps, bool has_tls, struct err *err)
+static int check_name(struct host_access host, const char *url, struct err *err)
 {
+    struct lookup_addresses addresses;
+    LDAPURLDesc *parts = NULL;
+    if (lib.ldap_url_parse(url, &parts) != LDAP_SUCCESS)
+        return err_set(err, ERR_INVALID, "%s is not a URL of an LDAP server", url);
+    int rc = lookup_allowed(host, parts->lud_host != NULL ? parts->lud_host : "localhost", &addresses, err);
+    lib.ldap_free_urldesc(parts);
+    return rc;
+}
+
+static int check_peer(struct host_access host, LDAP *ldap, const char *url, struct err *err)
+{
+    struct sockaddr_storage peer;
+    socklen_t len = sizeof peer;
+    int fd = -1;
+    if (lib.ldap_get_option(ldap, LDAP_OPT_DESC, &fd) != LDAP_OPT_SUCCESS ||
+        getpeername(fd, (struct sockaddr *)&peer, &len) != 0)
+        return say_unreachable(ldap, url, LDAP_SERVER_DOWN, err);
+    return host_check_address(host, (struct sockaddr *)&peer, err);
+}
+
+/* The library resolves the name again, maybe to another address: so the peer is checked too, before anything is sent.
+ */
+static int connect_allowed(struct host_access host, LDAP *ldap, const char *url, struct err *err)
+{
+    int rc = host.is_unrestricted ? OK : check_name(host, url, err);
+    if (rc != OK)
+        return rc;
     int code = lib.ldap_connect(ldap);
-    if (code == LDAP_SUCCESS)
-        code = has_tls ? begin_tls(ldap, config, is_ldaps) : knock(ldap);
+    if (code != LDAP_SUCCESS)
+        return say_unreachable(ldap, url, code, err);
+    return host.is_unrestricted ? OK : check_peer(host, ldap, url, err);
+}
+
+static int greet(LDAP *ldap, const json_t *config, const char *url, bool is_ldaps, bool has_tls, struct err *err)
+{
+    int code = has_tls ? begin_tls(ldap, config, is_ldaps) : knock(ldap);
     return code == LDAP_SUCCESS ? OK : say_unreachable(ldap, url, code, err);
 }
 
-static int open_one(const json_t *config, const char *url, LDAP **ret_ldap, struct err *err)
+/* Which ~/.ldaprc or LDAPTLS_CERT may have named. */
+static void forget_client_certificate(LDAP *ldap)
+{
+    lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CERTFILE, NULL);
+    lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_KEYFILE, NULL);
+}
+
+static int open_one(struct host_access host, const json_t *config, const char *url, LDAP **ret_ldap, struct err *err)
 {
     LDAP *ldap = NULL;
     bool is_ldaps;
@@ -256,10 +297,14 @@ static int open_one(const json_t *config, const char *url, LDAP **ret_ldap, stru
         return err_set(err, ERR_INVALID, "%s is not a URL of an LDAP server", url);
     bool has_tls = is_ldaps || json_flag(config, "starttls", false);
     int rc = set_options(ldap, config) ? OK : err_set(err, ERR_INTERNAL, "libldap refuses an option");
+    if (!host_lends(host, HOST_ENVIRONMENT))
+        forget_client_certificate(ldap);
     if (rc == OK && has_tls)
         rc = set_tls(ldap, config, err);
     if (rc == OK)
-        rc = reach(ldap, config, url, is_ldaps, has_tls, err);
+        rc = connect_allowed(host, ldap, url, err);
+    if (rc == OK)
+        rc = greet(ldap, config, url, is_ldaps, has_tls, err);
     if (rc == OK)
         *ret_ldap = ldap;
     else
@@ -267,7 +312,7 @@ static int open_one(const json_t *config, const char *url, LDAP **ret_ldap, stru
     return rc;
 }
 
-int directory_open(const json_t *config, struct directory **ret, struct err *err)
+int directory_open(struct host_access host, const json_t *config, struct directory **ret, struct err *err)
 {
     char *urls = strdup(json_str(config, "url", "")), *rest = urls, *url;
     LDAP *ldap = NULL;
@@ -278,7 +323,7 @@ int directory_open(const json_t *config, struct directory **ret, struct err *err
         rc = err_set(err, ERR_UPSTREAM, "no url of a directory is configured");
     while (rc == ERR_UPSTREAM && (url = strsep(&rest, DIRECTORY_URL_ENDS)) != NULL)
         if (url[0] != '\0')
-            rc = open_one(config, url, &ldap, err);
+            rc = open_one(host, config, url, &ldap, err);
     free(urls);
     if (rc != OK)
         return rc;

@@ -8,13 +8,14 @@
 #include <stdbool.h>
 
 #include "base/err.h"
+#include "base/host_access.h"
 
 struct directory;
 
 #define DIRECTORY_URL_ENDS ", \t\r\n" /* what stands between URLs */
 
 /* The first of the config's URLs that answers. ERR_UPSTREAM; ERR_INVALID for a configuration that cannot work. */
-int directory_open(const json_t *config, struct directory **ret, struct err *err) MUST_CHECK;
+int directory_open(struct host_access host, const json_t *config, struct directory **ret, struct err *err) MUST_CHECK;
 void directory_close(struct directory *directory);
 
 /* ERR_DENIED: the password is wrong, or there is nobody. An empty password is an anonymous login. */

@@ -7,6 +7,7 @@
 #include "base/template.h"
 #include "core/identity/registry.h"
 #include "core/mount/mount.h"
+#include "core/namespace/namespace_rules.h"
 
 /* ---- What somebody typed, where other characters would mean something ---- */
 
@@ -250,7 +251,7 @@ int person_find(struct request *req, const json_t *config, const char *typed, st
         rc = request_still_leading(req);
     if (rc != OK)
         return rc;
-    rc = directory_open(config, &ret->directory, &err);
+    rc = directory_open(namespace_host_access(req), config, &ret->directory, &err);
     if (rc == OK && looks_for_people(config))
         rc = look_for(req, config, ret, &err);
     return rc == OK ? OK : fail_with(req, &err);

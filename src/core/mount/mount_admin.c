@@ -10,6 +10,7 @@
 #include "core/core_private.h"
 #include "core/mount/mount_private.h"
 #include "core/namespace/namespace.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/request.h"
 
 static json_t *new_row(const char *path, const struct engine *engine, const char *description)
@@ -80,7 +81,7 @@ static int read_type(struct request *req, enum engine_kind kind, const char *typ
     *ret_engine = core_engine(req->core, kind, type);
     if (*ret_engine == NULL)
         return fail(req, ERR_INVALID, "plugin not found in the catalog: %s", type);
-    return OK;
+    return namespace_check_mount_type(req, kind == ENGINE_AUTH, type);
 }
 
 /* A path that leads into a namespace is that one's. */
@@ -134,7 +135,7 @@ static int fill_row(struct request *req, const json_t *params, json_t *options, 
 
 int mount_enable(struct request *req, enum engine_kind kind, const char *path, const char *type, const json_t *params)
 {
-    const struct engine *engine;
+    const struct engine *engine = NULL;
     json_t *record = NULL, *row = NULL;
     if (kind != ENGINE_AUTH && strncmp(path, "auth/", 5) == 0)
         return fail(req, ERR_INVALID, "cannot mount \"%s\"", path);

@@ -12,6 +12,7 @@
 #include "core/core_private.h"
 #include "core/mount/mount_private.h"
 #include "core/namespace/namespace.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/quota.h"
 #include "core/request/request.h"
 
@@ -140,6 +141,8 @@ static int begin(struct request *req, const struct place *from, const struct pla
     if (rc == OK)
         rc = mark(req, job, &row);
     namespace_visit(req, to->namespace);
+    if (rc == OK && job->into != NULL)
+        rc = namespace_check_mount_type(req, is_auth(to->path), json_str(row, "type", ""));
     if (rc == OK && job->into != NULL)
         rc = mount_carry_begin(req, job, row);
     namespace_visit(req, was);

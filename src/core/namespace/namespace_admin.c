@@ -12,6 +12,7 @@
 #include "core/mount/mount.h"
 #include "core/mount/mount_private.h"
 #include "core/namespace/namespace_private.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/policy/policy.h"
 #include "core/request/request.h"
 #include "core/seal/realm.h"
@@ -209,6 +210,8 @@ static int check_new(struct request *req, const char *name)
     if (request_format(req) < FORMAT_NAMESPACES)
         return fail(req, ERR_INVALID, "namespaces can be created once no node of the cluster runs an older version");
     int rc = check_name(req, name);
+    if (rc == OK)
+        rc = namespace_check_room(req);
     return rc == OK ? check_mounts(req, name) : rc;
 }
 

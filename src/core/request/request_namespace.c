@@ -10,6 +10,7 @@
 #include "core/core_private.h"
 #include "core/namespace/namespace.h"
 #include "core/request/request_private.h"
+#include "core/request/subject.h"
 #include "core/token/token.h"
 #include "storage/txn/txn.h"
 
@@ -119,17 +120,27 @@ static const struct {
     {"sys/leases/revoke", LEASE_GIVEN},        {"sys/renew", LEASE_GIVEN},         {"sys/revoke", LEASE_GIVEN},
 };
 
+static const char *first_given(const char *text, const char *otherwise)
+{
+    return text[0] != '\0' ? text : otherwise;
+}
+
+const char *request_lease_id(const struct request *req)
+{
+    const char *in_body = first_given(json_str(req->data, "lease_id", ""), json_str(req->data, "url_lease_id", ""));
+    return first_given(json_str(req->captures, "lease_id", ""), in_body);
+}
+
 /* The name that tells the namespace; NULL: it says nothing of one. */
 static const char *subject_of(const struct request *req, size_t i)
 {
     size_t len = strlen(followed[i].path);
-    const char *in_path = req->path[len] == '/' ? req->path + len + 1 : "";
     const char *caller = req->token != NULL ? req->token->hash : "";
     if (followed[i].subject == LEASE_GIVEN)
-        return json_str(req->data, "lease_id", in_path);
-    if (in_path[0] != '\0')
+        return first_given(request_lease_id(req), NULL);
+    if (req->path[len] == '/' && req->path[len + 1] != '\0')
         return NULL;
-    return followed[i].subject == TOKEN_GIVEN ? json_str(req->data, "token", caller) : caller;
+    return followed[i].subject == TOKEN_GIVEN ? first_given(json_str(req->data, "token", ""), caller) : caller;
 }
 
 static int move_to(struct request *req, const char *id)

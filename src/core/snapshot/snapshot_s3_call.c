@@ -123,7 +123,7 @@ static void set_body(struct call *call)
 
 static void call_open(struct call *call)
 {
-    CURL *curl = call->curl = curl_call_new(call->request->address, CONNECT_MS, 0, &call->answer);
+    CURL *curl = call->curl = curl_call_new(HOST_UNRESTRICTED, call->request->address, CONNECT_MS, 0, &call->answer);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, call->request->is_last_deed ? LAST_DEED_S : STALLED_S);
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);

@@ -5,6 +5,7 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/lease/lease.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/settings.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
@@ -79,6 +80,7 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
 {
     struct err err = {0};
     struct aws_account account = account_of(config);
+    account.host = namespace_host_access(req);
     int rc = aws_client_new(&account, may_go, req, ret_client, &err);
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
 }

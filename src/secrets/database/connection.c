@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/namespace/namespace_rules.h"
 #include "core/request/request.h"
 #include "secrets/database/database_private.h"
 
@@ -24,10 +25,11 @@ static struct sql_target target_of(const json_t *config, const char *password)
     };
 }
 
-int database_try(const struct sql_driver *driver, const json_t *config, const char *password,
+int database_try(const struct request *req, const struct sql_driver *driver, const json_t *config, const char *password,
                  struct sql_connection **ret_connection, struct err *err)
 {
-    const struct sql_target target = target_of(config, password);
+    struct sql_target target = target_of(config, password);
+    target.host = namespace_host_access(req);
     return driver->connect(&target, ret_connection, err);
 }
 
@@ -62,9 +64,9 @@ int database_open(struct request *req, const json_t *config, struct database *re
     int rc = request_still_leading(req);
     if (rc != OK)
         return err_set(err, rc, "%s", err_text(&req->err));
-    rc = database_try(ret->driver, config, json_str(config, "password", ""), &ret->connection, err);
+    rc = database_try(req, ret->driver, config, json_str(config, "password", ""), &ret->connection, err);
     if (rc == ERR_DENIED && next[0] != '\0')
-        rc = database_try(ret->driver, config, next, &ret->connection, err);
+        rc = database_try(req, ret->driver, config, next, &ret->connection, err);
     return rc;
 }
 

@@ -92,7 +92,7 @@ bool database_hashes_passwords(const json_t *config);
 int database_open(struct request *req, const json_t *config, struct database *ret, struct err *err) MUST_CHECK;
 void database_close(struct database *database);
 /* With this password alone, leading or not. Codes as of the driver's connect(). */
-int database_try(const struct sql_driver *driver, const json_t *config, const char *password,
+int database_try(const struct request *req, const struct sql_driver *driver, const json_t *config, const char *password,
                  struct sql_connection **ret_connection, struct err *err) MUST_CHECK;
 
 /*

@@ -10,11 +10,13 @@
 
 #include "base/library.h"
 #include "base/log.h"
+#include "base/lookup.h"
 #include "http/trust.h"
 #include "secrets/database/mysql_private.h"
 #include "secrets/database/mysql_url.h"
 
 #define ACCESS_DENIED 1045
+#define FIRST_STEP    "coffer_tls_first"
 
 /* These are in <mysql/client_plugin.h>, which includes a file that Debian's package lacks. */
 #define AUTHENTICATION         2
@@ -98,7 +100,7 @@ static int set_options(MYSQL *mysql, const struct mysql_place *place, const stru
 
 static int open_mysql(MYSQL *mysql, struct mysql_place *place, struct err *err)
 {
-    int rc = place->socket.len == 0 ? sql_lookup(buf_str(&place->host), err) : OK;
+    int rc = place->socket.len == 0 ? lookup_probe(buf_str(&place->host), err) : OK;
     if (rc != OK)
         return rc;
     if (my.mysql_real_connect(mysql, text_or_null(&place->host), buf_str(&place->user), buf_str(&place->password),
@@ -138,7 +140,7 @@ static int take_first_step(MYSQL_PLUGIN_VIO *vio, MYSQL *mysql)
 static struct authentication first_step_plugin = {
     .type = AUTHENTICATION,
     .interface_version = AUTHENTICATION_VERSION,
-    .name = "coffer_tls_first",
+    .name = FIRST_STEP,
     .license = "Apache-2.0",
     .authenticate_user = take_first_step,
 };
@@ -164,6 +166,19 @@ void mysql_disconnect(struct sql_connection *connection)
     free(connection);
 }
 
+/*
+ * The database chooses the plugin. Others than these would show it a Kerberos ticket of the server's, or read from the
+ * server's terminal.
+ */
+static int restrict_logins(MYSQL *mysql, struct host_access host, struct err *err)
+{
+    static const char plugins[] = "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519,parsec,"
+                                  "mysql_clear_password," FIRST_STEP;
+    if (host_lends(host, HOST_ENVIRONMENT) || my.mysql_options(mysql, MARIADB_OPT_RESTRICTED_AUTH, plugins) == 0)
+        return OK;
+    return host_check_resource(host, HOST_ENVIRONMENT, "a libmariadb older than 3.3", err);
+}
+
 static int connect_to(const struct sql_target *target, struct mysql_place *place, const struct sql_pems *pems,
                       struct sql_connection **ret_connection, struct err *err)
 {
@@ -172,6 +187,8 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
     int rc = set_options(connection->mysql, place, pems, err);
     bool wants_more = !place->allows_clear && place->uses_tls && (!place->checks_tls || target->server_name[0] != '\0');
     if (rc == OK)
+        rc = restrict_logins(connection->mysql, target->host, err);
+    if (rc == OK)
         rc = wants_more ? open_by_steps(connection->mysql, place, target->server_name, err)
                         : open_mysql(connection->mysql, place, err);
     if (rc == OK)
@@ -179,6 +196,37 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
     else
         mysql_disconnect(connection);
     return rc;
+}
+
+/* The library gets addresses that were checked, one after the other. The certificate must still be for the name. */
+static int connect_by_address(const struct sql_target *target, struct mysql_place *place, const struct sql_pems *pems,
+                              struct sql_connection **ret_connection, struct err *err)
+{
+    struct lookup_addresses found;
+    struct sql_target named = *target;
+    int rc = lookup_allowed(target->host, buf_str(&place->host), &found, err);
+    if (rc != OK)
+        return rc;
+    char *name = buf_detach(&place->host);
+    if (named.server_name[0] == '\0' && strcmp(found.ips[0], name) != 0)
+        named.server_name = name;
+    rc = ERR_UPSTREAM;
+    for (size_t i = 0; rc == ERR_UPSTREAM && i < found.n; i++) {
+        buf_clear(&place->host);
+        buf_puts(&place->host, found.ips[i]);
+        rc = connect_to(&named, place, pems, ret_connection, err);
+    }
+    free(name);
+    return rc;
+}
+
+static int connect_allowed(const struct sql_target *target, struct mysql_place *place, const struct sql_pems *pems,
+                           struct sql_connection **ret_connection, struct err *err)
+{
+    if (place->socket.len == 0 && !target->host.is_unrestricted)
+        return connect_by_address(target, place, pems, ret_connection, err);
+    int rc = host_check_resource(target->host, HOST_SOCKETS, "unix(…) in connection_url", err);
+    return rc == OK ? connect_to(target, place, pems, ret_connection, err) : rc;
 }
 
 /* One that there is not is no hindrance: for long they had no effect. */
@@ -209,7 +257,7 @@ int mysql_connect_to(const struct sql_target *target, struct sql_connection **re
         rc = mysql_place_read(target, &place, err);
     if (rc == OK) {
         pthread_once(&once, set_up);
-        rc = connect_to(target, &place, &pems, ret_connection, err);
+        rc = connect_allowed(target, &place, &pems, ret_connection, err);
         if (rc == OK)
             set_variables(*ret_connection, place.settings);
     }

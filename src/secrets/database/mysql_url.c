@@ -145,6 +145,8 @@ static int read_url(const char *url, const struct sql_place *places, struct mysq
         read_address(protocol, open + 1, close, ret);
     if (ret->host.len == 0 && ret->socket.len == 0)
         buf_puts(&ret->host, "127.0.0.1");
+    if (strpbrk(buf_str(&ret->host), ";=/") != NULL) /* libmariadb would take it for options, or a plugin to load */
+        return err_set(err, ERR_INVALID, "the host in connection_url must be a name or an address");
     size_t len = strcspn(slash + 1, "?");
     buf_put(&ret->name, slash + 1, len);
     return slash[1 + len] == '?' ? read_parameters(slash + 2 + len, ret, err) : OK;

@@ -5,8 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/library.h"
 #include "http/trust.h"
+#include "secrets/database/postgresql_options.h"
 #include "secrets/database/postgresql_private.h"
 #include "secrets/database/postgresql_url.h"
 
@@ -45,15 +47,6 @@ static void put_option(const char *info, const char *name, struct buf *ret)
     pq.PQconninfoFree(options);
 }
 
-/* libpq's own sentence would repeat a part of it, and the password in that. */
-static int check_info(const char *info, struct err *err)
-{
-    PQconninfoOption *options = pq.PQconninfoParse(info, NULL);
-    pq.PQconninfoFree(options);
-    return options != NULL ? OK
-                           : err_set(err, ERR_INVALID, "connection_url is malformed, with username and password in it");
-}
-
 /* ---- Connecting ---- */
 
 /* The server names the reason only in its own language, but for a code that libpq does not hand on. */
@@ -86,28 +79,53 @@ static int check_tls(const struct sql_target *target, const char *mode, struct e
  * libpq knows no authorities but those of a file of its own. Only where it is to check the certificate: it would do so
  * with "require", too, if it was told of any.
  */
-static const char *usual_ca(const char *mode)
+static const char *usual_ca(struct host_access host, const char *mode)
 {
     char own[4096];
     const char *home = getenv("HOME");
     snprintf(own, sizeof own, "%s/.postgresql/root.crt", home != NULL ? home : "");
-    bool has_own = getenv("PGSSLROOTCERT") != NULL || access(own, R_OK) == 0;
+    bool has_own = host_lends(host, HOST_ENVIRONMENT) && (getenv("PGSSLROOTCERT") != NULL || access(own, R_OK) == 0);
     return strncmp(mode, "verify-", 7) == 0 && !has_own ? trust_file() : NULL;
 }
 
-/* What comes later counts: so the url may say it otherwise, but not that this thread is to wait without end. */
-static PGconn *connect_by(const struct sql_target *target, const char *info, const char *mode,
-                          const struct sql_pems *pems)
+/* NULL leaves it as it is. */
+static void set_option(json_t *options, const char *name, const char *value)
 {
-    const char *usual = !sql_wants_tls(target) ? "" : target->is_unchecked ? "require" : "verify-full";
-    const char *system_ca = target->is_unchecked ? NULL : usual_ca(mode[0] != '\0' ? mode : usual);
+    if (value != NULL)
+        json_object_set_new(options, name, json_string_nocheck(value));
+}
+
+static void set_default(json_t *options, const char *name, const char *value)
+{
+    if (json_object_get(options, name) == NULL)
+        set_option(options, name, value);
+}
+
+/* The url may override the defaults, but not make this thread wait without end. */
+static void complete(const struct sql_target *target, const struct sql_pems *pems, json_t *options)
+{
     char timeout[16];
     snprintf(timeout, sizeof timeout, "%d", SQL_TIMEOUT_S);
-    const char *const names[] = {"tcp_user_timeout", "sslmode", "sslrootcert",     "dbname", "sslrootcert",
-                                 "sslcert",          "sslkey",  "connect_timeout", NULL};
-    const char *const values[] = {"20000",           usual,     system_ca, info, target->is_unchecked ? NULL : pems->ca,
-                                  pems->certificate, pems->key, timeout,   NULL};
-    return pq.PQconnectdbParams(names, values, 1);
+    set_default(options, "tcp_user_timeout", "20000");
+    if (sql_wants_tls(target) && json_str(options, "sslmode", "")[0] == '\0')
+        set_option(options, "sslmode", target->is_unchecked ? "require" : "verify-full");
+    if (!target->is_unchecked) {
+        set_default(options, "sslrootcert", usual_ca(target->host, json_str(options, "sslmode", "")));
+        set_option(options, "sslrootcert", pems->ca);
+    }
+    set_option(options, "sslcert", pems->certificate);
+    set_option(options, "sslkey", pems->key);
+    set_option(options, "connect_timeout", timeout);
+}
+
+/* As one string: in libpq's arrays an empty value counts as not given, and would be taken from the environment. */
+static PGconn *connect_by(json_t *options)
+{
+    struct buf info = BUF_INIT;
+    postgresql_options_put(options, &info);
+    PGconn *pg = pq.PQconnectdbParams((const char *[]){"dbname", NULL}, (const char *[]){buf_str(&info), NULL}, 1);
+    buf_close(&info);
+    return pg;
 }
 
 static int take_connection(PGconn *pg, struct sql_connection **ret_connection, struct err *err)
@@ -145,31 +163,27 @@ static int set_up(struct sql_connection *connection, json_t *settings, struct er
     return rc;
 }
 
-static int look_up(const char *info, struct err *err)
+static int prepare(const struct sql_target *target, const struct sql_pems *pems, json_t *options, struct err *err)
 {
-    struct buf host = BUF_INIT, address = BUF_INIT;
-    put_option(info, "host", &host);
-    put_option(info, "hostaddr", &address);
-    int rc = address.len == 0 ? sql_lookup(buf_str(&host), err) : OK;
-    buf_close(&host);
-    buf_close(&address);
-    return rc;
+    int rc = postgresql_options_check(target->host, options, err);
+    if (rc == OK)
+        rc = check_tls(target, json_str(options, "sslmode", ""), err);
+    if (rc != OK)
+        return rc;
+    complete(target, pems, options);
+    return postgresql_options_confine(target->host, options, err);
 }
 
 static int connect_to(const struct sql_target *target, struct postgresql_place *place, const struct sql_pems *pems,
                       struct sql_connection **ret_connection, struct err *err)
 {
-    const char *info = buf_str(&place->info);
-    struct buf mode = BUF_INIT;
-    int rc = check_info(info, err);
-    put_option(info, "sslmode", &mode);
+    json_t *options = NULL;
+    int rc = postgresql_options_read(buf_str(&place->info), &options, err);
     if (rc == OK)
-        rc = check_tls(target, buf_str(&mode), err);
+        rc = prepare(target, pems, options, err);
     if (rc == OK)
-        rc = look_up(info, err);
-    if (rc == OK)
-        rc = take_connection(connect_by(target, info, buf_str(&mode), pems), ret_connection, err);
-    buf_close(&mode);
+        rc = take_connection(connect_by(options), ret_connection, err);
+    json_decref(options);
     if (rc == OK && (rc = set_up(*ret_connection, place->settings, err)) != OK) {
         postgresql_close(*ret_connection);
         *ret_connection = NULL;

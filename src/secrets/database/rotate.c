@@ -66,10 +66,11 @@ static int store_next(struct request *req, json_t *config)
 }
 
 /* ERR_DENIED: it is not the password any more, or not yet. */
-static int try_password(const struct database *database, const json_t *config, const char *name)
+static int try_password(const struct request *req, const struct database *database, const json_t *config,
+                        const char *name)
 {
     struct sql_connection *connection = NULL;
-    int rc = database_try(database->driver, config, json_str(config, name, ""), &connection, NULL);
+    int rc = database_try(req, database->driver, config, json_str(config, name, ""), &connection, NULL);
     if (rc == OK)
         database->driver->close(connection);
     return rc;
@@ -105,9 +106,9 @@ static int settle(struct request *req, const json_t *begun, bool is_good)
 static int settle_refused(struct request *req, const json_t *config, const struct database *database, bool is_begun)
 {
     struct err said = req->err;
-    if (try_password(database, config, "next_password") == OK)
+    if (try_password(req, database, config, "next_password") == OK)
         return settle(req, config, true);
-    if (!is_begun && try_password(database, config, "password") == OK && settle(req, config, false) == OK)
+    if (!is_begun && try_password(req, database, config, "password") == OK && settle(req, config, false) == OK)
         (void)!request_commit(req); /* so that the next call makes up another one */
     req->err = said;
     return ERR_INVALID;

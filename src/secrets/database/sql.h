@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/host_access.h"
 
 #define SQL_TIMEOUT_S 15
 
@@ -26,6 +27,7 @@ struct sql_target {
     const char *server_name;       /* that its certificate is for, where that is not the host in the url */
     bool is_unchecked;             /* whatever its certificate says */
     bool is_raw;                   /* username and password stand in the url as they are */
+    struct host_access host;       /* what the mount may use of the server */
 };
 
 struct sql_driver {
@@ -86,12 +88,6 @@ struct sql_pems {
 /* ERR_INVALID; ERR_UNAVAILABLE. Close them once there is a connection, and whatever is returned. */
 int sql_pems_open(const struct sql_target *target, struct sql_pems *ret_pems, struct err *err) MUST_CHECK;
 void sql_pems_close(struct sql_pems *pems);
-
-/*
- * Before a library connects to a host: ends in time where no name server answers, which the library does not. Anything
- * but a name is fine, and so is a name that nobody knows: the library has a sentence for it. ERR_UPSTREAM.
- */
-int sql_lookup(const char *host, struct err *err) MUST_CHECK;
 
 /* ---- Places in texts ---- */
 

@@ -22,6 +22,7 @@
 #ifndef COFFER_SECRETS_PKI_ACME_H
 #define COFFER_SECRETS_PKI_ACME_H
 
+#include "base/host_access.h"
 #include "secrets/pki/pki_private.h"
 
 /* A request, as far as it is known who has made it. All of it is the request's. */
@@ -143,6 +144,7 @@ struct acme_check {
     const char *answer;                 /* what is to be found: token.thumbprint */
     const char *resolver;               /* "address:port"; "": the machine's own */
     const json_t *permitted, *excluded; /* blocks of addresses; empty or NULL: as is usual */
+    struct host_access host;            /* what the namespace may connect to */
 };
 
 /* Asks the outside, for some seconds. Whether it is his; ret_why: why not, the arena's. */

@@ -49,6 +49,8 @@ static bool is_forbidden(const struct acme_check *check, const struct sockaddr *
     char host[NI_MAXHOST], port[NI_MAXSERV];
     if (getnameinfo(address, len, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0)
         return true;
+    if (host_check_address(check->host, address, NULL) != OK)
+        return true;
     host[strcspn(host, "%")] = '\0'; /* a zone */
     for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++)
         if (cidr_has(blocks[i], host))
@@ -73,6 +75,26 @@ static bool find_addresses(struct looker *looker, const char *port, struct acme_
             ret->list[n++] = ret->list[i];
     ret->n = n;
     return n > 0 || not_found(looker, "the name's address is one that this server does not go to");
+}
+
+/* "192.0.2.1:53", "[2001:db8::1]:53", or either without a port: the address, which is cut out in place. */
+static const char *address_of(char *server)
+{
+    char *colon = strchr(server, ':');
+    server[strcspn(server, "]")] = '\0';
+    if (server[0] != '[' && colon != NULL && colon == strrchr(server, ':'))
+        *colon = '\0';
+    return server + (server[0] == '[');
+}
+
+static bool may_ask_resolver(struct looker *looker)
+{
+    struct err err = {0};
+    char *rest = arena_strdup(looker->arena, looker->check->resolver), *server;
+    while ((server = strsep(&rest, ", ")) != NULL)
+        if (server[0] != '\0' && host_check_ip(looker->check->host, address_of(server), &err) != OK)
+            return not_found(looker, arena_join(looker->arena, "dns_resolver cannot be used: ", err_text(&err), NULL));
+    return true;
 }
 
 /* ---- http-01 ---- */
@@ -255,7 +277,8 @@ bool acme_check(struct arena *arena, const struct acme_check *check, const char 
         bool (*look)(struct looker *looker);
     } ways[] = {{"http-01", look_http}, {"dns-01", look_dns}, {"tls-alpn-01", look_tls}};
     struct looker looker = {.arena = arena, .check = check, .why = "unknown type"};
-    for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
+    bool may_look = may_ask_resolver(&looker);
+    for (size_t i = 0; may_look && i < sizeof ways / sizeof ways[0]; i++) {
         for (int tries = 0; strcmp(ways[i].type, check->type) == 0 && tries < TRIES; tries++) {
             if (tries > 0)
                 usleep(PAUSE_US);

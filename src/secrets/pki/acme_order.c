@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/secret.h"
+#include "core/namespace/namespace_rules.h"
 #include "secrets/pki/acme.h"
 
 #define GOOD_FOR_S      86400
@@ -297,6 +298,7 @@ static int look(struct request *req, const struct acme *acme, json_t *authorizat
         .resolver = json_str(acme->config, "dns_resolver", ""),
         .permitted = json_list_at(acme->config, "challenge_permitted_ip_ranges"),
         .excluded = json_list_at(acme->config, "challenge_excluded_ip_ranges"),
+        .host = namespace_host_access(req),
     };
     int rc = request_waits_outside(req);
     if (rc == OK)

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * lookup.c — whether somebody knows where a database is, found out in time.
- *
- * The libraries look its name up by themselves, and wait for a dead name server as long as the system does, whatever
- * time they were given. So it is asked before them, by a thread that can be left to itself.
- */
+/* lookup.c — getaddrinfo() runs on a thread of its own, which is abandoned if it takes too long. */
+#include "base/lookup.h"
+
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <pthread.h>
@@ -14,7 +11,6 @@
 
 #include "base/buf.h"
 #include "base/cond.h"
-#include "secrets/database/sql.h"
 
 #define LOOKUP_MS 10000 /* the system asks the second name server after five seconds */
 
@@ -24,6 +20,7 @@ struct lookup {
     bool is_over;
     atomic_int users; /* the thread, and who waits for it */
     char *host;
+    struct addrinfo *found; /* or NULL; set when is_over */
 };
 
 static void leave(struct lookup *lookup)
@@ -32,6 +29,8 @@ static void leave(struct lookup *lookup)
         return;
     pthread_cond_destroy(&lookup->ended);
     pthread_mutex_destroy(&lookup->mutex);
+    if (lookup->found != NULL)
+        freeaddrinfo(lookup->found);
     free(lookup->host);
     free(lookup);
 }
@@ -40,9 +39,9 @@ static void *look_up(void *arg)
 {
     struct lookup *lookup = arg;
     struct addrinfo *found = NULL;
-    if (getaddrinfo(lookup->host, NULL, NULL, &found) == 0)
-        freeaddrinfo(found);
+    int rc = getaddrinfo(lookup->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
     pthread_mutex_lock(&lookup->mutex);
+    lookup->found = rc == 0 ? found : NULL;
     lookup->is_over = true;
     pthread_cond_signal(&lookup->ended);
     pthread_mutex_unlock(&lookup->mutex);
@@ -72,11 +71,8 @@ static bool is_name(const char *host)
            inet_pton(AF_INET6, host, address) != 1;
 }
 
-int sql_lookup(const char *host, struct err *err)
+static int await(struct lookup *lookup, struct err *err)
 {
-    if (!is_name(host))
-        return OK;
-    struct lookup *lookup = start(host);
     const struct timespec deadline = cond_deadline(LOOKUP_MS);
     int rc = 0;
     pthread_mutex_lock(&lookup->mutex);
@@ -84,6 +80,38 @@ int sql_lookup(const char *host, struct err *err)
         rc = pthread_cond_timedwait(&lookup->ended, &lookup->mutex, &deadline);
     bool is_over = lookup->is_over;
     pthread_mutex_unlock(&lookup->mutex);
+    return is_over ? OK : err_set(err, ERR_UPSTREAM, "no name server knows the address of %.253s", lookup->host);
+}
+
+int lookup_probe(const char *name, struct err *err)
+{
+    if (!is_name(name))
+        return OK;
+    struct lookup *lookup = start(name);
+    int rc = await(lookup, err);
     leave(lookup);
-    return is_over ? OK : err_set(err, ERR_UPSTREAM, "no name server knows the address of %.253s", host);
+    return rc;
+}
+
+static int keep_allowed(struct host_access host, const struct lookup *lookup, struct lookup_addresses *ret,
+                        struct err *err)
+{
+    struct err why = {0};
+    err_set(&why, ERR_UPSTREAM, "could not translate host name \"%.253s\" to address", lookup->host);
+    ret->n = 0;
+    for (const struct addrinfo *at = lookup->found; at != NULL && ret->n < LOOKUP_ADDRESSES_MAX; at = at->ai_next)
+        if (host_check_address(host, at->ai_addr, &why) == OK &&
+            getnameinfo(at->ai_addr, at->ai_addrlen, ret->ips[ret->n], INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0)
+            ret->n++;
+    return ret->n > 0 ? OK : err_set(err, why.code, "%s", err_text(&why));
+}
+
+int lookup_allowed(struct host_access host, const char *name, struct lookup_addresses *ret, struct err *err)
+{
+    struct lookup *lookup = start(name);
+    int rc = await(lookup, err);
+    if (rc == OK)
+        rc = keep_allowed(host, lookup, ret, err);
+    leave(lookup);
+    return rc;
 }

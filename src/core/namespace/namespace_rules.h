@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * namespace_rules.h — what the server's configuration allows the request's namespace.
+ *
+ * core_options.namespaces has the settings of the `namespace` blocks by path ("team/") or "*", each completed with what
+ * it inherits. Refusals are ERR_INVALID, with a message.
+ */
+#ifndef COFFER_CORE_NAMESPACE_RULES_H
+#define COFFER_CORE_NAMESPACE_RULES_H
+
+#include "base/host_access.h"
+
+struct request;
+
+/* What its mounts may use of the machine. Valid after the request has ended, too. */
+struct host_access namespace_host_access(const struct request *req);
+/* Whether it may get a mount of this type. */
+int namespace_check_mount_type(struct request *req, bool is_auth, const char *type) MUST_CHECK;
+/* Whether it may get one more child. */
+int namespace_check_room(struct request *req) MUST_CHECK;
+
+#endif
