@@ -12,7 +12,7 @@ coffer_layer(coffer_core SOURCES
     seal/seal_type.c seal/seal_awskms.c seal/seal_pkcs11.c seal/hsm.c seal/seal_static.c seal/seal_transit.c
     seal/shares.c seal/recipients.c seal/ceremony.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c
     seal/rotate_root.c seal/rotator.c seal/realm.c seal/realm_make.c seal/realm_open.c seal/realm_order.c seal/realm_keeper.c seal/realm_wipe.c
-    cluster/authority.c cluster/discover.c cluster/join.c cluster/join_leader.c cluster/join_trust.c cluster/autopilot.c cluster/drain.c cluster/leadership.c
+    cluster/authority.c cluster/discover.c cluster/join.c cluster/join_ask.c cluster/join_leader.c cluster/join_trust.c cluster/autopilot.c cluster/drain.c cluster/leadership.c
     mount/mount.c mount/mount_admin.c mount/mount_carry.c mount/mount_disable.c mount/mount_migrations.c mount/mount_move.c mount/mount_record.c mount/mount_settings.c
     mount/mount_cache.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
     token/token.c token/token_create.c token/token_batch.c token/token_end.c token/token_name.c token/token_params.c token/ttl.c

@@ -4,8 +4,10 @@
 #include <semaphore.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "api/path.h"
+#include "api/redirect.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/request/field.h"
@@ -14,6 +16,9 @@
 #include "server/self_init_value.h"
 
 #define ADDRESS "127.0.0.1" /* where they come from: audit entries and quotas have it */
+
+#define ASK_AGAIN_MS 500
+#define LOG_EVERY    60 /* rounds of asking */
 
 /* ---- One request, on this thread ---- */
 
@@ -225,7 +230,7 @@ int self_init_requests(struct core *core, const json_t *stanzas, const char *tok
 /* ---- The cluster ---- */
 
 /* One of the requests may have done it. */
-static int revoke(struct core *core, const char *token, struct err *err)
+static int revoke_token(struct core *core, const char *token, struct err *err)
 {
     json_t *history = json_pack("{s:{}, s:{}}", "request", "response");
     json_t *request = json_pack("{s:s, s:s}", "operation", "update", "path", "auth/token/revoke-self");
@@ -235,34 +240,73 @@ static int revoke(struct core *core, const char *token, struct err *err)
     return rc == ERR_DENIED ? OK : rc;
 }
 
+static bool is_self(const struct core *core, const json_t *target)
+{
+    return redirect_same_server(json_str(target, "leader_api_addr", ""), core_options(core)->api_addr);
+}
+
 /*
  * Nodes with the same configuration may start at the same time, and only one of them may make the cluster: the one
- * whose api_addr is the first in order. It asks the others before, as it may be the one that is new. With auto_join it
- * is never this one: nodes that start together may not find each other yet.
+ * whose api_addr is the first in order. With auto_join it is never this one: nodes that start together may not find
+ * each other yet. Returns who makes it, for the log; NULL if this node does.
  */
-static bool is_anothers(struct core *core)
+static const char *other_founder(const struct core *core)
 {
     const struct core_options *options = core_options(core);
-    const char *maker = "the node in retry_join whose api_addr comes first in alphabetical order";
-    bool is_first = true;
+    const char *founder = NULL;
     json_t *target;
     size_t i;
     json_array_foreach(options->retry_join, i, target)
     {
         const char *address = json_str(target, "leader_api_addr", "");
-        if (core_standing(core) != CORE_UNINITIALIZED)
-            return true;
-        if (strcmp(address, options->api_addr) == 0)
-            continue;
-        is_first = is_first && strcmp(options->api_addr, address) < 0;
         if (address[0] == '\0')
-            maker = "a node without auto_join";
-        if (join_start(core, target, NULL) == OK)
-            return true;
+            return "a node without auto_join";
+        if (!is_self(core, target) && strcmp(address, options->api_addr) < 0)
+            founder = "the node in retry_join whose api_addr comes first in alphabetical order";
     }
-    if (!is_first)
-        log_info("server", "%s initializes the cluster. This node joins it", maker);
-    return !is_first;
+    return founder;
+}
+
+/* Fails if none of the other nodes in retry_join is initialized, but one has not answered. */
+static int find_cluster(struct core *core, bool *ret_exists, struct err *err)
+{
+    bool exists = false;
+    int rc = OK;
+    json_t *target;
+    size_t i;
+    json_array_foreach(core_options(core)->retry_join, i, target)
+    {
+        if (!exists && !is_self(core, target) && join_ask_initialized(target, &exists, err) != OK)
+            rc = ERR_UNAVAILABLE;
+    }
+    *ret_exists = exists || core_standing(core) != CORE_UNINITIALIZED;
+    return *ret_exists ? OK : rc;
+}
+
+/* This node may have lost its disk, and a node that is down may hold the cluster's data: so all must have answered. */
+static bool cluster_exists(struct core *core)
+{
+    struct err err = {0};
+    bool exists;
+    for (int round = 0; find_cluster(core, &exists, &err) != OK; round++) {
+        if (round % LOG_EVERY == 0)
+            log_warn("server",
+                     "a cluster is created only when every node in retry_join has answered that it has none: %s. "
+                     "Waiting. To go on without that node, remove it from retry_join",
+                     err_text(&err));
+        usleep(ASK_AGAIN_MS * 1000);
+    }
+    if (exists)
+        log_info("server", "a node in retry_join is initialized already. This node joins its cluster");
+    return exists;
+}
+
+static bool is_anothers(struct core *core)
+{
+    const char *founder = other_founder(core);
+    if (founder != NULL)
+        log_info("server", "%s initializes the cluster. This node joins it", founder);
+    return founder != NULL || cluster_exists(core);
 }
 
 int self_init(struct core *core, const json_t *stanzas, struct err *err)
@@ -278,7 +322,7 @@ int self_init(struct core *core, const json_t *stanzas, struct err *err)
     if (rc == OK)
         rc = self_init_requests(core, stanzas, token, err);
     if (rc == OK)
-        rc = revoke(core, token, err);
+        rc = revoke_token(core, token, err);
     if (rc == OK)
         rc = seal_init_end(core, err);
     if (rc == OK)

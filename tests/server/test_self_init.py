@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """initialize "name" { … }: a cluster that is set up by its configuration, without anybody at its first start."""
+import shutil
 from pathlib import Path
 
 import pytest
@@ -174,3 +175,40 @@ def test_of_nodes_with_one_configuration_one_makes_the_cluster(idle: Node, nodes
     wait_for("the other has joined", lambda: pair[1].health() == 429)
     assert pair[1].client().read("sys/leader").ok(200).json["leader_address"] == pair[0].address
     log_in(pair[0])
+
+
+def listing_each_other(idle: Node, nodes, count: int) -> list[Node]:
+    """Nodes with one configuration, not started; the one that may create the cluster comes first."""
+    others = [nodes.node(name=f"node{number}", env=idle.env, config_extra=idle.config_extra) for number in range(2, count + 1)]
+    group = sorted([idle, *others], key=lambda node: node.address)
+    for node in group:
+        node.storage_extra = "".join(f'retry_join {{\n leader_api_addr = "{one.address}"\n leader_ca_cert_file = "{one.authority.ca_file}"\n}}\n'
+                                     for one in group)
+    return group
+
+
+@pytest.mark.coffer_only
+def test_a_first_node_that_lost_its_disk_creates_no_second_cluster(idle: Node, nodes) -> None:
+    first, survivor, down = listing_each_other(idle, nodes, 3)
+    for node in (survivor, down, first):
+        node.start()
+    admin = first.client(log_in(first))
+
+    def voters() -> int:
+        return sum(server["voter"] for server in admin.read("sys/storage/raft/configuration").ok(200).data["config"]["servers"])
+    wait_for("all vote", lambda: voters() == 3, timeout=30)
+    cluster_id = first.status()["cluster_id"]
+    for node in (down, survivor, first):
+        node.kill()
+    shutil.rmtree(first.data_dir)
+    first.log_file.unlink()
+
+    first.launch()
+    wait_for("it waits or decides", lambda: "Waiting" in first.process.text() or first.answers())
+    assert "initialized as configured" not in first.process.text()
+    survivor.start()  # alone, it has no leader
+    wait_for("it listens", first.answers)
+    assert first.status()["initialized"] is False
+
+    down.start()
+    wait_for("it has joined the old cluster", lambda: first.status().get("cluster_id") == cluster_id, timeout=30)

@@ -21,9 +21,7 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/format.h"
-#include "http/http.h"
 #include "base/json.h"
-#include "base/json_text.h"
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/cluster/discover.h"
@@ -31,9 +29,8 @@
 #include "core/core_private.h"
 #include "core/seal/seal.h"
 
-#define ASK_AGAIN_MS  5000 /* when nothing has come for so long, */
-#define VAIN_MAX      12   /* so many times in a row at the most */
-#define REDIRECTS_MAX 3
+#define ASK_AGAIN_MS 5000 /* when nothing has come for so long, */
+#define VAIN_MAX     12   /* so many times in a row at the most */
 
 struct joining {
     json_t *params;    /* whom to ask and how to trust it: Vault's names */
@@ -133,71 +130,10 @@ static bool is_ending(const struct core *core)
 
 /* ---- Asking ---- */
 
-static struct http *open_http(const json_t *params)
-{
-    const struct http_settings settings = {
-        .ca_cert = json_str(params, "leader_ca_cert_file", NULL),
-        .ca_pem = json_str(params, "leader_ca_cert", NULL),
-        .client_cert = json_str(params, "leader_client_cert_file", NULL),
-        .client_key = json_str(params, "leader_client_key_file", NULL),
-        .client_cert_pem = json_str(params, "leader_client_cert", NULL),
-        .client_key_pem = json_str(params, "leader_client_key", NULL),
-        .server_name = json_str(params, "leader_tls_servername", NULL),
-        .connect_ms = 5000,
-        .timeout_ms = 30000,
-        .redirects_max = REDIRECTS_MAX, /* a standby sends us on to the leader */
-        .body_max = BUF_TAKE_MAX,
-    };
-    return http_new(&settings);
-}
-
-static int read_answer(long status, const struct buf *body, const char *url, json_t **ret_data, struct err *err)
-{
-    json_t *answer = NULL;
-    if (json_parse((const char *)body->data, body->len, &answer, NULL) != OK)
-        return err_set(err, ERR_INVALID, "%s responded with status %ld and without valid JSON", url, status);
-    int rc = OK;
-    json_t *data = json_map_at(answer, "data");
-    if (status != 200 || data == NULL) {
-        const char *said = json_string_value(json_array_get(json_object_get(answer, "errors"), 0));
-        rc =
-            err_set(err, ERR_INVALID, "%s answered %ld: %.300s", url, status, said != NULL ? said : "without a reason");
-    } else {
-        *ret_data = json_incref(data);
-    }
-    json_decref(answer);
-    return rc;
-}
-
-static int ask(const json_t *params, const char *path, const json_t *body, json_t **ret_data, struct err *err)
-{
-    static const char *const headers[] = {"Content-Type: application/json", NULL};
-    struct buf url = BUF_INIT, text = BUF_INIT;
-    struct http_reply reply = {0};
-    struct http *http = open_http(params);
-    struct err why = {0};
-    const char *leader = json_str(params, "leader_api_addr", "");
-    size_t len = strlen(leader);
-    buf_printf(&url, "%.400s%sv1/sys/storage/raft/bootstrap/%s", leader, len > 0 && leader[len - 1] == '/' ? "" : "/",
-               path);
-    json_put(&text, body);
-    int rc = http_exchange(http, "POST", buf_str(&url), headers, &text, NULL, &reply, &why);
-    if (rc != OK)
-        rc = err_set(err, ERR_INVALID, "cannot ask %s: %.200s", buf_str(&reply.url), err_text(&why));
-    else
-        rc = read_answer(reply.status, &reply.body, buf_str(&reply.url), ret_data, err);
-    http_free(http);
-    buf_close(&url);
-    buf_close(&text);
-    buf_close(&reply.url);
-    buf_close(&reply.body);
-    return rc;
-}
-
 static int get_challenge(struct core *core, const json_t *params, json_t **ret_data, struct err *err)
 {
     json_t *body = json_pack("{s:s}", "server_id", core->options.node_id);
-    int rc = ask(params, "challenge", body, ret_data, err);
+    int rc = join_ask(params, "storage/raft/bootstrap/challenge", body, ret_data, err);
     json_decref(body);
     return rc;
 }
@@ -371,7 +307,7 @@ static int ask_to_join(struct core *core, struct joining *joining, const unsigne
     if (rc != OK)
         goto out;
     answer = make_answer(core, joining->params, json_str(data, "challenge", ""), buf_str(&csr), unseal_key);
-    rc = ask(joining->params, "answer", answer, &place, err);
+    rc = join_ask(joining->params, "storage/raft/bootstrap/answer", answer, &place, err);
     if (rc == OK)
         take_members(core, json_str(place, "members", ""));
     if (rc == OK)

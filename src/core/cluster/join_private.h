@@ -13,6 +13,12 @@
 void join_proof(const unsigned char secret[32], const char *challenge, const char *node_id, const char *cluster_addr,
                 const char *csr, char ret_hex[65]);
 
+/*
+ * POSTs to a path below /v1/sys/ of the node at leader_api_addr in params, and waits. ret_data: the response's "data",
+ * a new reference. Errors: ERR_INVALID, with the reason.
+ */
+int join_ask(const json_t *params, const char *path, const json_t *body, json_t **ret_data, struct err *err) MUST_CHECK;
+
 /* Sees to it that this node trusts the state's authority, as it stands in "core/join". Under seal_mutex. */
 struct core;
 int join_trust(struct core *core, const json_t *join, struct err *err) MUST_CHECK;

@@ -74,6 +74,8 @@ json_t *seal_cluster(struct core *core);
 /* Joiner: remembers whom to ask and fetches the seal's configuration; goes on when unsealed. `params` as in
  * sys/storage/raft/join. */
 int join_start(struct core *core, const json_t *params, struct err *err) MUST_CHECK;
+/* Whether the node at leader_api_addr in params has a cluster's data, or is joining one. Waits. */
+int join_ask_initialized(const json_t *params, bool *ret_is_initialized, struct err *err) MUST_CHECK;
 /* Leader: a stateless challenge for a node, and the check of its answer, which ends in a certificate and membership. */
 int join_challenge(struct request *req, const char *node_id, json_t **ret_data) MUST_CHECK;
 int join_answer(struct request *req, const json_t *params, json_t **ret_data) MUST_CHECK;
