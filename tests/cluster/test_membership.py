@@ -354,3 +354,14 @@ def test_a_joiner_that_cannot_be_reached_does_not_keep_the_leader_from_stopping(
     joiner.kill()
     alone.stop()
     assert time.monotonic() - began < 16, "each time that it asked is waited for"
+
+
+def test_a_node_that_waits_for_key_shares_joins_through_another_target_when_the_first_is_gone(cluster) -> None:
+    gone, other = cluster.standbys()
+    targets = "".join(f'retry_join {{\n leader_api_addr = "{node.address}"\n leader_ca_cert_file = "{cluster.authority.ca_file}"\n}}\n'
+                      for node in (gone, other))
+    newcomer = cluster.add_node("node4", storage_extra=targets)
+    wait_for("it waits for keys", lambda: f"keys of the cluster of {gone.address}" in newcomer.status().get("joining", ""))
+    gone.kill()
+    newcomer.unseal(cluster.keys)
+    assert "node4" in cluster.members()

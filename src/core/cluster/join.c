@@ -33,10 +33,11 @@
 #define VAIN_MAX     12   /* so many times in a row at the most */
 
 struct joining {
-    json_t *params;    /* whom to ask and how to trust it: Vault's names */
-    json_t *seal;      /* the configuration that was fetched */
-    uint64_t index;    /* that the leader was at when it let this node in */
-    bool is_under_way; /* a thread talks to the cluster or waits for its data, and has let go of seal_mutex */
+    json_t *params;     /* whom to ask and how to trust it: Vault's names */
+    json_t *seal;       /* the configuration that was fetched */
+    uint64_t index;     /* that the leader was at when it let this node in */
+    bool is_configured; /* by retry_join: any of its targets will do */
+    bool is_under_way;  /* a thread talks to the cluster or waits for its data, and has let go of seal_mutex */
 };
 
 void joining_free(struct joining *joining)
@@ -128,6 +129,52 @@ static bool is_ending(const struct core *core)
     return core_draining(core) == CORE_STOPS || atomic_load(&core->auto_stopping);
 }
 
+/* ---- Whom to ask ---- */
+
+/* node: a target's parameters, with a leader_api_addr. */
+typedef int node_attempt(struct core *core, const json_t *node, void *arg, struct err *err);
+
+static int may_search(void *arg)
+{
+    const struct core *core = arg;
+    return is_ending(core) || atomic_load(&core->retry_stopping) ? ERR_UNAVAILABLE : OK;
+}
+
+/* Until one succeeds; this node may be among them. Otherwise ERR_INVALID, with the reason of each. */
+static int try_found(struct core *core, const json_t *found, node_attempt *attempt, void *arg, struct err *err)
+{
+    struct buf reasons = BUF_INIT;
+    json_t *member;
+    size_t i;
+    int rc = ERR_INVALID;
+    json_array_foreach((json_t *)found, i, member)
+    {
+        struct err why = {0};
+        bool is_self = strcmp(json_str(member, "leader_api_addr", ""), core->options.api_addr) == 0;
+        if (rc == OK || is_self || may_search(core) != OK)
+            continue;
+        rc = attempt(core, member, arg, &why);
+        buf_printf(&reasons, "%s%s", reasons.len > 0 ? "; " : "", err_text(&why));
+    }
+    if (rc != OK)
+        err_set(err, rc, "%s", reasons.len > 0 ? buf_str(&reasons) : "auto_join found no other node");
+    buf_close(&reasons);
+    return rc;
+}
+
+/* Tries the node that a target names, or those that its auto_join finds now. */
+static int try_target(struct core *core, const json_t *target, node_attempt *attempt, void *arg, struct err *err)
+{
+    if (json_str(target, "auto_join", "")[0] == '\0')
+        return attempt(core, target, arg, err);
+    json_t *found = json_array();
+    int rc = discover_nodes(target, may_search, core, found, err);
+    if (rc == OK)
+        rc = try_found(core, found, attempt, arg, err);
+    json_decref(found);
+    return rc;
+}
+
 /* ---- Asking ---- */
 
 static int get_challenge(struct core *core, const json_t *params, json_t **ret_data, struct err *err)
@@ -135,6 +182,45 @@ static int get_challenge(struct core *core, const json_t *params, json_t **ret_d
     json_t *body = json_pack("{s:s}", "server_id", core->options.node_id);
     int rc = join_ask(params, "storage/raft/bootstrap/challenge", body, ret_data, err);
     json_decref(body);
+    return rc;
+}
+
+struct substitute {
+    struct joining *joining;
+    json_t **ret_data;
+};
+
+/* A node that answers takes the place of the one that did not. */
+static int ask_substitute(struct core *core, const json_t *node, void *arg, struct err *err)
+{
+    const struct substitute *substitute = arg;
+    struct joining *joining = substitute->joining;
+    if (json_equal(node, joining->params))
+        return ERR_INVALID;
+    int rc = get_challenge(core, node, substitute->ret_data, err);
+    if (rc != OK)
+        return rc;
+    log_info("core", "joining through %s instead of %s", json_str(node, "leader_api_addr", ""),
+             json_str(joining->params, "leader_api_addr", ""));
+    json_decref(joining->params);
+    joining->params = json_deep_copy(node);
+    return OK;
+}
+
+/*
+ * The node that answered first may be gone by the time the keys are there: then the other targets of retry_join are
+ * tried. While is_under_way, so nobody else reads the parameters. The error is that of the first node.
+ */
+static int get_fresh_challenge(struct core *core, struct joining *joining, json_t **ret_data, struct err *err)
+{
+    struct substitute substitute = {.joining = joining, .ret_data = ret_data};
+    const json_t *targets = joining->is_configured ? core->options.retry_join : NULL;
+    int rc = get_challenge(core, joining->params, ret_data, err);
+    for (size_t i = 0; rc != OK && i < json_array_size(targets) && !is_ending(core); i++) {
+        struct err why = {0};
+        if (try_target(core, json_array_get(targets, i), ask_substitute, &substitute, &why) == OK)
+            rc = OK;
+    }
     return rc;
 }
 
@@ -157,7 +243,7 @@ int joining_fetch_seal(struct core *core, struct joining *joining, struct err *e
 {
     json_t *data;
     let_go(core, joining);
-    int rc = get_challenge(core, joining->params, &data, err);
+    int rc = get_fresh_challenge(core, joining, &data, err);
     take_up(core, joining);
     if (rc != OK)
         return rc;
@@ -172,7 +258,7 @@ int joining_fetch_seal(struct core *core, struct joining *joining, struct err *e
 }
 
 /* Through the member at leader_api_addr. */
-static int join_through(struct core *core, const json_t *params, struct err *err)
+static int join_through(struct core *core, const json_t *params, bool is_configured, struct err *err)
 {
     json_t *data;
     int rc = get_challenge(core, params, &data, err);
@@ -189,6 +275,7 @@ static int join_through(struct core *core, const json_t *params, struct err *err
         struct joining *joining = must_have(calloc(1, sizeof *joining));
         joining->params = json_deep_copy(params);
         joining->seal = json_incref(seal);
+        joining->is_configured = is_configured;
         core_set_joining(core, joining);
         log_info("core", "joining the cluster of %s%s", json_str(params, "leader_api_addr", ""),
                  seal_is_auto(core) ? "" : " once the unseal keys have been entered");
@@ -198,44 +285,15 @@ static int join_through(struct core *core, const json_t *params, struct err *err
     return rc;
 }
 
-static int may_search(void *arg)
+static int join_first(struct core *core, const json_t *node, void *arg, struct err *err)
 {
-    const struct core *core = arg;
-    return is_ending(core) || atomic_load(&core->retry_stopping) ? ERR_UNAVAILABLE : OK;
-}
-
-/* Through the first of them that lets this one in, which may be among them; or ERR_INVALID, with why none does. */
-static int join_one_of(struct core *core, const json_t *found, struct err *err)
-{
-    struct buf reasons = BUF_INIT;
-    json_t *member;
-    size_t i;
-    int rc = ERR_INVALID;
-    json_array_foreach((json_t *)found, i, member)
-    {
-        struct err why = {0};
-        bool is_self = strcmp(json_str(member, "leader_api_addr", ""), core->options.api_addr) == 0;
-        if (rc == OK || is_self || may_search(core) != OK)
-            continue;
-        rc = join_through(core, member, &why);
-        buf_printf(&reasons, "%s%s", reasons.len > 0 ? "; " : "", err_text(&why));
-    }
-    if (rc != OK)
-        err_set(err, rc, "%s", reasons.len > 0 ? buf_str(&reasons) : "auto_join found no other node");
-    buf_close(&reasons);
-    return rc;
+    const bool *is_configured = arg;
+    return join_through(core, node, *is_configured, err);
 }
 
 int join_start(struct core *core, const json_t *params, struct err *err)
 {
-    if (json_str(params, "auto_join", "")[0] == '\0')
-        return join_through(core, params, err);
-    json_t *found = json_array();
-    int rc = discover_nodes(params, may_search, core, found, err);
-    if (rc == OK)
-        rc = join_one_of(core, found, err);
-    json_decref(found);
-    return rc;
+    return try_target(core, params, join_first, &(bool){false}, err);
 }
 
 static json_t *make_answer(struct core *core, const json_t *params, const char *challenge, char *csr,
@@ -299,7 +357,7 @@ static int ask_to_join(struct core *core, struct joining *joining, const unsigne
 {
     struct buf csr = BUF_INIT;
     json_t *data = NULL, *answer = NULL, *place = NULL;
-    int rc = get_challenge(core, joining->params, &data, err);
+    int rc = get_fresh_challenge(core, joining, &data, err);
     if (rc == OK)
         rc = cluster_join_request(core->cluster, &csr, err);
     if (rc == OK)
@@ -379,7 +437,8 @@ static void *retry_join(void *arg)
         json_array_foreach(core->options.retry_join, i, target)
         {
             struct err err = {0};
-            if (core_standing(core) != CORE_UNINITIALIZED || join_start(core, target, &err) == OK)
+            if (core_standing(core) != CORE_UNINITIALIZED ||
+                try_target(core, target, join_first, &(bool){true}, &err) == OK)
                 return NULL;
             if (round % 15 == 0)
                 log_info("core", "cannot join yet: %s. Retrying", err_text(&err));
