@@ -16,6 +16,7 @@
 #include "api/probe.h"
 #include "api/redirect.h"
 #include "api/second_stop.h"
+#include "api/tls_watch.h"
 #include "api/ui.h"
 #include "api/upload.h"
 #include "base/buf.h"
@@ -34,6 +35,7 @@ struct gateway {
     struct probe *probe;                   /* or NULL */
     struct forwarded_rules *forwarded_for; /* of each listener */
     struct http_status_header **headers;   /* likewise, with those that tell who answers */
+    struct tls_watch **tls_watches;        /* likewise; NULL where there is none */
     char hostname[256];
     struct forward *forward;
     struct forward_server *forward_server;
@@ -313,8 +315,18 @@ static struct http_listener to_listener(const struct config_listener *from, cons
     };
 }
 
+static void end_tls_watches(struct gateway *gateway)
+{
+    for (size_t i = 0; i < gateway->config->n_listeners; i++) {
+        tls_watch_free(gateway->tls_watches[i]);
+        gateway->tls_watches[i] = NULL;
+    }
+}
+
 static void gateway_free(struct gateway *gateway)
 {
+    end_tls_watches(gateway);
+    free(gateway->tls_watches);
     for (size_t i = 0; i < gateway->config->n_listeners; i++)
         free(gateway->headers[i]);
     free(gateway->headers);
@@ -336,6 +348,7 @@ static struct gateway *gateway_new(struct core *core, const struct config *confi
     struct gateway *gateway = must_have(calloc(1, sizeof *gateway));
     gateway->forwarded_for = must_have(calloc(n + 1, sizeof *gateway->forwarded_for));
     gateway->headers = must_have(calloc(n + 1, sizeof *gateway->headers));
+    gateway->tls_watches = must_have(calloc(n + 1, sizeof *gateway->tls_watches));
     (void)gethostname(gateway->hostname, sizeof gateway->hostname - 1);
     gateway->core = core;
     gateway->config = config;
@@ -360,8 +373,11 @@ static int listen_all(struct gateway *gateway, struct err *err)
         gateway->headers[i] = to_headers(gateway, &config->listeners[i], &listeners[i].n_status_headers);
         listeners[i].status_headers = gateway->headers[i];
         gateway->forwarded_for[i] = to_rules(&config->listeners[i]);
+        gateway->tls_watches[i] = tls_watch_new(&config->listeners[i]);
     }
     int rc = http_server_start(listeners, config->n_listeners, 0, on_call, gateway, &gateway->server, err);
+    for (size_t i = 0; rc == OK && i < config->n_listeners; i++)
+        tls_watch_start(gateway->tls_watches[i], gateway->server, i);
     free(listeners);
     return rc;
 }
@@ -391,6 +407,7 @@ void gateway_stop(struct gateway *gateway, int idle_ms, int drain_ms)
     if (gateway == NULL)
         return;
     core_set_connections(gateway->core, NULL, NULL);
+    end_tls_watches(gateway);
     bool is_clean = http_server_stop(gateway->server, idle_ms, drain_ms);
     forward_serve_stop(gateway->forward_server, drain_ms);
     if (is_clean)

@@ -130,6 +130,8 @@ int http_server_start(const struct http_listener *listeners, size_t n, int threa
 long http_server_connections(struct http_server *server);
 /* Reads certificates and keys again; keeps the old ones where the new ones are bad. */
 int http_server_reload(struct http_server *server, struct err *err) MUST_CHECK;
+/* The same for one listener with TLS, counted from 0; from any thread. */
+int http_server_reload_listener(struct http_server *server, size_t i, struct err *err) MUST_CHECK;
 /*
  * Stops listening, and lets running requests end for up to drain_ms. Who has a connection is told with the next answer
  * to open another one, elsewhere; connections that nothing is asked on are closed after idle_ms. False: something still

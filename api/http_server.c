@@ -236,20 +236,26 @@ long http_server_connections(struct http_server *server)
     return n;
 }
 
+int http_server_reload_listener(struct http_server *server, size_t i, struct err *err)
+{
+    pthread_mutex_lock(&server->reload_lock);
+    free_retired(server, clock_steady_ms());
+    int rc = reload_listener(server, i, err);
+    pthread_mutex_unlock(&server->reload_lock);
+    return rc;
+}
+
 int http_server_reload(struct http_server *server, struct err *err)
 {
     int rc = OK;
-    pthread_mutex_lock(&server->reload_lock);
-    free_retired(server, clock_steady_ms());
     for (size_t i = 0; i < server->n_listeners; i++) {
         struct err why = {0};
-        if (!server->listeners[i].is_tls || reload_listener(server, i, &why) == OK)
+        if (!server->listeners[i].is_tls || http_server_reload_listener(server, i, &why) == OK)
             continue;
         rc = why.code;
         if (err != NULL)
             *err = why;
     }
-    pthread_mutex_unlock(&server->reload_lock);
     return rc;
 }
 

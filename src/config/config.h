@@ -32,6 +32,8 @@ struct config_listener {
     bool tls_disable;
     char *tls_cert_file, *tls_key_file, *tls_min_version, *tls_max_version, *tls_client_ca_file, *tls_cipher_suites;
     bool tls_require_and_verify_client_cert, tls_disable_client_certs;
+    bool tls_auto_reload;
+    int64_t tls_auto_reload_interval_s;             /* 0: the default */
     bool unauthenticated_metrics_access;            /* of its telemetry stanza */
     bool unauthenticated_in_flight_requests_access; /* of its inflight_requests_logging stanza */
     /* Both true if not given. */

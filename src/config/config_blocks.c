@@ -52,6 +52,11 @@ const struct config_key config_listener_keys[] = {
      "Refuse connections without a valid client certificate. Needs `tls_client_ca_file`."},
     {"tls_disable_client_certs", KEY_BOOL, LISTENER(tls_disable_client_certs), NULL, "`false`",
      "Do not ask clients for a certificate. The auth method `cert` does not work on this listener then."},
+    {"tls_auto_reload", KEY_BOOL, LISTENER(tls_auto_reload), NULL, "`false`",
+     "[Reload the certificate](../deploying.md#renewing-certificates), its key and `tls_client_ca_file` when their "
+     "contents change, without SIGHUP."},
+    {"tls_auto_reload_interval", KEY_SECONDS, LISTENER(tls_auto_reload_interval_s), NULL, "`30s`",
+     "How often `tls_auto_reload` compares the files."},
     {"max_request_size", KEY_LIMIT, LISTENER(max_request_size), NULL, "32 MiB",
      "Maximum size of a request's body in bytes. At most 64 MiB; a negative value means 64 MiB. Snapshots have their "
      "own limit, `max_snapshot_size`."},

@@ -291,6 +291,19 @@ def test_sighup_keeps_the_old_certificate_when_the_new_one_is_bad(node):
     assert served_serial(node) == before
 
 
+@pytest.mark.coffer_only
+def test_tls_auto_reload_serves_a_new_certificate_once_its_key_has_arrived(idle) -> None:
+    idle.listener_extra = 'tls_auto_reload = true\n  tls_auto_reload_interval = "1s"'
+    idle.start()
+    before = served_serial(idle)
+    certificate, key = idle.authority.issue("renewed")
+    idle.cert_file.write_bytes(certificate.read_bytes())
+    wait_for("it says that they do not fit", lambda: "does not belong to the certificate" in idle.process.text(), timeout=5)
+    assert served_serial(idle) == before
+    idle.key_file.write_bytes(key.read_bytes())
+    wait_for("the new certificate is served", lambda: served_serial(idle) != before, timeout=5)
+
+
 def test_sigterm_ends_it_with_status_0(node):
     node.ready()
     node.process.signal(signal.SIGTERM)
