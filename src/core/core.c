@@ -10,8 +10,10 @@
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/file.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "core/closing.h"
 #include "core/cluster/leadership.h"
 #include "core/core_private.h"
 #include "core/data_dir.h"
@@ -212,7 +214,7 @@ static int open_cluster(struct core *core, struct err *err)
     return cluster_open(&options, &core->cluster, err);
 }
 
-static void core_free(struct core *core)
+static void end_pools(struct core *core)
 {
     pthread_mutex_lock(&core->mutex);
     core->is_stopping = true; /* already so, unless it could not be opened */
@@ -224,6 +226,10 @@ static void core_free(struct core *core)
     pool_free(core->work_pool);
     pool_free(core->strangers_pool);
     pool_free(core->rescue_pool);
+}
+
+void core_close_files(struct core *core)
+{
     if (core->cluster != NULL)
         cluster_close(core->cluster);
     commit_stop(core->commit);
@@ -292,7 +298,8 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     if (rc == OK)
         rc = seal_check_stored(core, err);
     if (rc != OK) {
-        core_free(core);
+        end_pools(core);
+        core_close_files(core);
         return rc;
     }
     cluster_set_sealed(core->cluster, true);
@@ -305,14 +312,27 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     return OK;
 }
 
-void core_close(struct core *core, int drain_ms)
+bool core_must_close_files(struct core *core)
 {
-    if (core == NULL)
-        return;
+    struct store_position position;
+    store_position(core->store, &position, NULL);
+    return position.index > 0 && position.format <= FORMAT_FIRST;
+}
+
+void core_end_work(struct core *core, int drain_ms)
+{
     join_retry_stop(core);
     seal_auto_stop(core);
     core_await_requests(core, drain_ms);
     realm_keeper_stop(core->realm_keeper);
     lifecycle_stop(core);
-    core_free(core);
+    end_pools(core);
+}
+
+void core_close(struct core *core, int drain_ms)
+{
+    if (core == NULL)
+        return;
+    core_end_work(core, drain_ms);
+    core_close_files(core);
 }

@@ -17,6 +17,7 @@
 #include "base/log_watch.h"
 #include "base/secret.h"
 #include "config/config.h"
+#include "core/closing.h"
 #include "core/core.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
@@ -343,16 +344,23 @@ static int start(struct server *server, struct err *err)
     return rc;
 }
 
-/* A sealed node may be in a call to its seal, or to whom it joins, that hangs. */
+/*
+ * A sealed node may be in a call to its seal, or to whom it joins, that hangs: it does not wait long for that, unless
+ * its log has to be converted for an older version. The closing of files is never cut off.
+ */
 static void close_core(struct server *server)
 {
-    struct watch watch = {.leave = leave, .arg = server, .most_ms = CLOSE_SEALED_MS};
-    bool is_sealed = server->core != NULL && core_standing(server->core) < CORE_STANDBY;
+    struct core *core = server->core;
+    if (core == NULL)
+        return;
+    struct watch watch = {.leave = leave, .arg = server, .most_ms = core_must_close_files(core) ? 0 : CLOSE_SEALED_MS};
+    bool is_sealed = core_standing(core) < CORE_STANDBY;
     if (is_sealed)
         watch_begin(&watch);
-    core_close(server->core, DRAIN_MS);
+    core_end_work(core, DRAIN_MS);
     if (is_sealed)
         watch_end(&watch);
+    core_close_files(core);
 }
 
 static void stop(struct server *server)

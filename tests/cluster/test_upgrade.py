@@ -5,6 +5,7 @@ import re
 import pytest
 
 from lib import released, settings
+from lib.faults import Faults
 from lib.process import wait_for
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
@@ -79,6 +80,20 @@ def test_a_node_that_was_killed_goes_back_once_the_new_version_has_stopped_by_it
     wait_for("it refuses", lambda: not node.process.is_running())
     assert re.search(r"raft/log/data.mdb is missing", node.log_file.read_text())
     upgrade(old, node)
+    run(old, node, released.binary())
+
+
+def test_a_sealed_node_on_a_slow_disk_leaves_its_log_for_the_old_version(old) -> None:
+    node = old.standbys()[0]
+    node.stop()
+    faults = Faults(node.folder)
+    node.env.update(faults.env())
+    node.binary = settings.coffer_bin()
+    node.start()
+    faults.delay("sync", 2500, "raft/log/former")
+    node.stop()
+    faults.clear()
+    assert "Ended at once" not in node.process.text()
     run(old, node, released.binary())
 
 

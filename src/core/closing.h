@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * closing.h — the two halves of core_close(), for a caller that limits how long the first one may take.
+ */
+#ifndef COFFER_CORE_CLOSING_H
+#define COFFER_CORE_CLOSING_H
+
+#include <stdbool.h>
+
+struct core;
+
+/* Waits for requests, up to drain_ms, and for all threads that call other services. Hangs as long as such a call. */
+void core_end_work(struct core *core, int drain_ms);
+/* Afterwards: closes the log and the state, and frees the core. Waits only for the disk. */
+void core_close_files(struct core *core);
+/* Whether an older version can start on this data only after core_close_files() (docs/decisions/0012-formats.md). */
+bool core_must_close_files(struct core *core);
+
+#endif
