@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/cond.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -24,13 +25,15 @@
 #define PERIOD_MS  1000
 #define PACKET_MAX 1400 /* bytes, that no network cuts up */
 #define SEND_S     2
+/* UDP reports an absent collector only at a later send, so one that succeeds does not prove that it is back. */
+#define RECOVERED_MS 60000
 
 enum dialect { STATSD, STATSITE, DOGSTATSD, DIALECTS };
 
 struct target {
     const char *address; /* NULL: not told */
     int fd;              /* -1: to be opened */
-    bool has_failed;     /* and it was said */
+    int64_t failed_ms;   /* steady clock: when sending last failed; 0: never */
     struct buf packet;
 };
 
@@ -86,6 +89,14 @@ static bool send_all(int fd, const struct buf *packet)
     return true;
 }
 
+static void note_failure(struct target *target)
+{
+    int64_t now_ms = clock_steady_ms();
+    if (target->failed_ms == 0 || now_ms - target->failed_ms > RECOVERED_MS)
+        log_warn("core", "cannot send metrics to %s. Retrying", target->address);
+    target->failed_ms = now_ms;
+}
+
 /* Who does not answer is looked up anew: his name may stand for another address by now. */
 static void flush(struct metrics_push *push, enum dialect dialect)
 {
@@ -99,9 +110,8 @@ static void flush(struct metrics_push *push, enum dialect dialect)
         close(target->fd);
         target->fd = -1;
     }
-    if (!is_sent && !target->has_failed)
-        log_warn("core", "cannot send metrics to %s. Retrying", target->address);
-    target->has_failed = !is_sent;
+    if (!is_sent)
+        note_failure(target);
     target->packet.len = 0;
 }
 
@@ -186,6 +196,16 @@ static json_int_t take_change(struct metrics_push *push, const json_t *row, doub
     return change;
 }
 
+/* The sample rate has no exponent: statsd would read "4.8e-05" as 4.8. */
+static void format_times(double mean, json_int_t n, char *ret, size_t size)
+{
+    snprintf(ret, size, "%.6f|ms|@%.15f", mean, 1.0 / (double)n);
+    size_t len = strlen(ret);
+    while (ret[len - 1] == '0')
+        len--;
+    ret[ret[len - 1] == '.' ? len - 1 : len] = '\0';
+}
+
 /* The value and its type; false when there is nothing to tell. */
 static bool value_of(struct metrics_push *push, const json_t *row, char *ret, size_t size)
 {
@@ -199,7 +219,7 @@ static bool value_of(struct metrics_push *push, const json_t *row, char *ret, si
     if (kind == METRIC_COUNTER)
         snprintf(ret, size, "%.15g|c", sum);
     else if (n > 0)
-        snprintf(ret, size, "%.6f|ms|@%.9g", sum * (kind == METRIC_TIMES ? 1000 : 1) / (double)n, 1.0 / (double)n);
+        format_times(sum * (kind == METRIC_TIMES ? 1000 : 1) / (double)n, n, ret, size);
     return n > 0;
 }
 

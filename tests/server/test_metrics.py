@@ -11,6 +11,7 @@ from lib import settings
 from lib.moto import ALLOW_ALL
 from lib.node import Coffer
 from lib.process import wait_for
+from lib.static_seal import StaticSeal
 from lib.watch import Watch
 
 pytestmark = pytest.mark.coffer_only
@@ -309,6 +310,27 @@ def test_what_is_counted_is_pushed(nodes, setting, kind, active):
     assert float(mean) > 0 and 0 < float(rate) <= 1
     heard.hear(r"^coffer\.commit\.writes_total:[1-9][0-9]*\|c")
     assert "process_" not in heard.text
+
+
+def test_a_small_sample_rate_is_pushed_without_an_exponent(nodes, tmp_path) -> None:
+    """The requests of an initialize stanza all count towards the first push."""
+    heard = Statsd(socket.SOCK_DGRAM)
+    requests = "".join(f'request "r{n}" {{\noperation="read"\npath="sys/key-status"\n}}\n' for n in range(100))
+    config = f'telemetry {{\n  statsd_address = "{heard.address}"\n}}\n'
+    config += "".join(f'initialize "s{n}" {{\n{requests}}}\n' for n in range(101))
+    nodes.node(cls=Coffer, config_extra=StaticSeal(tmp_path / "keys", "k1").stanza() + config).start()
+    rate = heard.hear(r"^vault\.core\.handle_request:[0-9.]+\|ms\|@(.+)$").group(1)
+    assert re.fullmatch(r"0\.0000[0-9]+", rate)
+
+
+def test_an_absent_statsd_collector_is_logged_once(nodes) -> None:
+    """Another collector is there: by what it hears the test counts the pushes."""
+    absent, heard = Statsd(socket.SOCK_DGRAM), Statsd(socket.SOCK_DGRAM)
+    absent.socket.close()
+    node = nodes.node(cls=Coffer, config_extra=f'telemetry {{\n  statsd_address = "{absent.address}"\n  dogstatsd_addr = "{heard.address}"\n}}\n')
+    node.start()
+    heard.hear(r"(?s)(core\.unsealed:.*?){5}")
+    assert node.process.text().count("cannot send metrics") == 1
 
 
 def test_gauges_are_pushed_under_the_name_of_their_host(nodes):
