@@ -11,14 +11,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/cond.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "core/core.h"
 #include "http/pod.h"
 
-#define LOOK_MS 250  /* how soon a change is noticed */
-#define REST_MS 5000 /* after a call that failed */
+#define LOOK_MS      250  /* how soon a change is noticed, and the pause after the first failure */
+#define PAUSE_MAX_MS 5000 /* the pause doubles with each failure, up to this */
 
 struct registration {
     struct core *core;
@@ -98,21 +99,37 @@ static bool tell(struct registration *registration, enum core_standing standing)
 
 /* ---- The thread ---- */
 
+/* False if it is to stop. */
+static bool wait_to_look(struct registration *registration)
+{
+    struct timespec until = cond_deadline(LOOK_MS);
+    pthread_mutex_lock(&registration->mutex);
+    while (!registration->is_stopping && pthread_cond_timedwait(&registration->wake, &registration->mutex, &until) == 0)
+        ;
+    bool goes_on = !registration->is_stopping;
+    pthread_mutex_unlock(&registration->mutex);
+    return goes_on;
+}
+
+/* A change does not wait for the pause after earlier failures: services find the active node by its label. */
 static void *work(void *arg)
 {
     struct registration *registration = arg;
+    enum core_standing tried = CORE_UNINITIALIZED;
+    int64_t pause_ms = 0, retry_at_ms = 0;
     pthread_setname_np(pthread_self(), "registration");
-    pthread_mutex_lock(&registration->mutex);
-    while (!registration->is_stopping) {
-        pthread_mutex_unlock(&registration->mutex);
-        bool is_told = tell(registration, core_standing(registration->core));
-        pthread_mutex_lock(&registration->mutex);
-        struct timespec until = cond_deadline(is_told ? LOOK_MS : REST_MS);
-        while (!registration->is_stopping &&
-               pthread_cond_timedwait(&registration->wake, &registration->mutex, &until) == 0)
-            ;
-    }
-    pthread_mutex_unlock(&registration->mutex);
+    do {
+        enum core_standing standing = core_standing(registration->core);
+        if (standing != tried)
+            pause_ms = retry_at_ms = 0;
+        if (clock_steady_ms() < retry_at_ms)
+            continue;
+        tried = standing;
+        pause_ms = tell(registration, standing) ? 0 : pause_ms == 0 ? LOOK_MS : 2 * pause_ms;
+        if (pause_ms > PAUSE_MAX_MS)
+            pause_ms = PAUSE_MAX_MS;
+        retry_at_ms = clock_steady_ms() + pause_ms;
+    } while (wait_to_look(registration));
     return NULL;
 }
 
@@ -144,8 +161,7 @@ void registration_stop(struct registration *registration)
     pthread_mutex_unlock(&registration->mutex);
     pthread_join(registration->thread, NULL);
     enum core_standing standing = core_standing(registration->core);
-    if (!registration->has_failed) /* else its stop would wait for nothing */
-        (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
+    (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
     json_decref(registration->told);
     pthread_cond_destroy(&registration->wake);
     pthread_mutex_destroy(&registration->mutex);

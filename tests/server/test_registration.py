@@ -2,6 +2,7 @@
 """service_registration "kubernetes": the labels of the pod that a server runs in, kept by a PATCH of its own, as
 https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/ has it."""
 import json
+import time
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler
 from typing import Any
@@ -23,9 +24,11 @@ class Cluster(PodApi):
         super().__init__(authority, {POD: self.patch})
         self.labels: dict[str, str] = {"app": "vault"}
         self.is_down = False
+        self.refused_at: list[float] = []
 
     def patch(self, request: BaseHTTPRequestHandler) -> tuple[int, dict[str, Any]]:
         if self.is_down:
+            self.refused_at.append(time.monotonic())
             return 503, {"kind": "Status", "message": "try later"}
         if request.command != "PATCH" or not is_account(request):
             return 403, {"kind": "Status", "message": "pods is forbidden"}
@@ -78,6 +81,27 @@ def test_labels_that_could_not_be_set_are_set_later(nodes, kubernetes: Cluster) 
     wait_for("it is logged", lambda: "status 503: try later" in node.process.text())
     kubernetes.is_down = False
     wait_labels(kubernetes, "vault", active="false", sealed="true", initialized="false")
+
+
+def test_the_pauses_after_failures_begin_short_and_grow(nodes, kubernetes: Cluster) -> None:
+    kubernetes.is_down = True
+    in_pod(nodes, kubernetes, {"VAULT_K8S_NAMESPACE": "shop", "VAULT_K8S_POD_NAME": "vault-0"}).start()
+    wait_for("it has tried five times", lambda: len(kubernetes.refused_at) >= 5, timeout=30)
+    first, second, third, fourth, fifth = kubernetes.refused_at[:5]
+    assert min(second - first, third - second) < 2 <= fifth - fourth + 0.01
+
+
+def test_a_node_that_stops_after_a_failed_patch_does_not_stay_labelled_active(nodes, kubernetes: Cluster) -> None:
+    node = in_pod(nodes, kubernetes, {"VAULT_K8S_NAMESPACE": "shop", "VAULT_K8S_POD_NAME": "vault-0"})
+    node.start()
+    node.ready()
+    wait_labels(kubernetes, "vault", active="true", sealed="false", initialized="true")
+    kubernetes.is_down = True
+    node.root.write("sys/seal").ok(204)
+    wait_for("it is logged", lambda: "status 503: try later" in node.process.text())
+    kubernetes.is_down = False
+    node.stop()
+    assert kubernetes.labels["vault-active"] == "false"
 
 
 def test_a_server_outside_of_a_pod_says_so_and_serves(nodes) -> None:
