@@ -64,6 +64,17 @@ static bool find_group(const char *name, gid_t *ret)
     return group != NULL || read_number(name, ret);
 }
 
+/* Both errors are what systemd's sandbox gives, and neither says so. */
+static int fail_owner(struct err *err, const char *path, int code)
+{
+    const char *advice =
+        code == EINVAL  ? ". They are unknown in the server's user namespace: under systemd, set PrivateUsers=no"
+        : code == EPERM ? ". Without CAP_CHOWN, socket_user must be the server's user, and socket_group one of its "
+                          "groups: under systemd, set SupplementaryGroups="
+                        : "";
+    return err_set(err, ERR_IO, "%s cannot be given to its user and group: %s%s", path, strerror(code), advice);
+}
+
 static int set_rights(const char *path, const struct http_listener *from, struct err *err)
 {
     uid_t user = (uid_t)-1;
@@ -73,7 +84,7 @@ static int set_rights(const char *path, const struct http_listener *from, struct
     if (from->socket_group != NULL && !find_group(from->socket_group, &group))
         return err_set(err, ERR_INVALID, "socket_group: there is no group \"%s\"", from->socket_group);
     if ((from->socket_user != NULL || from->socket_group != NULL) && lchown(path, user, group) != 0)
-        return err_set(err, ERR_IO, "%s cannot be given to its user and group: %s", path, strerror(errno));
+        return fail_owner(err, path, errno);
     if (from->socket_mode != NULL && chmod(path, (mode_t)strtoul(from->socket_mode, NULL, 8)) != 0)
         return err_set(err, ERR_IO, "the mode of %s cannot be set: %s", path, strerror(errno));
     return OK;
