@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/member.h"
+#include "raft/recovered.h"
 
 #define PEERS_FILE     "peers.json"
 #define PEERS_FILE_MAX 65536
@@ -148,6 +149,13 @@ static int replace_members(struct cluster *cluster, const struct raft_configurat
     return rc;
 }
 
+static int note_recovery(struct cluster *cluster, struct err *err)
+{
+    uint64_t first, next;
+    journal_bounds(cluster->journal, &first, &next);
+    return recovered_write(cluster->options.dir, next - 1, err);
+}
+
 static void report(struct cluster *cluster, const struct raft_configuration *members)
 {
     uint64_t first, next;
@@ -167,6 +175,8 @@ int cluster_recover(struct cluster *cluster, struct err *err)
         return OK;
     raft_configuration_init(&members);
     int rc = read_peers(cluster, path, &members, err);
+    if (rc == OK)
+        rc = note_recovery(cluster, err);
     if (rc == OK)
         rc = replace_members(cluster, &members, err);
     if (rc == OK) {

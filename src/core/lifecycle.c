@@ -25,6 +25,7 @@
 #include "core/seal/rotate.h"
 #include "core/seal/seal.h"
 #include "core/seal/seal_private.h"
+#include "core/snapshot/quarantine.h"
 #include "core/snapshot/snapshot_auto.h"
 #include "core/version.h"
 #include "http/keep_alive.h"
@@ -148,6 +149,8 @@ static void activate(struct core *core, uint64_t epoch)
         rc = request_run_internal(core, epoch, version_note, NULL, &err);
     if (rc == OK)
         rc = autopilot_load(core, epoch, &err);
+    if (rc == OK)
+        rc = quarantine_after_recovery(core, epoch, &err);
     pthread_mutex_lock(&core->mutex);
     core->is_activating = false;
     if (rc != OK) {

@@ -2,6 +2,7 @@
 """What is left of a cluster whose majority is lost for good: raft/peers.json, as docs/recovery.md says."""
 import json
 import shutil
+import time
 
 import pytest
 
@@ -46,6 +47,34 @@ def test_the_last_of_three_goes_on_with_all_that_was_acknowledged(cluster):
     last.restart()  # and it is still so after a start without the file
     last.unseal(cluster.keys)
     assert set(cluster.members()) == {last.name, again.name}
+
+
+def test_a_recovery_puts_expired_leases_in_quarantine_once(cluster) -> None:
+    root = cluster.root
+    root.write("sys/mounts/ssh", type="ssh").ok(204)
+    root.write("ssh/roles/r", key_type="otp", default_user="u", cidr_list="10.0.0.0/8").ok(204)
+    survivors = cluster.standbys()
+    root.write("sys/mounts/ssh/tune", default_lease_ttl="4s").ok(204)
+    lease_id = root.write("ssh/creds/r", ip="10.0.0.1").ok(200).lease_id
+    expired_at = time.time() + 5
+    cluster.wait_level()
+    cluster.kill_all()
+    for node in survivors:
+        peers_file(node).write_text(json.dumps([entry(one) for one in survivors]))
+        node.start()
+        node.restart()  # still sealed, and peers.json is gone
+    wait_for("the lease has expired", lambda: time.time() > expired_at)
+    for node in survivors:
+        node.unseal(cluster.keys)
+    first = cluster.wait_leader()
+    assert first.status()["quarantine"] is True
+    assert [lease["lease_id"] for lease in first.root.read("sys/storage/raft/quarantine").ok(200).data["leases"]] == [lease_id]
+
+    first.root.write("sys/storage/raft/quarantine/revoke").ok(204)
+    wait_for("it is revoked", lambda: first.root.write("sys/leases/lookup", lease_id=lease_id).status == 400)
+    for node in (*cluster.standbys(), first):
+        cluster.hand_over(node)
+        assert "quarantine" not in node.status()
 
 
 def test_two_of_five_go_on_and_the_one_with_more_of_the_log_leads(nodes):

@@ -13,11 +13,25 @@
 #include "storage/barrier/realm.h"
 #include "storage/snapshot/restore.h"
 
+static void put_record(struct core *core, struct buf *text)
+{
+    buf_printf(text, "{\"until\":%lld}", (long long)core_time_ms(core) / 1000);
+}
+
+int quarantine_begin(struct request *req)
+{
+    struct buf text = BUF_INIT;
+    put_record(req->core, &text);
+    int rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text.data, text.len);
+    buf_close(&text);
+    return rc;
+}
+
 void quarantine_put_begin(struct core *core, struct buf *entry)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    buf_printf(&text, "{\"until\":%lld}", (long long)core_time_ms(core) / 1000);
+    put_record(core, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
     buf_close(&text);

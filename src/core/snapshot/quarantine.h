@@ -25,6 +25,10 @@ struct request;
 
 /* Puts the record on top of an entry that ends a restore: a quarantine as of now. */
 void quarantine_put_begin(struct core *core, struct buf *entry);
+/* The same in a transaction. */
+int quarantine_begin(struct request *req) MUST_CHECK;
+/* Begins one if this node was recovered with peers.json and no leader has done so. Before it becomes active; waits. */
+int quarantine_after_recovery(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 
 /* The time up to which nothing ends by itself, in seconds of the cluster's time; 0 when there is no quarantine. */
 int quarantine_until(struct request *req, int64_t *ret_until_s) MUST_CHECK;
