@@ -9,16 +9,39 @@
 #include "aws/client.h"
 #include "core/request/request.h"
 
+/* The list in the answer to ListAccessKeys. */
+#define AWS_KEYS_PATH "ListAccessKeysResult/AccessKeyMetadata"
+
+#define AWS_ROOT "access_key" /* its name for core/rotation/root_rotation.h */
+
+/* Where an engine keeps its credentials, and how it calls AWS with them. */
+struct aws_root {
+    const char *path; /* of the record: "config/root" */
+    int (*load)(struct request *req, json_t **ret_config);
+    int (*open)(struct request *req, const json_t *config, struct aws_client **ret_client);
+};
+
 /* ---- credentials.c ---- */
 
 /*
  * Completes and checks the credentials in a configuration that the request's fields were merged into. An empty
- * access_key removes the secret key too. ERR_INVALID, with a message.
+ * access_key removes the secret key too. Also takes ROOT_ROTATION_FIELDS. ERR_INVALID, with a message.
  */
 int aws_mount_take_credentials(struct request *req, json_t *config) MUST_CHECK;
 
+/* ---- rotate.c ---- */
+
+/* The handler of config/rotate-root. */
+int aws_root_rotate(struct request *req, const struct aws_root *root) MUST_CHECK;
+/* For revoke(): whether the lease is that of a rotation, or the timer of automatic ones. */
+bool aws_root_has_lease(const json_t *data);
+/* The engine's revoke() for these. */
+int aws_root_revoke(struct request *req, const struct aws_root *root, const json_t *data) MUST_CHECK;
+
 /* ---- refusal.c ---- */
 
+/* Fails the request with "Error <doing>: <what AWS said>", and logs as below. */
+int aws_fail(struct request *req, const char *doing, const struct err *err);
 /*
  * Logs the error code of a call that AWS refused, at most once a minute for each mount and code. doing: "creating IAM
  * user". Other errors are ignored. Any thread.

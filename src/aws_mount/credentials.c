@@ -2,6 +2,7 @@
 /* credentials.c — which credentials a mount's configuration may have. */
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
+#include "core/rotation/root_rotation.h"
 
 static bool has(const json_t *config, const char *name)
 {
@@ -9,7 +10,7 @@ static bool has(const json_t *config, const char *name)
 }
 
 /* With half a key, the mount would silently act as the server's machine instead. */
-int aws_mount_take_credentials(struct request *req, json_t *config)
+static int take_key(struct request *req, json_t *config)
 {
     if (!field_given(req, "access_key") && !field_given(req, "secret_key"))
         return OK;
@@ -18,4 +19,11 @@ int aws_mount_take_credentials(struct request *req, json_t *config)
     if (has(config, "access_key") != has(config, "secret_key"))
         return fail(req, ERR_INVALID, "access_key and secret_key must be given together");
     return OK;
+}
+
+int aws_mount_take_credentials(struct request *req, json_t *config)
+{
+    int rc = take_key(req, config);
+    const char *obstacle = has(config, "access_key") ? NULL : "the configuration has no access_key";
+    return rc == OK ? root_rotation_configure(req, AWS_ROOT, obstacle) : rc;
 }

@@ -68,3 +68,11 @@ void aws_mount_log_refusal(struct request *req, const char *doing, const struct 
         log_warn("aws", "AWS refused a call of the mount %s with %.*s while %s; repeats are not logged for a minute",
                  request_whole_path(req, req->mount->path), len, message, doing);
 }
+
+int aws_fail(struct request *req, const char *doing, const struct err *err)
+{
+    aws_mount_log_refusal(req, doing, err);
+    /* For the caller, what AWS does not find or has already is a wrong request like any other. */
+    int code = err->code == ERR_NOTFOUND || err->code == ERR_EXISTS ? ERR_INVALID : err->code;
+    return fail(req, code, "Error %s: %s", doing, err_text(err));
+}

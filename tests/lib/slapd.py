@@ -29,7 +29,7 @@ suffix "{base}"
 rootdn "{service}"
 rootpw {password}
 directory {folder}/data
-access to attrs=userPassword by anonymous auth by * none
+access to attrs=userPassword by self write by anonymous auth by * none
 access to * by users read by * none
 """
 GNUTLS_12 = "TLSCipherSuite NORMAL:-VERS-ALL:+VERS-TLS1.2"
@@ -84,12 +84,12 @@ class Slapd:
     def tls_url(self):
         return f"ldaps://127.0.0.1:{self.tls_port}"
 
-    def _run(self, program, who, text=None):
-        return subprocess.run([program, "-x", "-H", self.url, "-D", who, "-w", PASSWORD], input=text, text=True, capture_output=True,
+    def _run(self, program, who, text=None, password=PASSWORD):
+        return subprocess.run([program, "-x", "-H", self.url, "-D", who, "-w", password], input=text, text=True, capture_output=True,
                               check=False)
 
-    def may(self, who, _password):
-        return self._run("ldapwhoami", who).returncode == 0
+    def may(self, who, password):
+        return self._run("ldapwhoami", who, password=password).returncode == 0
 
     def modify(self, text):
         """Changes entries, as LDIF says."""

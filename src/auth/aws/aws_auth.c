@@ -12,6 +12,8 @@ static const struct route routes[] = {
      aws_auth_client_fields, aws_auth_client_exists},
     {"config/client", OP_DELETE, aws_auth_client_delete, 0, "Delete the configuration for connecting to AWS.",
      aws_auth_client_fields, NULL},
+    {"config/rotate-root", OP_UPDATE, aws_auth_rotate_root, ROUTE_BLOCKS,
+     "Replace the access key used to connect to AWS with a new one known only to this server.", NULL, NULL},
     {"config/identity", OP_READ, aws_auth_identity_read, 0, "Read which identity data the tokens carry.",
      aws_auth_identity_fields, NULL},
     {"config/identity", OP_UPDATE, aws_auth_identity_write, 0, "Configure which identity data the tokens carry.",
@@ -37,6 +39,7 @@ const struct engine aws_auth_engine = {
     .kind = ENGINE_AUTH,
     .description = "",
     .routes = routes,
+    .revoke = aws_auth_revoke,
     .renew = aws_auth_renew,
     .import = &aws_auth_importer,
 };

@@ -45,6 +45,9 @@ int aws_auth_client_write(struct request *req);
 int aws_auth_client_exists(struct request *req, bool *ret_exists);
 int aws_auth_client_read(struct request *req);
 int aws_auth_client_delete(struct request *req);
+int aws_auth_rotate_root(struct request *req);
+/* The method's only leases are those of rotations of its key. */
+int aws_auth_revoke(struct request *req, const json_t *data);
 int aws_auth_sts_write(struct request *req);
 int aws_auth_sts_read(struct request *req);
 int aws_auth_sts_delete(struct request *req);

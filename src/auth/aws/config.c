@@ -10,6 +10,7 @@
 #include "core/mount/mount.h"
 #include "core/namespace/namespace_rules.h"
 #include "core/request/settings.h"
+#include "core/rotation/root_rotation.h"
 
 const struct field aws_auth_client_fields[] = {
     {"access_key", FIELD_LINE, "The ID of the access key that IAM users and roles are looked up with."},
@@ -25,6 +26,7 @@ const struct field aws_auth_client_fields[] = {
      "only."},
     {"allowed_sts_header_values", FIELD_LIST, "Additional headers that clients may sign."},
     {"max_retries", FIELD_INT, "How often to retry a call to IAM; -1 lets the server decide."},
+    ROOT_ROTATION_FIELDS,
     {0},
 };
 
@@ -97,13 +99,15 @@ int aws_auth_client_read(struct request *req)
         return rc;
     json_t *data = json_copy(config);
     json_object_del(data, "secret_key");
+    rc = root_rotation_show(req, AWS_ROOT, data);
     reply_data(req, data);
-    return OK;
+    return rc;
 }
 
 int aws_auth_client_delete(struct request *req)
 {
-    return mount_delete(req, "config/client");
+    int rc = root_rotation_delete(req, AWS_ROOT);
+    return rc == OK ? mount_delete(req, "config/client") : rc;
 }
 
 /* ---- config/sts ---- */
@@ -189,9 +193,18 @@ static int may_go(void *arg)
     return request_still_leading(arg);
 }
 
+static int open_in(struct request *req, const json_t *config, const struct aws_partition *partition,
+                   struct aws_client **ret_client)
+{
+    struct aws_account account = account_of(config, partition->home);
+    struct err err = {0};
+    account.host = namespace_host_access(req);
+    int rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    return rc == OK ? OK : fail_with(req, &err);
+}
+
 int aws_auth_open(struct request *req, const struct principal *principal, struct aws_client **ret_client)
 {
-    struct err err = {0};
     json_t *config, *record = NULL;
     int rc = aws_auth_config(req, &config);
     if (rc == OK && principal->account[strspn(principal->account, "0123456789")] == '\0')
@@ -199,13 +212,31 @@ int aws_auth_open(struct request *req, const struct principal *principal, struct
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     request_own(req, record);
-    struct aws_account account = account_of(config, aws_partition_called(principal->partition)->home);
-    account.host = namespace_host_access(req);
-    rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    rc = open_in(req, config, aws_partition_called(principal->partition), ret_client);
     if (rc != OK)
-        return fail_with(req, &err);
+        return rc;
     rc = record != NULL ? take_on(req, *ret_client, config, record) : OK;
     if (rc != OK)
         aws_client_free(*ret_client);
     return rc;
+}
+
+/* ---- config/rotate-root ---- */
+
+/* Only sts_region tells in which partition the mount's own user is. */
+static int open_own(struct request *req, const json_t *config, struct aws_client **ret_client)
+{
+    return open_in(req, config, aws_partition_of(json_str(config, "sts_region", "")), ret_client);
+}
+
+static const struct aws_root root = {"config/client", aws_auth_config, open_own};
+
+int aws_auth_rotate_root(struct request *req)
+{
+    return aws_root_rotate(req, &root);
+}
+
+int aws_auth_revoke(struct request *req, const json_t *data)
+{
+    return aws_root_revoke(req, &root, data);
 }

@@ -7,6 +7,7 @@
 #include "crypto/key_parts.h"
 #include "base/template.h"
 #include "crypto/x509_text.h"
+#include "core/rotation/root_rotation.h"
 #include "core/token/token_params.h"
 
 #define ACCOUNT_NAMES "enable_samaccountname_login"
@@ -24,6 +25,8 @@ static const char usual[] =
     "\"case_sensitive_names\": false, \"use_pre111_group_cn_behavior\": false}";
 
 static const struct token_alias no_aliases[] = {{0}};
+/* Vault's, which OpenBao's clients do not know: shown only once they are set. */
+static const char *const optional[] = {ACCOUNT_NAMES, "password_policy", NULL};
 static const char *const unseen[] = {"bindpass", "client_tls_cert", "client_tls_key"};
 
 const struct field ldap_config_fields[] = {
@@ -64,6 +67,8 @@ const struct field ldap_config_fields[] = {
     {"dereference_aliases", FIELD_STRING,
      "When to dereference aliases: never, finding, searching or always. Default: never."},
     {"max_page_size", FIELD_INT, "The number of entries to request in one page; 0 for no paging."},
+    {"password_policy", FIELD_STRING, "The password policy (sys/policies/password) for rotating bindpass."},
+    ROOT_ROTATION_FIELDS,
     TOKEN_PARAM_FIELDS,
     {0},
 };
@@ -105,13 +110,15 @@ int ldap_config_read(struct request *req)
         return rc;
     json_t *data = json_read(usual, sizeof usual - 1);
     json_object_update_existing(data, config);
-    if (json_object_get(config, ACCOUNT_NAMES) != NULL) /* of Vault's; OpenBao's clients do not know it */
-        json_object_set(data, ACCOUNT_NAMES, json_object_get(config, ACCOUNT_NAMES));
+    for (const char *const *name = optional; *name != NULL; name++)
+        if (json_object_get(config, *name) != NULL)
+            json_object_set(data, *name, json_object_get(config, *name));
     for (size_t i = 0; i < sizeof unseen / sizeof unseen[0]; i++)
         json_object_del(data, unseen[i]);
     token_params_describe(config, no_aliases, data);
+    rc = root_rotation_show(req, LDAP_ROOT, data);
     reply_data(req, data);
-    return OK;
+    return rc;
 }
 
 /* ---- Writing ---- */
@@ -196,15 +203,21 @@ static int check_pems(struct request *req, const json_t *config)
     return OK;
 }
 
+static bool changes(const struct request *req, const json_t *config, const char *name)
+{
+    return field_given(req, name) && strcmp(field_str(req, name, ""), json_str(config, name, "")) != 0;
+}
+
 int ldap_config_write(struct request *req)
 {
     json_t *config;
     int rc = ldap_config_load(req, &config);
     if (rc != OK)
         return rc;
+    if (changes(req, config, "binddn") || changes(req, config, "bindpass"))
+        json_object_del(config, "next_bindpass");
     fields_into(req, config);
-    if (field_given(req, ACCOUNT_NAMES))
-        json_object_set_new(config, ACCOUNT_NAMES, json_boolean(field_bool(req, ACCOUNT_NAMES, false)));
+    optional_fields_into(req, optional, config);
     json_object_set_new(config, "url", json_string(arena_lower(&req->arena, json_str(config, "url", ""))));
     json_object_set_new(config, "userattr", json_string(arena_lower(&req->arena, json_str(config, "userattr", ""))));
     rc = token_params_take(req, config, no_aliases);
@@ -218,5 +231,7 @@ int ldap_config_write(struct request *req)
         rc = check_words(req, config);
     if (rc == OK)
         rc = check_pems(req, config);
+    if (rc == OK)
+        rc = root_rotation_configure(req, LDAP_ROOT, ldap_rotation_obstacle(config));
     return rc == OK ? mount_put(req, "config", config) : rc;
 }

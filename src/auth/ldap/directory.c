@@ -30,6 +30,7 @@
     X(ldap_install_tls)                                                                                                \
     X(ldap_start_tls_s)                                                                                                \
     X(ldap_sasl_bind_s)                                                                                                \
+    X(ldap_passwd_s)                                                                                                   \
     X(ldap_search_ext_s)                                                                                               \
     X(ldap_first_entry)                                                                                                \
     X(ldap_next_entry)                                                                                                 \
@@ -347,6 +348,27 @@ int directory_bind(struct directory *directory, const char *dn, const char *pass
     struct berval secret = {.bv_len = strlen(password), .bv_val = (char *)password};
     int code = lib.ldap_sasl_bind_s(directory->ldap, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
     return code == LDAP_SUCCESS ? OK : say(code, "LDAP bind failed", err);
+}
+
+static bool is_refusal(int code)
+{
+    return code == LDAP_CONSTRAINT_VIOLATION || code == LDAP_INSUFFICIENT_ACCESS || code == LDAP_UNWILLING_TO_PERFORM ||
+           code == LDAP_INVALID_CREDENTIALS || code == LDAP_NO_SUCH_OBJECT || code == LDAP_REFERRAL ||
+           code == LDAP_CONFIDENTIALITY_REQUIRED || code == LDAP_STRONG_AUTH_REQUIRED;
+}
+
+int directory_change_password(struct directory *directory, const char *old, const char *password, struct err *err)
+{
+    struct berval from = {.bv_len = strlen(old), .bv_val = (char *)old}, generated = {0};
+    struct berval to = {.bv_len = strlen(password), .bv_val = (char *)password};
+    int code = lib.ldap_passwd_s(directory->ldap, NULL, &from, &to, &generated, NULL, NULL);
+    lib.ldap_memfree(generated.bv_val);
+    if (code == LDAP_SUCCESS)
+        return OK;
+    if (code == LDAP_PROTOCOL_ERROR) /* RFC 4511, 4.12 */
+        return err_set(err, ERR_INVALID, "the directory does not support the Password Modify operation (RFC 3062)");
+    return err_set(err, is_refusal(code) ? ERR_INVALID : ERR_UPSTREAM, "LDAP password change failed: %s",
+                   lib.ldap_err2string(code));
 }
 
 /* What should be a text and is none is left out. */

@@ -21,6 +21,13 @@ void directory_close(struct directory *directory);
 /* ERR_DENIED: the password is wrong, or there is nobody. An empty password is an anonymous login. */
 int directory_bind(struct directory *directory, const char *dn, const char *password, struct err *err) MUST_CHECK;
 
+/*
+ * Changes the password of whoever is bound (RFC 3062), so that the server hashes it as it is set up to. ERR_INVALID:
+ * it refuses; ERR_UPSTREAM: the password may have been changed, or not.
+ */
+int directory_change_password(struct directory *directory, const char *old, const char *password,
+                              struct err *err) MUST_CHECK;
+
 struct search {
     const char *base, *filter;
     const char *attribute; /* NULL: none, only DNs */

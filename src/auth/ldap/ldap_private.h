@@ -2,7 +2,8 @@
 /*
  * ldap_private.h — between the files of ldap/. Records of a mount:
  *
- *   config         as clients see it, with "bindpass" and "client_tls_key"; and the parameters of tokens
+ *   config         as clients see it, with "bindpass" and "client_tls_key"; and the parameters of tokens;
+ *                  "next_bindpass" during a rotation
  *   group/<name>   {"policies"}
  *   user/<name>    {"policies", "groups"}: of groups that the directory does not know
  *
@@ -30,6 +31,22 @@ const char *ldap_name(struct request *req, const json_t *config, const char *typ
 int ldap_config_read(struct request *req);
 int ldap_config_write(struct request *req);
 extern const struct field ldap_config_fields[];
+
+/* ---- rotate.c ---- */
+
+#define LDAP_ROOT "bindpass" /* its name for core/rotation/root_rotation.h */
+
+/* Binds as binddn, also while its password is being rotated. ERR_INVALID if the directory refuses; ERR_UPSTREAM. */
+int ldap_bind_as_service(struct request *req, struct directory *directory, const json_t *config,
+                         struct err *err) MUST_CHECK;
+/* Why bindpass cannot be rotated; NULL if it can. */
+const char *ldap_rotation_obstacle(const json_t *config);
+int ldap_rotate_root(struct request *req);
+/* The method's only leases are the timers of automatic rotation. */
+int ldap_revoke(struct request *req, const json_t *data);
+/* The engine's tidy(): finishes a rotation that was interrupted, so that logins stop trying the wrong password first.
+ */
+int ldap_finish_rotation(struct request *req);
 
 /* ---- map.c ---- */
 

@@ -59,12 +59,6 @@ static bool looks_for_people(const json_t *config)
            (json_str(config, "binddn", "")[0] != '\0' && json_str(config, "bindpass", "")[0] != '\0');
 }
 
-static int bind_as_service(struct directory *directory, const json_t *config, struct err *err)
-{
-    int rc = directory_bind(directory, json_str(config, "binddn", ""), json_str(config, "bindpass", ""), err);
-    return rc == ERR_DENIED ? err_set(err, ERR_INVALID, "ldap operation failed: the directory refuses binddn") : rc;
-}
-
 /* An empty one is as none. */
 static const char *user_filter(const json_t *config)
 {
@@ -114,7 +108,7 @@ static int look_for(struct request *req, const json_t *config, struct person *pe
         {"Username", with_domain(req, config, ldap_escape_filter(req, person->typed))},
         {0}};
     json_t *entries;
-    int rc = bind_as_service(person->directory, config, err);
+    int rc = ldap_bind_as_service(req, person->directory, config, err);
     if (rc == OK)
         rc = template_render(user_filter(config), fields, &req->arena, &filter, err);
     if (rc != OK)
@@ -211,11 +205,11 @@ static int find_real_dn(struct request *req, const json_t *config, struct person
 }
 
 /* Groups are looked for by whoever may look for people; by himself where that is nobody. */
-static int choose_searcher(struct directory *directory, const json_t *config, struct err *err)
+static int choose_searcher(struct request *req, struct directory *directory, const json_t *config, struct err *err)
 {
     if (json_flag(config, "anonymous_group_search", false))
         return directory_bind(directory, "", "", err);
-    return json_str(config, "bindpass", "")[0] != '\0' ? bind_as_service(directory, config, err) : OK;
+    return json_str(config, "bindpass", "")[0] != '\0' ? ldap_bind_as_service(req, directory, config, err) : OK;
 }
 
 /* The directory is asked about nobody, too: else the time of the answer would tell which names there are. */
@@ -233,7 +227,7 @@ static int prove(struct request *req, const json_t *config, const char *password
         rc = ERR_DENIED;
     if (rc != OK)
         return rc;
-    rc = choose_searcher(person->directory, config, err);
+    rc = choose_searcher(req, person->directory, config, err);
     if (rc == OK)
         rc = find_real_dn(req, config, person, err);
     if (rc == OK)

@@ -86,9 +86,7 @@ int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_
 {
     struct disabling job = {.path = path};
     bool missed = false;
-    int rc = OK;
-    if (strncmp(path, "auth/", 5) != 0)
-        rc = lease_revoke_below(core, epoch, namespace_id, path, false, &missed, err);
+    int rc = lease_revoke_below(core, epoch, namespace_id, path, false, &missed, err);
     if (rc == OK && missed) /* without the mount, nobody could look again */
         return err_set(err, ERR_UNAVAILABLE,
                        "credentials that were created for it recently may not be visible yet, and are looked for a few "

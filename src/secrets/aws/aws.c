@@ -7,6 +7,11 @@
 #include "core/lease/lease.h"
 #include "secrets/aws/aws_private.h"
 
+static int rotate_root(struct request *req)
+{
+    return aws_root_rotate(req, &aws_engine_root);
+}
+
 static const struct route aws_routes[] = {
     {"config/root", OP_READ, aws_config_root_read, 0, "Read the AWS connection settings, without the secret key.", NULL,
      NULL},
@@ -15,7 +20,7 @@ static const struct route aws_routes[] = {
     {"config/lease", OP_READ, aws_config_lease_read, 0, "Read the lease durations of IAM users.", NULL, NULL},
     {"config/lease", OP_UPDATE, aws_config_lease_write, 0, "Set the lease durations of IAM users.",
      aws_config_lease_fields, NULL},
-    {"config/rotate-root", OP_UPDATE, aws_rotate_root, ROUTE_BLOCKS,
+    {"config/rotate-root", OP_UPDATE, rotate_root, ROUTE_BLOCKS,
      "Replace the access key used to connect to AWS with a new one known only to this server.", NULL, NULL},
     {"roles/", OP_LIST, aws_roles_list, 0, "List the roles.", list_fields, NULL},
     {"roles/@name", OP_READ, aws_role_read, 0, "Read a role.", NULL, NULL},
@@ -67,8 +72,8 @@ static int aws_revoke(struct request *req, const json_t *data)
     const char *type = json_str(data, "type", "");
     if (strcmp(type, "iam_user") == 0)
         return revoke_user(req, data);
-    if (strcmp(type, "rotate_root") == 0)
-        return aws_rotate_revoke(req, data);
+    if (aws_root_has_lease(data))
+        return aws_root_revoke(req, &aws_engine_root, data);
     if (strcmp(type, "static_role") == 0)
         return aws_static_revoke(req, data);
     return OK; /* what STS gave out ends by itself, and not before */

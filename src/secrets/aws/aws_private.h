@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "aws/client.h"
+#include "aws_mount/aws_mount.h"
 #include "core/engine.h"
 #include "core/request/request.h"
 
@@ -43,14 +44,8 @@ int aws_config_terms(struct request *req, int64_t *ret_ttl_s, int64_t *ret_max_t
 /* A client that goes on only while the request may. Free it. */
 int aws_client_open(struct request *req, const json_t *config, struct aws_client **ret_client) MUST_CHECK;
 
-/* The request fails with "Error <doing>: <what AWS said>", and AWS's error code is logged. */
-int aws_fail(struct request *req, const char *doing, const struct err *err);
-
-/* ---- rotate.c ---- */
-
-int aws_rotate_root(struct request *req);
-/* Brings the access keys of our own user in line with config/root after a rotation that was cut short. */
-int aws_rotate_revoke(struct request *req, const json_t *data) MUST_CHECK;
+/* For aws_mount/aws_mount.h. */
+extern const struct aws_root aws_engine_root;
 
 /* ---- role.c ---- */
 
@@ -109,9 +104,6 @@ int aws_static_rotate(struct request *req, const char *name, const json_t *role)
 int aws_static_let_go(struct request *req, const json_t *role) MUST_CHECK;
 
 /* ---- user.c: IAM users, without a request ---- */
-
-/* The list in the answer to ListAccessKeys. */
-#define AWS_KEYS_PATH "ListAccessKeysResult/AccessKeyMetadata"
 
 struct aws_user_order {
     const char *name, *path, *boundary_arn, *policy_name, *policy_document;

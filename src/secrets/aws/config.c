@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
 
-#include "aws_mount/aws_mount.h"
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/lease/lease.h"
 #include "core/namespace/namespace_rules.h"
 #include "core/request/settings.h"
+#include "core/rotation/root_rotation.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
 
@@ -23,6 +23,7 @@ const struct field aws_config_root_fields[] = {
      "Regions of sts_fallback_endpoints, in the same order; without endpoints, AWS's own in these regions are tried."},
     {"max_retries", FIELD_INT, "Number of retries for a failed request, up to 10; default -1: the server decides."},
     {"username_template", FIELD_STRING, "Go template for the names of IAM users and STS sessions."},
+    ROOT_ROTATION_FIELDS,
     {0},
 };
 
@@ -85,13 +86,7 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
 }
 
-int aws_fail(struct request *req, const char *doing, const struct err *err)
-{
-    aws_mount_log_refusal(req, doing, err);
-    /* For the caller, what AWS does not find or has already is a wrong request like any other. */
-    int code = err->code == ERR_NOTFOUND || err->code == ERR_EXISTS ? ERR_INVALID : err->code;
-    return fail(req, code, "Error %s: %s", doing, err_text(err));
-}
+const struct aws_root aws_engine_root = {"config/root", aws_config_get, aws_client_open};
 
 int aws_config_root_read(struct request *req)
 {
@@ -103,8 +98,9 @@ int aws_config_root_read(struct request *req)
         return rc;
     json_object_del(config, "secret_key");
     json_object_set_new(config, "username_template", json_string(aws_config_template(config)));
+    rc = root_rotation_show(req, AWS_ROOT, config);
     reply_data(req, json_incref(config));
-    return OK;
+    return rc;
 }
 
 static int check_template(struct request *req, const char *template)
@@ -156,13 +152,13 @@ int aws_config_root_write(struct request *req)
     take_fields(req, config);
     rc = check_key_is_whole(req, stored_key);
     if (rc == OK)
-        rc = aws_mount_take_credentials(req, config);
-    if (rc == OK)
         rc = check_targets(req, config);
     if (rc == OK)
         rc = check_template(req, aws_config_template(config));
     if (rc == OK && strcmp(json_str(config, "access_key", ""), stored_key) != 0)
         rc = lease_warn_of_change(req, "access_key");
+    if (rc == OK)
+        rc = aws_mount_take_credentials(req, config);
     return rc == OK ? mount_put(req, "config/root", config) : rc;
 }
 

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/lease/lease.h"
 #include "core/request/request.h"
+#include "core/rotation/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 #define CONNECTION_FIELDS                                                                                              \
@@ -43,6 +44,7 @@ const struct field database_config_fields[] = {
     {"root_rotation_statements", FIELD_STRINGS,
      "Statements that change the password of username; default: the database's own command."},
     {"password_policy", FIELD_STRING, "Password policy (sys/policies/password) for generated passwords."},
+    ROOT_ROTATION_FIELDS,
     CONNECTION_FIELDS,
     {0},
 };
@@ -180,12 +182,14 @@ int database_config_read(struct request *req)
             json_object_set(details, field->name, value);
     }
     json_object_set_new(details, "connection_url", json_string(shown_url(req, json_str(config, "connection_url", ""))));
-    reply_data(req, json_pack("{s:O, s:s, s:O, s:O, s:O, s:O}", "plugin_name", json_object_get(config, "plugin_name"),
-                              "plugin_version", "", "connection_details", details, "allowed_roles",
-                              json_object_get(config, "allowed_roles"), "root_credentials_rotate_statements",
-                              json_object_get(config, "root_rotation_statements"), "password_policy",
-                              json_object_get(config, "password_policy")));
-    return OK;
+    json_t *data = json_pack("{s:O, s:s, s:O, s:O, s:O, s:O}", "plugin_name", json_object_get(config, "plugin_name"),
+                             "plugin_version", "", "connection_details", details, "allowed_roles",
+                             json_object_get(config, "allowed_roles"), "root_credentials_rotate_statements",
+                             json_object_get(config, "root_rotation_statements"), "password_policy",
+                             json_object_get(config, "password_policy"));
+    rc = root_rotation_show(req, capture(req, "name"), data);
+    reply_data(req, data);
+    return rc;
 }
 
 /* ---- Writing ---- */
@@ -202,15 +206,17 @@ static json_t *given(const struct request *req, const struct field *field)
 /* What is not given stays as it was. */
 static json_t *merged(struct request *req, json_t *former)
 {
+    const char *password = json_str(former, "password", "");
+    bool gives_other_password = strcmp(field_str(req, "password", password), password) != 0;
     json_t *config = former != NULL ? json_incref(former)
                                     : json_pack("{s:[], s:[], s:s}", "allowed_roles", "root_rotation_statements",
                                                 "password_policy", "");
     request_own(req, config);
     for (const struct field *field = database_config_fields; field->name != NULL; field++)
         if (field_given(req, field->name) && strcmp(field->name, "name") != 0 &&
-            strcmp(field->name, "verify_connection") != 0)
+            strcmp(field->name, "verify_connection") != 0 && !root_rotation_has_field(field->name))
             json_object_set_new(config, field->name, given(req, field));
-    if (field_given(req, "password"))
+    if (gives_other_password)
         json_object_del(config, "next_password");
     return config;
 }
@@ -281,6 +287,8 @@ int database_config_write(struct request *req)
         rc = database_former_forget(req, name, &former_url);
     if (rc == OK && former_url[0] != '\0' && strcmp(url, former_url) != 0)
         rc = lease_warn_of_change(req, "connection_url");
+    if (rc == OK)
+        rc = root_rotation_configure(req, name, database_rotation_obstacle(config));
     return rc == OK ? database_config_put(req, name, config) : rc;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "secrets/database/database.h"
 
+#include "core/rotation/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 static const struct field name_fields[] = {{"name", FIELD_STRING, "Name of the connection or role."}, {0}};
@@ -42,12 +43,17 @@ static const struct route routes[] = {
     {0},
 };
 
+static int revoke_lease(struct request *req, const json_t *data)
+{
+    return root_rotation_is_timer(data) ? database_rotate_when_due(req, data) : database_revoke(req, data);
+}
+
 const struct engine database_engine = {
     .type = "database",
     .kind = ENGINE_SECRET,
     .description = "database users, created on demand",
     .routes = routes,
-    .revoke = database_revoke,
+    .revoke = revoke_lease,
     .renew = database_renew,
     .tidy = database_tidy,
     .import = &database_importer,

@@ -68,15 +68,6 @@ int database_static_revoke(struct request *req, const json_t *data);
 /* Stores a role whose password was set by another server, and begins the rounds in which it changes. */
 int database_static_take_over(struct request *req, const char *name, json_t *role) MUST_CHECK;
 
-/* ---- static_when.c ---- */
-
-/* Until its password is to be changed; 0: now. */
-int64_t database_static_left_s(const struct request *req, const json_t *role);
-/* Checks what the request says of it, once that is in the record. ERR_INVALID, said. */
-int database_static_take_when(struct request *req, json_t *role, bool is_new) MUST_CHECK;
-/* Puts it into an answer. */
-void database_static_show_when(const json_t *role, json_t *data);
-
 /* ---- connection.c: an open connection, by a configuration ---- */
 
 struct database {
@@ -137,6 +128,10 @@ int database_creds_make(struct request *req);
 int database_revoke(struct request *req, const json_t *data);
 int database_renew(struct request *req, const json_t *data, struct renew_terms *renewal);
 int database_rotate_root(struct request *req);
+/* revoke() for the timer of a connection's automatic rotation. */
+int database_rotate_when_due(struct request *req, const json_t *data) MUST_CHECK;
+/* Why the password of a connection cannot be rotated; NULL if it can. */
+const char *database_rotation_obstacle(const json_t *config);
 
 /* By the policy of the role, or else of the connection. Appends it. */
 int database_make_password(struct request *req, const json_t *config, const json_t *role,

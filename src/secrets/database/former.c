@@ -9,6 +9,7 @@
 #include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
+#include "core/rotation/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 #define COUNT_MAX 10000
@@ -51,6 +52,8 @@ int database_config_delete(struct request *req)
     rc = count_users(req, name, COUNT_MAX, &n);
     if (rc == OK && n > 0)
         rc = keep_aside(req, name, n);
+    if (rc == OK)
+        rc = root_rotation_delete(req, name);
     return rc == OK ? mount_delete(req, arena_printf(&req->arena, "config/%s", name)) : rc;
 }
 

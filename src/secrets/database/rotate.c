@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "core/policy/password_store.h"
 #include "core/request/request.h"
+#include "core/rotation/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 int database_set_password(struct request *req, const struct database *database, const json_t *given,
@@ -90,7 +91,8 @@ static int settle_one(struct request *req, const char *name, json_t *config, voi
     if (outcome->is_good)
         json_object_set(config, "password", outcome->next);
     json_object_del(config, "next_password");
-    return database_config_put(req, name, config);
+    int rc = outcome->is_good ? root_rotation_done(req, name) : OK;
+    return rc == OK ? database_config_put(req, name, config) : rc;
 }
 
 static int settle(struct request *req, const json_t *begun, bool is_good)
@@ -103,9 +105,10 @@ static int settle(struct request *req, const json_t *begun, bool is_good)
  * A refusal need not be one of the password: of several statements the first may have set it, and another try, too,
  * which some databases refuse to repeat. Nothing is forgotten before the other one has logged in.
  */
-static int settle_refused(struct request *req, const json_t *config, const struct database *database, bool is_begun)
+static int settle_refused(struct request *req, const json_t *config, struct database *database, bool is_begun)
 {
     struct err said = req->err;
+    database_close(database); /* a request holds one connection at a time */
     if (try_password(req, database, config, "next_password") == OK)
         return settle(req, config, true);
     if (!is_begun && try_password(req, database, config, "password") == OK && settle(req, config, false) == OK)
@@ -114,7 +117,7 @@ static int settle_refused(struct request *req, const json_t *config, const struc
     return ERR_INVALID;
 }
 
-static int rotate(struct request *req, json_t *config, const struct database *database)
+static int rotate(struct request *req, json_t *config, struct database *database)
 {
     bool is_begun = json_object_get(config, "next_password") != NULL;
     int rc = is_begun ? OK : store_next(req, config);
@@ -129,21 +132,38 @@ static int rotate(struct request *req, json_t *config, const struct database *da
     return rc == ERR_INVALID ? settle_refused(req, config, database, is_begun) : rc;
 }
 
-int database_rotate_root(struct request *req)
+const char *database_rotation_obstacle(const json_t *config)
 {
-    const char *name = capture(req, "name");
+    if (json_str(config, "username", "")[0] == '\0')
+        return "no username in configuration";
+    return sql_has_place(json_str(config, "connection_url", ""), "password")
+               ? NULL
+               : "the password is written into connection_url";
+}
+
+static int rotate_connection(struct request *req, const char *name, const void *arg)
+{
+    (void)arg;
     struct database database = {0};
     struct err err = {0};
     json_t *config;
     int rc = database_config_get(req, name, &config);
-    if (rc == OK && json_str(config, "username", "")[0] == '\0')
-        return fail(req, ERR_INVALID, "unable to rotate root credentials: no username in configuration");
-    if (rc == OK && !sql_has_place(json_str(config, "connection_url", ""), "password"))
-        return fail(req, ERR_INVALID, "unable to rotate root credentials: the password is written into connection_url");
+    if (rc == OK && database_rotation_obstacle(config) != NULL)
+        return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", database_rotation_obstacle(config));
     if (rc == OK && database_open(req, config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
     if (rc == OK)
         rc = rotate(req, config, &database);
     database_close(&database);
     return rc;
+}
+
+int database_rotate_root(struct request *req)
+{
+    return rotate_connection(req, capture(req, "name"), NULL);
+}
+
+int database_rotate_when_due(struct request *req, const json_t *data)
+{
+    return root_rotation_run(req, data, rotate_connection, NULL);
 }

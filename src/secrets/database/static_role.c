@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "core/lease/lease.h"
 #include "core/mount/mount.h"
+#include "core/rotation/schedule.h"
 #include "secrets/database/database_private.h"
 
 #define SETTLED_S (2 * SQL_TIMEOUT_S) /* so long a request may be at work on a change that it has begun */
@@ -154,10 +155,10 @@ int database_static_revoke(struct request *req, const json_t *data)
         lease_come_again(req, SETTLED_S);
         return OK;
     }
-    if (database_static_left_s(req, role) == 0 || json_object_get(role, "next_password") != NULL)
+    if (schedule_left_s(req, role) == 0 || json_object_get(role, "next_password") != NULL)
         rc = rotate(req, name, &role);
     if (rc == OK)
-        lease_come_again(req, database_static_left_s(req, role));
+        lease_come_again(req, schedule_left_s(req, role));
     return rc;
 }
 
@@ -170,7 +171,7 @@ static json_t *lease_data(const char *name, const json_t *role)
 static struct lease_terms terms_of(const struct request *req, const json_t *role)
 {
     return (struct lease_terms){
-        .place = json_str(role, "db_name", ""), .ttl_s = database_static_left_s(req, role), .comes_round = true};
+        .place = json_str(role, "db_name", ""), .ttl_s = schedule_left_s(req, role), .comes_round = true};
 }
 
 /* The lease may have been put off for longer than the passwords last now. Stores the role. */
@@ -201,9 +202,14 @@ static int take_given(struct request *req, json_t *role, bool is_new)
         return fail(req, ERR_INVALID, "database name is required");
     if (username[0] == '\0')
         return fail(req, ERR_INVALID, "username is a required field to create a static account");
-    int rc = database_static_take_when(req, role, is_new);
+    int rc = schedule_take(req, role);
     if (rc != OK)
         return rc;
+    if (!schedule_is_set(role))
+        return fail(req, ERR_INVALID,
+                    is_new && !field_given(req, "rotation_period")
+                        ? "rotation_period is required to create static accounts"
+                        : "rotation_period must be 5 seconds or more");
     if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
         return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
     return OK;
@@ -299,7 +305,7 @@ int database_static_read(struct request *req)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (json_object_get(role, names[i]) != NULL)
             json_object_set(data, names[i], json_object_get(role, names[i]));
-    database_static_show_when(role, data);
+    schedule_show(role, data);
     json_object_set_new(data, "last_vault_rotation", time_text(role));
     reply_data(req, json_incref(data));
     return OK;
@@ -322,9 +328,9 @@ int database_static_creds(struct request *req)
     if (rc != OK)
         return rc;
     json_t *data = json_pack("{s:O, s:O, s:I, s:o}", "username", json_object_get(role, "username"), "password",
-                             json_object_get(role, "password"), "ttl", database_static_left_s(req, role),
+                             json_object_get(role, "password"), "ttl", schedule_left_s(req, role),
                              "last_vault_rotation", time_text(role));
-    database_static_show_when(role, data);
+    schedule_show(role, data);
     reply_data(req, data);
     return OK;
 }

@@ -9,17 +9,24 @@
  */
 #include <string.h>
 
+#include "aws_mount/aws_mount.h"
 #include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/lease/lease.h"
-#include "secrets/aws/aws_private.h"
+#include "core/mount/mount.h"
+#include "core/rotation/root_rotation.h"
 
 #define USABLE_MS_MAX   30000 /* by when IAM must know a new key */
 #define USABLE_MS_STEP  500
+#define GRACE_S         (REQUEST_MS_MAX / 1000)
 #define WINDOW_BEFORE_S 60 /* AWS's clock is not ours */
 #define WINDOW_AFTER_S  (REQUEST_MS_MAX / 1000 + 60)
+
+struct new_key {
+    const char *id, *secret; /* owned by the request's arena */
+};
 
 /* ---- What a rotation begins with ---- */
 
@@ -51,10 +58,15 @@ static int list_known(struct aws_client *client, const char *user, json_t **ret_
 }
 
 /* What clears up after an earlier rotation could not tell the key of a new one from one that was left. */
+static int find_earlier(struct request *req, bool *ret_is_another)
+{
+    return lease_is_any_below(req, arena_join(&req->arena, req->path, "/", NULL), ret_is_another);
+}
+
 static int check_alone(struct request *req)
 {
     bool is_another;
-    int rc = lease_is_any_below(req, arena_join(&req->arena, req->path, "/", NULL), &is_another);
+    int rc = find_earlier(req, &is_another);
     return rc == OK && is_another ? fail(req, ERR_INVALID,
                                          "an earlier rotation did not come to its end, and what it left is still being "
                                          "removed: try again in "
@@ -63,7 +75,7 @@ static int check_alone(struct request *req)
                                   : rc;
 }
 
-/* The intent: all that aws_rotate_revoke() needs, whoever calls it. "begun" is compared with times of AWS's clock. */
+/* The intent: all that clean_up() needs, whoever calls it. "begun" is compared with times of AWS's clock. */
 static int begin(struct request *req, struct aws_client *client, const json_t *config, const char **ret_user)
 {
     const struct lease_terms terms = {.is_own = true};
@@ -86,12 +98,29 @@ static int begin(struct request *req, struct aws_client *client, const json_t *c
 
 /* ---- The rotation ---- */
 
-static int forget_nothing(void *arg, struct err *err)
+/* ret_may_exist: no usable response came. Which key such a call made can be told only later, by clean_up(). */
+static int create_key(struct request *req, struct aws_client *client, const char *user, struct new_key *ret,
+                      bool *ret_may_exist)
 {
-    bool *lost = arg;
-    *lost = true;
-    /* Which key an unanswered call made can be told only when it is certainly over: the lease's revocation does it. */
-    return err_set(err, ERR_UPSTREAM, "there was no response to the request for a new key; the old key stays in use");
+    struct aws_params params = AWS_PARAMS_INIT;
+    struct aws_answer answer;
+    struct err err = {0};
+    aws_param(&params, "UserName", user);
+    int rc = aws_call(client, AWS_IAM, "CreateAccessKey", &params, AWS_ONCE, &answer, &err);
+    *ret_may_exist = rc == OK || answer.maybe_done;
+    *ret = (struct new_key){"", ""};
+    if (rc == OK) {
+        ret->id = arena_strdup(&req->arena, aws_xml_text(answer.xml, "CreateAccessKeyResult/AccessKey/AccessKeyId"));
+        ret->secret =
+            arena_strdup(&req->arena, aws_xml_text(answer.xml, "CreateAccessKeyResult/AccessKey/SecretAccessKey"));
+    }
+    aws_answer_close(&answer);
+    aws_params_close(&params);
+    if (ret->id[0] != '\0' && ret->secret[0] != '\0')
+        return OK;
+    if (*ret_may_exist)
+        err_set(&err, ERR_UPSTREAM, "there was no response to the request for a new key; the old key stays in use");
+    return aws_fail(req, "creating the new access key", &err);
 }
 
 /* Who has revoked the lease meanwhile has deleted the new key with it, or is about to. */
@@ -105,36 +134,49 @@ static int check_intent(struct request *req)
 }
 
 /* The configuration and the lease must still be as they were read: the commit fails if they are not. */
-static int store_key(struct request *req, const char *old, struct aws_user_made *made)
+static int store_key(struct request *req, const struct aws_root *root, const char *old, const struct new_key *key)
 {
     json_t *config;
     int rc = check_intent(req);
     if (rc == OK)
-        rc = aws_config_get(req, &config);
+        rc = root->load(req, &config);
     if (rc == OK && strcmp(json_str(config, "access_key", ""), old) != 0)
-        rc = fail(req, ERR_INVALID, "config/root was changed while its key was being rotated");
+        rc = fail(req, ERR_INVALID, "%s was changed while its key was being rotated", root->path);
     if (rc != OK)
         return rc;
-    json_object_set_new(config, "access_key", json_string(buf_str(&made->access_key)));
-    json_object_set_new(config, "secret_key", json_string(buf_str(&made->secret_key)));
-    rc = mount_put(req, "config/root", config);
+    json_object_set_new(config, "access_key", json_string(key->id));
+    json_object_set_new(config, "secret_key", json_string(key->secret));
+    rc = mount_put(req, root->path, config);
+    if (rc == OK)
+        rc = root_rotation_done(req, AWS_ROOT);
     return rc == OK ? request_commit(req) : rc;
 }
 
-/* With the new key: which proves that it works before the old one is gone. */
-static int delete_old(struct aws_client *client, const char *user, const char *old, struct err *err)
+/* IAM takes some seconds to know a new key everywhere. id: of the key that the call is about, or NULL. */
+static int call_with_new_key(struct aws_client *client, const char *action, const char *user, const char *id,
+                             struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + USABLE_MS_MAX;
     for (;;) {
         struct aws_answer answer;
-        int rc = aws_call_user(client, "DeleteAccessKey", user, "AccessKeyId", old, &answer, err);
+        int rc = aws_call_user(client, action, user, "AccessKeyId", id, &answer, err);
         bool unknown = aws_answer_is(&answer, "InvalidClientTokenId");
         aws_answer_close(&answer);
         if (!unknown || clock_steady_ms() >= until_ms)
-            return rc == ERR_NOTFOUND ? OK : rc;
+            return rc;
         if ((rc = aws_client_sleep(client, USABLE_MS_STEP)) != OK)
             return err_set(err, rc, "%s", err_default_text(rc));
     }
+}
+
+/* Before it is stored, or the mount's requests would fail until IAM knows it. */
+static int try_key(struct request *req, struct aws_client *client, const struct new_key *key)
+{
+    struct err err = {0};
+    aws_client_set_keys(client, key->id, key->secret, "");
+    return call_with_new_key(client, "GetUser", NULL, NULL, &err) == OK
+               ? OK
+               : aws_fail(req, "trying the new access key", &err);
 }
 
 /* The new key is in use whatever becomes of the old one: that is seen to until it is done. */
@@ -155,43 +197,66 @@ static int give_up(struct request *req, bool may_have_made_one, int rc)
     return rc;
 }
 
-static int rotate(struct request *req, struct aws_client *client, const char *user, const char *old,
-                  struct aws_user_made *made)
+/* Nobody waits for an automatic rotation, so requests that have begun with the old key may finish with it. */
+static int retire_old(struct request *req, struct aws_client *client, const char *user, const char *old)
 {
     struct err err = {0};
-    bool lost = false;
-    int rc = aws_key_make(client, user, forget_nothing, &lost, made, &err);
-    if (rc != OK)
-        return give_up(req, lost, aws_fail(req, "creating the new access key", &err));
-    (void)failpoint("aws.after_create_key");
-    rc = store_key(req, old, made);
-    if (rc != OK)
-        return give_up(req, true, rc);
-    aws_client_set_keys(client, buf_str(&made->access_key), buf_str(&made->secret_key), "");
-    reply_data(req, json_pack("{s:s}", "access_key", buf_str(&made->access_key)));
-    rc = delete_old(client, user, old, &err);
-    return rc == OK ? lease_cancel(req) : leave_to_worker(req, &err);
+    if (req->is_internal) {
+        lease_set_ttl(req, GRACE_S);
+        return lease_activate(req);
+    }
+    int rc = call_with_new_key(client, "DeleteAccessKey", user, old, &err);
+    return rc == OK || rc == ERR_NOTFOUND ? lease_cancel(req) : leave_to_worker(req, &err);
 }
 
-int aws_rotate_root(struct request *req)
+static int rotate(struct request *req, const struct aws_root *root, struct aws_client *client, const char *user,
+                  const char *old)
 {
-    struct aws_user_made made = {0};
+    struct new_key key;
+    bool may_exist;
+    (void)failpoint("aws.before_root_key");
+    int rc = create_key(req, client, user, &key, &may_exist);
+    if (rc == OK)
+        rc = try_key(req, client, &key);
+    if (rc == OK) {
+        (void)failpoint("aws.after_create_key");
+        rc = store_key(req, root, old, &key);
+    }
+    if (rc != OK)
+        return give_up(req, may_exist, rc);
+    (void)failpoint("aws.after_store_root_key");
+    reply_data(req, json_pack("{s:s}", "access_key", key.id));
+    return retire_old(req, client, user, old);
+}
+
+int aws_root_rotate(struct request *req, const struct aws_root *root)
+{
     struct aws_client *client = NULL;
     const char *user = NULL;
     json_t *config;
-    int rc = aws_config_get(req, &config);
-    if (rc == OK && json_str(config, "access_key", "")[0] == '\0')
-        return fail(req, ERR_INVALID, "config/root has no access_key that could be replaced");
-    if (rc == OK)
-        rc = aws_client_open(req, config, &client);
+    int rc = root->load(req, &config);
+    if (rc != OK)
+        return rc;
+    const char *old = arena_strdup(&req->arena, json_str(config, "access_key", ""));
+    if (old[0] == '\0' || json_str(config, "secret_key", "")[0] == '\0') /* older versions stored half keys */
+        return fail(req, ERR_INVALID, "%s has no access_key that could be replaced", root->path);
+    rc = root->open(req, config, &client);
     if (rc == OK)
         rc = begin(req, client, config, &user);
     if (rc == OK)
-        rc = rotate(req, client, user, json_str(config, "access_key", ""), &made);
+        rc = rotate(req, root, client, user, old);
     aws_client_free(client);
-    buf_close(&made.access_key);
-    buf_close(&made.secret_key);
     return rc;
+}
+
+/* Its lease is filed under the same path as that of a client's request, so that each sees the other. */
+static int rotate_when_due(struct request *req, const char *name, const void *root)
+{
+    bool is_another;
+    (void)name;
+    req->path = arena_join(&req->arena, req->mount->path, "config/rotate-root", NULL);
+    int rc = find_earlier(req, &is_another);
+    return rc == OK && !is_another ? aws_root_rotate(req, root) : rc;
 }
 
 /* ---- Setting right what was left ---- */
@@ -228,17 +293,30 @@ static int delete_leftovers(struct aws_client *client, const json_t *data, const
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-int aws_rotate_revoke(struct request *req, const json_t *data)
+static int clean_up(struct request *req, const struct aws_root *root, const json_t *data)
 {
     struct aws_client *client;
     struct err err = {0};
     json_t *config;
-    int rc = aws_config_get(req, &config);
+    int rc = root->load(req, &config);
     if (rc == OK)
-        rc = aws_client_open(req, config, &client);
+        rc = root->open(req, config, &client);
     if (rc != OK)
         return rc;
     rc = delete_leftovers(client, data, json_str(config, "access_key", ""), &err);
     aws_client_free(client);
     return rc == OK ? OK : aws_fail(req, "removing an access key of our own", &err);
+}
+
+/* ---- The engine's revoke() ---- */
+
+bool aws_root_has_lease(const json_t *data)
+{
+    return root_rotation_is_timer(data) || strcmp(json_str(data, "type", ""), "rotate_root") == 0;
+}
+
+int aws_root_revoke(struct request *req, const struct aws_root *root, const json_t *data)
+{
+    return root_rotation_is_timer(data) ? root_rotation_run(req, data, rotate_when_due, root)
+                                        : clean_up(req, root, data);
 }
