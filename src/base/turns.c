@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/turns.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <search.h>
 #include <stdlib.h>
@@ -93,23 +94,34 @@ static struct turns_line *join_line(struct turns *turns, struct turns_lines *lin
     return line;
 }
 
-/* It has had its turn: it stands last, or goes if nothing of it is left. */
-static void leave_line(struct turns *turns, struct turns_lines *lines, struct turns_line *line)
+/* The line has one thing less, and goes if that was its last. */
+static void shorten_line(struct turns *turns, struct turns_lines *lines, struct turns_line *line)
 {
-    TAILQ_REMOVE(lines, line, link);
-    if (--line->n > 0) {
-        TAILQ_INSERT_TAIL(lines, line, link);
+    if (--line->n > 0)
         return;
-    }
+    TAILQ_REMOVE(lines, line, link);
     (void)tdelete(line, &turns->by_client, compare);
     free(line);
 }
 
+/* It has had its turn: it stands last, or goes if nothing of it is left. */
+static void leave_line(struct turns *turns, struct turns_lines *lines, struct turns_line *line)
+{
+    TAILQ_REMOVE(lines, line, link);
+    TAILQ_INSERT_TAIL(lines, line, link);
+    shorten_line(turns, lines, line);
+}
+
+/* A client without a name of its own must not get its tenant's line. */
+static uint64_t line_id(uint64_t client)
+{
+    return client | (client == TURNS_TENANT_OF(client));
+}
+
 void turns_add(struct turns *turns, uint64_t client, struct turn *turn)
 {
-    client |= client == TURNS_TENANT_OF(client); /* that would be the tenant's own line */
     struct turns_line *tenant = join_line(turns, &turns->tenants, TURNS_TENANT_OF(client));
-    struct turns_line *line = join_line(turns, &tenant->clients, client);
+    struct turns_line *line = join_line(turns, &tenant->clients, line_id(client));
     STAILQ_INSERT_TAIL(&line->turns, turn, link);
     turns->n++;
 }
@@ -132,6 +144,16 @@ struct turn *turns_take(struct turns *turns)
     leave_line(turns, &turns->tenants, tenant);
     turns->n--;
     return turn;
+}
+
+void turns_remove(struct turns *turns, uint64_t client, struct turn *turn)
+{
+    struct turns_line *tenant = find(turns, TURNS_TENANT_OF(client)), *line = find(turns, line_id(client));
+    assert(tenant != NULL && line != NULL);
+    STAILQ_REMOVE(&line->turns, turn, turn, link);
+    shorten_line(turns, &tenant->clients, line);
+    shorten_line(turns, &turns->tenants, tenant);
+    turns->n--;
 }
 
 size_t turns_count(const struct turns *turns, uint64_t client)

@@ -43,6 +43,8 @@ void turns_add(struct turns *turns, uint64_t client, struct turn *turn);
 struct turn *turns_first(const struct turns *turns);
 /* The same, taken out. */
 struct turn *turns_take(struct turns *turns);
+/* Takes out something that has stopped waiting. Nobody's place changes. */
+void turns_remove(struct turns *turns, uint64_t client, struct turn *turn);
 /* How many things of one client wait. */
 size_t turns_count(const struct turns *turns, uint64_t client);
 

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* call.c — single calls: each waits for the target's pace, and its outcome adjusts that pace. */
+#include "base/clock.h"
+#include "target/target_private.h"
+
+int target_call_begin(struct target_slot *slot, struct err *err)
+{
+    pthread_mutex_lock(&target_mutex);
+    int rc = target_wait(slot, &slot->target->for_calls, INT64_MAX);
+    slot->call_began_us = clock_steady_us();
+    pthread_mutex_unlock(&target_mutex);
+    return rc == OK ? OK : err_set(err, rc, "%s", err_default_text(rc));
+}
+
+bool target_call_end(struct target_slot *slot, enum target_outcome outcome)
+{
+    struct target *target = slot->target;
+    pthread_mutex_lock(&target_mutex);
+    target->n_calls++;
+    if (outcome == TARGET_ANSWERED) {
+        target->n_answered++;
+        pace_answered(&target->pace, clock_steady_us());
+    } else if (outcome == TARGET_THROTTLED) {
+        target->n_throttled++;
+        pace_throttled(&target->pace, slot->call_began_us, clock_steady_us());
+    }
+    bool makes_progress = target->n_answered != slot->n_answered;
+    slot->n_answered = target->n_answered;
+    target_dispatch(target);
+    pthread_mutex_unlock(&target_mutex);
+    return makes_progress;
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "target/pace.h"
+
+#include <sys/param.h>
+
+#define SECOND_US     1e6
+#define RATE_MIN      1.0
+#define RATE_GUESS    5.0   /* the least first guess: one throttled call says little */
+#define CUT           0.9   /* of the admitted rate */
+#define GROWTH        0.01  /* a call adds this to the rate, times the square of the seconds since the cut */
+#define HEADROOM      10.0  /* the rate grows to this much above twice the admitted rate, and no further */
+#define CATCH_UP_US   20000 /* calls that start this much late, as on a busy machine, do not delay the next */
+#define WINDOW_FIRST  8
+#define WINDOW_EXCESS 4
+
+/* The moving average forgets with a time constant of one second. */
+static double decayed(const struct pace *pace, double calls, int64_t now_us)
+{
+    return calls / (1 + (double)(now_us - pace->admitted_us) / SECOND_US);
+}
+
+bool pace_take(struct pace *pace, int64_t now_us)
+{
+    if (pace->rate == 0)
+        return true;
+    if (now_us < pace->next_us)
+        return false;
+    int64_t due_us = pace->next_us > now_us - CATCH_UP_US ? pace->next_us : now_us - CATCH_UP_US;
+    pace->next_us = due_us + (int64_t)(SECOND_US / pace->rate);
+    return true;
+}
+
+void pace_answered(struct pace *pace, int64_t now_us)
+{
+    double calm_s = (double)(now_us - pace->cut_us) / SECOND_US;
+    pace->admitted = decayed(pace, pace->admitted + 1, now_us);
+    pace->admitted_us = now_us;
+    if (pace->rate > 0 && pace->rate < 2 * pace->admitted + HEADROOM)
+        pace->rate += pace->is_probing ? 1 : MIN(1, GROWTH * calm_s * calm_s);
+}
+
+void pace_throttled(struct pace *pace, int64_t began_us, int64_t now_us)
+{
+    if (began_us < pace->cut_us) /* sent at a rate that has been cut since */
+        return;
+    double admitted = decayed(pace, pace->admitted, now_us);
+    double sustained = MIN(pace->rate, MAX(admitted, pace->rate / 2));
+    pace->is_probing = pace->rate == 0;
+    pace->rate = pace->is_probing ? MAX(admitted, RATE_GUESS) : MAX(CUT * sustained, RATE_MIN);
+    pace->cut_us = now_us;
+    pace->next_us = now_us + (int64_t)(SECOND_US / pace->rate);
+}
+
+int pace_window(const struct pace *pace, int64_t now_us)
+{
+    return pace->rate > 0 ? WINDOW_EXCESS + (int)pace->rate : WINDOW_FIRST + (int)decayed(pace, pace->admitted, now_us);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * queue.h — who is served next at a target.
+ *
+ * Revocations get three turns in four, and requests the fourth. Clean-up waits until no revocation does, and then
+ * alternates with requests. Within a priority, tenants and their clients take turns (base/turns.h).
+ *
+ * A queue does not own its waiters, and has no lock of its own.
+ */
+#ifndef COFFER_TARGET_QUEUE_H
+#define COFFER_TARGET_QUEUE_H
+
+#include "base/turns.h"
+#include "target/target.h"
+
+struct target_waiter {
+    struct turn turn; /* first, so that a turn can be cast to its waiter */
+    uint64_t client;
+    enum target_priority priority;
+};
+
+struct target_queue {
+    struct turns lines[TARGET_PRIORITIES];
+    int n_passed; /* turns that others have had since the last request */
+};
+
+void target_queue_init(struct target_queue *queue);
+void target_queue_add(struct target_queue *queue, struct target_waiter *waiter);
+void target_queue_remove(struct target_queue *queue, struct target_waiter *waiter);
+/* NULL if nobody waits. */
+struct target_waiter *target_queue_take(struct target_queue *queue);
+size_t target_queue_length(const struct target_queue *queue);
+
+#endif

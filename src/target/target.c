@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* target.c — the list of targets, and the thread that keeps their timeouts. It runs only while there are targets. */
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "target/target_private.h"
+
+#define TICK_US   200000
+#define FORGET_MS 600000 /* an idle target keeps its pace and counters for this long */
+
+pthread_mutex_t target_mutex = PTHREAD_MUTEX_INITIALIZER;
+struct target_list target_all = LIST_HEAD_INITIALIZER(target_all);
+
+static void target_free(struct target *target)
+{
+    assert(SLIST_EMPTY(&target->idle));
+    LIST_REMOVE(target, link);
+    free(target->key);
+    free(target->label);
+    free(target);
+}
+
+/* Returns whether any target is left. */
+static bool tick(void)
+{
+    struct idle_connections expired = SLIST_HEAD_INITIALIZER(expired);
+    pthread_mutex_lock(&target_mutex);
+    int64_t now_ms = clock_steady_ms();
+    for (struct target *target = LIST_FIRST(&target_all), *next; target != NULL; target = next) {
+        next = LIST_NEXT(target, link);
+        target_expire_parked(target, now_ms);
+        target_expire_idle(target, now_ms, &expired);
+        if (target->n_references == 0 && now_ms - target->used_ms > FORGET_MS)
+            target_free(target);
+    }
+    bool has_targets = !LIST_EMPTY(&target_all);
+    pthread_mutex_unlock(&target_mutex);
+    target_close_all(&expired);
+    return has_targets;
+}
+
+static void *keep_time(void *arg)
+{
+    pthread_setname_np(pthread_self(), "targets");
+    do
+        usleep(TICK_US);
+    while (tick());
+    return arg;
+}
+
+static struct target *target_new(const char *key)
+{
+    struct target *target = must_have(calloc(1, sizeof *target));
+    pthread_t thread;
+    target->key = must_have(strdup(key));
+    target_queue_init(&target->for_slots);
+    target_queue_init(&target->for_calls);
+    TAILQ_INIT(&target->parked);
+    if (LIST_EMPTY(&target_all) && (pthread_create(&thread, NULL, keep_time, NULL) != 0 || pthread_detach(thread) != 0))
+        abort();
+    LIST_INSERT_HEAD(&target_all, target, link);
+    return target;
+}
+
+struct target *target_get(const struct target_spec *spec)
+{
+    assert(spec->slots_max > 0 && spec->slots_max <= TARGET_SLOTS_MAX);
+    struct target *target = LIST_FIRST(&target_all);
+    while (target != NULL && strcmp(target->key, spec->key) != 0)
+        target = LIST_NEXT(target, link);
+    if (target == NULL)
+        target = target_new(spec->key);
+    free(target->label); /* its mount may have moved */
+    target->label = spec->label != NULL ? must_have(strdup(spec->label)) : NULL;
+    target->slots_max = spec->slots_max;
+    target->is_paced = spec->is_paced;
+    return target;
+}
+
+void target_each(void (*visit)(void *arg, const struct target_stats *stats), void *arg)
+{
+    pthread_mutex_lock(&target_mutex);
+    for (const struct target *target = LIST_FIRST(&target_all); target != NULL; target = LIST_NEXT(target, link)) {
+        const struct target_stats stats = {
+            .label = target->label,
+            .waiting = target_queue_length(&target->for_slots) + target_queue_length(&target->for_calls),
+            .running = target->n_running,
+            .pace = target->pace.rate,
+            .calls = target->n_calls,
+            .throttled = target->n_throttled,
+            .refused = target->n_refused,
+        };
+        if (stats.label != NULL)
+            visit(arg, &stats);
+    }
+    pthread_mutex_unlock(&target_mutex);
+}
