@@ -177,8 +177,9 @@ void reply_send(h2o_req_t *req, const struct reply *reply)
         add_header(req, "Retry-After", RETRY_AFTER_S);
     for (size_t i = 0; i < reply->n_headers; i++) {
         const struct http_header *header = &reply->headers[i];
-        bool is_for_caches = strcasecmp(header->name, "Cache-Control") == 0; /* instead of ours, not besides */
-        (is_for_caches ? set_header : add_header)(req, header->name, header->value);
+        bool replaces_ours =
+            strcasecmp(header->name, "Cache-Control") == 0 || strcasecmp(header->name, "Retry-After") == 0;
+        (replaces_ours ? set_header : add_header)(req, header->name, header->value);
     }
     if (reply->body != NULL) {
         h2o_mem_link_shared(&req->pool, reply->body);

@@ -13,6 +13,8 @@ groups:
         expr: histogram_quantile(0.99, sum by (le) (rate(coffer_commit_seconds_bucket[1m])))
       - record: coffer:writes_per_entry
         expr: sum(rate(coffer_commit_writes_total[1m])) / sum(rate(coffer_commit_entries_total[1m]))
+      - record: coffer:target_throttled:ratio5m
+        expr: rate(coffer_target_throttled_total[5m]) / rate(coffer_target_calls_total[5m])
 
       - alert: CofferNobodyActive
         expr: (sum(vault_core_active) or vector(0)) < 1
@@ -50,6 +52,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A credential should have been revoked {{ $value | humanizeDuration }} ago."
+      - alert: CofferRevocationsFallBehind
+        expr: min_over_time(coffer_revocation_waiting[5m]) > 100 or min_over_time(coffer_revocation_cleanups_waiting[30m]) > 100
+        labels: {severity: warning}
+        annotations:
+          summary: Leases end faster than they are revoked and cleaned up; coffer_target_waiting shows at which target.
+      - alert: CofferTargetOverloaded
+        expr: rate(coffer_target_refused_total[5m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.target }} cannot create credentials as fast as clients ask for them."
       - alert: CofferCommitsSlow
         expr: coffer:commit_seconds:p99 > 0.5
         for: 2m

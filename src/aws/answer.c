@@ -17,37 +17,41 @@ bool aws_answer_is(const struct aws_answer *answer, const char *code)
     return strcmp(answer->code, code) == 0;
 }
 
-/*
- * Nothing was done, and the same call may well work in a moment: it was one too many, or came amid another change.
- * https://docs.aws.amazon.com/sdkref/latest/guide/feature-retry-behavior.html
- */
-static bool is_for_now(const char *code)
+/* The codes of these two are from https://docs.aws.amazon.com/sdkref/latest/guide/feature-retry-behavior.html */
+static const char *const throttling_codes[] = {"Throttling",
+                                               "ThrottlingException",
+                                               "ThrottledException",
+                                               "RequestThrottled",
+                                               "RequestThrottledException",
+                                               "RequestLimitExceeded",
+                                               "BandwidthLimitExceeded",
+                                               "TooManyRequestsException",
+                                               "SlowDown",
+                                               NULL};
+/* Nothing was done, and the same call may well work in a moment: it came amid another change, for instance. */
+static const char *const transient_codes[] = {"PriorRequestNotComplete",
+                                              "ConcurrentModification",
+                                              "ConcurrentModificationException",
+                                              "IDPCommunicationError",
+                                              "RequestTimeout",
+                                              "RequestTimeoutException",
+                                              NULL};
+
+static bool is_among(const char *code, const char *const *codes)
 {
-    static const char *const codes[] = {"Throttling",
-                                        "ThrottlingException",
-                                        "ThrottledException",
-                                        "RequestThrottled",
-                                        "RequestThrottledException",
-                                        "RequestLimitExceeded",
-                                        "BandwidthLimitExceeded",
-                                        "TooManyRequestsException",
-                                        "SlowDown",
-                                        "PriorRequestNotComplete",
-                                        "ConcurrentModification",
-                                        "ConcurrentModificationException",
-                                        "IDPCommunicationError",
-                                        "RequestTimeout",
-                                        "RequestTimeoutException"};
-    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
-        if (strcmp(code, codes[i]) == 0)
-            return true;
-    }
-    return false;
+    while (*codes != NULL && strcmp(code, *codes) != 0)
+        codes++;
+    return *codes != NULL;
+}
+
+static bool is_throttled(const char *aws_code, long status)
+{
+    return status == 429 || is_among(aws_code, throttling_codes);
 }
 
 static int code_of(const char *aws_code, long status)
 {
-    if (is_for_now(aws_code) || status == 429)
+    if (is_throttled(aws_code, status) || is_among(aws_code, transient_codes))
         return ERR_UPSTREAM_BUSY;
     if (status >= 500 || status < 400)
         return ERR_UPSTREAM;
@@ -93,6 +97,7 @@ int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret,
 {
     int rc =
         status == 200 ? aws_xml_parse(text->data, text->len, &ret->xml, err) : read_failure(text, status, ret, err);
+    ret->is_throttled = is_throttled(ret->code, status);
     ret->maybe_done |= rc == ERR_UPSTREAM;
     return rc;
 }

@@ -9,6 +9,7 @@
 #include "http/curl.h"
 #include "base/secret.h"
 #include "http/keep_alive.h"
+#include "target/target.h"
 
 #define CONNECT_MS_MAX  5000
 #define RETRIES_DEFAULT 4
@@ -29,6 +30,9 @@ struct aws_client {
     int (*may_go)(void *arg);
     void *arg;
     struct buf answer;
+    struct target_caller *caller; /* NULL: its calls are not scheduled */
+    struct target_slot *slot;
+    enum aws_service slot_service;
 };
 
 /* ---- libcurl ---- */
@@ -146,6 +150,7 @@ void aws_client_free(struct aws_client *client)
     if (client == NULL)
         return;
     curl_call_free(client->curl);
+    target_leave(client->slot);
     curl_slist_free_all(client->headers);
     buf_close(&client->access_key);
     buf_close(&client->answer);
@@ -161,6 +166,7 @@ static int send_once(struct aws_client *client, const struct buf *body, const st
     long status = 0;
     buf_clear(&client->answer);
     ret->code[0] = '\0';
+    ret->is_throttled = false;
     curl_easy_setopt(curl, CURLOPT_URL, target->url);
     curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, client->is_unsigned ? NULL : target->signing);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)body->len);
@@ -217,24 +223,72 @@ static const struct aws_target *target_for(const struct aws_client *client, enum
     return service == AWS_IAM ? &client->iam : &client->ec2;
 }
 
+void aws_client_schedule(struct aws_client *client, struct target_caller *caller)
+{
+    client->caller = caller;
+}
+
+int aws_client_enter(struct aws_client *client, enum aws_service service, struct err *err)
+{
+    if (client->caller == NULL || (client->slot != NULL && client->slot_service == service))
+        return OK;
+    target_leave(client->slot);
+    client->slot = NULL;
+    client->slot_service = service;
+    return aws_enter(client->caller, buf_str(&client->access_key), target_for(client, service, 0), &client->slot, err);
+}
+
+static enum target_outcome outcome_of(int rc, const struct aws_answer *answer)
+{
+    return answer->is_throttled ? TARGET_THROTTLED : rc == ERR_UPSTREAM ? TARGET_FAILED : TARGET_ANSWERED;
+}
+
+/* While the account serves others, a throttled call only waits for its next turn: that counts as no retry. */
+static int send_in_turn(struct aws_client *client, const struct buf *body, const struct aws_target *target, bool once,
+                        struct aws_answer *ret, struct err *err)
+{
+    if (client->slot == NULL)
+        return send_once(client, body, target, once, ret, err);
+    for (;;) {
+        int rc = target_call_begin(client->slot, err);
+        if (rc != OK)
+            return rc;
+        rc = send_once(client, body, target, once, ret, err);
+        bool makes_progress = target_call_end(client->slot, outcome_of(rc, ret));
+        if (!ret->is_throttled || !makes_progress || (once && ret->maybe_done))
+            return rc;
+    }
+}
+
+static int send_with_retries(struct aws_client *client, enum aws_service service, const struct buf *body,
+                             unsigned flags, struct aws_answer *ret, struct err *err)
+{
+    int others = service == AWS_STS ? (int)client->n_sts - 1 : 0;
+    int rc = client->may_go(client->arg);
+    for (int attempt = 0; rc == OK; attempt++) {
+        rc = send_in_turn(client, body, target_for(client, service, attempt), (flags & AWS_ONCE) != 0, ret, err);
+        if (!is_worth_repeating(rc, flags, ret) || (attempt >= client->retries && attempt >= others))
+            break;
+        rc = pause_before_retry(client, attempt);
+    }
+    if (rc == ERR_UPSTREAM_BUSY && ret->is_throttled && err != NULL)
+        err->code = ERR_UNAVAILABLE;
+    return rc == ERR_UPSTREAM_BUSY && ret->is_throttled ? ERR_UNAVAILABLE : rc;
+}
+
 int aws_call(struct aws_client *client, enum aws_service service, const char *action, const struct aws_params *params,
              unsigned flags, struct aws_answer *ret, struct err *err)
 {
     static const char *const versions[] = {
         [AWS_IAM] = "2010-05-08", [AWS_STS] = "2011-06-15", [AWS_EC2] = "2016-11-15"};
     struct buf body = BUF_INIT;
-    int rc, others = service == AWS_STS ? (int)client->n_sts - 1 : 0;
     *ret = (struct aws_answer){0};
     buf_printf(&body, "Action=%s&Version=%s", action, versions[service]);
     if (params != NULL && params->form.len > 0)
         buf_put(&body, params->form.data, params->form.len);
-    rc = client->may_go(client->arg);
-    for (int attempt = 0; rc == OK; attempt++) {
-        rc = send_once(client, &body, target_for(client, service, attempt), (flags & AWS_ONCE) != 0, ret, err);
-        if (!is_worth_repeating(rc, flags, ret) || (attempt >= client->retries && attempt >= others))
-            break;
-        rc = pause_before_retry(client, attempt);
-    }
+    int rc = aws_client_enter(client, service, err);
+    if (rc == OK)
+        rc = send_with_retries(client, service, &body, flags, ret, err);
     if (client->may_go(client->arg) != OK && ret->xml == NULL) {
         rc = client->may_go(client->arg);
         err_set(err, rc, "%s", err_default_text(rc));

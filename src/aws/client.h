@@ -39,6 +39,7 @@ struct aws_account {
 };
 
 struct aws_client;
+struct target_caller;
 
 /*
  * Copies the account; one without keys is whoever this server is in AWS (keys.h). may_go is asked before every attempt;
@@ -48,6 +49,13 @@ struct aws_client;
 int aws_client_new(const struct aws_account *account, int (*may_go)(void *arg), void *arg,
                    struct aws_client **ret_client, struct err *err) MUST_CHECK;
 void aws_client_free(struct aws_client *client);
+/*
+ * From now on its calls go through the scheduler of their account and service (target/target.h). The first call takes a
+ * slot there, which the client holds until it is freed or calls another service.
+ */
+void aws_client_schedule(struct aws_client *client, struct target_caller *caller);
+/* Takes that slot ahead of the first call. Errors as of target_enter(). */
+int aws_client_enter(struct aws_client *client, enum aws_service service, struct err *err) MUST_CHECK;
 /* Uses other keys from now on (copied); the connection stays. token: of temporary ones; or "". */
 void aws_client_set_keys(struct aws_client *client, const char *access_key, const char *secret_key, const char *token);
 
@@ -88,6 +96,7 @@ void aws_param_tags(struct aws_params *params, const char *name, const json_t *t
 struct aws_answer {
     struct aws_xml *xml; /* NULL unless the call succeeded */
     char code[64];       /* AWS's error code, "NoSuchEntity"; or "" */
+    bool is_throttled;   /* the last attempt was refused because of the rate */
     bool maybe_done;     /* an attempt may have taken effect although no answer came */
 };
 void aws_answer_close(struct aws_answer *answer);
@@ -100,7 +109,8 @@ enum aws_call_flag {
 /*
  * params may be NULL. ret is set whatever is returned; close it. Errors, with AWS's code and sentence:
  * ERR_NOTFOUND (NoSuchEntity), ERR_EXISTS (EntityAlreadyExists), ERR_INVALID (refused for another reason),
- * ERR_UPSTREAM_BUSY (throttled to the end), ERR_UPSTREAM (no usable answer), or what may_go said.
+ * ERR_UNAVAILABLE (throttled to the end), ERR_UPSTREAM_BUSY (another transient refusal, to the end), ERR_UPSTREAM (no
+ * usable answer), or what may_go or target_enter() said.
  */
 int aws_call(struct aws_client *client, enum aws_service service, const char *action, const struct aws_params *params,
              unsigned flags, struct aws_answer *ret, struct err *err) MUST_CHECK;

@@ -15,6 +15,13 @@ int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret,
 /* Whether account->host allows its endpoints and, if it has no keys, the server's own identity. ERR_INVALID. */
 int aws_account_permit(const struct aws_account *account, struct err *err) MUST_CHECK;
 
+/* ---- schedule.c ---- */
+
+struct target_slot;
+/* target_enter() for calls to this endpoint that are signed with this key. */
+int aws_enter(struct target_caller *caller, const char *key_id, const struct aws_target *endpoint,
+              struct target_slot **ret_slot, struct err *err) MUST_CHECK;
+
 /* ---- endpoint.c ---- */
 
 #define AWS_STS_MAX 10

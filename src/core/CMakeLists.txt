@@ -3,7 +3,7 @@
 coffer_layer(coffer_core SOURCES
     core.c data_dir.c lifecycle.c metrics.c metrics_routes.c usage.c version.c
     commit/commit.c commit/commit_flight.c commit/commit_pace.c commit/commit_queue.c
-    request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_run.c request/request_finish.c
+    request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_queue.c request/request_run.c request/request_finish.c
     request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_rules.c namespace/namespace_size.c
     request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
     request/settings.c
@@ -19,7 +19,7 @@ coffer_layer(coffer_core SOURCES
     token/lockout.c token/cubbyhole.c token/held.c
     policy/policy.c policy/policy_acl.c policy/policy_match.c policy/policy_decide.c policy/policy_describe.c
     policy/policy_record.c policy/policy_store.c policy/policy_rights.c policy/password.c policy/password_store.c identity/holder.c identity/member.c identity/registry.c identity/template.c
-    lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_revoke.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_wish.c
+    lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_revoke.c lease/lease_revoke_request.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_wish.c
     lease/lease_list.c lease/orphans.c lease/orphans_claims.c
     lease/expiry.c lease/expiry_adopt.c lease/expiry_order.c lease/expiry_queue.c lease/expiry_tokens.c
     snapshot/snapshot.c snapshot/beside.c snapshot/snapshot_auto.c snapshot/snapshot_auto_work.c snapshot/snapshot_local.c

@@ -22,6 +22,7 @@ struct request;
 struct core;
 struct names;
 struct importer;
+struct target_caller;
 
 /* OP_SCAN lists what lies in the directories below, too. */
 enum operation {
@@ -158,8 +159,18 @@ struct engine {
      * more than once, also for what was never made: "it is not there" is OK. Other codes: it will be tried again.
      */
     int (*revoke)(struct request *req, const json_t *data);
+    /*
+     * Removes what is left after a revoke() that called lease_needs_cleanup(). It runs once all leases that are due
+     * have been revoked. Otherwise like revoke().
+     */
+    int (*clean_up)(struct request *req, const json_t *data);
     /* Whether a lease, or for auth methods a token, may live longer, and within what bounds. NULL: it may. */
     int (*renew)(struct request *req, const json_t *data, struct renew_terms *renewal);
+    /*
+     * A renewal was granted: tells the target until when the credential is to work, in seconds since 1970 by the wall
+     * clock. An error fails the renewal. Call request_waits_outside() before calling out.
+     */
+    int (*extend)(struct request *req, const json_t *data, int64_t until_s);
     bool no_leases_by_renew; /* leases of this engine cannot be renewed */
     /*
      * Of a login, or of what begins one, before it is let in: the name of the role that it asks for, for quotas; any
@@ -312,6 +323,12 @@ int request_takes_time(struct request *req) MUST_CHECK;
 int request_in_time(struct request *req) MUST_CHECK;
 /* The same as request_takes_time() before a call to the outside, which burns nothing but may wait for long. */
 int request_waits_outside(struct request *req) MUST_CHECK;
+
+/*
+ * For target_enter() (target/target.h). If that answers ERR_BUSY, fail at once: the handler is run again when it is its
+ * turn. So enter before doing anything that must not be done twice.
+ */
+struct target_caller *request_caller(struct request *req);
 
 /* ---- ROUTE_BLOCKS only ---- */
 

@@ -29,6 +29,7 @@
 #include "core/snapshot/snapshot_auto.h"
 #include "core/version.h"
 #include "http/keep_alive.h"
+#include "target/target.h"
 
 void core_wake(struct core *core)
 {
@@ -191,6 +192,7 @@ static void deactivate(struct core *core)
     snapshot_auto_stop(snapshots);
     rotator_stop(rotator);
     ceremony_forget(core, NULL);
+    target_disconnect("");
     audit_close_all(core->audit);
     pthread_mutex_lock(&core->mutex);
     core->is_activating = false;
@@ -254,6 +256,7 @@ void core_drop_caches(struct core *core)
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();
+    target_disconnect("");
     keep_alive_close_all();
     for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
         if ((*engine)->forget != NULL)

@@ -52,8 +52,9 @@ int core_in_flight(struct core *core);
 /* The worker that revokes; all zero where this node is not active. */
 struct expiry_standing {
     int waiting, running; /* leases */
-    int failing_targets;  /* mounts, or places of theirs, whose last revocation failed */
-    int64_t overdue_s;    /* the age of the oldest revocation that should have happened by now; 0: none */
+    int waiting_for_cleanup;
+    int failing_targets; /* mounts, or places of theirs, whose last revocation failed */
+    int64_t overdue_s;   /* the age of the oldest revocation that should have happened by now; 0: none */
 };
 void core_expiry_standing(struct core *core, struct expiry_standing *ret);
 

@@ -142,7 +142,6 @@ int sys_leases_revoke(struct request *req)
 {
     const char *id;
     struct lease *lease;
-    struct err err = {0};
     int rc = lease_id(req, &id);
     if (rc != OK)
         return rc;
@@ -154,9 +153,7 @@ int sys_leases_revoke(struct request *req)
     rc = lease_get(req, id, &lease);
     if (rc == ERR_NOTFOUND || rc == ERR_INVALID)
         return OK;
-    if (rc == OK && (rc = lease_revoke_now(req->core, req->epoch, id, false, &err)) != OK)
-        rc = fail(req, err_http_status(rc) == 503 ? rc : ERR_INVALID, "failed to revoke lease: %s", err_text(&err));
-    return rc;
+    return rc == OK ? lease_revoke_in_turn(req, lease) : rc;
 }
 
 static const char *prefix_of(struct request *req)

@@ -19,6 +19,7 @@
 #include "core/usage.h"
 #include "storage/barrier/barrier.h"
 #include "sys/metrics_table.h"
+#include "target/target.h"
 
 static void add(json_t *list, enum metric_id id, double value)
 {
@@ -122,8 +123,32 @@ static void add_revocations(json_t *list, struct core *core)
     core_expiry_standing(core, &standing);
     add(list, M_OVERDUE, (double)standing.overdue_s);
     add(list, M_REVOCATIONS_WAITING, standing.waiting);
+    add(list, M_CLEANUPS_WAITING, standing.waiting_for_cleanup);
     add(list, M_REVOCATIONS_RUNNING, standing.running);
     add(list, M_REVOCATIONS_FAILING, standing.failing_targets);
+}
+
+struct target_metric {
+    json_t *list;
+    enum metric_id id;
+};
+
+static void add_target(void *arg, const struct target_stats *stats)
+{
+    const struct target_metric *metric = arg;
+    const double values[METRICS] = {[M_TARGET_WAITING] = (double)stats->waiting,
+                                    [M_TARGET_RUNNING] = stats->running,
+                                    [M_TARGET_PACE] = stats->pace,
+                                    [M_TARGET_CALLS] = (double)stats->calls,
+                                    [M_TARGET_THROTTLED] = (double)stats->throttled,
+                                    [M_TARGET_REFUSED] = (double)stats->refused};
+    add_labelled(metric->list, metric->id, stats->label, values[metric->id]);
+}
+
+static void add_targets(json_t *list)
+{
+    for (enum metric_id id = M_TARGET_WAITING; id <= M_TARGET_REFUSED; id++)
+        target_each(add_target, &(struct target_metric){list, id});
 }
 
 static void add_leases(json_t *list, struct core *core)
@@ -247,6 +272,7 @@ json_t *metrics_gather(struct core *core)
     add_commits(list, core_metrics(core));
     add_leases(list, core);
     add_revocations(list, core);
+    add_targets(list);
     add_usage(list, core);
     add_audit(list, core_metrics(core));
     add_handled(list, core_metrics(core));

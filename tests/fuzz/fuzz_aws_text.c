@@ -23,10 +23,10 @@ static void try_policy(struct arena *arena, const char *text)
 {
     const char *once = NULL, *twice = NULL;
     struct err err = {0};
-    if (aws_policy_compact(arena, text, &once, &err) != OK)
+    if (aws_policy_compact(arena, text, 0, &once, &err) != OK)
         return;
     assert(strlen(once) <= strlen(text));
-    assert(aws_policy_compact(arena, once, &twice, &err) == OK && strcmp(once, twice) == 0);
+    assert(aws_policy_compact(arena, once, 0, &twice, &err) == OK && strcmp(once, twice) == 0);
 }
 
 static void try_answer(const uint8_t *data, size_t size)

@@ -408,7 +408,7 @@ def test_a_revocation_calls_no_more_than_it_needs_since_aws_limits_calls(aws, fa
     answer = aws.creds().ok(200)
     before = len(faults.calls)
     aws.root.write("sys/leases/revoke", lease_id=answer.lease_id, sync=True).ok(204)
-    assert faults.calls[before:] == ["ListAccessKeys", "DeleteAccessKey", "ListUserPolicies", "DeleteUserPolicy", "DeleteUser"]
+    assert faults.calls[before:] == ["DeleteAccessKey", "DeleteUserPolicy", "DeleteUser"]
 
 
 def test_a_user_that_somebody_deleted_is_no_trouble(aws):
@@ -536,7 +536,7 @@ def test_a_change_amid_another_one_is_tried_again(faulty, faults):
 
 def test_throttling_without_end_is_said_so(faulty, faults):
     faults.on("CreateUser", "throttle", times=100)
-    faulty.creds().refused(502, "Throttling: Rate exceeded")
+    faulty.creds().refused(503, "Throttling: Rate exceeded")
     assert faulty.leases() == []
 
 
@@ -607,6 +607,7 @@ def test_a_user_whom_nobody_got_since_the_log_hung_is_removed(nodes, moto, tmp_p
 
 def test_a_new_user_whom_aws_does_not_show_when_his_lease_is_revoked_is_removed_later(root, faulty, faults):
     lease = faulty.creds().ok(200).lease_id
+    faults.on("DeleteAccessKey", "not_yet")
     faults.on("ListAccessKeys", "not_yet")
     root.write("sys/leases/revoke", lease_id=lease, sync=True).ok(204)
     assert len(faulty.moto.users()) == 1

@@ -67,10 +67,13 @@ def test_a_user_goes_when_his_lease_ends(root, mount, database):
     wait_for("he is gone", lambda: username not in database.users(), timeout=30)
 
 
-def test_a_lease_can_be_renewed_without_the_database(root, mount, database):
+def test_a_renewal_needs_the_database_only_if_that_knows_when_the_user_ends(root, mount, database):
+    with_end = creds(root, mount)[2]
+    root.write(f"{mount}/roles/app", creation_statements=database.creation.replace("VALID UNTIL '{{expiration}}'", "")).ok(204)
     username, password, lease = creds(root, mount)
     database.stop()
     try:
+        root.write("sys/leases/renew", lease_id=with_end).ok(502 if database.kind == "postgresql" else 200)
         renewed = root.write("sys/leases/renew", lease_id=lease, increment=7200).ok(200)
         assert renewed.json["lease_duration"] == 7200
         root.read(f"{mount}/creds/app").refused(502, "cannot be reached")

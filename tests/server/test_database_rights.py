@@ -47,6 +47,7 @@ def test_a_lease_stays_as_long_as_an_open_session_cannot_be_ended(root, mount, d
     user = root.read(f"{mount}/creds/reader").ok(200)
     username, password = user.data["username"], user.data["password"]
     database.do(f"REVOKE {right} ON *.* FROM coffer")
+    root.write(f"{mount}/reset/shop").ok(204)  # an open connection keeps its privileges
     with database.session(username, password) as session:
         assert session.ask("SELECT 7") == "7"
         root.write("sys/leases/revoke", lease_id=user.lease_id, sync=True).refused(400, right)

@@ -200,6 +200,8 @@ static int open_in(struct request *req, const json_t *config, const struct aws_p
     struct err err = {0};
     account.host = namespace_host_access(req);
     int rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    if (rc == OK)
+        aws_client_schedule(*ret_client, request_caller(req));
     return rc == OK ? OK : fail_with(req, &err);
 }
 

@@ -2,8 +2,8 @@
 /*
  * expiry_order.c — the order in which things end, on disk.
  *
- *     lease/expiry/<day>/<minute>/<second><kind><uid>  → {"to": target, "mount": …, "after": …}; to: left out when it
- * is the uid
+ *     lease/expiry/<day>/<minute>/<second><kind><uid>  → {"to": target, "mount": …, "after": …, "cleanup": …}
+ *                                                      to: left out when it is the uid
  *
  * Each realm has an order of its own, which nobody can read while it is sealed; the uid ends in the id of a namespace
  * there. Days, minutes and seconds have leading zeroes, so that names sort as times do. The name of a token that is
@@ -130,7 +130,17 @@ void due_list_free(struct due_list *list)
     free(list);
 }
 
-static int take_entry(struct request *req, struct due_list *list, const char *dir, const char *name)
+/* A tenant's queues share the threads of one tenant. */
+static const char *queue_of(struct request *req, const json_t *entry)
+{
+    const char *queue = json_str(entry, "mount", "");
+    const struct namespace *namespace;
+    if (*queue == '\0' || namespace_find(req, namespace_id_in(json_str(entry, "to", "")), &namespace) != OK)
+        return queue;
+    return request_of_tenant(req, namespace, queue);
+}
+
+static int take_entry(struct request *req, struct due_list *list, const char *dir, const char *name, int64_t when_s)
 {
     json_t *value;
     const char *path = arena_printf(&req->arena, "%s%s", dir, name);
@@ -141,8 +151,10 @@ static int take_entry(struct request *req, struct due_list *list, const char *di
     list->items[list->n++] = (struct due){.kind = plain(name)[2],
                                           .entry = must_have(strdup(path)),
                                           .target = must_have(strdup(json_str(value, "to", uid))),
-                                          .queue = must_have(strdup(json_str(value, "mount", ""))),
-                                          .after = must_have(strdup(json_str(value, "after", "")))};
+                                          .queue = must_have(strdup(queue_of(req, value))),
+                                          .after = must_have(strdup(json_str(value, "after", ""))),
+                                          .when_s = when_s,
+                                          .is_cleanup = json_flag(value, "cleanup", false)};
     json_decref(value);
     return OK;
 }
@@ -185,7 +197,7 @@ static int meet_entry(struct walk *walk, int64_t minute_s, const char *dir, cons
     else if (when_s > walk->held_s && list->n == DUE_MAX)
         list->more = walk->is_over = true;
     else if (when_s > walk->held_s)
-        return take_entry(walk->req, list, dir, name);
+        return take_entry(walk->req, list, dir, name, when_s);
     return OK;
 }
 

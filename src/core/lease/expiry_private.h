@@ -14,7 +14,7 @@ struct core;
 struct due;
 struct due_list;
 struct pool;
-struct target;
+struct expiry_queue;
 
 struct expiry {
     struct core *core;
@@ -27,7 +27,7 @@ struct expiry {
     bool is_stopping, is_woken;
     size_t n_walks;                    /* the thread's, as the next */
     json_t *adopted;                   /* expiry_adopt.c: the realms that it is done with */
-    struct target *targets;            /* expiry_queue.c */
+    struct expiry_queue *targets;      /* expiry_queue.c */
     bool ends_tokens, has_more_tokens; /* expiry_tokens.c: is at some; a walk had to leave others */
 };
 

@@ -80,6 +80,7 @@ struct lease *lease_of(struct request *req, json_t *record)
         .renewable = json_flag(record, "renewable", false),
         .comes_round = json_flag(record, "comes_round", is_static_role(record)),
         .is_locked_out = json_flag(record, "locked_out", false),
+        .needs_cleanup = json_flag(record, "cleanup", false),
         .epoch = (uint64_t)json_int(record, "epoch", 0),
         .deadline_s = json_int(record, "deadline", 0),
         .due_s = json_int(record, "due", 0),
@@ -95,6 +96,15 @@ struct lease *lease_of(struct request *req, json_t *record)
 static void set_int(json_t *record, const char *key, int64_t value)
 {
     json_object_set_new(record, key, json_integer(value));
+}
+
+/* Most leases never have these, so they are left out unless set. */
+static void set_flag(json_t *record, const char *key, bool is_set)
+{
+    if (is_set)
+        json_object_set_new(record, key, json_true());
+    else
+        json_object_del(record, key);
 }
 
 int lease_store(struct request *req, struct lease *lease)
@@ -113,10 +123,17 @@ int lease_store(struct request *req, struct lease *lease)
     set_int(record, "attempts", lease->attempts);
     set_int(record, "calls", lease->calls);
     json_object_set_new(record, "renewable", json_boolean(lease->renewable));
-    json_object_set_new(record, "locked_out", json_boolean(lease->is_locked_out));
+    set_flag(record, "locked_out", lease->is_locked_out);
+    set_flag(record, "cleanup", lease->needs_cleanup);
     json_object_set_new(record, "error", json_string(error));
     lease->error = json_str(record, "error", "");
     return put(req, id_path(req, lease->id), record);
+}
+
+const char *lease_queue(struct request *req, const struct lease *lease)
+{
+    return *lease->place != '\0' ? arena_join(&req->arena, lease->mount_uuid, "/", lease->place, NULL)
+                                 : lease->mount_uuid;
 }
 
 static int file(struct request *req, struct lease *lease, int64_t when_s)
@@ -124,10 +141,9 @@ static int file(struct request *req, struct lease *lease, int64_t when_s)
     int rc = expiry_outside_quarantine(req, when_s, &lease->filed_s);
     if (rc != OK)
         return rc;
-    const char *queue =
-        *lease->place != '\0' ? arena_printf(&req->arena, "%s/%s", lease->mount_uuid, lease->place) : lease->mount_uuid;
-    return expiry_file_entry(req, lease->filed_s, 'l', lease->uid,
-                             json_pack("{s:s, s:s}", "to", lease->id, "mount", queue));
+    json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
+    set_flag(entry, "cleanup", lease->needs_cleanup);
+    return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry);
 }
 
 static int put_indexes(struct request *req, const struct lease *lease)
@@ -224,6 +240,17 @@ static int ask_engine(struct request *req, const struct lease *lease, const stru
     return rc;
 }
 
+static int extend_at_target(struct request *req, const struct lease *lease, const struct mount *mount)
+{
+    if (mount->engine->extend == NULL)
+        return OK;
+    const struct mount *own = req->mount;
+    req->mount = mount;
+    int rc = mount->engine->extend(req, lease->data, request_clock_s(req) + lease->ttl_s + LEASE_GRACE_S);
+    req->mount = own;
+    return rc;
+}
+
 int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
 {
     const struct mount *mount = lease_mount(req, lease->mount_uuid);
@@ -242,7 +269,10 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
                             .start_s = lease->issued_s,
                             .now_s = now_s,
                             .mount = mount};
-    if ((rc = ttl_grant(req, &wish, &lease->ttl_s)) != OK)
+    rc = ttl_grant(req, &wish, &lease->ttl_s);
+    if (rc == OK)
+        rc = extend_at_target(req, lease, mount);
+    if (rc != OK)
         return rc;
     lease->expires_s = now_s + lease->ttl_s;
     lease->last_renewal_s = now_s;

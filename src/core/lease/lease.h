@@ -42,7 +42,8 @@ struct lease {
     int64_t filed_s;          /* under what time it stands in the order of expiry */
     bool renewable;
     bool comes_round;   /* see lease_terms */
-    bool is_locked_out; /* while revoking: the credential no longer works, and only the clean-up is left */
+    bool is_locked_out; /* while revoking: the credential no longer works */
+    bool needs_cleanup; /* the next attempt is the engine's clean_up() */
     uint64_t epoch;     /* in which it was begun */
     int64_t deadline_s; /* by when its request, and every call it made, has certainly ended; 0 once active */
     int64_t due_s;      /* since when it should be revoked; 0 before */
@@ -104,6 +105,15 @@ int lease_take_along(struct request *req, const struct mount *mount, const struc
  * what it stands for would certainly show.
  */
 void lease_not_there(struct request *req);
+/* In revoke(): the credential no longer works, and the engine's clean_up() is to remove the rest. */
+void lease_needs_cleanup(struct request *req);
+/*
+ * Before lease_activate(), for a target that can end a credential by itself: the time to tell it, in seconds since 1970
+ * by the wall clock. That is a few seconds after the lease's end, however late the lease is activated.
+ */
+int64_t lease_fix_end(struct request *req);
+/* Before lease_activate(): adds to the engine's data what is known only now. Takes over the reference. */
+void lease_add_data(struct request *req, const char *name, json_t *value);
 /* The secret lives for exactly this long (STS): sets the lease's end before lease_activate(). */
 void lease_set_ttl(struct request *req, int64_t ttl_s);
 
@@ -134,6 +144,12 @@ json_t *lease_describe(const struct request *req, const struct lease *lease);
  */
 int lease_revoke_now(struct core *core, uint64_t epoch, const char *id, bool force, struct err *err) MUST_CHECK;
 
+/*
+ * The same for a client's request, which waits without a thread while many leases of the same mount or place are being
+ * revoked; the worker takes the lease meanwhile. Errors are said. ERR_BUSY: see request_caller().
+ */
+int lease_revoke_in_turn(struct request *req, const struct lease *lease) MUST_CHECK;
+
 /* Whether there is any lease whose id begins with prefix ("aws/"). */
 int lease_is_any_below(struct request *req, const char *prefix, bool *ret_is) MUST_CHECK;
 /* How many secrets are out at a place (see lease_terms) below a prefix; it stops counting at max. Waits. */
@@ -142,7 +158,8 @@ int lease_count_at(struct core *core, uint64_t epoch, const char *namespace_id, 
 /* Warns who changes that by which a mount's leases are revoked (a field of its configuration), if it has any. */
 int lease_warn_of_change(struct request *req, const char *field) MUST_CHECK;
 /*
- * lease_revoke_now() for all whose ids begin with prefix ("aws/"); stops at the first that fails. Waits.
+ * lease_revoke_now() for all whose ids begin with prefix ("aws/"). Waits, but returns at the first that fails. Unless
+ * they are forced, all are handed to the worker first, which goes on with the others.
  * ERR_UNAVAILABLE: as there, of some; all others are gone. ret_missed: some will be revoked again, see
  * lease_not_there().
  */

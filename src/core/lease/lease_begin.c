@@ -114,6 +114,22 @@ void lease_set_ttl(struct request *req, int64_t ttl_s)
     req->lease->ttl_s = cut(ttl_s, lease_now_s(req), req->lease->not_after_s);
 }
 
+int64_t lease_fix_end(struct request *req)
+{
+    struct lease *lease = req->lease;
+    assert(lease != NULL && lease->state == LEASE_PENDING);
+    int64_t now_s = lease_now_s(req);
+    int64_t left_s = cut(lease->ttl_s + LEASE_GRACE_S, now_s, lease->not_after_s);
+    lease->not_after_s = now_s + left_s;
+    return request_clock_s(req) + 1 + left_s; /* that clock rounds down, and the lease's rounds up */
+}
+
+void lease_add_data(struct request *req, const char *name, json_t *value)
+{
+    assert(req->lease != NULL && req->lease->state == LEASE_PENDING);
+    json_object_set_new(req->lease->data, name, value);
+}
+
 /* ---- Before the secret is there, and after ---- */
 
 /*
@@ -138,6 +154,7 @@ int lease_activate_in(struct request *own, void *granted_lease)
     lease->ttl_s = granted->ttl_s = cut(granted->ttl_s, lease->issued_s, granted->not_after_s);
     lease->expires_s = granted->expires_s = lease->issued_s + lease->ttl_s;
     lease->deadline_s = 0;
+    json_object_update(lease->data, granted->data);
     int rc = lease_forget_pending(own, lease);
     return rc == OK ? lease_refile(own, lease, lease->expires_s) : rc;
 }

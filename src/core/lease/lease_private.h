@@ -25,11 +25,18 @@
 /* The worker looks at least so often; what ends later than that need not wake it. */
 #define EXPIRY_SLEEP_S_MAX 10
 
+/* A target that ends a credential by itself does so this long after its lease: calls take time, and clocks differ. */
+#define LEASE_GRACE_S 5
+/* How many leases of one mount, or of one place, are revoked at once. */
+#define LEASE_REVOKING_MAX 16
+
 /* Seconds of cluster time, rounded up: a lease of n seconds that begins now ends at no less than now + n. */
 int64_t lease_now_s(const struct request *req);
 
 /* Takes over the record; the lease lives as long as the request's transaction and what it keeps. */
 struct lease *lease_of(struct request *req, json_t *record);
+/* Its mount's uuid, and its place if it has one: leases with the same are revoked through one queue. */
+const char *lease_queue(struct request *req, const struct lease *lease);
 /* Stores a new one, pending, which is to be looked at then. */
 int lease_insert(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
 /* It is pending no more. */
@@ -54,12 +61,16 @@ const struct mount *lease_mount(struct request *req, const char *uuid);
 /* Whether it is left alone when all below a prefix is revoked: see lease_terms. */
 bool lease_is_kept(struct request *req, const struct lease *lease);
 
+struct due;
+struct lease_progress {
+    bool needs_cleanup; /* it is locked out; attempt it again with due->is_cleanup set */
+    int64_t due_s;      /* after a failure: since when it should be revoked */
+};
 /*
- * One attempt to revoke a lease and remove it; on failure it is filed for the next, and ret_due_s is since when it
- * should be revoked. entry: the place in the order of expiry that led here, removed if it leads nowhere. OK also when
- * there is no such lease (any more).
+ * The worker's attempt to revoke a lease and remove it; on failure it is filed for the next. Its entry in the order of
+ * expiry is removed if it leads nowhere. OK also when there is no such lease (any more). ret is always set.
  */
-int lease_attempt(struct core *core, uint64_t epoch, const char *id, const char *entry, int64_t *ret_due_s) MUST_CHECK;
+int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, struct lease_progress *ret) MUST_CHECK;
 
 /* What became of a lease that was revoked without an error; the worse, the further down. */
 enum lease_outcome {
@@ -94,7 +105,10 @@ int lease_take_wishes(struct request *req, void *realm) MUST_CHECK;
 /* Files that. */
 int lease_file_sweep(struct request *req, const char *root, const char *after) MUST_CHECK;
 
-struct due;
+/* Hands all leases whose ids begin with prefix to the worker. Waits. */
+int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix,
+                       struct err *err) MUST_CHECK;
+
 /* The worker's part: ends what is in the directory of an entry of kind 'd', which goes when nothing is left. Waits. */
 int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct err *err) MUST_CHECK;
 
@@ -105,8 +119,10 @@ struct due {
     char kind;
     char *entry;  /* its path in the order */
     char *target; /* lease id, token hash, or directory */
-    char *queue;  /* of a lease: its mount's uuid, and a place if it has one; else "" */
+    char *queue;  /* of a lease: lease_queue(), with its tenant as in base/turns.h; else "" */
     char *after;  /* of a directory: up to here it is done; or "" */
+    int64_t when_s;
+    bool is_cleanup; /* of a lease that is locked out already */
 };
 /* Leaves an empty one behind, for which due_close() is fine. */
 struct due due_move(struct due *due);

@@ -6,6 +6,9 @@
  *     the engine takes back what is outside                                   no lock held, may take long
  *     settle: the lease is removed, or filed for the next attempt             one commit
  *
+ * An engine may split its part in two: revoke() makes the credential useless, and clean_up() removes the rest. The
+ * worker makes an attempt of each, and puts the second behind the first of all other leases (expiry_queue.c).
+ *
  * Every step may be done twice: a leader that dies between two of them leaves a lease that the next leader finds in
  * the order of expiry and begins with anew. The engine says OK when what it should remove is not there.
  *
@@ -15,6 +18,7 @@
  * not stay for long, and for the last time when its deadline has passed, by when every call has arrived or never will.
  * Likewise one that is young when the engine does not find what it stands for, where that need not mean much.
  */
+#include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +32,7 @@
 #include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "storage/txn/txn.h"
+#include "target/target.h"
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_MS_MAX   300000
@@ -84,7 +89,9 @@ static void busy_leave(struct busy *busy)
 struct attempt {
     const char *id, *entry;
     bool force;
+    bool defers_cleanup;
 
+    bool needs_cleanup;
     bool is_there, mount_is_gone, comes_round;
     bool is_skipped; /* by force: it is known not to work */
     int64_t again_s; /* it comes round: after so long */
@@ -120,6 +127,7 @@ static int mark(struct request *req, void *arg)
         return drop_stale_entry(req, attempt);
     attempt->is_there = true;
     attempt->calls = lease->calls;
+    attempt->needs_cleanup = lease->needs_cleanup;
     attempt->comes_round = lease->comes_round;
     attempt->is_skipped |= attempt->force && lease->attempts > 0;
     attempt->mount_is_gone = lease_mount(req, lease->mount_uuid) == NULL;
@@ -138,6 +146,13 @@ static bool must_wait(const struct request *req, const struct attempt *attempt)
     return attempt->comes_round && req->mount->is_tainted && !req->mount->is_disabled;
 }
 
+static int begin_calls(struct request *req, const struct attempt *attempt)
+{
+    if (attempt->force) /* who forces it believes that it will not work: the try is a short one */
+        req->started_ms -= REQUEST_MS_MAX - FORCED_MS_MAX;
+    return request_still_leading(req);
+}
+
 static int take_back(struct request *req, void *arg)
 {
     struct attempt *attempt = arg;
@@ -145,16 +160,45 @@ static int take_back(struct request *req, void *arg)
         attempt->again_s = ARRIVES_S;
         return OK;
     }
-    if (attempt->force) /* who forces it believes that it will not work: the try is a short one */
-        req->started_ms -= REQUEST_MS_MAX - FORCED_MS_MAX;
-    int rc = request_still_leading(req);
+    int rc = begin_calls(req, attempt);
     if (rc != OK)
         return rc;
     (void)failpoint("revoke.before");
     rc = req->mount->engine->revoke != NULL ? req->mount->engine->revoke(req, attempt->data) : OK;
     attempt->again_s = req->comes_again_s;
     attempt->found_nothing = req->found_nothing;
+    attempt->needs_cleanup = rc == OK && req->needs_cleanup;
     return rc;
+}
+
+static int clean_up(struct request *req, void *arg)
+{
+    struct attempt *attempt = arg;
+    const struct engine *engine = req->mount->engine;
+    request_caller(req)->priority = TARGET_CLEANUP;
+    int rc = begin_calls(req, attempt);
+    if (rc == OK && engine->clean_up != NULL)
+        rc = engine->clean_up(req, attempt->data);
+    attempt->found_nothing = req->found_nothing;
+    attempt->needs_cleanup = rc != OK;
+    return rc;
+}
+
+static int ask_engine(struct core *core, uint64_t epoch, struct attempt *attempt)
+{
+    const char *namespace_id = namespace_id_in(attempt->id), *uuid = attempt->mount_uuid;
+    int rc = OK;
+    if (!attempt->needs_cleanup)
+        rc = request_run_engine(core, epoch, namespace_id, uuid, OP_REVOKE, take_back, attempt, &attempt->said);
+    if (rc == OK && attempt->needs_cleanup && !attempt->defers_cleanup)
+        rc = request_run_engine(core, epoch, namespace_id, uuid, OP_REVOKE, clean_up, attempt, &attempt->said);
+    return rc;
+}
+
+void lease_needs_cleanup(struct request *req)
+{
+    assert(req->mount->engine->clean_up != NULL);
+    req->needs_cleanup = true;
 }
 
 void lease_come_again(struct request *req, int64_t in_s)
@@ -171,6 +215,7 @@ static int begin_anew(struct request *req, struct lease *lease, int64_t in_s)
 {
     int rc = lease_forget_failing(req, lease);
     lease->state = LEASE_ACTIVE;
+    lease->is_locked_out = false;
     lease->expires_s = lease_now_s(req) + in_s;
     lease->deadline_s = lease->due_s = lease->attempts = 0;
     lease->error = "";
@@ -208,6 +253,27 @@ static int settle_revoked(struct request *req, struct attempt *attempt, struct l
     return lease_mark_revoking(req, lease, again_at_s(lease, now_s, until_s));
 }
 
+/* It keeps its place in the order of expiry, and the worker that holds it needs no waking. */
+static int settle_locked_out(struct request *req, struct lease *lease)
+{
+    lease->error = "";
+    int rc = lease_refile(req, lease, lease->filed_s);
+    req->expiry_changed = false;
+    return rc;
+}
+
+static int settle_failed(struct request *req, struct attempt *attempt, struct lease *lease)
+{
+    if (attempt->rc == ERR_NOTLEADER) /* not the lease's failure: leadership came or went just now */
+        return lease_mark_revoking(req, lease, lease_now_s(req));
+    int64_t pause_s = retry_in_s(lease->attempts);
+    attempt->attempts = ++lease->attempts;
+    attempt->due_s = lease->due_s;
+    lease->error = err_text(&attempt->said);
+    int rc = lease_note_failing(req, lease);
+    return rc == OK ? lease_mark_revoking(req, lease, lease_now_s(req) + pause_s) : rc;
+}
+
 static int settle(struct request *req, void *arg)
 {
     struct attempt *attempt = arg;
@@ -220,21 +286,16 @@ static int settle(struct request *req, void *arg)
         return rc;
     if (attempt->force || attempt->mount_is_gone)
         return lease_remove(req, lease);
-    if (attempt->rc == OK && attempt->again_s > 0) {
+    lease->needs_cleanup = attempt->needs_cleanup;
+    lease->is_locked_out = attempt->needs_cleanup || attempt->rc == OK;
+    if (attempt->rc != OK)
+        return settle_failed(req, attempt, lease);
+    if (attempt->again_s > 0) {
         attempt->outcome = LEASE_COMES_AGAIN;
         /* Whoever told it to end meanwhile has changed what the engine had gone by. */
         return begin_anew(req, lease, lease->calls == attempt->calls ? attempt->again_s : 0);
     }
-    if (attempt->rc == OK)
-        return settle_revoked(req, attempt, lease);
-    if (attempt->rc == ERR_NOTLEADER) /* not the lease's failure: leadership came or went just now */
-        return lease_mark_revoking(req, lease, lease_now_s(req));
-    int64_t pause_s = retry_in_s(lease->attempts);
-    attempt->attempts = ++lease->attempts;
-    attempt->due_s = lease->due_s;
-    lease->error = err_text(&attempt->said);
-    rc = lease_note_failing(req, lease);
-    return rc == OK ? lease_mark_revoking(req, lease, lease_now_s(req) + pause_s) : rc;
+    return attempt->needs_cleanup ? settle_locked_out(req, lease) : settle_revoked(req, attempt, lease);
 }
 
 static void log_outcome(const struct attempt *attempt)
@@ -279,9 +340,9 @@ static int attempt_in_turn(struct core *core, uint64_t epoch, struct attempt *at
     if (attempt->is_skipped)
         attempt->rc = err_set(&attempt->said, ERR_UPSTREAM, "it was not tried again");
     else if (!attempt->mount_is_gone)
-        attempt->rc = request_run_engine(core, epoch, namespace_id, attempt->mount_uuid, OP_REVOKE, take_back, attempt,
-                                         &attempt->said);
-    (void)failpoint("revoke.before_remove");
+        attempt->rc = ask_engine(core, epoch, attempt);
+    if (!attempt->needs_cleanup)
+        (void)failpoint("revoke.before_remove");
     rc = request_run_within(core, epoch, namespace_id, settle, attempt, err);
     if (rc != OK)
         return rc;
@@ -303,11 +364,12 @@ static int attempt_one(struct core *core, uint64_t epoch, struct attempt *attemp
     return rc;
 }
 
-int lease_attempt(struct core *core, uint64_t epoch, const char *id, const char *entry, int64_t *ret_due_s)
+int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, struct lease_progress *ret)
 {
-    struct attempt attempt = {.id = id, .entry = entry};
+    struct attempt attempt = {.id = due->target, .entry = due->entry, .defers_cleanup = !due->is_cleanup};
     int rc = attempt_one(core, epoch, &attempt, NULL);
-    *ret_due_s = attempt.due_s;
+    *ret = (struct lease_progress){.needs_cleanup = rc == OK && attempt.needs_cleanup && !attempt.mount_is_gone,
+                                   .due_s = attempt.due_s};
     return rc;
 }
 

@@ -216,6 +216,17 @@ int lease_expire_prefix(struct request *req, const char *prefix, size_t *ret_n)
     return rc;
 }
 
+static int expire_leases(struct request *own, void *prefix)
+{
+    size_t n = 0;
+    return expire_tree(own, tree_of(own, LEASE_ID_DIR, prefix), &n);
+}
+
+int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, struct err *err)
+{
+    return request_run_within(core, epoch, namespace_id, expire_leases, (void *)prefix, err);
+}
+
 int lease_expire_token(struct request *req, const char *token_hash)
 {
     const char *dir = lease_token_dir(req, token_hash, token_hash);

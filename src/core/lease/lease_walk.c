@@ -135,7 +135,9 @@ int lease_revoke_below(struct core *core, uint64_t epoch, const char *namespace_
     struct walk walk = {.namespace_id = namespace_id, .prefix = prefix};
     enum lease_outcome worst;
     size_t n;
-    int rc;
+    int rc = force ? OK : lease_expire_below(core, epoch, namespace_id, prefix, err);
+    if (rc != OK)
+        return rc;
     do
         rc = revoke_once(core, epoch, &walk, force, &n, &worst, err);
     while (rc == OK && n > 0);

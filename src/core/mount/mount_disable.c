@@ -15,6 +15,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/quota.h"
 #include "core/request/request.h"
+#include "target/target.h"
 
 #define WIPE_RECORDS 500 /* of a mount's storage in one transaction */
 
@@ -99,6 +100,7 @@ int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_
 static int finish_disabling(struct core *core, uint64_t epoch, struct disabling *job, struct err *err)
 {
     int rc = mount_revoke_given(core, epoch, job->namespace_id, job->path, err);
+    target_disconnect(job->uuid);
     for (job->more = true; rc == OK && job->more;)
         rc = request_run_within(core, epoch, job->namespace_id, wipe_some, job, err);
     if (rc == OK)

@@ -17,6 +17,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/request_private.h"
 #include "core/token/token.h"
+#include "target/target.h"
 
 #define REQUEST_STEPS(X)                                                                                               \
     X(local)          /* is it one that every node answers itself? */                                                  \
@@ -31,6 +32,7 @@
     X(authorize)      /* its policies; and does the route exist? */                                                    \
     X(audit_request)  /* before anything is done */                                                                    \
     X(handle)         /* the engine's own code */                                                                      \
+    X(queue)          /* its target is busy: it waits without a thread, and begins anew */                             \
     X(grant)          /* a login becomes a token */                                                                    \
     X(leave)          /* a token whose last use this was takes its cubbyhole with it */                                \
     X(wrap)           /* the answer is kept, and a token for it is given instead */                                    \
@@ -135,6 +137,8 @@ void request_free(struct request *req)
     if (req == NULL)
         return;
     in_flight_remove(req);
+    if (req->caller != NULL)
+        target_caller_close(req->caller);
     request_forget(req);
     if (req->use_is_taken)
         json_decref((json_t *)req->token->record);

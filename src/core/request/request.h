@@ -28,6 +28,7 @@ struct namespace;
 struct names;
 struct token;
 struct lease;
+struct target_caller;
 struct wrapped;
 
 /*
@@ -142,16 +143,17 @@ struct request {
     bool expiry_changed;  /* something ends sooner than the worker may know */
     json_t **owned;       /* references that go when the transaction goes */
     size_t n_owned;
-    bool is_audited;             /* the request entry was written */
-    bool is_counted;             /* by a quota */
-    bool is_unaudited;           /* refused in a way that does not go on record */
-    struct request *logs_in_for; /* of such a login: who waits for it */
-    bool is_internal;            /* made by this node itself: revocation, renewal */
-    bool is_long;                /* runs where it holds up nobody: it takes too long for anywhere else */
-    struct pool *long_pool;      /* that is here, */
-    const char *long_for;        /* as the work of this mount or client, */
-    const char *client;          /* in turn with other clients' */
-    bool waits_outside;          /* the handler says that it waits for the outside: it runs where many may wait */
+    bool is_audited;              /* the request entry was written */
+    bool is_counted;              /* by a quota */
+    bool is_unaudited;            /* refused in a way that does not go on record */
+    struct request *logs_in_for;  /* of such a login: who waits for it */
+    bool is_internal;             /* made by this node itself: revocation, renewal */
+    bool is_long;                 /* runs where it holds up nobody: it takes too long for anywhere else */
+    struct pool *long_pool;       /* that is here, */
+    const char *long_for;         /* as the work of this mount or client, */
+    const char *client;           /* in turn with other clients' */
+    bool waits_outside;           /* the handler says that it waits for the outside: it runs where many may wait */
+    struct target_caller *caller; /* see request_caller(); owned by the arena */
     struct request_header headers[REPLY_HEADERS_MAX];
     size_t n_headers, n_early_headers; /* the latter were there before the handler ran, and stay when it runs anew */
 
@@ -176,6 +178,7 @@ struct request {
     struct err err;
     int rc;
     bool takes_time;       /* it says that it would, and is to run elsewhere */
+    bool is_parked;        /* it has been queued for its target */
     bool begins_upgrade;   /* of a mount's data */
     int http_status;       /* of a request that succeeds; 0: by data */
     json_t *reply;         /* data, or NULL; to be read with reply_tree() */
@@ -193,6 +196,7 @@ struct request {
     struct lease *lease;   /* the lease that this request made */
     int64_t comes_again_s; /* of a revocation: lease_come_again() */
     bool found_nothing;    /* likewise: lease_not_there() */
+    bool needs_cleanup;    /* likewise: lease_needs_cleanup() */
     struct login login;
     struct auth_grant auth;
     json_t *auth_reply;            /* the `auth` object of the envelope, */
@@ -211,6 +215,8 @@ void request_own(struct request *req, json_t *value);
 
 /* Whose its token is, as turns_tenant() has it. */
 uint64_t request_tenant(const struct request *req);
+/* A client or a mount of a namespace, as base/turns.h names those of a tenant. Of the arena. */
+const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text);
 
 /* Runs the pipeline; `done` is called now or later, exactly once. */
 void request_start(struct request *req);

@@ -31,6 +31,8 @@ enum step_result step_audit_request(struct request *req);
 enum step_result step_handle(struct request *req);
 enum step_result step_grant(struct request *req);
 enum step_result step_leave(struct request *req);
+/* request_queue.c: has its target room for it? */
+enum step_result step_queue(struct request *req);
 /* wrapping.c: who else may have the answer? */
 enum step_result step_wrap(struct request *req);
 /* request_finish.c: made durable, and told */
@@ -59,8 +61,6 @@ int request_check_values(struct request *req, size_t n);
 int request_check_queue(struct request *req, struct pool *pool, const char *whose);
 /* Who takes turns with others for this request: an entity, a token, or an address. Of the arena. */
 const char *request_client(struct request *req);
-/* A client or a mount of a namespace, as base/turns.h names those of a tenant. Of the arena. */
-const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text);
 
 /* request_namespace.c: once its caller is known: into the namespace of the token or lease that it is about. */
 int request_follow_subject(struct request *req) MUST_CHECK;

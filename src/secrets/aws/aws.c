@@ -48,30 +48,11 @@ static const struct route aws_routes[] = {
     {0},
 };
 
-static int revoke_user(struct request *req, const json_t *data)
-{
-    struct aws_client *client;
-    struct err err = {0};
-    json_t *config;
-    int rc = aws_config_get(req, &config);
-    if (rc == OK)
-        rc = aws_client_open(req, config, &client);
-    if (rc != OK)
-        return rc;
-    rc = aws_user_delete(client, json_str(data, "user", ""), json_object_get(data, "given"), &err);
-    if (rc == ERR_NOTFOUND) { /* or IAM does not show it yet */
-        lease_not_there(req);
-        rc = OK;
-    }
-    aws_client_free(client);
-    return rc == OK ? OK : aws_fail(req, "deleting IAM user", &err);
-}
-
 static int aws_revoke(struct request *req, const json_t *data)
 {
     const char *type = json_str(data, "type", "");
     if (strcmp(type, "iam_user") == 0)
-        return revoke_user(req, data);
+        return aws_user_lease_revoke(req, data);
     if (aws_root_has_lease(data))
         return aws_root_revoke(req, &aws_engine_root, data);
     if (strcmp(type, "static_role") == 0)
@@ -97,6 +78,8 @@ const struct engine aws_engine = {
     .description = "Credentials for AWS, created on demand",
     .routes = aws_routes,
     .revoke = aws_revoke,
+    .clean_up = aws_user_lease_clean_up,
     .renew = aws_renew,
+    .extend = aws_user_lease_extend,
     .import = &aws_importer,
 };

@@ -61,8 +61,12 @@ bool aws_role_makes(const json_t *role, const char *credential_type);
 
 /* Why a role cannot be as it is: ERR_INVALID with a sentence. */
 int aws_role_check(const json_t *role, struct err *err) MUST_CHECK;
-/* Drops the blanks of a policy; ret is of the arena. ERR_INVALID when it is none, or longer than AWS takes. */
-int aws_policy_compact(struct arena *arena, const char *text, const char **ret_text, struct err *err) MUST_CHECK;
+/*
+ * Drops the blanks of a policy; ret is of the arena. ERR_INVALID when it is none, or longer than AWS takes beside other
+ * inline policies of `reserved` characters.
+ */
+int aws_policy_compact(struct arena *arena, const char *text, size_t reserved, const char **ret_text,
+                       struct err *err) MUST_CHECK;
 
 /* ---- creds.c, sts.c ---- */
 
@@ -103,12 +107,27 @@ int aws_static_rotate(struct request *req, const char *name, const json_t *role)
 /* Deletes the keys that were made here. */
 int aws_static_let_go(struct request *req, const json_t *role) MUST_CHECK;
 
-/* ---- user.c: IAM users, without a request ---- */
+/* ---- user_lease.c: what the lease of an IAM user does ---- */
+
+int aws_user_lease_revoke(struct request *req, const json_t *data) MUST_CHECK;
+int aws_user_lease_clean_up(struct request *req, const json_t *data) MUST_CHECK;
+int aws_user_lease_extend(struct request *req, const json_t *data, int64_t until_s) MUST_CHECK;
+
+/* ---- user.c, user_delete.c: IAM users, without a request ---- */
 
 struct aws_user_order {
     const char *name, *path, *boundary_arn, *policy_name, *policy_document;
     const json_t *policy_arns, *groups, *tags;
+    bool expires_in_aws; /* it gets the policy below, */
+    int64_t until_s;     /* with this time */
 };
+
+/* The inline policy by which AWS ends a user's rights by itself. No role has a '+' in its name. */
+#define AWS_EXPIRY_POLICY_NAME "coffer+lease-end"
+#define AWS_EXPIRY_POLICY(time)                                                                                        \
+    "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Deny\",\"Action\":\"*\",\"Resource\":\"*\","             \
+    "\"Condition\":{\"DateGreaterThan\":{\"aws:CurrentTime\":\"" time "\"}}}]}"
+#define AWS_EXPIRY_POLICY_LEN (sizeof AWS_EXPIRY_POLICY("2000-01-01T00:00:00Z") - 1)
 
 struct aws_user_made {
     bool exists;         /* the user was certainly made */
@@ -120,13 +139,21 @@ struct aws_user_made {
 /* Makes the user, gives it its policies and groups, and a key. ret is set whatever is returned; close its buffers. */
 int aws_user_make(struct aws_client *client, const struct aws_user_order *order, struct aws_user_made *ret,
                   struct err *err) MUST_CHECK;
-/* What kinds of things an order gives a user: a new list of the role's fields. */
+/* Puts or replaces AWS_EXPIRY_POLICY. */
+int aws_user_deny_after(struct aws_client *client, const char *user, int64_t until_s, struct err *err) MUST_CHECK;
+/* What an order gives a user, as a new object: for each field of a role, the names or ARNs. */
 json_t *aws_user_given(const struct aws_user_order *order) MUST_CHECK;
 /*
- * Removes it with everything that hangs on it; keys first. given: as above, or NULL when that is not known. What it was
- * not given is looked for only when it cannot be deleted, since AWS limits calls. ERR_NOTFOUND: there is none, or AWS
- * does not show it yet.
+ * Deletes this key; or all keys, if key_id is NULL or there is no such key. For this and the next two, ERR_NOTFOUND:
+ * there is no such user, or AWS does not show it yet.
  */
+int aws_user_delete_keys(struct aws_client *client, const char *user, const char *key_id, struct err *err) MUST_CHECK;
+/*
+ * Removes the user with everything that hangs on it. given: from aws_user_given(); or a list of the role's fields, as
+ * leases of older versions have; or NULL if nothing is known.
+ */
+int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, struct err *err) MUST_CHECK;
+/* Both: all keys first. */
 int aws_user_delete(struct aws_client *client, const char *name, const json_t *given, struct err *err) MUST_CHECK;
 /* Makes a key for a user, once: when an answer was lost, `forget` removes what it may have made before the next try. */
 int aws_key_make(struct aws_client *client, const char *user, int (*forget)(void *arg, struct err *err), void *arg,

@@ -83,6 +83,8 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     struct aws_account account = account_of(config);
     account.host = namespace_host_access(req);
     int rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    if (rc == OK)
+        aws_client_schedule(*ret_client, request_caller(req));
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
 }
 

@@ -2,6 +2,7 @@
 /*
  * creds.c — creds/<role> and sts/<role>; and for an IAM user the order of things that leaves none without a lease:
  *
+ *     turn       a slot at the account's scheduler, or a refusal
  *     intent     a pending lease that names the user                      commit
  *     outside    the user, its policies and groups, its key
  *     active     the lease counts, and is answered                        the request's own commit
@@ -15,6 +16,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/lease/lease.h"
+#include "core/mount/mount.h"
 #include "core/token/token.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
@@ -23,7 +25,9 @@
 #define SESSION_NAME_MAX 64
 
 const struct field aws_creds_fields[] = {
-    {"ttl", FIELD_DURATION, "Lifetime of temporary credentials; default: the role's default_sts_ttl, or else 1h."},
+    {"ttl", FIELD_DURATION,
+     "Lifetime of a session; default: the role's default_sts_ttl, or else 1h. For an IAM user: a shorter lease than "
+     "usual."},
     {"role_arn", FIELD_LINE, "ARN of the AWS role to assume; required if the role has several role_arns."},
     {"role_session_name", FIELD_LINE, "Session name for an assumed role."},
     {"mfa_code", FIELD_LINE, "Code from the role's MFA device, for a session token."},
@@ -53,6 +57,7 @@ static struct aws_user_order order_of(const json_t *role, const char *role_name,
         .policy_arns = json_list_at(role, "policy_arns"),
         .groups = json_list_at(role, "iam_groups"),
         .tags = json_map_at(role, "iam_tags"),
+        .expires_in_aws = json_flag(role, "expires_in_aws", false),
     };
 }
 
@@ -77,15 +82,35 @@ static void undo(struct request *req, struct aws_client *client, const struct aw
     req->err = said;
 }
 
-static int begin(struct request *req, const struct aws_user_order *order)
+/* A client may ask for a shorter lease, not for a longer one. */
+static int choose_terms(struct request *req, struct lease_terms *terms)
+{
+    static const char *const for_sessions[] = {"role_arn", "role_session_name", "mfa_code"};
+    int64_t wanted_s = field_int(req, "ttl", 0);
+    int rc = aws_config_terms(req, &terms->ttl_s, &terms->max_ttl_s);
+    int64_t usual_s = terms->ttl_s > 0 ? terms->ttl_s : mount_default_ttl_s(req, req->mount);
+    if (wanted_s > usual_s)
+        reply_warn(req, "ttl is ignored: it can only shorten the lease of an IAM user, which is %llds",
+                   (long long)usual_s);
+    else if (wanted_s > 0)
+        terms->ttl_s = wanted_s;
+    for (size_t i = 0; i < sizeof for_sessions / sizeof for_sessions[0]; i++)
+        if (*field_str(req, for_sessions[i], "") != '\0')
+            reply_warn(req, "%s is ignored: this role creates IAM users, not sessions", for_sessions[i]);
+    return rc;
+}
+
+static int begin(struct request *req, struct aws_user_order *order)
 {
     struct lease_terms terms = {.renewable = true};
     (void)failpoint("aws.before_intent");
-    int rc = aws_config_terms(req, &terms.ttl_s, &terms.max_ttl_s);
+    int rc = choose_terms(req, &terms);
     if (rc == OK)
-        rc = lease_begin(
-            req, &terms,
-            json_pack("{s:s, s:s, s:o}", "type", "iam_user", "user", order->name, "given", aws_user_given(order)));
+        rc = lease_begin(req, &terms,
+                         json_pack("{s:s, s:s, s:o, s:b}", "type", "iam_user", "user", order->name, "given",
+                                   aws_user_given(order), "expires_in_aws", order->expires_in_aws));
+    if (rc == OK && order->expires_in_aws)
+        order->until_s = lease_fix_end(req);
     if (rc == OK && !failpoint("bug.dropped_intent"))
         rc = request_commit(req);
     if (rc == OK)
@@ -107,6 +132,7 @@ static int make_user(struct request *req, struct aws_client *client, const struc
     int rc = aws_user_make(client, order, &made, &err);
     if (rc == OK) {
         (void)failpoint("aws.before_activate");
+        lease_add_data(req, "key", json_string(buf_str(&made.access_key)));
         rc = lease_activate(req);
         if (rc == OK)
             reply_key(req, &made);
@@ -121,6 +147,7 @@ static int make_user(struct request *req, struct aws_client *client, const struc
 
 static int issue_user(struct request *req, const char *name, const json_t *role)
 {
+    struct err err = {0};
     struct aws_client *client = NULL;
     const char *user;
     json_t *config;
@@ -129,6 +156,8 @@ static int issue_user(struct request *req, const char *name, const json_t *role)
         rc = aws_name_for(req, config, name, "IAM", &user);
     if (rc == OK)
         rc = aws_client_open(req, config, &client);
+    if (rc == OK && aws_client_enter(client, AWS_IAM, &err) != OK)
+        rc = fail_with(req, &err);
     if (rc == OK) {
         struct aws_user_order order = order_of(role, name, user);
         rc = begin(req, &order);

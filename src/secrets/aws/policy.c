@@ -47,7 +47,7 @@ static const char *find_policy_in(struct arena *arena, const json_t *object, int
 }
 
 /* What IAM would refuse only when somebody asks for credentials. */
-static int check(struct arena *arena, const json_t *policy, const char *text, struct err *err)
+static int check(struct arena *arena, const json_t *policy, const char *text, size_t reserved, struct err *err)
 {
     if (!json_is_object(policy))
         return err_set(err, ERR_INVALID, "policy_document is not a JSON object");
@@ -56,16 +56,16 @@ static int check(struct arena *arena, const json_t *policy, const char *text, st
         return err_set(err, ERR_INVALID, "policy_document has a policy in it, and is none: give what is in %s alone",
                        place);
     size_t n = count_characters(text);
-    if (n > COUNTED_MAX)
+    if (n + reserved > COUNTED_MAX)
         return err_set(
             err, ERR_INVALID,
-            "policy_document has %zu characters without blanks, and AWS takes %d: make a managed policy of it, "
+            "policy_document has %zu characters without blanks, and AWS takes %zu%s: make a managed policy of it, "
             "and name that in policy_arns",
-            n, COUNTED_MAX);
+            n, COUNTED_MAX - reserved, reserved > 0 ? " beside the policy of expires_in_aws" : "");
     return OK;
 }
 
-int aws_policy_compact(struct arena *arena, const char *text, const char **ret_text, struct err *err)
+int aws_policy_compact(struct arena *arena, const char *text, size_t reserved, const char **ret_text, struct err *err)
 {
     struct buf out = BUF_INIT;
     json_t *policy;
@@ -76,7 +76,7 @@ int aws_policy_compact(struct arena *arena, const char *text, const char **ret_t
         err_wrap(err, "policy_document is not JSON");
         return rc;
     }
-    rc = check(arena, policy, text, err);
+    rc = check(arena, policy, text, reserved, err);
     json_decref(policy);
     if (rc != OK)
         return rc;

@@ -16,6 +16,9 @@ const struct field aws_role_fields[] = {
     {"max_sts_ttl", FIELD_DURATION, "Maximum lifetime of a session; 0 for the mount's maximum."},
     {"user_path", FIELD_LINE, "IAM path for the user (iam_user)."},
     {"permissions_boundary_arn", FIELD_LINE, "ARN of the user's permissions boundary (iam_user)."},
+    {"expires_in_aws", FIELD_BOOL,
+     "Give the user a policy that denies everything after the end of its lease, even if this server is gone "
+     "(iam_user)."},
     {"session_tags", FIELD_KV, "Session tags (assumed_role)."},
     {"external_id", FIELD_LINE, "External ID that the AWS role requires (assumed_role)."},
     {"mfa_serial_number", FIELD_LINE,
@@ -104,6 +107,7 @@ int aws_role_read(struct request *req)
         return rc;
     json_object_set_new(role, "credential_type", joined(json_list_at(role, "credential_types")));
     json_object_del(role, "credential_types");
+    json_object_set_new(role, "expires_in_aws", json_boolean(json_flag(role, "expires_in_aws", false)));
     reply_data(req, role);
     return OK;
 }
@@ -148,10 +152,11 @@ static void take_old_form(struct request *req, json_t *role)
 static int take_policy_document(struct request *req, json_t *role)
 {
     const char *document = json_str(role, "policy_document", ""), *compact;
+    size_t reserved = json_flag(role, "expires_in_aws", false) ? AWS_EXPIRY_POLICY_LEN : 0;
     struct err err = {0};
     if (*document == '\0')
         return OK;
-    if (aws_policy_compact(&req->arena, document, &compact, &err) != OK)
+    if (aws_policy_compact(&req->arena, document, reserved, &compact, &err) != OK)
         return fail_with(req, &err);
     json_object_set_new(role, "policy_document", json_string(compact));
     return OK;
@@ -175,6 +180,7 @@ int aws_role_write(struct request *req)
         if (field_given(req, parts[i].name))
             json_object_set_new(role, parts[i].name, value_given(req, i));
     }
+    optional_fields_into(req, (const char *const[]){"expires_in_aws", NULL}, role);
     rc = take_policy_document(req, role);
     if (rc != OK)
         return rc;

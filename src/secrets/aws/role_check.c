@@ -38,6 +38,7 @@ static const struct {
     {"iam_tags", IAM_USER, "iam_user"},
     {"user_path", IAM_USER, "iam_user"},
     {"permissions_boundary_arn", IAM_USER, "iam_user"},
+    {"expires_in_aws", IAM_USER, "iam_user"},
     {"default_sts_ttl", STS, "assumed_role, federation_token or session_token"},
     {"max_sts_ttl", STS, "assumed_role, federation_token or session_token"},
     {"session_tags", ASSUMED_ROLE, "assumed_role"},
@@ -49,7 +50,7 @@ static bool has(const json_t *role, const char *part)
 {
     const json_t *value = json_object_get(role, part);
     return json_array_size(value) + json_object_size(value) + json_string_length(value) > 0 ||
-           json_integer_value(value) != 0;
+           json_integer_value(value) != 0 || json_is_true(value);
 }
 
 static int read_types(const json_t *role, unsigned *ret_bits, struct err *err)

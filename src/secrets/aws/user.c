@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * user.c — IAM users: made so that doing it twice is harmless, removed so that nothing is left.
+ * user.c — IAM users: made so that doing it twice is harmless. user_delete.c removes them.
  *
  * IAM is consistent only after a while: right after CreateUser, a call about the user may be told that there is none.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -14,9 +15,6 @@
 #define VISIBLE_MS_MAX  10000 /* by when a new user must have become visible */
 #define VISIBLE_MS_STEP 500
 #define KEY_TRIES       3
-#define DRAIN_ROUNDS    20 /* pages of what hangs on a user */
-
-/* ---- Making ---- */
 
 static int create_user(struct aws_client *client, const struct aws_user_order *order, struct aws_user_made *ret,
                        struct err *err)
@@ -57,24 +55,31 @@ static int call_when_visible(struct aws_client *client, const char *action, cons
     }
 }
 
-static int put_inline_policy(struct aws_client *client, const struct aws_user_order *order, struct err *err)
+static int put_policy(struct aws_client *client, const char *user, const char *name, const char *document,
+                      struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + VISIBLE_MS_MAX;
     struct aws_params params = AWS_PARAMS_INIT;
     int rc;
-    if (*order->policy_document == '\0')
-        return OK;
-    aws_param(&params, "UserName", order->name);
-    aws_param(&params, "PolicyName", order->policy_name);
-    aws_param(&params, "PolicyDocument", order->policy_document);
+    aws_param(&params, "UserName", user);
+    aws_param(&params, "PolicyName", name);
+    aws_param(&params, "PolicyDocument", document);
     do {
         struct aws_answer answer;
         rc = aws_call(client, AWS_IAM, "PutUserPolicy", &params, 0, &answer, err);
         aws_answer_close(&answer);
-    } while (is_not_visible(rc, order->name, err) && clock_steady_ms() < until_ms &&
+    } while (is_not_visible(rc, user, err) && clock_steady_ms() < until_ms &&
              aws_client_sleep(client, VISIBLE_MS_STEP) == OK);
     aws_params_close(&params);
     return rc;
+}
+
+int aws_user_deny_after(struct aws_client *client, const char *user, int64_t until_s, struct err *err)
+{
+    char time[40], document[AWS_EXPIRY_POLICY_LEN + 1];
+    clock_format_rfc3339(clock_ns_of_s(until_s), time, sizeof time);
+    snprintf(document, sizeof document, AWS_EXPIRY_POLICY("%.20s"), time);
+    return put_policy(client, user, AWS_EXPIRY_POLICY_NAME, document, err);
 }
 
 static int call_for_each(struct aws_client *client, const char *action, const char *user, const char *name,
@@ -128,13 +133,19 @@ struct owner {
     const char *user;
 };
 
-static int delete_all_keys(void *arg, struct err *err);
+static int delete_all_keys(void *arg, struct err *err)
+{
+    const struct owner *owner = arg;
+    return aws_user_delete_keys(owner->client, owner->user, NULL, err);
+}
 
 static int give_rights(struct aws_client *client, const struct aws_user_order *order, const char **ret_doing,
                        struct err *err)
 {
     *ret_doing = "putting the user's policy";
-    int rc = put_inline_policy(client, order, err);
+    int rc = order->until_s != 0 ? aws_user_deny_after(client, order->name, order->until_s, err) : OK;
+    if (rc == OK && *order->policy_document != '\0')
+        rc = put_policy(client, order->name, order->policy_name, order->policy_document, err);
     if (rc != OK)
         return rc;
     *ret_doing = "attaching a policy to the user";
@@ -162,158 +173,5 @@ int aws_user_make(struct aws_client *client, const struct aws_user_order *order,
     rc = aws_key_make(client, order->name, delete_all_keys, &owner, ret, err);
     if (rc == OK)
         (void)failpoint("aws.after_create_key");
-    return rc;
-}
-
-/* ---- Removing ---- */
-
-struct hanger {                      /* something that hangs on a user */
-    const char *field;               /* of the role that gives it, or NULL: somebody else did */
-    const char *list, *members, *id; /* how to find it: the action, the list in its answer, what names a member */
-    const char *remove, *param;
-};
-
-static const struct hanger keys = {.list = "ListAccessKeys",
-                                   .members = AWS_KEYS_PATH,
-                                   .id = "AccessKeyId",
-                                   .remove = "DeleteAccessKey",
-                                   .param = "AccessKeyId"};
-
-/* All but keys. */
-static const struct hanger hangers[] = {
-    {"policy_document", "ListUserPolicies", "ListUserPoliciesResult/PolicyNames", NULL, "DeleteUserPolicy",
-     "PolicyName"},
-    {"policy_arns", "ListAttachedUserPolicies", "ListAttachedUserPoliciesResult/AttachedPolicies", "PolicyArn",
-     "DetachUserPolicy", "PolicyArn"},
-    {"iam_groups", "ListGroupsForUser", "ListGroupsForUserResult/Groups", "GroupName", "RemoveUserFromGroup",
-     "GroupName"},
-    {NULL, "ListSigningCertificates", "ListSigningCertificatesResult/Certificates", "CertificateId",
-     "DeleteSigningCertificate", "CertificateId"},
-    {NULL, "ListSSHPublicKeys", "ListSSHPublicKeysResult/SSHPublicKeys", "SSHPublicKeyId", "DeleteSSHPublicKey",
-     "SSHPublicKeyId"},
-    {NULL, "ListServiceSpecificCredentials", "ListServiceSpecificCredentialsResult/ServiceSpecificCredentials",
-     "ServiceSpecificCredentialId", "DeleteServiceSpecificCredential", "ServiceSpecificCredentialId"},
-    {NULL, "ListMFADevices", "ListMFADevicesResult/MFADevices", "SerialNumber", "DeactivateMFADevice", "SerialNumber"},
-};
-#define N_HANGERS (sizeof hangers / sizeof hangers[0])
-
-json_t *aws_user_given(const struct aws_user_order *order)
-{
-    json_t *fields = json_array();
-    if (*order->policy_document != '\0')
-        json_array_append_new(fields, json_string("policy_document"));
-    if (json_array_size(order->policy_arns) > 0)
-        json_array_append_new(fields, json_string("policy_arns"));
-    if (json_array_size(order->groups) > 0)
-        json_array_append_new(fields, json_string("iam_groups"));
-    return fields;
-}
-
-static int remove_members(struct aws_client *client, const char *user, const struct hanger *hanger,
-                          const struct aws_xml *xml, struct err *err)
-{
-    const char *id;
-    for (size_t i = 0; (id = aws_xml_member(xml, hanger->members, i, hanger->id)) != NULL; i++) {
-        int rc = aws_call_user(client, hanger->remove, user, hanger->param, id, NULL, err);
-        if (rc != OK && rc != ERR_NOTFOUND)
-            return rc;
-    }
-    return OK;
-}
-
-static bool is_truncated(const struct aws_xml *xml, const struct hanger *hanger)
-{
-    char path[128] = "";
-    size_t len = strcspn(hanger->members, "/");
-    memcpy(path, hanger->members, len);
-    strcpy(path + len, "/IsTruncated");
-    return strcmp(aws_xml_text(xml, path), "true") == 0;
-}
-
-/* Removes all of one kind. ERR_NOTFOUND: there is no such user. */
-static int drain(struct aws_client *client, const char *user, const struct hanger *hanger, struct err *err)
-{
-    bool more = true;
-    int rc = OK;
-    for (int round = 0; rc == OK && more && round < DRAIN_ROUNDS; round++) {
-        struct aws_answer answer;
-        rc = aws_call_user(client, hanger->list, user, NULL, NULL, &answer, err);
-        if (rc == OK) {
-            rc = remove_members(client, user, hanger, answer.xml, err);
-            more = is_truncated(answer.xml, hanger); /* the next page moves up as this one is removed */
-        }
-        aws_answer_close(&answer);
-    }
-    return rc;
-}
-
-static int delete_all_keys(void *arg, struct err *err)
-{
-    const struct owner *owner = arg;
-    return drain(owner->client, owner->user, &keys, err);
-}
-
-/* What a role gives; given: only these, or NULL for all. */
-static int remove_given(struct aws_client *client, const char *user, const json_t *given, struct err *err)
-{
-    int rc = OK;
-    for (size_t i = 0; rc == OK && i < N_HANGERS; i++) {
-        if (hangers[i].field != NULL && (given == NULL || json_list_has(given, hangers[i].field)))
-            rc = drain(client, user, &hangers[i], err);
-    }
-    return rc;
-}
-
-/* ret_refused: the first thing that AWS did not let us do, as for want of a right. Other failures end it. */
-static int remove_foreign(struct aws_client *client, const char *user, struct err *ret_refused, struct err *err)
-{
-    int rc = aws_call_user(client, "DeleteLoginProfile", user, NULL, NULL, NULL, err);
-    for (size_t i = 0; i <= N_HANGERS; i++) {
-        if (rc == ERR_INVALID && ret_refused->code == OK)
-            *ret_refused = *err;
-        else if (rc != OK && rc != ERR_NOTFOUND && rc != ERR_INVALID)
-            return rc;
-        rc = i < N_HANGERS && hangers[i].field == NULL ? drain(client, user, &hangers[i], err) : OK;
-    }
-    return OK;
-}
-
-/* ret_has_more: something hangs on it still. */
-static int delete_bare(struct aws_client *client, const char *user, bool *ret_has_more, struct err *err)
-{
-    struct aws_answer answer;
-    int rc = aws_call_user(client, "DeleteUser", user, NULL, NULL, &answer, err);
-    *ret_has_more = rc == ERR_INVALID && aws_answer_is(&answer, "DeleteConflict");
-    aws_answer_close(&answer);
-    return rc;
-}
-
-/* Somebody may have given it more since. If it cannot be deleted still, what was refused says why. */
-static int delete_user(struct aws_client *client, const char *user, struct err *err)
-{
-    struct err refused = {0};
-    bool has_more;
-    int rc = delete_bare(client, user, &has_more, err);
-    if (has_more && (rc = remove_given(client, user, NULL, err)) == OK)
-        rc = delete_bare(client, user, &has_more, err);
-    if (has_more && rc == ERR_INVALID && (rc = remove_foreign(client, user, &refused, err)) == OK)
-        rc = delete_bare(client, user, &has_more, err);
-    if (!has_more || rc == OK || refused.code == OK)
-        return rc;
-    *err = refused;
-    return refused.code;
-}
-
-int aws_user_delete(struct aws_client *client, const char *name, const json_t *given, struct err *err)
-{
-    int rc = drain(client, name, &keys, err);
-    if (rc == OK)
-        (void)failpoint("revoke.after_delete_keys");
-    if (rc == OK)
-        rc = remove_given(client, name, given, err);
-    if (rc == OK)
-        rc = delete_user(client, name, err);
-    if (rc == OK)
-        (void)failpoint("revoke.after_delete_user");
     return rc;
 }

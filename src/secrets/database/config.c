@@ -30,10 +30,11 @@
          "(PostgreSQL)."},                                                                                             \
         {"username_template", FIELD_STRING, "Go template for the names of created users."},                            \
         {"max_open_connections", FIELD_INT,                                                                            \
-         "Accepted for compatibility, without effect: each user is created over a connection of its own."},            \
-        {"max_idle_connections", FIELD_INT, "Accepted for compatibility, without effect."},                            \
+         "The most connections to the database that are open at once, up to 24; default 4; negative: 24."},            \
+        {"max_idle_connections", FIELD_INT,                                                                            \
+         "The most connections that are kept while idle; default: all; negative: none."},                              \
     {                                                                                                                  \
-        "max_connection_lifetime", FIELD_STRING, "Accepted for compatibility, without effect."                         \
+        "max_connection_lifetime", FIELD_STRING, "How long a connection may be reused; default 0: without limit."      \
     }
 
 const struct field database_config_fields[] = {
@@ -244,7 +245,7 @@ static int try_out(struct request *req, const json_t *config)
 {
     struct database database;
     struct err err = {0};
-    int rc = database_open(req, config, &database, &err);
+    int rc = database_open_anew(req, capture(req, "name"), config, &database, &err);
     database_close(&database);
     return rc == OK ? OK
                     : fail(req, ERR_INVALID, "error creating database object: error verifying connection: %s",
@@ -292,7 +293,6 @@ int database_config_write(struct request *req)
     return rc == OK ? database_config_put(req, name, config) : rc;
 }
 
-/* Elsewhere this closes connections that are kept open; here none is. */
 int database_reset(struct request *req)
 {
     json_t *config;

@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* connection.c — one for each thing that is done: users are made seldom, and a database that is gone holds up nobody
- * else. */
+/* connection.c — connections to a database, through its scheduler (target/target.h). */
+#include <openssl/sha.h>
 #include <string.h>
 
+#include "base/clock.h"
+#include "base/duration.h"
 #include "base/json.h"
+#include "core/mount/mount.h"
+#include "core/namespace/namespace.h"
 #include "core/namespace/namespace_rules.h"
 #include "core/request/request.h"
 #include "secrets/database/database_private.h"
+
+#define OPEN_DEFAULT 4
 
 /* Clients write certificate and key into one parameter for MySQL, and into two for PostgreSQL. */
 static struct sql_target target_of(const json_t *config, const char *password)
@@ -53,26 +59,143 @@ bool database_hashes_passwords(const json_t *config)
     return strcmp(json_str(config, "password_authentication", ""), "scram-sha-256") == 0;
 }
 
-/* A leader that died while it changed the password left both: one of them is good (rotate.c). */
-int database_open(struct request *req, const json_t *config, struct database *ret, struct err *err)
+/* ---- Limits, which mean what they mean in Vault ---- */
+
+static int open_max(const json_t *config)
 {
-    const char *next = json_str(config, "next_password", "");
+    int64_t n = json_int(config, "max_open_connections", 0);
+    return n == 0 ? OPEN_DEFAULT : n < 0 || n > TARGET_SLOTS_MAX ? TARGET_SLOTS_MAX : (int)n;
+}
+
+static int idle_max(const json_t *config)
+{
+    int64_t n = json_int(config, "max_idle_connections", 0);
+    return n < 0 ? 0 : n == 0 || n > open_max(config) ? open_max(config) : (int)n;
+}
+
+static int64_t expires_ms(const json_t *config)
+{
+    int64_t lifetime_s = 0;
+    bool has_limit = duration_parse_s(json_str(config, "max_connection_lifetime", ""), &lifetime_s) == OK;
+    return has_limit && lifetime_s > 0 ? clock_steady_ms() + lifetime_s * 1000 : INT64_MAX;
+}
+
+/* ---- Opening and closing ---- */
+
+/* It ends in a slash, so that it is no prefix of another connection's. */
+static const char *key_of(struct request *req, const char *name)
+{
+    return arena_join(&req->arena, req->mount->uuid, "/", name, "/", NULL);
+}
+
+/* Of the whole record: whatever changes in it, the connections of the former settings are not used again. */
+static void digest_settings(const json_t *config, unsigned char ret_digest[TARGET_SETTINGS_SIZE])
+{
+    char *text = json_format(config);
+    SHA256((const unsigned char *)text, strlen(text), ret_digest);
+    json_text_free(text);
+}
+
+static int take_slot(struct request *req, const char *name, const json_t *config, struct database *ret, struct err *err)
+{
+    const struct target_spec spec = {
+        .key = key_of(req, name),
+        .label = arena_join(&req->arena, req->namespace->path, req->mount->path, "config/", name, NULL),
+        .slots_max = open_max(config)};
     *ret = (struct database){.driver = sql_driver_find(json_str(config, "plugin_name", "")),
-                             .hashes_passwords = database_hashes_passwords(config)};
+                             .hashes_passwords = database_hashes_passwords(config),
+                             .req = req,
+                             .idle_max = idle_max(config)};
     if (ret->driver == NULL)
         return err_set(err, ERR_INVALID, "unknown plugin %s", json_str(config, "plugin_name", ""));
     int rc = request_still_leading(req);
     if (rc != OK)
         return err_set(err, rc, "%s", err_text(&req->err));
-    rc = database_try(req, ret->driver, config, json_str(config, "password", ""), &ret->connection, err);
+    return target_enter(request_caller(req), &spec, &ret->slot, err);
+}
+
+/* If one is dead, the database has probably restarted or moved, and the others are dead too. */
+static bool reuse(struct database *database, const char *name, const unsigned char settings[TARGET_SETTINGS_SIZE])
+{
+    struct err err = {0};
+    if (!target_reuse(database->slot, settings, &database->kept))
+        return false;
+    if (database->driver->reset(database->kept.handle, &err) == OK) {
+        database->connection = database->kept.handle;
+        return true;
+    }
+    database->driver->close(database->kept.handle);
+    database_disconnect(database->req, name);
+    return false;
+}
+
+/* A leader that died while it changed the password left both: one of them is good (rotate.c). */
+static int log_in(struct database *database, const json_t *config, struct err *err)
+{
+    const char *next = json_str(config, "next_password", "");
+    int rc = database_try(database->req, database->driver, config, json_str(config, "password", ""),
+                          &database->connection, err);
     if (rc == ERR_DENIED && next[0] != '\0')
-        rc = database_try(req, ret->driver, config, next, &ret->connection, err);
+        rc = database_try(database->req, database->driver, config, next, &database->connection, err);
     return rc;
+}
+
+static int reuse_or_log_in(struct database *database, const char *name, const json_t *config, struct err *err)
+{
+    unsigned char settings[TARGET_SETTINGS_SIZE];
+    digest_settings(config, settings);
+    if (reuse(database, name, settings))
+        return OK;
+    memcpy(database->kept.settings, settings, sizeof settings);
+    database->kept.expires_ms = expires_ms(config);
+    return log_in(database, config, err);
+}
+
+int database_open(struct request *req, const char *name, const json_t *config, struct database *ret, struct err *err)
+{
+    int rc = take_slot(req, name, config, ret, err);
+    return rc == OK ? reuse_or_log_in(ret, name, config, err) : rc;
+}
+
+int database_open_anew(struct request *req, const char *name, const json_t *config, struct database *ret,
+                       struct err *err)
+{
+    int rc = take_slot(req, name, config, ret, err);
+    if (rc != OK)
+        return rc;
+    database_disconnect(req, name);
+    return log_in(ret, config, err); /* expires_ms is 0: it is not kept */
 }
 
 void database_close(struct database *database)
 {
-    if (database->connection != NULL)
-        database->driver->close(database->connection);
+    target_leave(database->lock);
+    if (database->connection != NULL) {
+        bool is_kept = database->kept.expires_ms > 0 && database->driver->is_reusable(database->connection);
+        database->kept.handle = database->connection;
+        database->kept.close = database->driver->close;
+        target_keep(database->slot, &database->kept, is_kept ? database->idle_max : 0);
+    }
+    target_leave(database->slot);
     database->connection = NULL;
+    database->slot = database->lock = NULL;
+}
+
+void database_disconnect(struct request *req, const char *name)
+{
+    target_disconnect(key_of(req, name));
+}
+
+/* Tenants have separate locks, or one could hold up another's statements with slow ones of its own. */
+int database_lock(struct database *database, struct err *err)
+{
+    struct request *req = database->req;
+    struct buf key = BUF_INIT;
+    if (database->driver->name_catalog == NULL || database->lock != NULL)
+        return OK;
+    buf_puts(&key, "catalog/");
+    database->driver->name_catalog(database->connection, &key);
+    const struct target_spec spec = {.key = request_of_tenant(req, req->namespace, buf_str(&key)), .slots_max = 1};
+    buf_close(&key);
+    return target_enter(request_caller(req), &spec, &database->lock, err);
 }

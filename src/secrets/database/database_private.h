@@ -12,6 +12,7 @@
 
 #include "core/engine.h"
 #include "secrets/database/sql.h"
+#include "target/target.h"
 
 /* ---- config.c ---- */
 
@@ -74,14 +75,34 @@ struct database {
     const struct sql_driver *driver;
     struct sql_connection *connection;
     bool hashes_passwords;
+    /* For connection.c: */
+    struct request *req;
+    struct target_slot *slot, *lock;
+    struct target_connection kept;
+    int idle_max;
 };
 
 /* Whether passwords are to be hashed before they are told to the database. */
 bool database_hashes_passwords(const json_t *config);
 
-/* Only while this node leads. The sentence is the database's. Close it, whatever is returned. */
-int database_open(struct request *req, const json_t *config, struct database *ret, struct err *err) MUST_CHECK;
+/*
+ * Waits for a slot at the scheduler of the connection `name`, and reuses or opens a connection; only while this node
+ * leads. Errors are the driver's, or those of target_enter(). Close it, whatever is returned.
+ */
+int database_open(struct request *req, const char *name, const json_t *config, struct database *ret,
+                  struct err *err) MUST_CHECK;
+/* The same with a new connection, which proves that the login works. The idle ones are closed. */
+int database_open_anew(struct request *req, const char *name, const json_t *config, struct database *ret,
+                       struct err *err) MUST_CHECK;
+/* Unlocks, and leaves the connection for the next caller. May be called twice. */
 void database_close(struct database *database);
+/* Closes the connections that are kept under this name. */
+void database_disconnect(struct request *req, const char *name);
+/*
+ * Before statements that grant or drop: waits until no others of this tenant run in the same database, where they would
+ * make each other fail. Holds until database_close(). Errors as of target_enter().
+ */
+int database_lock(struct database *database, struct err *err) MUST_CHECK;
 /* With this password alone, leading or not. Codes as of the driver's connect(). */
 int database_try(const struct request *req, const struct sql_driver *driver, const json_t *config, const char *password,
                  struct sql_connection **ret_connection, struct err *err) MUST_CHECK;
@@ -117,15 +138,22 @@ int statements_run(const struct database *database, const json_t *statements, co
 /* Nothing in them: then the driver's own way is meant. NULL is blank. */
 bool statements_are_blank(const json_t *statements);
 
+/* Whether one of them has this text, in any case. */
+bool statements_contain(const json_t *statements, const char *text);
+/* Whether one of them has {{expiration}}. */
+bool statements_have_expiration(const json_t *statements);
+
 /* ---- conceal.c ---- */
 
 /* Takes out of an error what may be of the password in the statement that was sent; put(): how it got there. */
 void statements_conceal(struct err *err, const char *sent, const char *password, sql_put *put);
 
-/* ---- creds.c, rotate.c ---- */
+/* ---- creds.c, user_lease.c, rotate.c ---- */
 
 int database_creds_make(struct request *req);
 int database_revoke(struct request *req, const json_t *data);
+int database_clean_up(struct request *req, const json_t *data);
+int database_extend(struct request *req, const json_t *data, int64_t until_s);
 int database_renew(struct request *req, const json_t *data, struct renew_terms *renewal);
 int database_rotate_root(struct request *req);
 /* revoke() for the timer of a connection's automatic rotation. */

@@ -49,6 +49,7 @@ int database_config_delete(struct request *req)
     int rc = database_config_exists(req, &is_there);
     if (rc != OK || !is_there)
         return rc;
+    database_disconnect(req, name);
     rc = count_users(req, name, COUNT_MAX, &n);
     if (rc == OK && n > 0)
         rc = keep_aside(req, name, n);

@@ -21,8 +21,9 @@ static bool is_denied(unsigned number)
     return false;
 }
 
-static int say(const struct sql_connection *connection, struct err *err)
+static int say(struct sql_connection *connection, struct err *err)
 {
+    connection->has_failed = true;
     unsigned number = my.mysql_errno(connection->mysql);
     int code = number >= SERVER_LOST && number < 3000 ? ERR_TIMEOUT : is_denied(number) ? ERR_DENIED : ERR_UPSTREAM;
     return err_set(err, code, "%s", my.mysql_error(connection->mysql));
@@ -40,6 +41,11 @@ int mysql_run(struct sql_connection *connection, const char *text, struct err *e
         more = my.mysql_next_result(connection->mysql);
     } while (more == 0);
     return more > 0 ? say(connection, err) : OK;
+}
+
+static bool is_reusable_mysql(const struct sql_connection *connection)
+{
+    return !connection->has_failed && (connection->mysql->server_status & SERVER_STATUS_IN_TRANS) == 0;
 }
 
 /* Calls visit with the first value of each row. */
@@ -158,7 +164,8 @@ static int drop_user_mysql(struct sql_connection *connection, const char *userna
         .name = "MySQL", .username_template = (template), .username_max = (max),                                       \
         .rotation = "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'", .escapes_backslash = true,           \
         .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = mysql_run,      \
-        .each_user = each_user_mysql, .has_user = has_user_mysql, .drop_user = drop_user_mysql,                        \
+        .is_reusable = is_reusable_mysql, .reset = mysql_reset, .has_user = has_user_mysql,                            \
+        .each_user = each_user_mysql, .drop_user = drop_user_mysql,                                                    \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

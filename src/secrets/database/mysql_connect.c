@@ -160,9 +160,12 @@ static int open_by_steps(MYSQL *mysql, struct mysql_place *place, const char *se
                : rc;
 }
 
-void mysql_disconnect(struct sql_connection *connection)
+void mysql_disconnect(void *handle)
 {
+    struct sql_connection *connection = handle;
     my.mysql_close(connection->mysql);
+    json_decref(connection->settings);
+    free(connection->database);
     free(connection);
 }
 
@@ -184,6 +187,8 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
 {
     struct sql_connection *connection = must_have(calloc(1, sizeof *connection));
     connection->mysql = must_have(my.mysql_init(NULL));
+    connection->settings = json_incref(place->settings);
+    connection->database = place->name.len > 0 ? must_have(strdup(buf_str(&place->name))) : NULL;
     int rc = set_options(connection->mysql, place, pems, err);
     bool wants_more = !place->allows_clear && place->uses_tls && (!place->checks_tls || target->server_name[0] != '\0');
     if (rc == OK)
@@ -243,6 +248,18 @@ static void set_variables(struct sql_connection *connection, json_t *settings)
             log_info("database", "the parameter %s of connection_url has no effect: %s", name, err_text(&err));
         buf_close(&text);
     }
+}
+
+/* The server keeps the current database, and MySQL forgets the character set. */
+int mysql_reset(struct sql_connection *connection, struct err *err)
+{
+    if (my.mysql_reset_connection(connection->mysql) != 0 ||
+        (connection->database != NULL && my.mysql_select_db(connection->mysql, connection->database) != 0))
+        return err_set(err, ERR_UPSTREAM, "%s", my.mysql_error(connection->mysql));
+    int rc = mysql_run(connection, "SET NAMES utf8mb4", err);
+    if (rc == OK)
+        set_variables(connection, connection->settings);
+    return rc;
 }
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err)

@@ -3,6 +3,7 @@
 #ifndef COFFER_SECRETS_DATABASE_MYSQL_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_MYSQL_PRIVATE_H
 
+#include <jansson.h>
 #include <mysql.h>
 
 #include "secrets/database/sql.h"
@@ -18,6 +19,8 @@
     X(mysql_store_result)                                                                                              \
     X(mysql_fetch_row)                                                                                                 \
     X(mysql_free_result)                                                                                               \
+    X(mysql_reset_connection)                                                                                          \
+    X(mysql_select_db)                                                                                                 \
     X(mysql_errno)                                                                                                     \
     X(mysql_error)                                                                                                     \
     X(mysql_close)
@@ -31,10 +34,14 @@ extern struct mysql_library {
 
 struct sql_connection {
     MYSQL *mysql;
+    json_t *settings; /* of the session, from connection_url */
+    char *database;   /* that connection_url names; or NULL */
+    bool has_failed;
 };
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
-void mysql_disconnect(struct sql_connection *connection);
+void mysql_disconnect(void *handle);
+int mysql_reset(struct sql_connection *connection, struct err *err);
 int mysql_name_login(const struct sql_target *target, struct buf *ret, struct err *err);
 
 /* sql_driver's run(). */

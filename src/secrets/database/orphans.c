@@ -138,7 +138,7 @@ static int run(struct request *req, int (*handle)(struct request *req, const str
     int rc = choose_connection(req, &name);
     if (rc == OK)
         rc = database_config_get(req, name, &config);
-    if (rc == OK && database_open(req, config, &database, &err) != OK)
+    if (rc == OK && database_open(req, name, config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
     if (rc == OK)
         rc = find_patterns(req, database.driver, name, config, patterns);

@@ -2,11 +2,16 @@
 /* postgresql.c — PostgreSQL: statements and users. */
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/secret.h"
 #include "secrets/database/postgresql_private.h"
 
 #define INSUFFICIENT_PRIVILEGE "42501"
+#define SERIALIZATION_FAILURE  "40001"
+#define DEADLOCK_DETECTED      "40P01"
+#define CONFLICT_PAUSE_US_MAX  20000
 
 /* ---- Statements ---- */
 
@@ -43,6 +48,13 @@ static int say_denied(const PGresult *result, const char *why, struct err *err)
     return err_set(err, ERR_DENIED, "%s%s%s", why, detail != NULL ? ": " : "", detail != NULL ? detail : "");
 }
 
+/* Rolled back because of another transaction. A race in the catalogs has no code, but its text is never translated. */
+static bool is_conflict(const char *state, const char *why)
+{
+    return strcmp(state, SERIALIZATION_FAILURE) == 0 || strcmp(state, DEADLOCK_DETECTED) == 0 ||
+           strncmp(why, "tuple concurrently ", strlen("tuple concurrently ")) == 0;
+}
+
 /* The whole message would repeat the statement, and the password in it. */
 static int check_result(const struct sql_connection *connection, const PGresult *result, struct err *err)
 {
@@ -55,6 +67,8 @@ static int check_result(const struct sql_connection *connection, const PGresult 
         return err_set(err, ERR_TIMEOUT, "the connection to the database was lost");
     if (why != NULL && state != NULL && strcmp(state, INSUFFICIENT_PRIVILEGE) == 0)
         return say_denied(result, why, err);
+    if (why != NULL && state != NULL && is_conflict(state, why))
+        return postgresql_say(why, ERR_CONFLICT, err);
     return postgresql_say(why != NULL ? why : "the database gave no reason", ERR_UPSTREAM, err);
 }
 
@@ -66,6 +80,8 @@ static int take_result(struct sql_connection *connection, PGresult **ret_result,
 {
     int64_t until_ms = clock_steady_ms() + SQL_TIMEOUT_S * 1000;
     PGresult *next;
+    bool had_failed = connection->has_failed;
+    connection->has_failed = true;
     *ret_result = NULL;
     do {
         if (!await_result(connection->pg, until_ms))
@@ -76,11 +92,13 @@ static int take_result(struct sql_connection *connection, PGresult **ret_result,
             *ret_result = next;
         }
     } while (next != NULL && !is_copying(next));
-    return check_result(connection, *ret_result, err);
+    int rc = check_result(connection, *ret_result, err);
+    connection->has_failed = had_failed || (rc != OK && rc != ERR_CONFLICT);
+    return rc;
 }
 
 /* Several statements in one call are one transaction. */
-static int run_pg(struct sql_connection *connection, const char *text, struct err *err)
+static int run_once(struct sql_connection *connection, const char *text, struct err *err)
 {
     PGresult *result;
     if (!pq.PQsendQuery(connection->pg, text))
@@ -88,6 +106,43 @@ static int run_pg(struct sql_connection *connection, const char *text, struct er
     int rc = take_result(connection, &result, err);
     pq.PQclear(result);
     return rc;
+}
+
+/* Statements that have committed a part of their work, or left a transaction open, cannot simply be sent again. */
+static bool may_repeat(const struct sql_connection *connection, const char *text)
+{
+    return strcasestr(text, "COMMIT") == NULL && pq.PQtransactionStatus(connection->pg) == PQTRANS_IDLE;
+}
+
+/* This server's own statements take turns (database_lock()), so a conflict is one with some other client. */
+static int run_pg(struct sql_connection *connection, const char *text, struct err *err)
+{
+    int64_t until_ms = clock_steady_ms() + SQL_TIMEOUT_S * INT64_C(1000);
+    int rc;
+    while ((rc = run_once(connection, text, err)) == ERR_CONFLICT) {
+        uint32_t random;
+        if (!may_repeat(connection, text) || clock_steady_ms() >= until_ms)
+            return err->code = ERR_UPSTREAM;
+        random_bytes(&random, sizeof random);
+        usleep(random % CONFLICT_PAUSE_US_MAX);
+    }
+    return rc;
+}
+
+static bool is_reusable_pg(const struct sql_connection *connection)
+{
+    return !connection->has_failed && pq.PQtransactionStatus(connection->pg) == PQTRANS_IDLE;
+}
+
+static int reset_pg(struct sql_connection *connection, struct err *err)
+{
+    int rc = run_once(connection, "DISCARD ALL", err);
+    return rc == OK ? postgresql_set_up(connection, err) : rc;
+}
+
+static void name_catalog_pg(const struct sql_connection *connection, struct buf *ret)
+{
+    buf_printf(ret, "%s:%s/%s", pq.PQhost(connection->pg), pq.PQport(connection->pg), pq.PQdb(connection->pg));
 }
 
 int postgresql_set(struct sql_connection *connection, const char *name, const char *value, struct err *err)
@@ -135,16 +190,27 @@ static int each_user_pg(struct sql_connection *connection, void (*visit)(void *a
     return rc;
 }
 
-static int has_user_pg(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err)
+/* ERR_NOTFOUND, unsaid: there is no such user. */
+static int find_user(struct sql_connection *connection, const char *username, bool *ret_can_log_in, struct err *err)
 {
     PGresult *result;
-    if (!pq.PQsendQueryParams(connection->pg, "SELECT 1 FROM pg_catalog.pg_roles WHERE rolname = $1", 1, NULL,
+    if (!pq.PQsendQueryParams(connection->pg, "SELECT rolcanlogin FROM pg_catalog.pg_roles WHERE rolname = $1", 1, NULL,
                               &username, NULL, NULL, 0))
         return postgresql_say(pq.PQerrorMessage(connection->pg), ERR_UPSTREAM, err);
     int rc = take_result(connection, &result, err);
-    *ret_has = rc == OK && pq.PQntuples(result) > 0;
+    if (rc == OK && pq.PQntuples(result) == 0)
+        rc = ERR_NOTFOUND;
+    *ret_can_log_in = rc == OK && *pq.PQgetvalue(result, 0, 0) == 't';
     pq.PQclear(result);
     return rc;
+}
+
+static int has_user_pg(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err)
+{
+    bool can_log_in;
+    int rc = find_user(connection, username, &can_log_in, err);
+    *ret_has = rc == OK;
+    return rc == ERR_NOTFOUND ? OK : rc;
 }
 
 static int run_for(struct sql_connection *connection, const char *text, const char *username, struct err *err)
@@ -157,26 +223,48 @@ static int run_for(struct sql_connection *connection, const char *text, const ch
     return rc;
 }
 
-/*
- * He is locked out by a statement of its own: the rest fails if he owns something in another database. Who may make
- * roles, and is no superuser, ends a role's sessions and takes its things over only as a member of it.
- */
+/* Who may make roles, and is no superuser, ends a role's sessions and takes its things over only as a member of it. */
+#define END_SESSIONS                                                                                                   \
+    " IF NOT pg_has_role(current_user, '{{name}}', 'USAGE') THEN GRANT \"{{name}}\" TO CURRENT_USER; END IF;"          \
+    " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{{name}}';"
+
+static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
+{
+    return run_for(
+        connection,
+        "DO $coffer$ BEGIN IF EXISTS (SELECT 1 FROM pg_stat_activity WHERE usename = '{{name}}') THEN" END_SESSIONS
+        " END IF; END $coffer$",
+        username, err);
+}
+
+/* Sessions end first, too: one that changes its own password and does not commit would block ALTER ROLE. */
+static int refuse_logins(struct sql_connection *connection, const char *username, struct err *err)
+{
+    bool can_log_in;
+    int rc = find_user(connection, username, &can_log_in, err);
+    if (rc != OK || !can_log_in)
+        return rc;
+    if (end_sessions(connection, username, err) == ERR_TIMEOUT)
+        return ERR_TIMEOUT;
+    return run_for(connection, "ALTER ROLE \"{{name}}\" NOLOGIN", username, err);
+}
+
+static int lock_out_pg(struct sql_connection *connection, const char *username, struct err *err)
+{
+    int rc = refuse_logins(connection, username, err);
+    return rc == OK ? end_sessions(connection, username, err) : rc;
+}
+
+/* Logins are refused by a statement of its own: the rest fails if the user owns something in another database. */
 static int drop_user_pg(struct sql_connection *connection, const char *username, struct err *err)
 {
-    static const char lock_out[] = "ALTER ROLE \"{{name}}\" NOLOGIN";
-    static const char drop[] =
-        "DO $coffer$ BEGIN"
-        " IF NOT pg_has_role(current_user, '{{name}}', 'USAGE') THEN GRANT \"{{name}}\" TO CURRENT_USER; END IF;"
-        " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{{name}}';"
-        " REASSIGN OWNED BY \"{{name}}\" TO CURRENT_USER;"
-        " DROP OWNED BY \"{{name}}\";"
-        " DROP ROLE \"{{name}}\"; END $coffer$";
-    bool is_there;
-    int rc = has_user_pg(connection, username, &is_there, err);
-    if (rc != OK || !is_there)
-        return rc;
-    rc = run_for(connection, lock_out, username, err);
-    return rc == OK ? run_for(connection, drop, username, err) : rc;
+    static const char drop[] = "DO $coffer$ BEGIN" END_SESSIONS " REASSIGN OWNED BY \"{{name}}\" TO CURRENT_USER;"
+                               " DROP OWNED BY \"{{name}}\";"
+                               " DROP ROLE \"{{name}}\"; END $coffer$";
+    int rc = refuse_logins(connection, username, err);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    return run_for(connection, drop, username, err);
 }
 
 const struct sql_driver sql_postgresql = {
@@ -188,10 +276,14 @@ const struct sql_driver sql_postgresql = {
     .renewal = "ALTER ROLE \"{{name}}\" VALID UNTIL '{{expiration}}'",
     .connect = postgresql_connect,
     .close = postgresql_close,
+    .is_reusable = is_reusable_pg,
+    .reset = reset_pg,
+    .name_catalog = name_catalog_pg,
     .name_login = postgresql_name_login,
     .run = run_pg,
     .hash_password = hash_password_pg,
     .each_user = each_user_pg,
     .has_user = has_user_pg,
+    .lock_out = lock_out_pg,
     .drop_user = drop_user_pg,
 };

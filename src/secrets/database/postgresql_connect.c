@@ -140,22 +140,24 @@ static int take_connection(PGconn *pg, struct sql_connection **ret_connection, s
     return OK;
 }
 
-void postgresql_close(struct sql_connection *connection)
+void postgresql_close(void *handle)
 {
+    struct sql_connection *connection = handle;
     pq.PQfinish(connection->pg);
+    json_decref(connection->settings);
     free(connection);
 }
 
 /* Settings come now, since poolers refuse them in the first message. */
 /* The time is less than we wait: so that what it gives up is known to be undone. */
-static int set_up(struct sql_connection *connection, json_t *settings, struct err *err)
+int postgresql_set_up(struct sql_connection *connection, struct err *err)
 {
     char timeout[16];
     const char *name;
     json_t *value;
     snprintf(timeout, sizeof timeout, "%ds", SQL_TIMEOUT_S - 2);
     int rc = postgresql_set(connection, "statement_timeout", timeout, err);
-    json_object_foreach(settings, name, value)
+    json_object_foreach(connection->settings, name, value)
     {
         if (rc == OK)
             rc = postgresql_set(connection, name, json_string_value(value), err);
@@ -184,7 +186,9 @@ static int connect_to(const struct sql_target *target, struct postgresql_place *
     if (rc == OK)
         rc = take_connection(connect_by(options), ret_connection, err);
     json_decref(options);
-    if (rc == OK && (rc = set_up(*ret_connection, place->settings, err)) != OK) {
+    if (rc == OK)
+        (*ret_connection)->settings = json_incref(place->settings);
+    if (rc == OK && (rc = postgresql_set_up(*ret_connection, err)) != OK) {
         postgresql_close(*ret_connection);
         *ret_connection = NULL;
     }

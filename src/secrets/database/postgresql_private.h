@@ -3,6 +3,7 @@
 #ifndef COFFER_SECRETS_DATABASE_POSTGRESQL_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_POSTGRESQL_PRIVATE_H
 
+#include <jansson.h>
 #include <libpq-fe.h>
 
 #include "secrets/database/sql.h"
@@ -12,6 +13,10 @@
     X(PQconndefaults)                                                                                                  \
     X(PQconninfoParse)                                                                                                 \
     X(PQconninfoFree)                                                                                                  \
+    X(PQtransactionStatus)                                                                                             \
+    X(PQhost)                                                                                                          \
+    X(PQport)                                                                                                          \
+    X(PQdb)                                                                                                            \
     X(PQgetvalue)                                                                                                      \
     X(PQstatus)                                                                                                        \
     X(PQerrorMessage)                                                                                                  \
@@ -39,10 +44,14 @@ extern struct postgresql_library {
 
 struct sql_connection {
     PGconn *pg;
+    json_t *settings; /* of the session, from connection_url */
+    bool has_failed;
 };
 
 int postgresql_connect(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
-void postgresql_close(struct sql_connection *connection);
+void postgresql_close(void *handle);
+/* Applies the settings of the session. */
+int postgresql_set_up(struct sql_connection *connection, struct err *err) MUST_CHECK;
 int postgresql_name_login(const struct sql_target *target, struct buf *ret, struct err *err);
 
 /* The first line of it. */

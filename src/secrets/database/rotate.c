@@ -150,7 +150,7 @@ static int rotate_connection(struct request *req, const char *name, const void *
     int rc = database_config_get(req, name, &config);
     if (rc == OK && database_rotation_obstacle(config) != NULL)
         return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", database_rotation_obstacle(config));
-    if (rc == OK && database_open(req, config, &database, &err) != OK)
+    if (rc == OK && database_open(req, name, config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
     if (rc == OK)
         rc = rotate(req, config, &database);

@@ -44,7 +44,16 @@ struct sql_driver {
      * cannot be, or the library is missing; ERR_UPSTREAM.
      */
     int (*connect)(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
-    void (*close)(struct sql_connection *connection);
+    void (*close)(void *connection);
+    /* Whether another caller may have it: nothing has failed on it, and no transaction is open. */
+    bool (*is_reusable)(const struct sql_connection *connection);
+    /* Undoes what statements have set in the session, which also proves that it is alive. After an error, close it. */
+    int (*reset)(struct sql_connection *connection, struct err *err);
+    /*
+     * Appends a name for the catalog in which this connection's grants are stored, if two transactions cannot change it
+     * at once. NULL: the database makes them wait for each other.
+     */
+    void (*name_catalog)(const struct sql_connection *connection, struct buf *ret);
     /* Appends "user@host:port", by which two targets are known to be one login. ERR_INVALID. */
     int (*name_login)(const struct sql_target *target, struct buf *ret, struct err *err);
     /*
@@ -60,6 +69,8 @@ struct sql_driver {
     int (*each_user)(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
                      struct err *err);
     int (*has_user)(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err);
+    /* Refuses its logins and ends its sessions. ERR_NOTFOUND: no such user. NULL: drop_user() is as quick. */
+    int (*lock_out)(struct sql_connection *connection, const char *username, struct err *err);
     /*
      * Takes a user away with all that he may and his open sessions; what he owns goes to who asks. He is locked out
      * first, and that holds whatever becomes of the rest; one who is not there is no error.

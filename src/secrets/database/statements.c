@@ -85,6 +85,31 @@ bool statements_are_blank(const json_t *statements)
     return are_blank;
 }
 
+static bool any_has(const json_t *statements, bool (*has)(const char *statement, const char *what), const char *what)
+{
+    json_t *all = read_all(statements);
+    bool is_found = false;
+    for (size_t i = 0; i < json_array_size(all) && !is_found; i++)
+        is_found = has(json_string_value(json_array_get(all, i)), what);
+    json_decref(all);
+    return is_found;
+}
+
+static bool has_text(const char *statement, const char *text)
+{
+    return strcasestr(statement, text) != NULL;
+}
+
+bool statements_contain(const json_t *statements, const char *text)
+{
+    return any_has(statements, has_text, text);
+}
+
+bool statements_have_expiration(const json_t *statements)
+{
+    return any_has(statements, sql_has_place, "expiration");
+}
+
 /* Without the end of it: several are put together, and an empty one is a mistake for some databases. */
 static void put_statement(struct buf *all, const char *text, const struct sql_place *places, sql_put *put)
 {

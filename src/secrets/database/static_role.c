@@ -62,7 +62,7 @@ static int set_password(struct request *req, const json_t *config, const json_t 
     struct database database = {0};
     struct err err = {0};
     int rc = OK;
-    if (database_open(req, config, &database, &err) != OK)
+    if (database_open(req, json_str(role, "db_name", ""), config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", json_str(role, "db_name", ""), err_text(&err));
     if (rc == OK)
         rc = database_set_password(req, &database, json_list_at(role, "rotation_statements"),

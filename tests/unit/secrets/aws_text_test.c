@@ -108,13 +108,13 @@ static void policies_are_compacted(void **state)
     const char *text = NULL;
     arena_init(&arena);
     assert_int_equal(aws_policy_compact(&arena,
-                                        "{\n  \"Version\": \"2012-10-17\",\t\"A\": [ \"a b\", \"\\\" \\\\\" ] }\r\n",
+                                        "{\n  \"Version\": \"2012-10-17\",\t\"A\": [ \"a b\", \"\\\" \\\\\" ] }\r\n", 0,
                                         &text, &err),
                      OK);
     assert_string_equal(text, "{\"Version\":\"2012-10-17\",\"A\":[\"a b\",\"\\\" \\\\\"]}");
     static const char *const bad[] = {"", "EOF", "{", "[]", "\"text\"", "{} {}", "{\"a\":}"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        assert_int_equal(aws_policy_compact(&arena, bad[i], &text, &err), ERR_INVALID);
+        assert_int_equal(aws_policy_compact(&arena, bad[i], 0, &text, &err), ERR_INVALID);
         assert_non_null(strstr(err_text(&err), "policy_document"));
     }
     arena_close(&arena);

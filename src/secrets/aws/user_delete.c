@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * user_delete.c — removes an IAM user so that nothing is left.
+ *
+ * AWS limits the rate of calls. So what the lease names is deleted without listing it, and the rest is looked for only
+ * if the user cannot be deleted.
+ */
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "secrets/aws/aws_private.h"
+
+#define DRAIN_ROUNDS 20 /* pages of what hangs on a user */
+
+struct hanger {                      /* something that hangs on a user */
+    const char *field;               /* of the role that gives it, or NULL: somebody else did */
+    const char *list, *members, *id; /* how to find it: the action, the list in its answer, what names a member */
+    const char *remove, *param;
+};
+
+static const struct hanger keys = {.list = "ListAccessKeys",
+                                   .members = AWS_KEYS_PATH,
+                                   .id = "AccessKeyId",
+                                   .remove = "DeleteAccessKey",
+                                   .param = "AccessKeyId"};
+
+/* All but keys; those that a role gives come first. */
+static const struct hanger hangers[] = {
+    {"policy_document", "ListUserPolicies", "ListUserPoliciesResult/PolicyNames", NULL, "DeleteUserPolicy",
+     "PolicyName"},
+    {"policy_arns", "ListAttachedUserPolicies", "ListAttachedUserPoliciesResult/AttachedPolicies", "PolicyArn",
+     "DetachUserPolicy", "PolicyArn"},
+    {"iam_groups", "ListGroupsForUser", "ListGroupsForUserResult/Groups", "GroupName", "RemoveUserFromGroup",
+     "GroupName"},
+    {NULL, "ListSigningCertificates", "ListSigningCertificatesResult/Certificates", "CertificateId",
+     "DeleteSigningCertificate", "CertificateId"},
+    {NULL, "ListSSHPublicKeys", "ListSSHPublicKeysResult/SSHPublicKeys", "SSHPublicKeyId", "DeleteSSHPublicKey",
+     "SSHPublicKeyId"},
+    {NULL, "ListServiceSpecificCredentials", "ListServiceSpecificCredentialsResult/ServiceSpecificCredentials",
+     "ServiceSpecificCredentialId", "DeleteServiceSpecificCredential", "ServiceSpecificCredentialId"},
+    {NULL, "ListMFADevices", "ListMFADevicesResult/MFADevices", "SerialNumber", "DeactivateMFADevice", "SerialNumber"},
+};
+#define N_HANGERS (sizeof hangers / sizeof hangers[0])
+
+json_t *aws_user_given(const struct aws_user_order *order)
+{
+    json_t *policies = json_array();
+    if (*order->policy_document != '\0')
+        json_array_append_new(policies, json_string(order->policy_name));
+    if (order->expires_in_aws)
+        json_array_append_new(policies, json_string(AWS_EXPIRY_POLICY_NAME));
+    return json_pack("{s:o, s:O*, s:O*}", "policy_document", policies, "policy_arns", order->policy_arns, "iam_groups",
+                     order->groups);
+}
+
+/* That it is gone already is no failure. */
+static int remove_member(struct aws_client *client, const char *user, const struct hanger *hanger, const char *id,
+                         struct err *err)
+{
+    int rc = aws_call_user(client, hanger->remove, user, hanger->param, id, NULL, err);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int remove_members(struct aws_client *client, const char *user, const struct hanger *hanger,
+                          const struct aws_xml *xml, struct err *err)
+{
+    const char *id;
+    int rc = OK;
+    for (size_t i = 0; rc == OK && (id = aws_xml_member(xml, hanger->members, i, hanger->id)) != NULL; i++)
+        rc = remove_member(client, user, hanger, id, err);
+    return rc;
+}
+
+static bool is_truncated(const struct aws_xml *xml, const struct hanger *hanger)
+{
+    char path[128] = "";
+    size_t len = strcspn(hanger->members, "/");
+    memcpy(path, hanger->members, len);
+    strcpy(path + len, "/IsTruncated");
+    return strcmp(aws_xml_text(xml, path), "true") == 0;
+}
+
+/* Removes all of one kind. ERR_NOTFOUND: there is no such user. */
+static int drain(struct aws_client *client, const char *user, const struct hanger *hanger, struct err *err)
+{
+    bool more = true;
+    int rc = OK;
+    for (int round = 0; rc == OK && more && round < DRAIN_ROUNDS; round++) {
+        struct aws_answer answer;
+        rc = aws_call_user(client, hanger->list, user, NULL, NULL, &answer, err);
+        if (rc == OK) {
+            rc = remove_members(client, user, hanger, answer.xml, err);
+            more = is_truncated(answer.xml, hanger); /* the next page moves up as this one is removed */
+        }
+        aws_answer_close(&answer);
+    }
+    return rc;
+}
+
+int aws_user_delete_keys(struct aws_client *client, const char *user, const char *key_id, struct err *err)
+{
+    int rc = key_id != NULL ? aws_call_user(client, keys.remove, user, keys.param, key_id, NULL, err) : ERR_NOTFOUND;
+    if (rc == ERR_NOTFOUND) /* its holder may have replaced it */
+        rc = drain(client, user, &keys, err);
+    return rc;
+}
+
+static int remove_named(struct aws_client *client, const char *user, const struct hanger *hanger, const json_t *ids,
+                        struct err *err)
+{
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+        rc = remove_member(client, user, hanger, json_string_value(json_array_get(ids, i)), err);
+    return rc;
+}
+
+/* What a role gives. See aws_user_clean_up() for the forms of `given`. */
+static int remove_given(struct aws_client *client, const char *user, const json_t *given, struct err *err)
+{
+    int rc = OK;
+    for (size_t i = 0; rc == OK && hangers[i].field != NULL; i++) {
+        if (json_is_object(given))
+            rc = remove_named(client, user, &hangers[i], json_list_at(given, hangers[i].field), err);
+        else if (given == NULL || json_list_has(given, hangers[i].field))
+            rc = drain(client, user, &hangers[i], err);
+    }
+    return rc;
+}
+
+/* ret_refused: the first thing that AWS did not let us do, as for want of a right. Other failures end it. */
+static int remove_foreign(struct aws_client *client, const char *user, struct err *ret_refused, struct err *err)
+{
+    int rc = aws_call_user(client, "DeleteLoginProfile", user, NULL, NULL, NULL, err);
+    for (size_t i = 0; i <= N_HANGERS; i++) {
+        if (rc == ERR_INVALID && ret_refused->code == OK)
+            *ret_refused = *err;
+        else if (rc != OK && rc != ERR_NOTFOUND && rc != ERR_INVALID)
+            return rc;
+        rc = i < N_HANGERS && hangers[i].field == NULL ? drain(client, user, &hangers[i], err) : OK;
+    }
+    return OK;
+}
+
+/* ret_has_more: something hangs on it still. */
+static int delete_bare(struct aws_client *client, const char *user, bool *ret_has_more, struct err *err)
+{
+    struct aws_answer answer;
+    int rc = aws_call_user(client, "DeleteUser", user, NULL, NULL, &answer, err);
+    *ret_has_more = rc == ERR_INVALID && aws_answer_is(&answer, "DeleteConflict");
+    aws_answer_close(&answer);
+    return rc;
+}
+
+/* Somebody may have given it more since. If it cannot be deleted still, what was refused says why. */
+static int delete_user(struct aws_client *client, const char *user, struct err *err)
+{
+    struct err refused = {0};
+    bool has_more;
+    int rc = delete_bare(client, user, &has_more, err);
+    if (has_more && (rc = drain(client, user, &keys, err)) == OK && (rc = remove_given(client, user, NULL, err)) == OK)
+        rc = delete_bare(client, user, &has_more, err);
+    if (has_more && rc == ERR_INVALID && (rc = remove_foreign(client, user, &refused, err)) == OK)
+        rc = delete_bare(client, user, &has_more, err);
+    if (!has_more || rc == OK || refused.code == OK)
+        return rc;
+    *err = refused;
+    return refused.code;
+}
+
+int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, struct err *err)
+{
+    int rc = remove_given(client, name, given, err);
+    if (rc == OK)
+        rc = delete_user(client, name, err);
+    if (rc == OK)
+        (void)failpoint("revoke.after_delete_user");
+    return rc;
+}
+
+int aws_user_delete(struct aws_client *client, const char *name, const json_t *given, struct err *err)
+{
+    int rc = aws_user_delete_keys(client, name, NULL, err);
+    return rc == OK ? aws_user_clean_up(client, name, given, err) : rc;
+}
