@@ -190,11 +190,15 @@ static int open_disk(struct cluster *cluster, struct err *err)
     struct journal_vote vote;
     int rc = file_make_dir(cluster->raft_dir, 0700, err);
     if (rc == OK)
-        rc = journal_open(cluster->raft_dir, &cluster->journal, err);
+        rc =
+            journal_open_behind(cluster->raft_dir, store_durable_index(cluster->options.store), &cluster->journal, err);
+    if (rc == OK && journal_damage(cluster->journal) != NULL)
+        log_warn("raft", "%s. Nothing is lost, since the state holds what was there; check the disk",
+                 journal_damage(cluster->journal));
     if (rc == OK)
         rc = cluster_replay(cluster->raft_dir, cluster->journal, cluster->options.store, err);
     if (rc != OK)
-        return rc;
+        return cluster_advise_repair(rc, err);
     journal_get_vote(cluster->journal, &vote);
     cluster->id = vote.id;
     return OK;
@@ -231,6 +235,8 @@ static int open_all(struct cluster *cluster, struct err *err)
     if (rc == OK)
         rc = cluster_recover(cluster, err);
     if (rc == OK)
+        rc = cluster_check_identity(cluster, err);
+    if (rc == OK)
         rc = worker_start(&cluster->writer, cluster, cluster_write_tasks);
     if (rc == OK)
         rc = worker_start(&cluster->applier, cluster, cluster_apply_tasks);
@@ -239,7 +245,7 @@ static int open_all(struct cluster *cluster, struct err *err)
     if (rc == OK)
         rc = worker_start(&cluster->mover, cluster, cluster_move_watch);
     if (rc == OK)
-        rc = cluster_start_driver(cluster, err);
+        rc = cluster_advise_repair(cluster_start_driver(cluster, err), err);
     if (rc == OK)
         task_queue_put(&cluster->watcher.queue, &cluster->watch, NULL);
     if (rc == OK)

@@ -272,9 +272,22 @@ bool cluster_move_is_behind(struct cluster *cluster);
 /* on the applier's thread: waits then. */
 void cluster_move_hold_back(struct cluster *cluster);
 
+/* ---- cluster_files.c ---- */
+/* Adds to an error of the log what the operator can do about it. Returns rc. */
+int cluster_advise_repair(int rc, struct err *err);
+/* ERR_CORRUPT when this node is a member, and lacks a key or a certificate that it needs. */
+int cluster_check_identity(struct cluster *cluster, struct err *err) MUST_CHECK;
+
 /* ---- cluster_replay.c ---- */
 /* Before anybody reads the state. ERR_CORRUPT when the log lacks what was applied. */
 int cluster_replay(const char *raft_dir, struct journal *journal, struct store *store, struct err *err) MUST_CHECK;
+/* Applies the log up to this entry. */
+int cluster_replay_to(struct journal *journal, struct store *store, uint64_t last, struct err *err) MUST_CHECK;
+/* The last entry that is noted as applied; 0 when that is not known. */
+uint64_t cluster_noted_index(const char *raft_dir);
+/* ERR_CORRUPT when the log ends before that entry, and the state, which is at `position`, does not hold it either. */
+int cluster_check_note(const char *raft_dir, struct journal *journal, uint64_t position, struct err *err) MUST_CHECK;
+int cluster_remove_note(const char *raft_dir, struct err *err) MUST_CHECK;
 /* On the applier's thread. */
 void cluster_note_applied(struct cluster *cluster, const struct store_position *position);
 void cluster_note_close(struct cluster_note *note);

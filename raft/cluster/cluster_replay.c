@@ -6,12 +6,14 @@
  * index u64 ‖ term u64 ‖ checksum u64, written over in place and never flushed. After a crash of the system it may be
  * old; then this node hears the rest from the leader.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "raft/cluster/cluster_private.h"
 #include "storage/barrier/crypto.h"
 
@@ -73,29 +75,43 @@ static bool read_note(const char *raft_dir, uint64_t *ret_index, uint64_t *ret_t
     return is_whole;
 }
 
+uint64_t cluster_noted_index(const char *raft_dir)
+{
+    uint64_t index, term;
+    return read_note(raft_dir, &index, &term) ? index : 0;
+}
+
+int cluster_remove_note(const char *raft_dir, struct err *err)
+{
+    char path[PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/applied", raft_dir);
+    if (unlink(path) != 0 && errno != ENOENT)
+        return err_set(err, ERR_IO, "%s cannot be deleted: %m", path);
+    return file_sync_dir(raft_dir, err);
+}
+
+/* Such a log has perhaps lost what was acknowledged: whether to go on is not for this node to decide. */
+int cluster_check_note(const char *raft_dir, struct journal *journal, uint64_t position, struct err *err)
+{
+    uint64_t first, next, index = cluster_noted_index(raft_dir);
+    journal_bounds(journal, &first, &next);
+    if (index <= position || index < next)
+        return OK;
+    return err_set(err, ERR_CORRUPT,
+                   "the log in %s ends at entry %llu, but entry %llu had been applied: the disk has lost data that "
+                   "it had confirmed, or these files were copied from a running node",
+                   raft_dir, (unsigned long long)next - 1, (unsigned long long)index);
+}
+
 /* ---- Applying ---- */
 
-/*
- * Up to where the log was applied, as far as that is known and new. A log that ends before has lost what its disk had
- * confirmed, and so perhaps what was acknowledged: that is not for this node to decide.
- */
-static int find_last(const char *raft_dir, struct journal *journal, uint64_t position, uint64_t *ret_last,
-                     struct err *err)
+/* Up to where the log was applied; 0 when that is not known. */
+static uint64_t find_last(const char *raft_dir, struct journal *journal)
 {
     struct entry_head head;
-    uint64_t index, term, first, next;
-    if (!read_note(raft_dir, &index, &term) || index <= position)
-        return OK;
-    journal_bounds(journal, &first, &next);
-    if (index >= next)
-        return err_set(err, ERR_CORRUPT,
-                       "the log in %s ends at entry %llu, but entry %llu had been applied: the disk has lost data that "
-                       "it had confirmed. Empty the data directory, and let this node join its cluster again; or "
-                       "delete %s/applied to continue without the lost data",
-                       raft_dir, (unsigned long long)next - 1, (unsigned long long)index, raft_dir);
-    if (journal_read_head(journal, index, &head) && head.term == term)
-        *ret_last = index;
-    return OK;
+    uint64_t index, term;
+    return read_note(raft_dir, &index, &term) && journal_read_head(journal, index, &head) && head.term == term ? index
+                                                                                                               : 0;
 }
 
 /* At most CHUNK entries from this index on. */
@@ -120,17 +136,23 @@ static int apply_chunk(struct journal *journal, struct store *store, uint64_t fi
     return rc;
 }
 
-int cluster_replay(const char *raft_dir, struct journal *journal, struct store *store, struct err *err)
+int cluster_replay_to(struct journal *journal, struct store *store, uint64_t last, struct err *err)
 {
     struct store_position position;
-    uint64_t last = store_needed_index(store), noted = 0;
+    int rc = OK;
     store_position(store, &position, NULL);
-    int rc = find_last(raft_dir, journal, position.index, &noted, err);
-    if (noted > last)
-        last = noted;
     while (rc == OK && position.index < last) {
         rc = apply_chunk(journal, store, position.index + 1, last, err);
         store_position(store, &position, NULL);
     }
     return rc;
+}
+
+int cluster_replay(const char *raft_dir, struct journal *journal, struct store *store, struct err *err)
+{
+    struct store_position position;
+    uint64_t needed = store_needed_index(store), noted = find_last(raft_dir, journal);
+    store_position(store, &position, NULL);
+    int rc = cluster_check_note(raft_dir, journal, position.index, err);
+    return rc == OK ? cluster_replay_to(journal, store, noted > needed ? noted : needed, err) : rc;
 }

@@ -332,11 +332,26 @@ int identity_accept(const char *dir, const char *node_id, const char *certificat
     return rc;
 }
 
-bool identity_exists(const char *dir)
+int identity_check_files(const char *dir, struct err *err)
 {
     struct identity_files files;
-    return identity_files_of(dir, &files, NULL) == OK && file_exists(files.key) && file_exists(files.certificate) &&
-           file_exists(files.ca);
+    const char *const needed[] = {files.key, files.certificate, files.ca};
+    int rc = identity_files_of(dir, &files, err);
+    for (size_t i = 0; rc == OK && i < sizeof needed / sizeof needed[0]; i++)
+        if (!file_exists(needed[i]))
+            rc = err_set(err, ERR_NOTFOUND, "%s is missing", needed[i]);
+    return rc;
+}
+
+bool identity_exists(const char *dir)
+{
+    return identity_check_files(dir, NULL) == OK;
+}
+
+bool identity_lacks_key(const char *dir)
+{
+    struct identity_files files;
+    return identity_files_of(dir, &files, NULL) == OK && file_exists(files.certificate) && !file_exists(files.key);
 }
 
 /* ---- TLS ---- */

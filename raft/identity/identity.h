@@ -30,6 +30,10 @@ int identity_sign(const char *ca, const char *csr, const char *node_id, struct b
 int identity_accept(const char *dir, const char *node_id, const char *certificate, const char *ca, const char *trusted,
                     struct err *err) MUST_CHECK;
 bool identity_exists(const char *dir);
+/* ERR_NOTFOUND, naming the file that is missing. */
+int identity_check_files(const char *dir, struct err *err) MUST_CHECK;
+/* Whether there is a certificate without its key. A new key would not fit it. */
+bool identity_lacks_key(const char *dir);
 /*
  * Has the authority (as for identity_sign()) sign the present key again, and trusts it alone, if another one has signed
  * the present certificate, or if that ends a year earlier than a new one would. Not from two threads at once.

@@ -263,7 +263,7 @@ int journal_write(struct journal *journal, const struct journal_op *ops, size_t 
 static bool read_head(struct journal *journal, uint64_t index, unsigned char ret_head[RECORD_HEAD],
                       struct record *ret_record)
 {
-    if (index < journal->first || index >= journal->next)
+    if (index < journal->first || index >= journal->next || journal->places == NULL)
         return false;
     uint64_t at = *place_of(journal, index);
     return segments_read(&journal->segments, at, ret_head, RECORD_HEAD) && record_decode(ret_head, at, ret_record) &&
@@ -308,9 +308,9 @@ void journal_tend(struct journal *journal, bool has_room)
 /* ---- Opening ---- */
 
 /* An empty log. What may be there is of an attempt that was cut short. */
-static int make_log(struct journal *journal, struct err *err)
+static int make_log(struct journal *journal, uint64_t first, struct err *err)
 {
-    const struct journal_op reset = {.kind = JOURNAL_RESET, .first = 1};
+    const struct journal_op reset = {.kind = JOURNAL_RESET, .first = first};
     int rc = segments_remove(&journal->segments, err);
     journal->segments.id = journal->vote.id;
     while (journal->segments.id == 0)
@@ -320,55 +320,139 @@ static int make_log(struct journal *journal, struct err *err)
     return rc == OK ? journal_write(journal, &reset, 1, err) : rc;
 }
 
-static int open_log(struct journal *journal, struct err *err)
+/* ERR_NOTFOUND: there never was an entry. */
+static int read_log(struct journal *journal, uint64_t in_state, struct err *err)
+{
+    struct segments *segments = &journal->segments;
+    int rc = segments_open(segments, journal->vote.id, err);
+    bool lacks_file = segments->damage.code != OK;
+    struct err damaged_file = segments->damage;
+    if (rc == OK)
+        rc = journal_scan(journal, in_state, err);
+    if (lacks_file && (rc == ERR_NOTFOUND || rc == ERR_CORRUPT))
+        return err_set(err, ERR_CORRUPT, "%s", err_text(&damaged_file));
+    if (rc == ERR_NOTFOUND && journal->vote.id != 0)
+        return err_set(err, ERR_CORRUPT, "%s: the log is missing, but there is a vote", segments->dir);
+    return rc;
+}
+
+static int check_has_vote(const struct journal *journal, const char *dir, struct err *err)
+{
+    if (journal->vote.id == 0 && journal->next > 1)
+        return err_set(err, ERR_CORRUPT, "%s/vote is missing, but there is a log", dir);
+    return OK;
+}
+
+static int open_log(struct journal *journal, uint64_t in_state, struct err *err)
 {
     if (journal_has_lmdb(journal)) {
-        int rc = make_log(journal, err);
+        int rc = make_log(journal, 1, err);
         return rc == OK ? journal_take_lmdb(journal, err) : rc;
     }
-    int rc = segments_open(&journal->segments, journal->vote.id, err);
-    if (rc == OK)
-        rc = journal_scan(journal, err);
-    if (rc == OK)
-        mark_end(journal);
-    if (rc != ERR_NOTFOUND)
+    int rc = read_log(journal, in_state, err);
+    if (rc == ERR_NOTFOUND)
+        return make_log(journal, 1, err);
+    if (rc != OK)
         return rc;
-    if (journal->vote.id == 0) /* then there never was an entry */
-        return make_log(journal, err);
-    return err_set(err, ERR_CORRUPT, "%s: the log is missing, but there is a vote", journal->segments.dir);
+    mark_end(journal);
+    return segments_remove_damaged(&journal->segments, err);
 }
 
-static int open_all(struct journal *journal, const char *dir, struct err *err)
+static struct journal *journal_new(const char *dir)
 {
     char log_dir[PATH_MAX - 32];
-    snprintf(log_dir, sizeof log_dir, "%.*s/log", PATH_MAX - 64, dir);
-    segments_init(&journal->segments, log_dir);
-    int rc = file_make_dir(log_dir, 0700, err);
-    file_write_in_place(dir);
-    file_write_in_place(log_dir);
-    if (rc == OK)
-        rc = journal_read_vote(journal, dir, err);
-    if (rc == OK)
-        rc = open_log(journal, err);
-    if (rc == OK)
-        rc = file_sync_dir(dir, err);
-    return rc == OK ? journal_open_vote(journal, dir, err) : rc;
-}
-
-int journal_open(const char *dir, struct journal **ret_journal, struct err *err)
-{
     struct journal *journal = must_have(calloc(1, sizeof *journal));
-    struct err why = {0};
     journal->vote_fd = -1;
     journal->write_sums = checksum_new();
     journal->read_sums = checksum_new();
-    int rc = open_all(journal, dir, &why);
+    journal->first = journal->next = 1;
+    snprintf(log_dir, sizeof log_dir, "%.*s/log", PATH_MAX - 64, dir);
+    segments_init(&journal->segments, log_dir);
+    return journal;
+}
+
+static int make_dirs(const struct journal *journal, const char *dir, struct err *err)
+{
+    int rc = file_make_dir(journal->segments.dir, 0700, err);
+    file_write_in_place(dir);
+    file_write_in_place(journal->segments.dir);
+    return rc;
+}
+
+static int open_all(struct journal *journal, const char *dir, uint64_t in_state, struct err *err)
+{
+    int rc = make_dirs(journal, dir, err);
+    if (rc == OK)
+        rc = journal_read_vote(journal, dir, err);
+    if (rc == OK)
+        rc = open_log(journal, in_state, err);
+    if (rc == OK)
+        rc = file_sync_dir(dir, err);
+    if (rc == OK)
+        rc = check_has_vote(journal, dir, err);
+    return rc == OK ? journal_open_vote(journal, dir, err) : rc;
+}
+
+int journal_open_behind(const char *dir, uint64_t in_state, struct journal **ret_journal, struct err *err)
+{
+    struct journal *journal = journal_new(dir);
+    struct err why = {0};
+    int rc = open_all(journal, dir, in_state, &why);
     if (rc != OK) {
         journal_close(journal);
         return err_set(err, rc, "%s", err_text(&why));
     }
     *ret_journal = journal;
     return OK;
+}
+
+int journal_open(const char *dir, struct journal **ret_journal, struct err *err)
+{
+    return journal_open_behind(dir, 0, ret_journal, err);
+}
+
+const char *journal_damage(const struct journal *journal)
+{
+    return journal->segments.damage.code != OK ? err_text(&journal->segments.damage) : NULL;
+}
+
+/* ---- Without a running node ---- */
+
+static int inspect_log(struct journal *journal, uint64_t in_state, struct err *err)
+{
+    if (journal_has_lmdb(journal))
+        return journal_inspect_lmdb(journal, err);
+    int rc = file_exists(journal->segments.dir) ? read_log(journal, in_state, err) : ERR_NOTFOUND;
+    if (rc == ERR_NOTFOUND && journal->vote.id != 0)
+        return err_set(err, ERR_CORRUPT, "%s is missing, but there is a vote", journal->segments.dir);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int journal_inspect(const char *dir, uint64_t in_state, struct journal **ret_journal, struct err *err)
+{
+    struct journal *journal = *ret_journal = journal_new(dir);
+    journal->segments.is_read_only = true;
+    struct err of_log = {0};
+    int rc = journal_read_vote(journal, dir, err);
+    int log_rc = inspect_log(journal, in_state, &of_log);
+    if (rc == OK && log_rc != OK)
+        return err_set(err, log_rc, "%s", err_text(&of_log));
+    return rc == OK ? check_has_vote(journal, dir, err) : rc;
+}
+
+int journal_replace(const char *dir, const struct journal_vote *vote, uint64_t first, struct err *err)
+{
+    struct journal *journal = journal_new(dir);
+    journal->vote = *vote;
+    int rc = make_dirs(journal, dir, err);
+    if (rc == OK)
+        rc = journal_make_vote(dir, vote, err);
+    if (rc == OK)
+        rc = journal_remove_lmdb(journal, err);
+    if (rc == OK)
+        rc = make_log(journal, first, err);
+    journal_close(journal);
+    return rc;
 }
 
 void journal_close(struct journal *journal)

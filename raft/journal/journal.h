@@ -45,6 +45,17 @@ struct journal_vote {
 /* Opens or makes it, and reads all of it; one that a program of the first form left is taken over. Errors: ERR_CORRUPT,
  * naming the file; ERR_NOSPACE; ERR_IO. */
 int journal_open(const char *dir, struct journal **ret_journal, struct err *err) MUST_CHECK;
+/* The same for a state that durably holds the entries up to `in_state`: damage to those is passed over. */
+int journal_open_behind(const char *dir, uint64_t in_state, struct journal **ret_journal, struct err *err) MUST_CHECK;
+/*
+ * Returns what journal_open_behind() would, but changes nothing. ret_journal is always set, for reading only: it has
+ * the entries before the first damage that matters (none of a log of the first form), and the vote if that is whole.
+ */
+int journal_inspect(const char *dir, uint64_t in_state, struct journal **ret_journal, struct err *err) MUST_CHECK;
+/* The damage that was passed over, as a sentence that names the file; NULL if there was none. */
+const char *journal_damage(const struct journal *journal);
+/* Replaces whatever is there by this vote and an empty log, whose next entry will be `first`. */
+int journal_replace(const char *dir, const struct journal_vote *vote, uint64_t first, struct err *err) MUST_CHECK;
 void journal_close(struct journal *journal);
 /*
  * Before it is closed, when nothing else uses it any more: leaves the log as programs of the first form read it. After

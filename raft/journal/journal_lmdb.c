@@ -32,7 +32,8 @@ bool journal_has_lmdb(const struct journal *journal)
 {
     char path[PATH_MAX];
     path_in(journal, FRESH, path);
-    (void)file_remove_tree(path, NULL); /* of a journal_give_back() that was cut short */
+    if (!journal->segments.is_read_only)
+        (void)file_remove_tree(path, NULL); /* of a journal_give_back() that was cut short */
     path_in(journal, "data.mdb", path);
     return file_exists(path);
 }
@@ -43,6 +44,33 @@ uint64_t journal_lmdb_sum(EVP_MAC_CTX *sums, uint64_t previous, uint64_t index, 
     uint64_t numbers[] = {htobe64(previous), htobe64(index), htobe64(term), htobe64(type)};
     const struct aead_part parts[] = {{numbers, sizeof numbers}, {data, len}};
     return checksum_compute(sums, parts, 2);
+}
+
+static int skip_entry(void *arg, uint64_t first, struct entry *entry, struct err *err)
+{
+    (void)arg, (void)first, (void)err;
+    entry_unref(entry);
+    return OK;
+}
+
+int journal_inspect_lmdb(struct journal *journal, struct err *err)
+{
+    char path[PATH_MAX];
+    struct journal_lmdb_head head;
+    path_in(journal, "data.mdb", path);
+    int rc = journal_lmdb_check(path, skip_entry, NULL, &head, err);
+    if (rc == OK && head.first > 0) {
+        journal->first = head.first;
+        journal->next = head.next;
+    }
+    return rc;
+}
+
+int journal_remove_lmdb(const struct journal *journal, struct err *err)
+{
+    char path[PATH_MAX];
+    path_in(journal, "data.mdb", path);
+    return unlink(path) == 0 || errno == ENOENT ? OK : err_set(err, ERR_IO, "%s cannot be deleted: %m", path);
 }
 
 /* ---- Taking it over ---- */
@@ -93,10 +121,10 @@ int journal_take_lmdb(struct journal *journal, struct err *err)
         rc = write_taken(&taking, err);
     while (taking.n > 0)
         entry_unref(taking.entries[--taking.n]);
+    if (rc == OK)
+        rc = journal_remove_lmdb(journal, err);
     if (rc != OK)
         return rc;
-    if (unlink(path) != 0)
-        return err_set(err, ERR_IO, "%s cannot be deleted: %m", path);
     log_info("raft", "%s was converted: the log now has its own file format", path);
     return file_sync_dir(journal->segments.dir, err);
 }

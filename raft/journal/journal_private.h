@@ -32,18 +32,26 @@ struct journal {
 void journal_note(struct journal *journal, const struct record *records, size_t n);
 
 /* ---- journal_scan.c ---- */
-/* Reads the files: what they hold, and whether that is all. ERR_NOTFOUND: nothing at all; ERR_CORRUPT; ERR_IO. */
-int journal_scan(struct journal *journal, struct err *err) MUST_CHECK;
+/*
+ * Reads the files: what they hold, and whether that is all. Entries up to `in_state` may be missing. ERR_NOTFOUND:
+ * nothing at all; ERR_CORRUPT; ERR_IO.
+ */
+int journal_scan(struct journal *journal, uint64_t in_state, struct err *err) MUST_CHECK;
 
 /* ---- journal_lmdb.c ---- */
 /* Whether the log is as programs of the first form have it. */
 bool journal_has_lmdb(const struct journal *journal);
+/* Checks it, and changes nothing. The journal gets its bounds, but no entries. */
+int journal_inspect_lmdb(struct journal *journal, struct err *err) MUST_CHECK;
+/* Deletes it, if it is there. */
+int journal_remove_lmdb(const struct journal *journal, struct err *err) MUST_CHECK;
 /* Takes it over into the journal, which is empty, and deletes it. */
 int journal_take_lmdb(struct journal *journal, struct err *err) MUST_CHECK;
 
 /* ---- journal_vote.c ---- */
 /* vote.id stays 0 when there is none. */
 int journal_read_vote(struct journal *journal, const char *dir, struct err *err) MUST_CHECK;
+int journal_make_vote(const char *dir, const struct journal_vote *vote, struct err *err) MUST_CHECK;
 /* Makes it if need be, with the log's id. */
 int journal_open_vote(struct journal *journal, const char *dir, struct err *err) MUST_CHECK;
 

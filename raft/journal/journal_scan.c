@@ -8,6 +8,8 @@
  * any says so of a place behind the hole, the hole is damage. For the last write of all RECORD_END says it, which is
  * written after the flush, and is itself flushed with the next write or by the system within half a minute. Only while
  * that is pending, damage to the last write would pass for a write that a power failure cut short.
+ *
+ * Damage is harmless if the state holds all entries before it: the log then begins behind it, as if it were trimmed.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +21,7 @@
 
 struct scan {
     struct journal *journal;
+    uint64_t in_state;     /* the last entry that the state holds */
     unsigned char *window; /* what was read last */
     size_t len, cap;
     uint64_t start;
@@ -86,12 +89,16 @@ static void keep(struct scan *scan, const struct record *record)
     scan->records[scan->n++] = *record;
 }
 
-/* From record to record, as long as each follows the one before. */
-static void follow(struct scan *scan, uint64_t at, uint64_t previous)
+/* The log begins with this record, and goes on as long as each follows the one before. */
+static void follow(struct scan *scan, const struct record *first)
 {
     struct journal *journal = scan->journal;
     struct record record;
+    uint64_t at = first->position, previous = first->previous;
+    journal->first = journal->next = first->index;
+    journal->last = *first;
     journal->position = at;
+    scan->n = 0;
     while (read_record(scan, at, &record) && record.previous == previous && record.type != RECORD_END) {
         keep(scan, &record);
         at += record_size(&record);
@@ -102,6 +109,24 @@ static void follow(struct scan *scan, uint64_t at, uint64_t previous)
         journal->position = at;
         scan->n = 0;
     }
+}
+
+/* Goes on behind each hole that is damage. At one that the state cannot make up for, the log stays what lies before. */
+static int pass_damage(struct scan *scan, struct err *err)
+{
+    struct journal *journal = scan->journal;
+    char path[PATH_MAX];
+    struct record behind;
+    while (find_record(scan, journal->position + 8, journal->position + 8, &behind)) {
+        bool is_needed = behind.index - 1 > scan->in_state;
+        segments_path(&journal->segments, journal->position, path);
+        err_set(is_needed ? err : &journal->segments.damage, ERR_CORRUPT, "%s is damaged behind entry %llu", path,
+                (unsigned long long)journal->next - 1);
+        if (is_needed)
+            return ERR_CORRUPT;
+        follow(scan, &behind);
+    }
+    return OK;
 }
 
 /*
@@ -133,26 +158,24 @@ static int scan_all(struct scan *scan, struct err *err)
     segments_path(&journal->segments, start, path);
     if (!find_record(scan, start, 0, &record))
         return err_set(err, scan->is_unreadable ? ERR_IO : ERR_NOTFOUND, "%s holds no record of a log", path);
-    journal->first = journal->next = record.index;
-    journal->last = record;
-    follow(scan, record.position, record.previous);
-    if (find_record(scan, journal->position + 8, journal->position + 8, &record)) {
-        segments_path(&journal->segments, journal->position, path);
-        return err_set(err, ERR_CORRUPT, "%s is damaged behind entry %llu", path,
-                       (unsigned long long)journal->next - 1);
-    }
+    follow(scan, &record);
+    int rc = pass_damage(scan, err);
+    if (rc != OK)
+        return rc;
     if (scan->is_unreadable)
         return err_set(err, ERR_IO, "%s: the log cannot be read", journal->segments.dir);
-    if (journal->last.first < journal->first)
+    if (journal->last.first < journal->first && journal->first - 1 > scan->in_state)
         return err_set(err, ERR_CORRUPT,
                        "%s is damaged, or the file before it is missing: the log begins at entry %llu, not at %llu",
                        path, (unsigned long long)journal->first, (unsigned long long)journal->last.first);
-    return write_again(scan, err);
+    if (journal->last.first < journal->first && journal->segments.damage.code == OK)
+        err_set(&journal->segments.damage, ERR_CORRUPT, "%s is damaged, or the file before it is missing", path);
+    return journal->segments.is_read_only ? OK : write_again(scan, err);
 }
 
-int journal_scan(struct journal *journal, struct err *err)
+int journal_scan(struct journal *journal, uint64_t in_state, struct err *err)
 {
-    struct scan scan = {.journal = journal};
+    struct scan scan = {.journal = journal, .in_state = in_state};
     int rc = scan_all(&scan, err);
     free(scan.window);
     free(scan.records);

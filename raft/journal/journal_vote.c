@@ -50,15 +50,13 @@ static int decode(const unsigned char *data, size_t len, const char *path, struc
     return err_set(err, ERR_CORRUPT, "%s is damaged", path);
 }
 
-static int make(const char *path, uint64_t id, struct journal_vote *ret, struct err *err)
+int journal_make_vote(const char *dir, const struct journal_vote *vote, struct err *err)
 {
+    char path[PATH_MAX + 8];
     unsigned char sector[SECTOR];
-    struct journal_vote vote = {.id = id};
-    encode(&vote, sector);
-    int rc = file_replace(path, sector, sizeof sector, 0600, err);
-    if (rc == OK)
-        *ret = vote;
-    return rc;
+    snprintf(path, sizeof path, "%s/vote", dir);
+    encode(vote, sector);
+    return file_replace(path, sector, sizeof sector, 0600, err);
 }
 
 /* One that was made before the directory had its files written in place. Another time will do, too. */
@@ -76,7 +74,7 @@ int journal_read_vote(struct journal *journal, const char *dir, struct err *err)
     int rc = file_read(path, SECTOR, &content, err);
     if (rc == OK) {
         rc = decode(content.data, content.len, path, &journal->vote, err);
-        if (rc == OK)
+        if (rc == OK && !journal->segments.is_read_only)
             make_anew(path, &content);
     } else if (rc == ERR_NOTFOUND) {
         rc = OK;
@@ -92,14 +90,22 @@ int journal_open_vote(struct journal *journal, const char *dir, struct err *err)
     char path[PATH_MAX + 8];
     int rc = OK;
     snprintf(path, sizeof path, "%s/vote", dir);
-    if (journal->vote.id == 0 && journal->next > 1)
-        return err_set(err, ERR_CORRUPT, "%s is missing, but there is a log", path);
-    if (journal->vote.id == 0)
-        rc = make(path, journal->segments.id, &journal->vote, err);
+    bool is_new = journal->vote.id == 0;
+    journal->vote.id = journal->segments.id;
+    if (is_new)
+        rc = journal_make_vote(dir, &journal->vote, err);
     if (rc != OK)
         return rc;
     journal->vote_fd = open(path, O_WRONLY | O_CLOEXEC);
-    return journal->vote_fd >= 0 ? OK : err_set(err, ERR_IO, "%s cannot be opened: %m", path);
+    if (journal->vote_fd < 0)
+        return err_set(err, ERR_IO, "%s cannot be opened: %m", path);
+    /*
+     * After a failed flush it was read from the page cache, and the kernel will not try to write it again. A full disk
+     * must not keep the node from starting, though: btrfs needs room even for this write.
+     */
+    if (!is_new && journal_set_vote(journal, journal->vote.term, journal->vote.vote) == ERR_IO)
+        return err_set(err, ERR_IO, "%s cannot be written", path);
+    return OK;
 }
 
 void journal_get_vote(const struct journal *journal, struct journal_vote *ret)

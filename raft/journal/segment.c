@@ -98,13 +98,13 @@ static bool decode_header(const unsigned char *data, size_t len, struct segment 
     return is_good;
 }
 
-int segment_open(struct segment *segment, struct err *err)
+int segment_open(struct segment *segment, bool is_read_only, struct err *err)
 {
     char path[PATH_MAX];
     unsigned char data[128];
     struct stat info = {0};
     segment_path(segment->dir, segment->number, "log", path);
-    segment->fd = open(path, O_RDWR | O_CLOEXEC);
+    segment->fd = open(path, (is_read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC);
     ssize_t n = segment->fd < 0 || fstat(segment->fd, &info) != 0 ? -1 : pread(segment->fd, data, sizeof data, 0);
     if (n < 0)
         return failed(segment, "cannot be read", errno, err);

@@ -36,7 +36,7 @@ void segment_path(const char *dir, unsigned number, const char *ending, char ret
  */
 int segment_make(struct segment *segment, bool is_zeroed, struct err *err) MUST_CHECK;
 /* Learns from the header what is not known yet. ERR_CORRUPT; ERR_IO. */
-int segment_open(struct segment *segment, struct err *err) MUST_CHECK;
+int segment_open(struct segment *segment, bool is_read_only, struct err *err) MUST_CHECK;
 void segment_close(struct segment *segment);
 /* Writes the header, and flushes. */
 int segment_mark(const struct segment *segment, struct err *err) MUST_CHECK;

@@ -117,15 +117,21 @@ static int visit_files(struct segments *segments, const char *ending,
 static int open_one(struct segments *segments, unsigned number, const char *ending, struct err *err)
 {
     char path[PATH_MAX];
+    struct err why = {0};
     struct segment segment = {.dir = segments->dir, .number = number};
-    int rc = segment_open(&segment, err);
-    insert(segments, segments->n, &segment);
     if (number > segments->last_number)
         segments->last_number = number;
+    int rc = segment_open(&segment, segments->is_read_only, &why);
+    if (rc != OK) {
+        segment_close(&segment);
+        err_set(rc == ERR_CORRUPT ? &segments->damage : err, rc, "%s", err_text(&why));
+        return rc == ERR_CORRUPT ? OK : rc;
+    }
+    insert(segments, segments->n, &segment);
     if (segments->id == 0)
         segments->id = segment.id;
-    if (rc != OK || segments->id == segment.id)
-        return rc;
+    if (segments->id == segment.id)
+        return OK;
     segment_path(segments->dir, number, ending, path);
     return err_set(err, ERR_CORRUPT, "%s belongs to the log of another node", path);
 }
@@ -135,6 +141,19 @@ static int remove_one(struct segments *segments, unsigned number, const char *en
     char path[PATH_MAX];
     segment_path(segments->dir, number, ending, path);
     return unlink(path) == 0 ? OK : err_set(err, ERR_IO, "%s cannot be deleted: %m", path);
+}
+
+static int remove_unless_open(struct segments *segments, unsigned number, const char *ending, struct err *err)
+{
+    for (size_t i = 0; i < segments->n; i++)
+        if (segments->all[i].number == number)
+            return OK;
+    return remove_one(segments, number, ending, err);
+}
+
+int segments_remove_damaged(struct segments *segments, struct err *err)
+{
+    return segments->damage.code != OK ? visit_files(segments, "log", remove_unless_open, err) : OK;
 }
 
 int segments_remove(struct segments *segments, struct err *err)
@@ -154,7 +173,7 @@ int segments_remove(struct segments *segments, struct err *err)
 int segments_open(struct segments *segments, uint64_t id, struct err *err)
 {
     segments->id = id;
-    int rc = visit_files(segments, "new", remove_one, err);
+    int rc = segments->is_read_only ? OK : visit_files(segments, "new", remove_one, err);
     if (rc == OK)
         rc = visit_files(segments, "log", open_one, err);
     if (rc != OK)
@@ -171,7 +190,7 @@ int segments_open(struct segments *segments, uint64_t id, struct err *err)
            segment_end(&segments->all[segments->n_spare - 1]) == segments->all[segments->n_spare].start)
         segments->n_spare--;
     segments->end = segment_end(last);
-    for (size_t i = segments->n_spare; i < segments->n && rc == OK; i++) {
+    for (size_t i = segments->n_spare; i < segments->n && rc == OK && !segments->is_read_only; i++) {
         segments->all[i].is_left = i + 1 < segments->n; /* it may have ended before it had noted that */
         rc = segment_mark(&segments->all[i], err);
     }

@@ -28,11 +28,18 @@ struct segments {
     size_t n, n_spare;
     uint64_t end; /* the position behind the last; the writer's */
     unsigned last_number;
+    bool is_read_only;
+    struct err damage; /* what was passed over while opening; the last, if there was more */
 };
 
 void segments_init(struct segments *segments, const char *dir);
-/* id: 0 when it is not known. ERR_NOTFOUND: none is in use; ERR_CORRUPT, naming the file; ERR_IO. */
+/*
+ * id: 0 when it is not known. A file without a valid header counts as missing, and is noted in `damage`: it may be a
+ * spare one. ERR_NOTFOUND: none is in use; ERR_CORRUPT, naming the file; ERR_IO.
+ */
 int segments_open(struct segments *segments, uint64_t id, struct err *err) MUST_CHECK;
+/* Deletes the files that were passed over, once it is known that nothing needs them. */
+int segments_remove_damaged(struct segments *segments, struct err *err) MUST_CHECK;
 void segments_close(struct segments *segments);
 /* Deletes them all, and what is left of such as were being made. */
 int segments_remove(struct segments *segments, struct err *err) MUST_CHECK;

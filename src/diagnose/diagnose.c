@@ -35,17 +35,35 @@ const char validate_config_usage[] =
     "                  Environment: COFFER_CONFIG_PATH, BAO_CONFIG_PATH, VAULT_CONFIG_PATH.\n"
     "  -format=FORMAT  Output format: table or json. The default is table.\n";
 
-/* The two commands. */
+const char repair_log_usage[] =
+    "Usage: coffer operator repair-log -config=PATH [options]\n\n"
+    "  Lets a node start whose Raft log or vote is damaged or missing, but whose state is intact. It applies the\n"
+    "  entries before the damage to the state, and starts a new log. Entries after the damage are lost for good, so\n"
+    "  copy the data directory first. If the node would start as it is, nothing is changed.\n\n"
+    "  Stop the server, and run this as the server's user and with the same configuration:\n\n"
+    "      $ coffer operator repair-log -config=/etc/coffer/coffer.hcl\n\n"
+    "  The exit code is 0 if the node can start, 1 if it was not repaired, and 2 if entries are known to be lost.\n\n"
+    "Options:\n"
+    "  -config=PATH    Configuration file, or directory of .hcl and .json files. May be repeated.\n"
+    "                  Environment: COFFER_CONFIG_PATH, BAO_CONFIG_PATH, VAULT_CONFIG_PATH.\n"
+    "  -force          Repair a node that has other members. The cluster can then lose acknowledged writes, so use\n"
+    "                  it only if no other node has the data. Otherwise empty the data directory and join again.\n"
+    "  -format=FORMAT  Output format: table or json. The default is table.\n";
+
+struct options;
+
+/* A command. */
 struct kind {
     const char *title, *usage;
-    bool reads_only; /* nothing but the configuration */
+    void (*run)(struct diagnosis *diagnosis, const struct options *options); /* NULL: it only reads the configuration */
+    bool takes_force;
 };
 
 struct options {
     const char **configs;
     size_t n_configs;
     const char *skip;
-    bool as_json, help;
+    bool as_json, help, is_forced;
 };
 
 /* ---- The command line ---- */
@@ -63,12 +81,14 @@ static const char *option_value(const char *name, int argc, char **argv, int *re
     return text[len] == '\0' && argc > 1 ? argv[1] : NULL;
 }
 
-static bool take_option(struct options *options, int argc, char **argv, int *ret_used)
+static bool take_option(const struct kind *kind, struct options *options, int argc, char **argv, int *ret_used)
 {
     const char *value;
     *ret_used = 1;
     if (strcmp(argv[0], "-h") == 0 || strcmp(argv[0], "-help") == 0 || strcmp(argv[0], "--help") == 0)
         return options->help = true;
+    if (kind->takes_force && (strcmp(argv[0], "-force") == 0 || strcmp(argv[0], "--force") == 0))
+        return options->is_forced = true;
     if (strcmp(argv[0], "-debug") == 0)
         return true; /* there is nothing that is held back */
     if ((value = option_value("config", argc, argv, ret_used)) != NULL) {
@@ -89,7 +109,7 @@ static bool parse(const struct kind *kind, int argc, char **argv, struct options
 {
     ret->configs = must_have(calloc((size_t)argc + 1, sizeof *ret->configs));
     for (int i = 1, used; i < argc; i += used) {
-        if (!take_option(ret, argc - i, argv + i, &used)) {
+        if (!take_option(kind, ret, argc - i, argv + i, &used)) {
             fprintf(stderr,
                     "unknown option or invalid value: %s\n\n"
                     "%s",
@@ -160,18 +180,28 @@ static bool is_skipped(const struct options *options, const struct check *check)
     return check->name != NULL && options->skip != NULL && strstr(options->skip, check->name) != NULL;
 }
 
+static void run_checks(struct diagnosis *diagnosis, const struct options *options)
+{
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+        if (!is_skipped(options, &checks[i]))
+            checks[i].run(diagnosis);
+}
+
+static void run_repair(struct diagnosis *diagnosis, const struct options *options)
+{
+    repair_log(diagnosis, options->is_forced);
+}
+
 static void run(const struct kind *kind, struct report *report, const struct options *options)
 {
     struct config *config = load(report, options);
-    if (config == NULL || kind->reads_only) {
+    if (config == NULL || kind->run == NULL) {
         config_free(config);
         return;
     }
     struct diagnosis diagnosis = {.report = report, .config = config};
     set_places(&diagnosis);
-    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
-        if (!is_skipped(options, &checks[i]))
-            checks[i].run(&diagnosis);
+    kind->run(&diagnosis, options);
     json_decref(diagnosis.health);
     config_free(config);
 }
@@ -203,12 +233,18 @@ static int run_main(const struct kind *kind, int argc, char **argv)
 
 int diagnose_main(int argc, char **argv)
 {
-    static const struct kind kind = {"Coffer Diagnose", diagnose_usage, false};
+    static const struct kind kind = {"Coffer Diagnose", diagnose_usage, run_checks, false};
     return run_main(&kind, argc, argv);
 }
 
 int validate_config_main(int argc, char **argv)
 {
-    static const struct kind kind = {"Validate Config", validate_config_usage, true};
+    static const struct kind kind = {"Validate Config", validate_config_usage, NULL, false};
+    return run_main(&kind, argc, argv);
+}
+
+int repair_log_main(int argc, char **argv)
+{
+    static const struct kind kind = {"Repair Log", repair_log_usage, run_repair, true};
     return run_main(&kind, argc, argv);
 }

@@ -13,6 +13,9 @@ int diagnose_main(int argc, char **argv);
 int validate_config_main(int argc, char **argv);
 
 /* Their whole help. */
-extern const char diagnose_usage[], validate_config_usage[];
+/* `coffer operator repair-log`: the one command here that changes something. */
+int repair_log_main(int argc, char **argv);
+
+extern const char diagnose_usage[], validate_config_usage[], repair_log_usage[];
 
 #endif

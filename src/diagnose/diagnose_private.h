@@ -47,4 +47,8 @@ void diagnose_server(struct diagnosis *diagnosis);
 void diagnose_members(struct diagnosis *diagnosis);
 void diagnose_audit(struct diagnosis *diagnosis);
 
+/* ---- repair_log.c ---- */
+
+void repair_log(struct diagnosis *diagnosis, bool is_forced);
+
 #endif

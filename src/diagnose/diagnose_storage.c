@@ -11,6 +11,7 @@
 #include "core/data_dir.h"
 #include "diagnose/diagnose_private.h"
 #include "raft/cluster.h"
+#include "raft/files.h"
 
 static void check_directory(struct report *report, const char *dir)
 {
@@ -107,6 +108,29 @@ static void check_use(struct diagnosis *diagnosis)
         report_add(diagnosis->report, VERDICT_OK, name, "%s", in_use ? "in use by the running server" : "not in use");
 }
 
+/* False if they are damaged. */
+static bool check_files(const struct diagnosis *diagnosis)
+{
+    const char *name = "Check Storage Files";
+    struct report *report = diagnosis->report;
+    struct err harmless = {0}, err = {0};
+    if (is_in_use(diagnosis->state_dir)) {
+        report_add(report, VERDICT_SKIPPED, name, "they can be read only while the server is stopped");
+        return true;
+    }
+    int rc = cluster_files_check(diagnosis->raft_dir, diagnosis->state_dir, &harmless, &err);
+    if (rc == ERR_NOTFOUND)
+        report_add(report, VERDICT_SKIPPED, name, "there are none yet");
+    else if (rc != OK)
+        report_add(report, VERDICT_FAIL, name, "%s", err_text(&err));
+    else if (harmless.code != OK)
+        report_add(report, VERDICT_WARN, name, "%s. The server does not need that part, but check the disk",
+                   err_text(&harmless));
+    else
+        report_add(report, VERDICT_OK, name, "the state, the log and the vote are intact");
+    return rc == OK || rc == ERR_NOTFOUND;
+}
+
 static void check_quorum(struct report *report, const char *state_dir)
 {
     const char *name = "Check For Raft Quorum";
@@ -145,7 +169,8 @@ void diagnose_storage(struct diagnosis *diagnosis)
         check_room(report, "Check Disk Usage Of The Log", log_dir);
         check_room(report, "Check Disk Usage Of The State", diagnosis->state_dir);
         check_use(diagnosis);
-        check_quorum(report, diagnosis->state_dir);
+        if (check_files(diagnosis)) /* LMDB trusts what it reads */
+            check_quorum(report, diagnosis->state_dir);
     }
     report_end(report);
 }

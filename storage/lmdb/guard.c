@@ -70,29 +70,34 @@ static bool is_for_later(const struct guard *guard)
     return is_large && !file_exists(mark);
 }
 
-static int check_file(struct guard *guard)
+static int check_file(struct guard *guard, bool later)
 {
     uint64_t txnid;
-    char mark[STORE_PATH_MAX + 16];
-    bool later = is_for_later(guard);
     int rc = later ? lmdb_check_partly(guard->path, check_record, guard, &txnid, &guard->later, &guard->err)
                    : lmdb_check(guard->path, check_record, guard, &txnid, &guard->err);
     if (rc == OK && guard->is_outdated)
         rc = err_set(&guard->err, ERR_CORRUPT, "%s is damaged: its newest state passes for an older one", guard->path);
-    mark_path(guard, mark);
-    if (rc == OK && !later)
-        unlink(mark);
     return rc;
 }
 
-int guard_open(const char *dir, struct guard **ret_guard, struct err *err)
+static struct guard *guard_new(const char *dir)
 {
     struct guard *guard = must_have(calloc(1, sizeof *guard));
     pthread_mutex_init(&guard->lock, NULL);
     guard->checksum = checksum_new();
     snprintf(guard->dir, sizeof guard->dir, "%s", dir);
     snprintf(guard->path, sizeof guard->path, "%s/data.mdb", dir);
-    int rc = check_file(guard);
+    return guard;
+}
+
+int guard_open(const char *dir, struct guard **ret_guard, struct err *err)
+{
+    char mark[STORE_PATH_MAX + 16];
+    struct guard *guard = guard_new(dir);
+    int rc = check_file(guard, is_for_later(guard));
+    mark_path(guard, mark);
+    if (rc == OK && guard->later == NULL)
+        unlink(mark);
     if (rc != OK && err != NULL)
         *err = guard->err;
     if (rc != OK || guard->later == NULL) {
@@ -100,6 +105,16 @@ int guard_open(const char *dir, struct guard **ret_guard, struct err *err)
         guard = NULL;
     }
     *ret_guard = guard;
+    return rc;
+}
+
+int guard_check_whole(const char *dir, struct err *err)
+{
+    struct guard *guard = guard_new(dir);
+    int rc = check_file(guard, false);
+    if (rc != OK && err != NULL)
+        *err = guard->err;
+    guard_free(guard);
     return rc;
 }
 

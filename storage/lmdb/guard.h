@@ -20,6 +20,8 @@ struct store_env;
 
 /* Checks `dir`/data.mdb. ret_guard: NULL when nothing is left to be checked. ERR_CORRUPT, naming the file; ERR_IO. */
 int guard_open(const char *dir, struct guard **ret_guard, struct err *err) MUST_CHECK;
+/* Checks all of it at once, and changes nothing. ERR_NOTFOUND when there is no file; as above. */
+int guard_check_whole(const char *dir, struct err *err) MUST_CHECK;
 /* Has LMDB keep the pages as they are. To be called before anything is written; returns LMDB's code. NULL is fine. */
 int guard_pin(struct guard *guard, MDB_env *mdb) MUST_CHECK;
 /* Before the environment is closed. NULL is fine. */

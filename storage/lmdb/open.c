@@ -13,6 +13,8 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/err.h"
+
 #define MAP_SIZE_MIN (UINT64_C(1) << 30)
 #define LIMIT_PART   8 /* of the address space: there are four maps at the most, and the process needs some itself */
 #define MEMORY_DIR   "/dev/shm"
@@ -111,4 +113,25 @@ int lmdb_open(const char *dir, const struct lmdb_wish *wish, MDB_env **ret_mdb)
     }
     code = make_lock_file(path, wish);
     return code == 0 ? open_in(dir, wish, ret_mdb) : code;
+}
+
+static int rewrite_start(int fd, size_t len)
+{
+    void *bytes = must_have(malloc(len));
+    errno = EIO; /* for a short read or write */
+    int code = pread(fd, bytes, len, 0) == (ssize_t)len && pwrite(fd, bytes, len, 0) == (ssize_t)len ? 0 : errno;
+    free(bytes);
+    return code;
+}
+
+int lmdb_rewrite_metas(MDB_env *mdb)
+{
+    MDB_stat stat;
+    int fd;
+    int code = mdb_env_stat(mdb, &stat);
+    if (code == 0)
+        code = mdb_env_get_fd(mdb, &fd);
+    if (code == 0)
+        code = rewrite_start(fd, 2 * (size_t)stat.ms_psize);
+    return code == 0 ? mdb_env_sync(mdb, 1) : code;
 }

@@ -21,5 +21,11 @@ struct lmdb_wish {
 
 /* Opens dir/data.mdb. Returns LMDB's code. */
 int lmdb_open(const char *dir, const struct lmdb_wish *wish, MDB_env **ret_mdb);
+/*
+ * Makes what was read at the start durable. A flush alone would not: after one that failed, the kernel keeps a meta
+ * page in its cache and never tries to write it again. Other pages are flushed before a meta page names them. Returns
+ * LMDB's code.
+ */
+int lmdb_rewrite_metas(MDB_env *mdb);
 
 #endif

@@ -19,6 +19,7 @@
 #include "storage/state/compact_private.h"
 #include "storage/barrier/crypto.h"
 #include "storage/lmdb/guard.h"
+#include "storage/lmdb/open.h"
 #include "storage/snapshot/restore.h"
 #include "storage/snapshot/restore_private.h"
 #include "storage/state/store_private.h"
@@ -95,7 +96,7 @@ static int open_existing(struct store *store, const char *path, struct err *err)
         rc = env_open(store->dir, guard, &env, err);
     atomic_store(&store->env, env);
     if (rc == OK) /* what a killed process left may be in the system's memory only */
-        rc = env_error(store->dir, mdb_env_sync(env->mdb, 1), path, err);
+        rc = env_error(store->dir, lmdb_rewrite_metas(env->mdb), path, err);
     return rc;
 }
 

@@ -65,7 +65,7 @@ def test_each_command_in_the_help_is_offered_and_each_offered_is_in_the_help(cof
 
 @pytest.mark.quick
 def test_options_are_offered_where_they_may_stand(offered, coffer):
-    assert offered("coffer operator r") == ["raft", "rekey", "rotate", "rotate-keys"]
+    assert offered("coffer operator r") == ["raft", "rekey", "repair-log", "rotate", "rotate-keys"]
     assert offered("coffer kv put -ca") == ["-cas", "-ca-cert", "-ca-path"]
     assert offered("coffer read -format ") == ["table", "json", "yaml"]
     assert "-dev" in offered("coffer server -") and "-skip" in offered("coffer operator diagnose -")
@@ -116,7 +116,7 @@ def test_there_is_a_manual_page_for_each_first_word(coffer, offered, tmp_path):
     assert coffer(f"-write-documents={tmp_path}").returncode == 0
     pages = sorted(path.name for path in tmp_path.glob("*.1"))
     wanted = [f"coffer-{word}.1" for word in offered("coffer ") if word != "version"]
-    local = ("operator-diagnose", "operator-validate-config", "policy-fmt")
+    local = ("operator-diagnose", "operator-repair-log", "operator-validate-config", "policy-fmt")
     assert pages == sorted([*wanted, "coffer.1", *(f"coffer-{name}.1" for name in local)])
     raft = (tmp_path / "coffer-operator.1").read_text()
     assert ".SS operator raft list\\-peers" in raft and "$ coffer operator raft list\\-peers" in raft

@@ -94,6 +94,8 @@ def test_a_flipped_bit_is_never_served_and_its_file_is_named(node, tmp_path):
             position = flip_bit(path, part)
             verdict = try_to_live(node)
             refused_by.setdefault(kind, []).append((position, verdict))
+            if verdict == "is whole" and f"{path} is damaged" in node.process.text():
+                refused_by[kind][-1] = (position, "does without it")
             if verdict == "refuses":
                 assert str(path) in node.process.text() or str(path.parent) in node.process.text(), \
                     f"bit flipped in {kind} at {position}; it refuses without saying so:\n{node.process.tail()}"

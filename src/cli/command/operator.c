@@ -320,6 +320,10 @@ const struct command operator_commands[] = {
      "Checks everything that a server needs to start.\n\n"
      "$ coffer operator diagnose -config=/etc/coffer/coffer.hcl\n",
      NULL, 0, 0, 0},
+    {"operator repair-log", NULL, "Let a stopped node start despite a damaged Raft log", "",
+     "Starts a new log for a node whose state is intact. Entries after the damage are lost.\n\n"
+     "$ coffer operator repair-log -config=/etc/coffer/coffer.hcl\n",
+     NULL, 0, 0, 0},
     {"operator validate-config", NULL, "Check a server's configuration", "",
      "Checks only the configuration, by reading it as the server would.\n\n"
      "$ coffer operator validate-config -config=/etc/coffer/coffer.hcl\n",

@@ -16,7 +16,7 @@ static int print_digest(const char *folder, struct err *err)
     snprintf(raft_dir, sizeof raft_dir, "%s/raft", folder);
     int rc = store_open(path, &store, err);
     if (rc == OK)
-        rc = journal_open(raft_dir, &journal, err);
+        rc = journal_open_behind(raft_dir, store_durable_index(store), &journal, err);
     if (rc == OK) /* as the node itself does */
         rc = cluster_replay(raft_dir, journal, store, err);
     if (rc == OK)

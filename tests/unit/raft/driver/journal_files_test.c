@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the log's files go through: they are used again, lost, cut off, and mixed up. */
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -152,6 +153,95 @@ static void names_do_not_matter_but_whose_file_it_is_does(void **state)
     assert_int_equal(open_and_close(&first, &next), ERR_CORRUPT);
 }
 
+static void flip_bit(int number, off_t offset)
+{
+    char path[PATH_MAX];
+    unsigned char byte;
+    path_of(dir, number, path);
+    int fd = open(path, O_RDWR);
+    assert_int_equal(pread(fd, &byte, 1, offset), 1);
+    byte ^= 1;
+    assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+    close(fd);
+}
+
+/* The log must have every entry that the state has not, take one more, and keep it. Returns where it begins. */
+static uint64_t assert_goes_on(uint64_t in_state)
+{
+    struct journal *journal;
+    uint64_t first, next;
+    assert_int_equal(journal_open_behind(dir, in_state, &journal, NULL), OK);
+    assert_non_null(journal_damage(journal));
+    write_one(journal, JOURNAL_APPEND, 321, 1);
+    journal_close(journal);
+    assert_int_equal(journal_open_behind(dir, in_state, &journal, NULL), OK);
+    journal_bounds(journal, &first, &next);
+    assert_true(first <= in_state + 1 && next == 322);
+    for (uint64_t index = first; index < next; index++) {
+        struct entry *entry = journal_read(journal, index);
+        assert_non_null(entry);
+        entry_unref(entry);
+    }
+    journal_close(journal);
+    return first;
+}
+
+/* Entry 25 lies in the second file; it was written together with 21 to 30. */
+#define IN_ENTRY_25 2, 4096 + 13000
+
+static void damage_is_passed_over_only_if_the_state_holds_all_before_it(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    flip_bit(IN_ENTRY_25);
+    assert_int_equal(journal_open_behind(dir, 29, &journal, NULL), ERR_CORRUPT);
+    assert_int_equal(assert_goes_on(30), 31);
+}
+
+static void several_holes_and_a_damaged_header_are_passed_over(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    flip_bit(2, 20);
+    flip_bit(4, 30000);
+    flip_bit(6, 30000);
+    assert_int_equal(journal_open_behind(dir, 100, &journal, NULL), ERR_CORRUPT);
+    assert_in_range(assert_goes_on(200), 101, 121);
+}
+
+static void damage_to_the_last_write_leaves_an_empty_log_that_goes_on(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    uint64_t bytes;
+    flip_bit(count_files(&bytes), 4096 + 50000);
+    assert_int_equal(journal_open_behind(dir, 319, &journal, NULL), ERR_CORRUPT);
+    assert_int_equal(assert_goes_on(320), 321);
+}
+
+static void the_last_file_is_needed_whatever_the_state_holds(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    uint64_t bytes;
+    int n = count_files(&bytes);
+    flip_bit(n, 20);
+    assert_int_equal(journal_open_behind(dir, 320, &journal, NULL), ERR_CORRUPT);
+    assert_int_equal(count_files(&bytes), n);
+}
+
+static void an_inspection_has_the_entries_before_the_damage(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    uint64_t first, next;
+    flip_bit(IN_ENTRY_25);
+    assert_int_equal(journal_inspect(dir, 5, &journal, NULL), ERR_CORRUPT);
+    journal_bounds(journal, &first, &next);
+    assert_true(first == 1 && next == 21);
+    journal_close(journal);
+}
+
 static void files_are_used_again(void **state)
 {
     (void)state;
@@ -227,6 +317,13 @@ int main(void)
         TEST("a file that is missing is missed", a_file_that_is_missing_is_missed),
         TEST("a file that was cut off is damaged", a_file_that_was_cut_off_is_damaged),
         TEST("names do not matter, but whose file it is does", names_do_not_matter_but_whose_file_it_is_does),
+        TEST("damage is passed over only if the state holds all before it",
+             damage_is_passed_over_only_if_the_state_holds_all_before_it),
+        TEST("several holes and a damaged header are passed over", several_holes_and_a_damaged_header_are_passed_over),
+        TEST("damage to the last write leaves an empty log that goes on",
+             damage_to_the_last_write_leaves_an_empty_log_that_goes_on),
+        TEST("the last file is needed whatever the state holds", the_last_file_is_needed_whatever_the_state_holds),
+        TEST("an inspection has the entries before the damage", an_inspection_has_the_entries_before_the_damage),
         TEST("files are used again", files_are_used_again),
         TEST("a log that was long gives its files back", a_log_that_was_long_gives_its_files_back),
         TEST("a small log takes little, and the next file is there before it is needed",

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * files.h — checking and repairing the files of a node that is not running.
+ */
+#ifndef COFFER_RAFT_FILES_H
+#define COFFER_RAFT_FILES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+/*
+ * Reads the state, the log and the vote completely, and changes nothing. ret_harmless: damage that the node would start
+ * with, if any. ERR_NOTFOUND: there is no state yet. ERR_CORRUPT, ERR_IO: the node would not start.
+ */
+int cluster_files_check(const char *raft_dir, const char *state_dir, struct err *ret_harmless,
+                        struct err *err) MUST_CHECK;
+
+struct cluster_repair {
+    struct err damage; /* OK: there was none that matters, and nothing was changed */
+    uint64_t kept;     /* the last entry that the state holds now */
+    uint64_t applied;  /* the last that the node is known to have applied before; 0: not known */
+};
+
+/*
+ * If the log or the vote keep the node from starting: applies the entries before the damage to the state, and replaces
+ * both. If it is cut short, it can be run again. ERR_DENIED: the node has other members, and it is not forced.
+ * ERR_CORRUPT: the state cannot do without the damaged part, or is damaged itself.
+ */
+int cluster_files_repair(const char *raft_dir, const char *state_dir, bool is_forced, struct cluster_repair *ret,
+                         struct err *err) MUST_CHECK;
+
+#endif
