@@ -144,8 +144,11 @@ static void on_done(struct request *req)
 
 /* ---- Going on ---- */
 
-static void run(void *req)
+static void run(void *arg)
 {
+    struct request *req = arg;
+    if (req->is_parked)
+        req->client_is_gone = http_client_is_gone(((struct front *)req->front)->call);
     request_run(req);
 }
 

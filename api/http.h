@@ -120,6 +120,8 @@ void http_call_is_known(struct http_call *call, uint64_t tenant);
 void http_take_time(struct http_call *call);
 /* Runs fn(arg) soon on the thread that the call belongs to; from any thread. */
 void http_post(struct http_call *call, void (*fn)(void *arg), void *arg);
+/* Whether the client has closed its connection. Only on the call's thread. */
+bool http_client_is_gone(struct http_call *call);
 
 struct http_server;
 /* handler is called on the call's thread and must not block. threads 0: one a processor. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <arpa/inet.h>
 #include <assert.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -348,6 +349,17 @@ void http_call_is_known(struct http_call *pub, uint64_t tenant)
 {
     struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
     call->known = tenant | call->token;
+}
+
+/* h2o does not read from a connection while its request is being handled, so it has not noticed. */
+bool http_client_is_gone(struct http_call *pub)
+{
+    const struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
+    assert(worker_is_current(call->worker));
+    if (call->req == NULL)
+        return true;
+    struct pollfd socket = {.fd = h2o_socket_get_fd(call->guard->conn->sock), .events = POLLRDHUP};
+    return poll(&socket, 1, 0) > 0;
 }
 
 void http_take_time(struct http_call *pub)

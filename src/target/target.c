@@ -65,6 +65,20 @@ static struct target *target_new(const char *key)
     return target;
 }
 
+/* A mount may move, and another be enabled at its path. Two targets with one label would spoil the metrics. */
+static void take_label(struct target *target, const char *label)
+{
+    if (label == NULL || (target->label != NULL && strcmp(target->label, label) == 0))
+        return;
+    for (struct target *other = LIST_FIRST(&target_all); other != NULL; other = LIST_NEXT(other, link)) {
+        if (other == target || (other->label != NULL && strcmp(other->label, label) == 0)) {
+            free(other->label);
+            other->label = NULL;
+        }
+    }
+    target->label = must_have(strdup(label));
+}
+
 struct target *target_get(const struct target_spec *spec)
 {
     assert(spec->slots_max > 0 && spec->slots_max <= TARGET_SLOTS_MAX);
@@ -73,8 +87,7 @@ struct target *target_get(const struct target_spec *spec)
         target = LIST_NEXT(target, link);
     if (target == NULL)
         target = target_new(spec->key);
-    free(target->label); /* its mount may have moved */
-    target->label = spec->label != NULL ? must_have(strdup(spec->label)) : NULL;
+    take_label(target, spec->label);
     target->slots_max = spec->slots_max;
     target->is_paced = spec->is_paced;
     return target;

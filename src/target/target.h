@@ -33,7 +33,7 @@ enum target_priority {
 
 struct target_spec {
     const char *key;   /* the same for all work that shares slots and pace */
-    const char *label; /* its name in metrics and errors, unique and without secrets; NULL: not in the metrics */
+    const char *label; /* its name in metrics and errors, without secrets; NULL: not in the metrics */
     int slots_max;     /* 1 makes the target a lock */
     bool is_paced;     /* it may throttle calls: the number of slots follows the pace */
 };

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from lib import released
-from lib.client import Answer, Client
+from lib.client import Answer, Client, NoAnswer
 from lib.node import Node
 from lib.process import wait_for
 from lib.strict_iam import StrictIam
@@ -134,6 +134,21 @@ def test_a_token_that_is_revoked_while_its_request_waits_gets_no_user(
     waiting.result().refused(403)
     assert len(burst.result()) == len(iam.users())
     wait_for("its slot is free again", lambda: metric(root, "running", iam) == 0)
+
+
+@pytest.mark.quick
+def test_no_user_is_created_for_a_client_that_has_given_up_waiting(server: Node, unique: str, iam: StrictIam,
+                                                                  threads: concurrent.futures.Executor) -> None:
+    mount(server.root, unique, iam)
+    with iam.hanging():
+        burst = threads.submit(create, server.root, unique, 8)
+        wait_for("all slots are taken", lambda: metric(server.root, "running", iam) == 8)
+        with pytest.raises(NoAnswer):
+            server.root.request("GET", f"{unique}/creds/r", timeout=0.5)
+        wait_for("its request waits", lambda: metric(server.root, "waiting", iam) == 1)
+    burst.result()
+    wait_for("all is done", lambda: metric(server.root, "running", iam) == metric(server.root, "waiting", iam) == 0)
+    assert len(iam.users()) == 8
 
 
 @pytest.mark.quick

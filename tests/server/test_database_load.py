@@ -149,6 +149,14 @@ def test_connections_are_closed_by_a_reset_a_seal_and_the_end_of_the_mount(node:
         wait_for("all are closed", lambda: not sessions(database, unique), timeout=5)
 
 
+@with_postgresql
+def test_a_mount_that_is_enabled_again_is_in_the_metrics_once(root: Client, mount: str, database: Database) -> None:
+    root.delete(f"sys/mounts/{mount}").ok(204)
+    database.do(f'DROP ROLE "{mount}"')
+    configure(root, mount, database)
+    assert running(root, mount, "db") == ["0", "0"]
+
+
 def test_a_kept_connection_that_the_database_has_closed_fails_no_request(root: Client, mount: str, database: Database) -> None:
     create(root, mount, n=8)
     for session in sessions(database, mount):

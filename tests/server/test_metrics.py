@@ -369,6 +369,8 @@ def test_a_leader_tells_all_that_the_reference_lists(nodes):
     text = (settings.TOP / "docs" / "reference" / "metrics.md").read_text()
     listed = set(re.findall(r"^\| `(\w+)", text, re.M))
     cluster.root.write("sys/mounts/told", type="kv").ok(204)
+    cluster.root.write("sys/mounts/db", type="database").ok(204)
+    cluster.root.write("db/config/a-target", plugin_name="postgresql-database-plugin", connection_url="host=127.0.0.1 port=9").refused(400)
     wait_for("what there is was counted", lambda: 'vault_secret_kv_count{mount_point="told/"}' in scrape(cluster.root))
     told = {re.sub(r"^vault_route_.*", "vault_route_", name.split("{")[0]) for name in scrape(cluster.root)}
     told = {name if name in listed else re.sub(r"_(bucket|sum|count)$", "", name) for name in told}

@@ -179,6 +179,7 @@ struct request {
     int rc;
     bool takes_time;       /* it says that it would, and is to run elsewhere */
     bool is_parked;        /* it has been queued for its target */
+    bool client_is_gone;   /* set by the front when it resumes such a request */
     bool begins_upgrade;   /* of a mount's data */
     int http_status;       /* of a request that succeeds; 0: by data */
     json_t *reply;         /* data, or NULL; to be read with reply_tree() */

@@ -69,10 +69,16 @@ static enum step_result park(struct request *req)
     return rc == OK ? WAIT : refuse(req, rc);
 }
 
+/* A client that has given up will ask again: to serve both requests would make the queue grow without end. */
 static enum step_result unpark(struct request *req)
 {
     int rc = target_unpark(req->caller, &req->err);
-    return rc == OK ? AGAIN : refuse(req, rc);
+    if (rc != OK)
+        return refuse(req, rc);
+    if (!req->client_is_gone)
+        return AGAIN;
+    target_caller_close(req->caller);
+    return failed(req, fail(req, ERR_UNAVAILABLE, "the client closed the connection while its request waited"));
 }
 
 enum step_result step_queue(struct request *req)

@@ -181,6 +181,12 @@ void database_close(struct database *database)
     database->slot = database->lock = NULL;
 }
 
+void database_hang_up(struct database *database)
+{
+    database->driver->close(database->connection);
+    database->connection = NULL;
+}
+
 void database_disconnect(struct request *req, const char *name)
 {
     target_disconnect(key_of(req, name));

@@ -95,10 +95,13 @@ static void undo(struct request *req, const struct database *database, const str
     req->err = said;
 }
 
-static int lock(struct request *req, struct database *database)
+/* A user who only joins a role conflicts with nobody. If a function hides a grant, the driver retries a conflict. */
+static int lock(struct request *req, struct database *database, const struct order *order)
 {
+    const json_t *statements = json_list_at(order->role, "creation_statements");
+    bool may_conflict = statements_contain(statements, "GRANT") || statements_contain(statements, "REVOKE");
     struct err err = {0};
-    if (database_lock(database, &err) == OK)
+    if (!may_conflict || database_lock(database, &err) == OK)
         return OK;
     (void)!lease_cancel(req); /* if that fails, the pending lease is revoked like any other */
     return fail_with(req, &err);
@@ -144,7 +147,7 @@ int database_creds_make(struct request *req)
     if (rc == OK)
         rc = begin(req, &order);
     if (rc == OK)
-        rc = lock(req, &database);
+        rc = lock(req, &database, &order);
     if (rc == OK)
         rc = make_user(req, &database, &order);
     database_close(&database);

@@ -96,6 +96,8 @@ int database_open_anew(struct request *req, const char *name, const json_t *conf
                        struct err *err) MUST_CHECK;
 /* Unlocks, and leaves the connection for the next caller. May be called twice. */
 void database_close(struct database *database);
+/* Closes the connection but keeps its slot, so that database_try() stays within max_open_connections. */
+void database_hang_up(struct database *database);
 /* Closes the connections that are kept under this name. */
 void database_disconnect(struct request *req, const char *name);
 /*

@@ -108,7 +108,7 @@ static int settle(struct request *req, const json_t *begun, bool is_good)
 static int settle_refused(struct request *req, const json_t *config, struct database *database, bool is_begun)
 {
     struct err said = req->err;
-    database_close(database); /* a request holds one connection at a time */
+    database_hang_up(database);
     if (try_password(req, database, config, "next_password") == OK)
         return settle(req, config, true);
     if (!is_begun && try_password(req, database, config, "password") == OK && settle(req, config, false) == OK)

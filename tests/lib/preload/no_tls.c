@@ -65,6 +65,18 @@ struct st_mysql_client_plugin *mysql_client_register_plugin(MYSQL *mysql, struct
     return plugin;
 }
 
+int mysql_reset_connection(MYSQL *mysql)
+{
+    (void)mysql;
+    return 0;
+}
+
+int mysql_select_db(MYSQL *mysql, const char *name)
+{
+    (void)mysql, (void)name;
+    return 0;
+}
+
 unsigned mysql_errno(MYSQL *mysql)
 {
     (void)mysql;
