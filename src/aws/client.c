@@ -100,6 +100,7 @@ static int set_keys(struct aws_client *client, const struct aws_account *account
     if (!account->is_unsigned) {
         keys.access_key = account->access_key;
         keys.secret_key = account->secret_key;
+        keys.token = account->session_token != NULL ? account->session_token : "";
         rc = aws_keys_are_whole(&keys) ? OK : aws_keys_find(&arena, &keys, err);
     }
     if (rc == OK)

@@ -27,8 +27,9 @@ enum aws_service { AWS_IAM, AWS_STS, AWS_EC2 };
 struct aws_account {
     const char *access_key;
     const char *secret_key;
-    const char *region;       /* "" for us-east-1 */
-    const char *iam_endpoint; /* "" for AWS's own */
+    const char *session_token; /* of temporary keys; or NULL */
+    const char *region;        /* "" for us-east-1 */
+    const char *iam_endpoint;  /* "" for AWS's own */
     const char *sts_endpoint;
     const char *ec2_endpoint;
     const char *sts_region;                                      /* "" for `region` */

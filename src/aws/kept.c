@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 
-#define KEPT_MAX 32
+#define KEPT_MAX 256
 
 struct kept {
     struct arena arena;
@@ -68,4 +68,15 @@ bool aws_kept_take(struct arena *arena, const char *name, int64_t left_s, struct
         *ret = copy_of(arena, &kept->keys);
     pthread_mutex_unlock(&mutex);
     return is_good;
+}
+
+void aws_kept_clear(void)
+{
+    pthread_mutex_lock(&mutex);
+    for (size_t i = 0; i < KEPT_MAX; i++) {
+        if (all[i].keys.end_s > 0)
+            arena_close(&all[i].arena);
+        all[i] = (struct kept){0};
+    }
+    pthread_mutex_unlock(&mutex);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * aws_mount.h — the credentials with which a mount calls AWS. The aws engine and the aws auth method keep them in their
- * configuration records under the same names: "access_key" and "secret_key".
+ * configuration records under the same names: "access_key" and "secret_key", or WEB_IDENTITY_FIELDS.
  */
 #ifndef COFFER_AWS_MOUNT_AWS_MOUNT_H
 #define COFFER_AWS_MOUNT_AWS_MOUNT_H
@@ -14,6 +14,15 @@
 
 #define AWS_ROOT "access_key" /* its name for core/rotation/root_rotation.h */
 
+#define WEB_IDENTITY_FIELDS                                                                                            \
+    {"role_arn", FIELD_LINE,                                                                                           \
+     "ARN of an AWS role to assume with an identity token of this mount, instead of using an access key."},            \
+        {"identity_token_audience", FIELD_LINE,                                                                        \
+         "Audience (aud) of that token, as registered with the identity provider in IAM."},                            \
+    {                                                                                                                  \
+        "identity_token_ttl", FIELD_DURATION, "Lifetime of that token; default 1h."                                    \
+    }
+
 /* Where an engine keeps its credentials, and how it calls AWS with them. */
 struct aws_root {
     const char *path; /* of the record: "config/root" */
@@ -25,9 +34,18 @@ struct aws_root {
 
 /*
  * Completes and checks the credentials in a configuration that the request's fields were merged into. An empty
- * access_key removes the secret key too. Also takes ROOT_ROTATION_FIELDS. ERR_INVALID, with a message.
+ * access_key removes the secret key too. Also takes WEB_IDENTITY_FIELDS and ROOT_ROTATION_FIELDS. ERR_INVALID, with a
+ * message.
  */
 int aws_mount_take_credentials(struct request *req, json_t *config) MUST_CHECK;
+
+/* ---- web_identity.c ---- */
+
+/*
+ * If the configuration has a role_arn, gives the account the keys of a session of that role, owned by the request's
+ * arena. May call STS. Errors have a message.
+ */
+int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_account *account) MUST_CHECK;
 
 /* ---- rotate.c ---- */
 

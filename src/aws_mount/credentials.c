@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* credentials.c — which credentials a mount's configuration may have. */
+#include <string.h>
+
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
+#include "core/oidc/mount_token.h"
 #include "core/rotation/root_rotation.h"
 
 static bool has(const json_t *config, const char *name)
@@ -21,9 +24,38 @@ static int take_key(struct request *req, json_t *config)
     return OK;
 }
 
+static int check_role(struct request *req, const json_t *config)
+{
+    const char *arn = json_str(config, "role_arn", "");
+    if (!has(config, "identity_token_audience"))
+        return fail(req, ERR_INVALID, "role_arn needs identity_token_audience");
+    if (has(config, "access_key"))
+        return fail(
+            req, ERR_INVALID,
+            "only one of 'access_key' or 'identity_token_audience' can be set; access_key=\"\" removes the key");
+    if (arn[0] == '\0')
+        return fail(req, ERR_INVALID, "missing required 'role_arn' when 'identity_token_audience' is set");
+    if (strncmp(arn, "arn:", 4) != 0 || strstr(arn, ":role/") == NULL)
+        return fail(req, ERR_INVALID, "role_arn is not an ARN of a role");
+    return OK;
+}
+
+static int take_role(struct request *req, json_t *config)
+{
+    static const char *const names[] = {"role_arn", "identity_token_audience", "identity_token_ttl", NULL};
+    optional_fields_into(req, names, config);
+    if (!has(config, "role_arn") && !has(config, "identity_token_audience"))
+        return OK;
+    int rc = check_role(req, config);
+    bool is_given = field_given(req, "role_arn") || field_given(req, "identity_token_audience");
+    return rc == OK && is_given ? mount_token_prepare(req, json_str(config, "identity_token_audience", "")) : rc;
+}
+
 int aws_mount_take_credentials(struct request *req, json_t *config)
 {
     int rc = take_key(req, config);
+    if (rc == OK)
+        rc = take_role(req, config);
     const char *obstacle = has(config, "access_key") ? NULL : "the configuration has no access_key";
     return rc == OK ? root_rotation_configure(req, AWS_ROOT, obstacle) : rc;
 }

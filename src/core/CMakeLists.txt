@@ -24,6 +24,7 @@ coffer_layer(coffer_core SOURCES
     lease/expiry.c lease/expiry_adopt.c lease/expiry_order.c lease/expiry_queue.c lease/expiry_tokens.c
     snapshot/snapshot.c snapshot/beside.c snapshot/snapshot_auto.c snapshot/snapshot_auto_work.c snapshot/snapshot_local.c
     snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c snapshot/restore.c snapshot/quarantine.c snapshot/quarantine_recovery.c
+    oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
     rotation/root_rotation.c rotation/schedule.c
     totp/totp.c totp/totp_oath.c totp/totp_barcode.c mfa/mfa.c mfa/mfa_check.c mfa/mfa_login.c
     audit/audit.c audit/audit_entry.c audit/audit_hash.c audit/audit_data.c audit/audit_headers.c audit/audit_store.c

@@ -33,6 +33,8 @@ const struct field sys_tune_fields[] = {
     {"max_lease_ttl", FIELD_ANY, "The maximum time to live of leases; \"system\" for the server's maximum."},
     {"audit_non_hmac_request_keys", FIELD_LIST, "Request fields that audit devices log unhashed."},
     {"audit_non_hmac_response_keys", FIELD_LIST, "Response fields that audit devices log unhashed."},
+    {"identity_token_key", FIELD_STRING,
+     "The key in identity/oidc/key that signs the mount's own identity tokens; default: default."},
     {"listing_visibility", FIELD_STRING, "unauth to list the mount for clients without a token, or hidden."},
     {"passthrough_request_headers", FIELD_LIST,
      "Stored and returned, but has no effect: no engine reads request headers."},

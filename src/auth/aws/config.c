@@ -26,6 +26,7 @@ const struct field aws_auth_client_fields[] = {
      "only."},
     {"allowed_sts_header_values", FIELD_LIST, "Additional headers that clients may sign."},
     {"max_retries", FIELD_INT, "How often to retry a call to IAM; -1 lets the server decide."},
+    WEB_IDENTITY_FIELDS,
     ROOT_ROTATION_FIELDS,
     {0},
 };
@@ -199,7 +200,10 @@ static int open_in(struct request *req, const json_t *config, const struct aws_p
     struct aws_account account = account_of(config, partition->home);
     struct err err = {0};
     account.host = namespace_host_access(req);
-    int rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    int rc = aws_mount_assume_role(req, config, &account);
+    if (rc != OK)
+        return rc;
+    rc = aws_client_new(&account, may_go, req, ret_client, &err);
     if (rc == OK)
         aws_client_schedule(*ret_client, request_caller(req));
     return rc == OK ? OK : fail_with(req, &err);

@@ -79,6 +79,7 @@ static const struct {
     {.name = "audit_non_hmac_request_keys", .is_list = true},
     {.name = "audit_non_hmac_response_keys", .is_list = true},
     {.name = "listing_visibility"},
+    {.name = "identity_token_key"},
     {.name = "passthrough_request_headers", .is_list = true},
     {.name = "allowed_response_headers", .is_list = true},
     {.name = "token_type", .is_of_auth = true},

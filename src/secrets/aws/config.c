@@ -23,6 +23,7 @@ const struct field aws_config_root_fields[] = {
      "Regions of sts_fallback_endpoints, in the same order; without endpoints, AWS's own in these regions are tried."},
     {"max_retries", FIELD_INT, "Number of retries for a failed request, up to 10; default -1: the server decides."},
     {"username_template", FIELD_STRING, "Go template for the names of IAM users and STS sessions."},
+    WEB_IDENTITY_FIELDS,
     ROOT_ROTATION_FIELDS,
     {0},
 };
@@ -82,7 +83,10 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     struct err err = {0};
     struct aws_account account = account_of(config);
     account.host = namespace_host_access(req);
-    int rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    int rc = aws_mount_assume_role(req, config, &account);
+    if (rc != OK)
+        return rc;
+    rc = aws_client_new(&account, may_go, req, ret_client, &err);
     if (rc == OK)
         aws_client_schedule(*ret_client, request_caller(req));
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
@@ -144,6 +148,14 @@ static void take_fields(struct request *req, json_t *config)
             json_object_set_new(config, lists[i], json_null());
 }
 
+static int warn_of_change(struct request *req, const char *stored_key, const char *stored_role)
+{
+    if (strcmp(field_str(req, "access_key", stored_key), stored_key) != 0)
+        return lease_warn_of_change(req, "access_key");
+    return strcmp(field_str(req, "role_arn", stored_role), stored_role) != 0 ? lease_warn_of_change(req, "role_arn")
+                                                                             : OK;
+}
+
 int aws_config_root_write(struct request *req)
 {
     json_t *config;
@@ -151,14 +163,15 @@ int aws_config_root_write(struct request *req)
     if (rc != OK)
         return rc;
     const char *stored_key = arena_strdup(&req->arena, json_str(config, "access_key", ""));
+    const char *stored_role = arena_strdup(&req->arena, json_str(config, "role_arn", ""));
     take_fields(req, config);
     rc = check_key_is_whole(req, stored_key);
     if (rc == OK)
         rc = check_targets(req, config);
     if (rc == OK)
         rc = check_template(req, aws_config_template(config));
-    if (rc == OK && strcmp(json_str(config, "access_key", ""), stored_key) != 0)
-        rc = lease_warn_of_change(req, "access_key");
+    if (rc == OK)
+        rc = warn_of_change(req, stored_key, stored_role);
     if (rc == OK)
         rc = aws_mount_take_credentials(req, config);
     return rc == OK ? mount_put(req, "config/root", config) : rc;

@@ -5,45 +5,19 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/core.h"
 #include "core/identity/holder.h"
 #include "core/namespace/namespace.h"
+#include "core/oidc/mount_token.h"
 #include "core/token/token.h"
 #include "crypto/jwt.h"
 #include "secrets/identity/oidc_private.h"
 
 /* ---- Who makes them ---- */
 
-static int load_issuer(struct request *req, const char **ret_issuer)
-{
-    json_t *config;
-    int rc = mount_get(req, "oidc/config", &config);
-    *ret_issuer = "";
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? OK : rc;
-    request_own(req, config);
-    *ret_issuer = json_str(config, "issuer", "");
-    return OK;
-}
-
-/* The address below which everything of this is found. */
-static int issuer_url(struct request *req, const char **ret_url)
-{
-    const char *issuer, *own = core_options(req->core)->api_addr;
-    int rc = load_issuer(req, &issuer);
-    if (rc == OK)
-        *ret_url = arena_printf(&req->arena, "%s/v1/%sidentity/oidc",
-                                issuer[0] != '\0' ? issuer
-                                : own != NULL     ? own
-                                                  : "",
-                                req->namespace->path);
-    return rc;
-}
-
 int oidc_config_read(struct request *req)
 {
     const char *issuer;
-    int rc = load_issuer(req, &issuer);
+    int rc = oidc_load_issuer(req, &issuer);
     if (rc == OK)
         reply_data(req, json_pack("{s:s}", "issuer", issuer));
     return rc;
@@ -84,12 +58,6 @@ int oidc_config_write(struct request *req)
 
 /* ---- Making one ---- */
 
-static bool may_sign(const json_t *key, const char *client_id)
-{
-    const json_t *allowed = json_list_at(key, "allowed_client_ids");
-    return json_list_has(allowed, "*") || json_list_has(allowed, client_id);
-}
-
 /* A template that fits no more is left out, and the token is made all the same. */
 static int add_claims(struct request *req, const json_t *role, json_t *claims)
 {
@@ -106,7 +74,7 @@ static int sign(struct request *req, const json_t *role, const json_t *key, int6
     struct buf token = BUF_INIT;
     const char *issuer, *client_id = json_str(role, "client_id", "");
     const json_t *entity; /* the token may bear the id of one that this has taken in, which others do not know */
-    int rc = issuer_url(req, &issuer);
+    int rc = oidc_issuer_url(req, &issuer);
     if (rc == OK)
         rc = holder_find(req, req->token->entity_id, &entity);
     if (rc != OK)
@@ -132,7 +100,7 @@ static int load_key(struct request *req, const char *name, const char *client_id
     int rc = oidc_key_load(req, name, ret_key);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "key \"%s\" not found", name);
-    if (rc == OK && !may_sign(*ret_key, client_id))
+    if (rc == OK && !oidc_key_allows(*ret_key, client_id))
         return fail(req, ERR_INVALID,
                     "the key \"%s\" does not list the client ID of the role \"%s\" as an allowed client ID", name,
                     capture(req, "name"));
@@ -162,12 +130,12 @@ int oidc_token(struct request *req)
 /* ---- Checking ---- */
 
 /* One member of all that is known: "key" or "jwk". An array, the request's. */
-static int each_known(struct request *req, const char *member, json_t **ret_list)
+static int each_known(struct request *req, const char *use, const char *member, json_t **ret_list)
 {
     json_t *known, *item, *list = json_array();
     size_t i;
     request_own(req, list);
-    int rc = oidc_public_keys(req, &known);
+    int rc = oidc_public_keys(req, use, &known);
     if (rc != OK)
         return rc;
     json_array_foreach(known, i, item) json_array_append(list, json_object_get(item, member));
@@ -193,9 +161,9 @@ int oidc_introspect(struct request *req)
 {
     const char *issuer, *wrong;
     json_t *keys, *claims;
-    int rc = issuer_url(req, &issuer);
+    int rc = oidc_issuer_url(req, &issuer);
     if (rc == OK)
-        rc = each_known(req, "key", &keys);
+        rc = each_known(req, OIDC_FOR_ROLES, "key", &keys);
     if (rc != OK)
         return rc;
     rc = jwt_verify(keys, field_str(req, "token", ""), &claims);
@@ -210,23 +178,44 @@ int oidc_introspect(struct request *req)
     return OK;
 }
 
-int oidc_discovery(struct request *req)
+/* below: the rest of the issuer's address. */
+static int reply_discovery(struct request *req, const char *below)
 {
     const char *issuer;
-    int rc = issuer_url(req, &issuer);
+    int rc = oidc_issuer_url(req, &issuer);
     if (rc == OK)
-        reply_data(req, json_pack("{s:s, s:s, s:[s], s:[s], s:o}", "issuer", issuer, "jwks_uri",
-                                  arena_printf(&req->arena, "%s/.well-known/keys", issuer), "response_types_supported",
-                                  "id_token", "subject_types_supported", "public",
-                                  "id_token_signing_alg_values_supported", jwt_algorithms()));
+        reply_data(req,
+                   json_pack("{s:s+, s:s++, s:[s], s:[s], s:o}", "issuer", issuer, below, "jwks_uri", issuer, below,
+                             "/.well-known/keys", "response_types_supported", "id_token", "subject_types_supported",
+                             "public", "id_token_signing_alg_values_supported", jwt_algorithms()));
     return rc;
+}
+
+static int reply_jwks(struct request *req, const char *use)
+{
+    json_t *keys;
+    int rc = each_known(req, use, "jwk", &keys);
+    if (rc == OK)
+        reply_data(req, json_pack("{s:O}", "keys", keys));
+    return rc;
+}
+
+int oidc_discovery(struct request *req)
+{
+    return reply_discovery(req, "");
 }
 
 int oidc_jwks(struct request *req)
 {
-    json_t *keys;
-    int rc = each_known(req, "jwk", &keys);
-    if (rc == OK)
-        reply_data(req, json_pack("{s:O}", "keys", keys));
-    return rc;
+    return reply_jwks(req, OIDC_FOR_ROLES);
+}
+
+int oidc_mount_discovery(struct request *req)
+{
+    return reply_discovery(req, MOUNT_TOKEN_ISSUER);
+}
+
+int oidc_mount_jwks(struct request *req)
+{
+    return reply_jwks(req, OIDC_FOR_MOUNTS);
 }

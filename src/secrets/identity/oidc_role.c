@@ -52,7 +52,7 @@ static int take_key(struct request *req, json_t *role)
     if (rc == OK && json_int(role, "ttl", 0) > json_int(key, "verification_ttl", 0))
         return fail(req, ERR_INVALID,
                     "a role's token ttl cannot be longer than the verification_ttl of the key it references");
-    return rc == OK ? oidc_key_publish(req, name, key) : rc;
+    return rc == OK ? oidc_key_publish(req, name, key, OIDC_FOR_ROLES) : rc;
 }
 
 int oidc_role_write(struct request *req)

@@ -94,7 +94,7 @@ static int take_key(struct request *req, const json_t *client)
     if (rc == OK && json_int(client, "id_token_ttl", 0) > json_int(key, "verification_ttl", 0))
         return fail(req, ERR_INVALID,
                     "a client's id_token_ttl cannot be greater than the verification_ttl of the key it references");
-    return rc == OK ? oidc_key_publish(req, name, key) : rc;
+    return rc == OK ? oidc_key_publish(req, name, key, OIDC_FOR_ROLES) : rc;
 }
 
 static int admit(struct request *req, json_t *client)

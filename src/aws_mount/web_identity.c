@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * web_identity.c — a mount without a key assumes its role_arn with an identity token of its own.
+ * https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
+ *
+ * The session is kept in memory only (aws/kept.h), which a seal wipes.
+ */
+#include <pthread.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "aws/kept.h"
+#include "aws_mount/aws_mount.h"
+#include "base/json.h"
+#include "core/mount/mount.h"
+#include "core/namespace/namespace.h"
+#include "core/oidc/mount_token.h"
+
+#define TOKEN_TTL_S 3600
+#define USABLE_S    (REQUEST_MS_MAX / 1000) /* a session with this much left lasts for any request */
+
+/* ---- One call to STS for all requests that need the same session ---- */
+
+struct flight {
+    LIST_ENTRY(flight) link;
+    const char *name;
+    unsigned long number;
+};
+
+static LIST_HEAD(, flight) flights = LIST_HEAD_INITIALIZER(flights);
+static unsigned long n_flights;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t landed = PTHREAD_COND_INITIALIZER;
+
+/* 0 if none of that name is under way. */
+static unsigned long number_of(const char *name)
+{
+    const struct flight *flight = LIST_FIRST(&flights);
+    while (flight != NULL && strcmp(flight->name, name) != 0)
+        flight = LIST_NEXT(flight, link);
+    return flight != NULL ? flight->number : 0;
+}
+
+/* True: the caller is to ask STS. False: another request has, and is done. That one's timeouts bound the wait. */
+static bool flight_begin(struct flight *flight)
+{
+    pthread_mutex_lock(&mutex);
+    unsigned long other = number_of(flight->name);
+    while (other != 0 && number_of(flight->name) == other)
+        pthread_cond_wait(&landed, &mutex);
+    if (other == 0) {
+        flight->number = ++n_flights;
+        LIST_INSERT_HEAD(&flights, flight, link);
+    }
+    pthread_mutex_unlock(&mutex);
+    return other == 0;
+}
+
+static void flight_end(struct flight *flight)
+{
+    pthread_mutex_lock(&mutex);
+    LIST_REMOVE(flight, link);
+    pthread_cond_broadcast(&landed);
+    pthread_mutex_unlock(&mutex);
+}
+
+/* ---- Asking STS ---- */
+
+struct session {
+    const char *name; /* in the cache */
+    const json_t *config;
+    const struct aws_account *account;
+    struct aws_keys keys;
+};
+
+static int may_go(void *arg)
+{
+    return request_still_leading(arg);
+}
+
+/* One call an hour, so it does not queue with the mount's other calls. */
+static int exchange(struct request *req, struct session *session, const char *token, struct err *err)
+{
+    struct aws_account account = *session->account;
+    struct aws_params params = AWS_PARAMS_INIT;
+    struct aws_answer answer = {0};
+    struct aws_client *client = NULL;
+    account.is_unsigned = true;
+    aws_param(&params, "RoleArn", json_str(session->config, "role_arn", ""));
+    aws_param(&params, "RoleSessionName", arena_printf(&req->arena, "coffer-%s", req->mount->accessor));
+    aws_param(&params, "WebIdentityToken", token);
+    int rc = aws_client_new(&account, may_go, req, &client, err);
+    if (rc == OK)
+        rc = aws_call(client, AWS_STS, "AssumeRoleWithWebIdentity", &params, 0, &answer, err);
+    if (rc == OK)
+        session->keys = aws_keys_in(&req->arena, answer.xml, "AssumeRoleWithWebIdentityResult");
+    if (rc == OK && !aws_keys_are_whole(&session->keys)) /* or the server's own would be used */
+        rc = err_set(err, ERR_UPSTREAM, "the response contains no keys");
+    aws_answer_close(&answer);
+    aws_params_close(&params);
+    aws_client_free(client);
+    return rc;
+}
+
+static int fetch(struct request *req, struct session *session)
+{
+    int64_t ttl_s = json_int(session->config, "identity_token_ttl", 0);
+    struct err err = {0};
+    const char *token;
+    int rc = mount_token_sign(req, json_str(session->config, "identity_token_audience", ""),
+                              ttl_s > 0 ? ttl_s : TOKEN_TTL_S, &token);
+    if (rc != OK)
+        return rc;
+    if (exchange(req, session, token, &err) != OK)
+        return aws_fail(req, "assuming role_arn with the mount's identity token", &err);
+    aws_kept_put(session->name, &session->keys);
+    if ((rc = request_still_leading(req)) != OK)
+        aws_kept_clear(); /* the node may have been sealed just before */
+    return rc;
+}
+
+static bool is_cached(struct request *req, struct session *session, int64_t left_s)
+{
+    return aws_kept_take(&req->arena, session->name, left_s, &session->keys);
+}
+
+/* If the request that was waited for has failed, the others try at once, not one after the other. */
+static int refresh(struct request *req, struct session *session)
+{
+    struct flight flight = {.name = session->name};
+    int rc = request_still_leading(req);
+    if (rc != OK)
+        return rc;
+    bool is_first = flight_begin(&flight);
+    rc = is_cached(req, session, AWS_KEPT_RENEW_S) ? OK : fetch(req, session);
+    if (is_first)
+        flight_end(&flight);
+    return rc;
+}
+
+/* Everything that decides which session STS gives. */
+static const char *cache_name(struct request *req, const json_t *config, const struct aws_account *account)
+{
+    return arena_join(&req->arena, req->namespace->id, " ", req->mount->uuid, " ", account->region, " ",
+                      account->sts_region, " ", account->sts_endpoint, " ", json_str(config, "role_arn", ""), "\n",
+                      json_str(config, "identity_token_audience", ""), NULL);
+}
+
+static bool is_transient(int rc)
+{
+    return rc == ERR_UPSTREAM || rc == ERR_UPSTREAM_BUSY || rc == ERR_UNAVAILABLE;
+}
+
+int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_account *account)
+{
+    if (json_str(config, "role_arn", "")[0] == '\0')
+        return OK;
+    struct session session = {.name = cache_name(req, config, account), .config = config, .account = account};
+    int rc = is_cached(req, &session, AWS_KEPT_RENEW_S) ? OK : refresh(req, &session);
+    if (is_transient(rc) && is_cached(req, &session, USABLE_S)) {
+        req->err = (struct err){0};
+        rc = OK;
+    }
+    if (rc == OK) {
+        account->access_key = session.keys.access_key;
+        account->secret_key = session.keys.secret_key;
+        account->session_token = session.keys.token;
+    }
+    return rc;
+}
