@@ -95,6 +95,9 @@ enum field_type {
     FIELD_KV_TEXT, /* the same as a text: JSON, or "k=v,…" */
     FIELD_INTS,    /* array of integers; "1,2" is read as one */
     FIELD_ANY,
+    /* Strings that the handler parses itself. The type tells policies how to judge them. */
+    FIELD_COMMAS,        /* a list, separated by commas */
+    FIELD_DURATION_TEXT, /* a duration */
 };
 
 struct field {
@@ -134,6 +137,9 @@ struct renew_terms {
     int64_t period_s, explicit_max_ttl_s; /* of tokens alone */
     /* Of tokens: what the method calls the groups that he is in now, a new reference; NULL: it does not say. */
     json_t *groups;
+    /* Of tokens, both borrowed, and both may be NULL. */
+    const json_t *metadata;    /* in: the token's */
+    const json_t *login_cidrs; /* out: the networks that a login has to come from now */
 };
 
 enum engine_kind { ENGINE_SECRET, ENGINE_AUTH, ENGINE_SYSTEM };
@@ -164,7 +170,10 @@ struct engine {
      * have been revoked. Otherwise like revoke().
      */
     int (*clean_up)(struct request *req, const json_t *data);
-    /* Whether a lease, or for auth methods a token, may live longer, and within what bounds. NULL: it may. */
+    /*
+     * Whether a lease, or for auth methods a token, may live longer, and within what bounds. An auth method repeats the
+     * checks of its login here. NULL: a lease may, a token may not.
+     */
     int (*renew)(struct request *req, const json_t *data, struct renew_terms *renewal);
     /*
      * A renewal was granted: tells the target until when the credential is to work, in seconds since 1970 by the wall
@@ -183,6 +192,8 @@ struct engine {
     int (*count)(struct request *req, size_t *ret_n);
     /* Whether the names of this very mount are not taken in lower case: then ROUTE_FOLDS does not hold for it. */
     bool (*keeps_case)(struct request *req);
+    /* The auth method takes names that differ only in case for one user, so its aliases are never case-sensitive. */
+    bool ignores_case;
     /* The node was sealed, or its data replaced: lets go of what is kept in memory of it. NULL: nothing is. */
     void (*forget)(void);
     /* Takes over what OpenBao or Vault has stored under a mount of this type: import/import.h. */

@@ -42,6 +42,8 @@ const struct field sys_tune_fields[] = {
      "Stored and returned, but has no effect: no engine sets response headers."},
     {"token_type", FIELD_STRING,
      "The type of an auth method's tokens: default-service, default-batch, service or batch."},
+    {"case_sensitive_alias", FIELD_BOOL,
+     "Whether names that differ only in case are different users and groups of an auth method."},
     {"user_lockout_config", FIELD_MAP, "When to lock users out after failed logins."},
     {"force_no_cache", FIELD_BOOL, "Sent by Vault's clients with every change; has no effect."},
     {"external_entropy_access", FIELD_BOOL, "Has no effect."},

@@ -50,6 +50,11 @@
   coffer: '"disabled"'
   in: [lifecycle]
 
+- why: Names that differ only in case are different people on a new mount, which says so. OpenBao has the setting from 2.7.3 on.
+  at: "*case_sensitive_alias"
+  coffer: "true"
+  bao: "(nothing)"
+
 - why: Coffer says who holds a lease, in the words of a token's lookup.
   at: [data.display_name, data.entity_id, "data.meta*"]
   request: "* *sys/leases/lookup"

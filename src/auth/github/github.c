@@ -129,5 +129,6 @@ const struct engine github_engine = {
     .description = "",
     .routes = github_routes,
     .renew = github_renew,
+    .ignores_case = true,
     .import = &github_importer,
 };

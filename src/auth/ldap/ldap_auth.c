@@ -43,5 +43,6 @@ const struct engine ldap_engine = {
     .tidy = ldap_finish_rotation,
     .renew = ldap_renew,
     .keeps_case = ldap_keeps_case,
+    .ignores_case = true,
     .import = &ldap_importer,
 };

@@ -207,4 +207,5 @@ const struct engine token_engine = {
     .description = "token based credentials",
     .routes = routes,
     .renew = token_role_renew,
+    .ignores_case = true,
 };

@@ -256,5 +256,6 @@ const struct engine userpass_engine = {
     .description = "",
     .routes = userpass_routes,
     .renew = renew,
+    .ignores_case = true,
     .import = &userpass_importer,
 };

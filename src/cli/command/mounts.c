@@ -46,8 +46,10 @@ static json_t *mount_config(struct cli *cli, const struct mount_kind *kind)
     put_ttl(cli, "max-lease-ttl", config, "max_lease_ttl");
     for (int i = 0; same_name[i]; i++)
         option_into(cli, same_name[i], config, NULL);
-    if (kind->is_auth)
+    if (kind->is_auth) {
         option_into(cli, "token-type", config, NULL);
+        option_into(cli, "case-sensitive-alias", config, NULL);
+    }
     return config;
 }
 
@@ -354,12 +356,21 @@ static int auth_move(struct cli *cli)
             "Type of the tokens that logins return: default-service, default-batch, service or batch.", NULL, NULL     \
     }
 
+#define ALIAS_CASE_OPTION                                                                                              \
+    {                                                                                                                  \
+        "case-sensitive-alias", OPTION_FLAG,                                                                           \
+            "Names that differ only in case are different users. The default for new mounts, unless the method "       \
+            "ignores case.",                                                                                           \
+            NULL, NULL                                                                                                 \
+    }
+
 static const struct option_def secrets_enable_options[] = {ENABLE_OPTIONS, {0}};
 static const struct option_def secrets_tune_options[] = {CONFIG_OPTIONS, {0}};
-static const struct option_def auth_enable_options[] = {ENABLE_OPTIONS, TOKEN_TYPE_OPTION, {0}};
+static const struct option_def auth_enable_options[] = {ENABLE_OPTIONS, TOKEN_TYPE_OPTION, ALIAS_CASE_OPTION, {0}};
 static const struct option_def auth_tune_options[] = {
     CONFIG_OPTIONS,
     TOKEN_TYPE_OPTION,
+    ALIAS_CASE_OPTION,
     {"user-lockout-threshold", OPTION_NUMBER, "Number of wrong passwords after which a user is locked out.", NULL,
      NULL},
     {"user-lockout-duration", OPTION_DURATION, "How long a user stays locked out.", NULL, NULL},

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/core_private.h"
+#include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "storage/txn/names.h"
@@ -60,12 +61,20 @@ static const char *name_as_part(struct request *req, const char *name)
     return part;
 }
 
-static int alias_path(struct request *req, enum registry_kind kind, const char *accessor, const char *name,
-                      const char **ret_path)
+/*
+ * The index has one entry for all spellings of a name, which is the only one that earlier versions know. An alias that
+ * finds it taken by another spelling gets an entry for its exact name. Neither depends on the mount's setting, so that
+ * tuning it moves nothing.
+ */
+enum spelling { ANY_CASE, EXACT };
+
+static int alias_path(struct request *req, enum registry_kind kind, enum spelling spelling, const char *accessor,
+                      const char *name, const char **ret_path)
 {
     unsigned char mac[32];
     char hex[2 * sizeof mac + 1];
-    const char *both = arena_printf(&req->arena, "%zu %s %s", strlen(accessor), accessor, name_as_part(req, name));
+    const char *both = arena_printf(&req->arena, "%s%zu %s %s", spelling == EXACT ? "exact " : "", strlen(accessor),
+                                    accessor, spelling == EXACT ? name : name_as_part(req, name));
     int rc = barrier_mac(req->core->barrier, "alias", both, strlen(both), mac);
     if (rc != OK)
         return rc;
@@ -74,19 +83,56 @@ static int alias_path(struct request *req, enum registry_kind kind, const char *
     return OK;
 }
 
-/* Of the record by which another one is found. */
-static int index_path(struct request *req, enum registry_kind kind, const char *accessor, const char *name,
-                      const char **ret_path)
+static const char *name_path(struct request *req, enum registry_kind kind, const char *name)
 {
-    if (!has_name(kind))
-        return alias_path(req, kind, accessor, name, ret_path);
-    *ret_path = arena_printf(&req->arena, "identity/%s/name/%s", kind_names[kind], name_as_part(req, name));
+    return arena_printf(&req->arena, "identity/%s/name/%s", kind_names[kind], name_as_part(req, name));
+}
+
+static int read_entry(struct request *req, const char *path, const char **ret_id)
+{
+    json_t *entry;
+    int rc = txn_get_shared(req->txn, path, &entry);
+    if (rc != OK)
+        return rc;
+    request_own(req, entry);
+    *ret_id = json_str(entry, "id", "");
     return OK;
 }
 
+/* The alias that an entry of the index points to. */
+static int alias_by(struct request *req, enum registry_kind kind, enum spelling spelling, const char *accessor,
+                    const char *name, const json_t **ret_alias)
+{
+    const char *path, *id;
+    int rc = alias_path(req, kind, spelling, accessor, name, &path);
+    if (rc == OK)
+        rc = read_entry(req, path, &id);
+    return rc == OK ? registry_get_shared(req, kind, id, ret_alias) : rc;
+}
+
+static bool has_text(const json_t *record, const char *member, const char *text)
+{
+    return strcmp(json_str(record, member, ""), text) == 0;
+}
+
+/* The entry that a record has, or is to get. */
 static int index_path_of(struct request *req, enum registry_kind kind, const json_t *record, const char **ret_path)
 {
-    return index_path(req, kind, json_str(record, "accessor", ""), json_str(record, "name", ""), ret_path);
+    const char *accessor = json_str(record, "accessor", ""), *name = json_str(record, "name", "");
+    const char *id = json_str(record, "id", "");
+    const json_t *there;
+    if (has_name(kind)) {
+        *ret_path = name_path(req, kind, name);
+        return OK;
+    }
+    int rc = alias_by(req, kind, EXACT, accessor, name, &there);
+    bool is_exact = rc == OK && has_text(there, "id", id);
+    if (!is_exact && (rc == OK || rc == ERR_NOTFOUND)) {
+        rc = alias_by(req, kind, ANY_CASE, accessor, name, &there);
+        is_exact = rc == OK && !has_text(there, "id", id) && !has_text(there, "name", name);
+    }
+    return rc == OK || rc == ERR_NOTFOUND ? alias_path(req, kind, is_exact ? EXACT : ANY_CASE, accessor, name, ret_path)
+                                          : rc;
 }
 
 /* ---- Records ---- */
@@ -113,21 +159,42 @@ int registry_get_shared(struct request *req, enum registry_kind kind, const char
     return OK;
 }
 
+static int check_case_ignored(struct request *req, const char *accessor)
+{
+    struct mount_table *mounts;
+    int rc = mount_table_get(req, &mounts);
+    if (rc != OK)
+        return rc;
+    const struct mount *mount = mount_table_by_accessor(mounts, accessor);
+    bool is_sensitive = mount != NULL && json_flag(mount->config, CASE_SENSITIVE_ALIAS, false);
+    mount_table_unref(mounts);
+    return is_sensitive ? ERR_NOTFOUND : OK;
+}
+
+/* The alias with exactly this name; else, unless its mount is case-sensitive, the one with it in any case. */
+static int find_alias(struct request *req, enum registry_kind kind, const char *accessor, const char *name,
+                      const char **ret_id)
+{
+    const json_t *alias = NULL, *exact;
+    int rc = alias_by(req, kind, ANY_CASE, accessor, name, &alias);
+    if (rc == ERR_NOTFOUND || (rc == OK && !has_text(alias, "name", name))) {
+        rc = alias_by(req, kind, EXACT, accessor, name, &exact);
+        if (rc == OK && has_text(exact, "name", name) && has_text(exact, "accessor", accessor))
+            alias = exact;
+        else if (rc == OK || rc == ERR_NOTFOUND) /* OK: an earlier version has renamed it, and left the entry */
+            rc = alias != NULL ? check_case_ignored(req, accessor) : ERR_NOTFOUND;
+    }
+    if (rc == OK)
+        *ret_id = json_str(alias, "id", "");
+    return rc;
+}
+
 int registry_find(struct request *req, enum registry_kind kind, const char *accessor, const char *name,
                   const char **ret_id)
 {
-    const char *path;
-    json_t *entry;
-    int rc = index_path(req, kind, accessor, name, &path);
-    if (rc == OK)
-        rc = txn_get_shared(req->txn, path, &entry);
-    if (rc == ERR_INVALID) /* nothing has a name that cannot be stored */
-        return ERR_NOTFOUND;
-    if (rc != OK)
-        return say(req, rc);
-    request_own(req, entry);
-    *ret_id = json_str(entry, "id", "");
-    return OK;
+    int rc = has_name(kind) ? read_entry(req, name_path(req, kind, name), ret_id)
+                            : find_alias(req, kind, accessor, name, ret_id);
+    return rc == ERR_INVALID ? ERR_NOTFOUND : say(req, rc); /* nothing has a name that cannot be stored */
 }
 
 int registry_alias_at(struct request *req, const json_t *entity, const char *accessor, const json_t **ret_alias)

@@ -4,7 +4,8 @@
  *
  *   identity/<kind>/id/<id>       the record
  *   identity/<kind>/name/<name>   {"id", "name"}: an entity or a group by its name, which is one in any case
- *   identity/<kind>/of/<mac>      {"id"}: an alias by the accessor of its mount and its name there
+ *   identity/<kind>/of/<mac>      {"id"}: an alias by the accessor of its mount and its name there, in lower case;
+ *                                 if another alias has that entry already, by its name as it is written
  *   identity/member/<group>/<id>  the entities, and
  *   identity/child/<group>/<id>   the groups, that are in a group
  *
@@ -29,6 +30,8 @@
 struct names;
 struct request;
 
+#define CASE_SENSITIVE_ALIAS "case_sensitive_alias" /* in the config of an auth method's mount */
+
 enum registry_kind { ENTITY, GROUP, ENTITY_ALIAS, GROUP_ALIAS, MERGED };
 
 /* Errors of all these: ERR_NOTFOUND without a sentence; else as of storage/txn/txn.h, said. Records are the request's.
@@ -39,7 +42,10 @@ int registry_get(struct request *req, enum registry_kind kind, const char *id, j
 /* For what many requests read; it must not be changed: see txn_get_shared(). */
 int registry_get_shared(struct request *req, enum registry_kind kind, const char *id,
                         const json_t **ret_record) MUST_CHECK;
-/* The id of an entity or a group with this name; of an alias with this name at the mount. */
+/*
+ * The id of an entity or a group with this name; of an alias with this name at the mount. Case is ignored, except for
+ * the aliases of a mount with CASE_SENSITIVE_ALIAS.
+ */
 int registry_find(struct request *req, enum registry_kind kind, const char *accessor, const char *name,
                   const char **ret_id) MUST_CHECK;
 

@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/core_private.h"
+#include "core/identity/registry.h"
 #include "core/mount/mount_private.h"
 #include "core/request/field.h"
 #include "core/request/request.h"
@@ -125,6 +126,26 @@ static int check_settings(struct request *req, const json_t *config)
     return OK;
 }
 
+/* On for new mounts. Mounts of earlier versions do not have the setting, which means off. */
+static int read_alias_case(struct request *req, const json_t *params, json_t *row, bool is_new)
+{
+    const struct engine *engine = core_engine(req->core, ENGINE_AUTH, json_str(row, "type", ""));
+    const json_t *given = json_object_get(params, CASE_SENSITIVE_ALIAS);
+    bool ignores_case = engine == NULL || engine->ignores_case, is_given = given != NULL && !json_is_null(given);
+    if (!is_given && !is_new)
+        return OK;
+    json_t *value = is_given ? field_to_bool(given) : json_boolean(!ignores_case);
+    if (value == NULL)
+        return fail(req, ERR_INVALID, CASE_SENSITIVE_ALIAS " must be true or false");
+    if (!ignores_case)
+        json_object_set_new(json_map_at(row, "config"), CASE_SENSITIVE_ALIAS, value);
+    else if (json_is_true(value))
+        return fail(req, ERR_INVALID,
+                    CASE_SENSITIVE_ALIAS " cannot be set: the auth method %s ignores the case of names",
+                    json_str(row, "type", ""));
+    return OK;
+}
+
 int mount_read_settings(struct request *req, const json_t *params, json_t *row, bool is_new)
 {
     int rc = OK;
@@ -142,6 +163,8 @@ int mount_read_settings(struct request *req, const json_t *params, json_t *row, 
     }
     if (rc == OK)
         rc = check_settings(req, config);
+    if (rc == OK && is_auth)
+        rc = read_alias_case(req, params, row, is_new);
     if (rc == OK)
         rc = lockout_tune(req, json_object_get(params, "user_lockout_config"), row);
     return rc == OK ? read_ttls(req, params, row, is_new) : rc;

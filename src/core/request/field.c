@@ -290,6 +290,8 @@ static const struct {
     [FIELD_KV_TEXT] = {to_kv_text, "an object of strings, as a JSON string", "string", false, true},
     [FIELD_INTS] = {field_to_ints, "a list of numbers", "array", false, false},
     [FIELD_ANY] = {to_any, "a value", "object", true, false},
+    [FIELD_COMMAS] = {field_to_text, "a string", "string", false, true},
+    [FIELD_DURATION_TEXT] = {field_to_text, "a string", "string", false, true},
 };
 
 const char *field_type_name(enum field_type type)
