@@ -43,7 +43,7 @@ class Cluster(Service):
     def account(self, request: Request) -> Answer:
         if request.headers["Authorization"] != "Bearer reviewer":
             return 403, {"kind": "Status", "message": "serviceaccounts is forbidden"}
-        return 200, {"kind": "ServiceAccount", "metadata": {"name": "web", **({"annotations": self.annotations} if self.annotations else {})}}
+        return 200, {"kind": "ServiceAccount", "metadata": {"name": "web", "uid": UID, **({"annotations": self.annotations} if self.annotations else {})}}
 
     def review(self, request: Request) -> Answer:
         spec = json.loads(request.body)["spec"]

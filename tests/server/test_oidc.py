@@ -230,6 +230,15 @@ def test_a_token_that_somebody_else_has_signed_lets_nobody_in(server, mount, lia
     answer_of(server, mount, liar).refused(400, "error validating token")
 
 
+def test_a_token_is_not_renewed_for_claims_that_the_role_no_longer_admits(server, root, mount, liar):
+    make_role(root, mount, bound_claims={"team": "a"})
+    liar.info = {"sub": "ann", "team": "a", "aud": "the provider's API"}
+    ann = server.client(answer_of(server, mount, liar).ok(200).auth["client_token"])
+    ann.write("auth/token/renew-self").ok(200)
+    make_role(root, mount, bound_claims={"team": "b"})
+    ann.write("auth/token/renew-self").refused(400, "does not match")
+
+
 def test_what_is_told_of_another_user_is_not_taken(server, root, mount, liar):
     make_role(root, mount, claim_mappings={"team": "team"})
     liar.info = {"sub": "ann", "team": "a"}

@@ -2,6 +2,8 @@
 /*
  * approle_login.c — a role_id, and as a rule a secret_id, become a token.
  */
+#include <string.h>
+
 #include "auth/approle/approle_private.h"
 #include "base/cidr.h"
 #include "base/json.h"
@@ -47,7 +49,8 @@ static void grant(struct request *req, const json_t *role, const json_t *secret)
     req->auth.metadata = metadata != NULL ? json_copy(metadata) : json_object();
     json_object_set_new(req->auth.metadata, "role_name", json_string(name));
     req->auth.alias_metadata = json_incref(req->auth.metadata);
-    req->auth.internal = json_pack("{s:s}", "role_name", name);
+    req->auth.internal =
+        json_pack("{s:s, s:s, s:b}", "role_name", name, "role_id", req->auth.alias, "had_secret_id", secret != NULL);
     if (says_addresses(role, blocks)) {
         json_decref(req->auth.bound_cidrs);
         req->auth.bound_cidrs = json_incref(blocks);
@@ -86,6 +89,17 @@ int approle_login_role(struct request *req, const char **ret_name)
     return rc;
 }
 
+/* Not the secret ID, which may be meant for one use. Tokens of earlier versions know only the role's name. */
+static int check_again(struct request *req, const json_t *role, const json_t *login)
+{
+    const char *role_id = json_str(role, "role_id", "");
+    if (strcmp(json_str(login, "role_id", role_id), role_id) != 0)
+        return fail(req, ERR_DENIED, "the role's role_id has changed, not renewing");
+    if (json_flag(role, "bind_secret_id", true) && !json_flag(login, "had_secret_id", true))
+        return fail(req, ERR_DENIED, "the role now requires a secret_id, not renewing");
+    return OK;
+}
+
 int approle_renew(struct request *req, const json_t *data, struct renew_terms *renewal)
 {
     const char *name = json_str(data, "role_name", "");
@@ -93,7 +107,9 @@ int approle_renew(struct request *req, const json_t *data, struct renew_terms *r
     int rc = role_load_named(req, name, &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INTERNAL, "role \"%s\" does not exist during renewal", name);
-    if (rc == OK)
-        token_params_limits(role, renewal);
-    return rc;
+    if (rc != OK)
+        return rc;
+    token_params_limits(role, renewal);
+    renewal->login_cidrs = json_list_at(role, "secret_id_bound_cidrs"); /* a token may be meant for another host */
+    return check_again(req, role, data);
 }

@@ -28,10 +28,14 @@ struct client {
     X509 *own;
     STACK_OF(X509) * others; /* that he has sent besides */
     struct inquiry *inquiry;
+    const char *shown; /* all of them, as CLIENT_CERTS has them */
+    int64_t shown_s;   /* when they have to be valid */
 };
 
 /* ERR_INVALID, said, when he has shown none. */
 int client_open(struct request *req, struct client *ret_client) MUST_CHECK;
+/* The same with the certificates that a client showed earlier. */
+int client_reopen(struct request *req, const char *shown, int64_t shown_s, struct client *ret_client) MUST_CHECK;
 void client_close(struct client *client);
 
 /* The certificates in a text of PEMs; the caller frees them. NULL when there is none. */
@@ -40,7 +44,7 @@ STACK_OF(X509) * certificates_of(const char *pems);
  * From his own to one of those that are trusted: an authority, or, where the first of them is none, himself. The caller
  * frees it; NULL when there is no way, or one of them is not good now, or not for this.
  */
-STACK_OF(X509) * client_chain(struct request *req, const struct client *client, STACK_OF(X509) * trusted);
+STACK_OF(X509) * client_chain(const struct client *client, STACK_OF(X509) * trusted);
 
 /* ---- names.c ---- */
 

@@ -35,9 +35,18 @@ int client_open(struct request *req, struct client *ret_client)
 {
     json_t *values = req->header_values != NULL ? req->header_values(req, CLIENT_CERTS) : NULL;
     const char *shown = json_string_value(json_array_get(values, 0));
-    char *rest = arena_strdup(&req->arena, shown != NULL ? shown : ""), *word;
-    struct client client = {.others = sk_X509_new_null(), .inquiry = arena_alloc(&req->arena, sizeof *client.inquiry)};
+    shown = arena_strdup(&req->arena, shown != NULL ? shown : "");
     json_decref(values);
+    return client_reopen(req, shown, request_clock_s(req), ret_client);
+}
+
+int client_reopen(struct request *req, const char *shown, int64_t shown_s, struct client *ret_client)
+{
+    char *rest = arena_strdup(&req->arena, shown), *word;
+    struct client client = {.others = sk_X509_new_null(),
+                            .inquiry = arena_alloc(&req->arena, sizeof *client.inquiry),
+                            .shown = shown,
+                            .shown_s = shown_s};
     client.inquiry->answers = json_object();
     request_own(req, client.inquiry->answers);
     while ((word = strsep(&rest, " ")) != NULL) {
@@ -86,9 +95,9 @@ static STACK_OF(X509) * chain_of_one(const struct client *client, X509 *pinned, 
     return chain;
 }
 
-STACK_OF(X509) * client_chain(struct request *req, const struct client *client, STACK_OF(X509) * trusted)
+STACK_OF(X509) * client_chain(const struct client *client, STACK_OF(X509) * trusted)
 {
-    time_t now = (time_t)request_clock_s(req);
+    time_t now = (time_t)client->shown_s;
     X509_STORE *store = X509_STORE_new();
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     STACK_OF(X509) *chain = NULL;

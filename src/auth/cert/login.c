@@ -18,7 +18,7 @@ enum fit { FIT_STRANGER, FIT_NOT_ALLOWED, FIT_GOOD };
 static int fit_entry(struct request *req, const struct client *client, const json_t *entry, enum fit *ret_fit)
 {
     STACK_OF(X509) *trusted = certificates_of(json_str(entry, "certificate", ""));
-    STACK_OF(X509) *chain = trusted != NULL ? client_chain(req, client, trusted) : NULL;
+    STACK_OF(X509) *chain = trusted != NULL ? client_chain(client, trusted) : NULL;
     bool is_allowed = chain != NULL && entry_allows(req, entry, client->own), is_revoked = false;
     int rc = is_allowed ? cert_crl_check(req, chain, &is_revoked) : OK;
     if (rc == OK && is_allowed && !is_revoked)
@@ -107,8 +107,10 @@ static json_t *describe(const char *name, const char *common_name, X509 *certifi
     return metadata;
 }
 
-static void grant(struct request *req, const char *name, const json_t *entry, const json_t *config, X509 *certificate)
+static void grant(struct request *req, const char *name, const json_t *entry, const json_t *config,
+                  const struct client *client)
 {
+    X509 *certificate = client->own;
     const char *common_name = x509_name_part(&req->arena, X509_get_subject_name(certificate), NID_commonName);
     json_t *metadata = describe(name, common_name, certificate);
     entry_add_extensions(req, entry, certificate, metadata);
@@ -120,6 +122,9 @@ static void grant(struct request *req, const char *name, const json_t *entry, co
         req->auth.alias_metadata = json_incref(metadata);
     req->auth.internal = json_pack("{s:s, s:s, s:o}", "name", name, "key", key_hash(req, certificate), "policies",
                                    token_params_policies(entry));
+    if (json_flag(config, "disable_binding", false)) /* its renewals will bring no certificate */
+        json_object_set_new(req->auth.internal, "client",
+                            json_pack("{s:s, s:I}", "shown", client->shown, "at", (json_int_t)client->shown_s));
 }
 
 int cert_login(struct request *req)
@@ -136,7 +141,7 @@ int cert_login(struct request *req)
     if (rc == OK && !cidr_list_has(json_list_at(entry, "token_bound_cidrs"), req->remote_addr))
         rc = fail(req, ERR_DENIED, "permission denied");
     if (rc == OK)
-        grant(req, name, entry, config, client.own);
+        grant(req, name, entry, config, &client);
     client_close(&client);
     if (rc == OK && req->auth.alias[0] == '\0')
         return fail(req, ERR_INVALID, "the certificate has no common name, which is needed to identify the client");
@@ -146,11 +151,16 @@ int cert_login(struct request *req)
 /* ---- Renewing ---- */
 
 /* Whoever has stolen the token has not the key; and who was let in may be wanted no more. */
-static int check_again(struct request *req, const json_t *data, const json_t *entry)
+static int check_again(struct request *req, const json_t *config, const json_t *data, const json_t *entry)
 {
     enum fit fit = FIT_STRANGER;
     struct client client;
-    int rc = client_open(req, &client);
+    const json_t *kept = json_map_at(data, "client");
+    bool is_bound = !json_flag(config, "disable_binding", false);
+    if (!is_bound && kept == NULL)
+        return OK;
+    int rc = is_bound ? client_open(req, &client)
+                      : client_reopen(req, json_str(kept, "shown", ""), json_int(kept, "at", 0), &client);
     if (rc != OK)
         return rc;
     if (strcmp(key_hash(req, client.own), json_str(data, "key", "")) != 0)
@@ -177,8 +187,8 @@ int cert_renew(struct request *req, const json_t *data, struct renew_terms *rene
         rc = cert_entry_load(req, name, &entry);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "the entry %.128s, with which this token was issued, no longer exists", name);
-    if (rc == OK && !json_flag(config, "disable_binding", false))
-        rc = check_again(req, data, entry);
+    if (rc == OK)
+        rc = check_again(req, config, data, entry);
     if (rc == OK)
         rc = check_policies(req, data, entry);
     if (rc == OK)

@@ -62,7 +62,7 @@ static bool has_audience(const json_t *claims, const json_t *wanted)
     return has;
 }
 
-static int check_names(struct request *req, const json_t *config, const json_t *role, const json_t *claims)
+int claims_check_names(struct request *req, const json_t *config, const json_t *role, const json_t *claims)
 {
     const char *issuer = json_str(config, "bound_issuer", ""), *subject = json_str(role, "bound_subject", "");
     const json_t *audiences = json_list_at(role, "bound_audiences"), *said = json_object_get(claims, "aud");
@@ -124,7 +124,7 @@ static int check_times(struct request *req, const json_t *role, const json_t *cl
 
 int claims_check(struct request *req, const json_t *config, const json_t *role, const json_t *claims)
 {
-    int rc = check_names(req, config, role, claims);
+    int rc = claims_check_names(req, config, role, claims);
     return rc == OK ? check_times(req, role, claims) : rc;
 }
 

@@ -45,6 +45,8 @@ int jwt_service_get(struct request *req, const json_t *config, bool is_unfit, js
 
 /* ---- role.c ---- */
 
+#define ROLE_REBOUND "is_rebound" /* in a role: what it requires of claims has changed since it was created */
+
 int jwt_role_write(struct request *req);
 int jwt_role_exists(struct request *req, bool *ret_exists);
 int jwt_role_read(struct request *req);
@@ -59,6 +61,8 @@ int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST
 const json_t *claim_get(const json_t *claims, const char *name);
 /* By whom, about whom, for whom, and when. */
 int claims_check(struct request *req, const json_t *config, const json_t *role, const json_t *claims) MUST_CHECK;
+/* The same without the times. */
+int claims_check_names(struct request *req, const json_t *config, const json_t *role, const json_t *claims) MUST_CHECK;
 /* The role's bound_claims. */
 int claims_check_bound(struct request *req, const json_t *role, const json_t *claims) MUST_CHECK;
 /* A new reference to what the role's claim_mappings make of them. */
@@ -83,6 +87,10 @@ int jwt_renew(struct request *req, const json_t *data, struct renew_terms *renew
 
 int oidc_auth_url(struct request *req);
 int oidc_callback(struct request *req);
+/* Runs a check of claims.c on an ID token, with the provider as its issuer and this client as its audience. */
+typedef int claims_checker(struct request *req, const json_t *config, const json_t *role, const json_t *claims);
+int oidc_check_claims(struct request *req, claims_checker *check, const json_t *config, const json_t *role,
+                      const json_t *claims) MUST_CHECK;
 
 /* jwt_import.c: data of OpenBao and Vault. */
 extern const struct importer jwt_importer;

@@ -100,14 +100,15 @@ static int find_groups(struct request *req, const json_t *role, const json_t *cl
     return OK;
 }
 
-static void grant(struct request *req, const char *role_name, const json_t *role, const char *user, json_t *metadata)
+static void grant(struct request *req, const char *role_name, const json_t *role, const char *user,
+                  const json_t *claims, json_t *metadata)
 {
     json_object_set_new(metadata, "role", json_string(role_name));
     token_params_grant(req, role);
     req->auth.display_name = req->auth.alias = arena_strdup(&req->arena, user);
     req->auth.metadata = metadata;
     req->auth.alias_metadata = json_incref(metadata);
-    req->auth.internal = json_pack("{s:s}", "role", role_name);
+    req->auth.internal = json_pack("{s:s, s:O}", "role", role_name, "claims", claims);
 }
 
 int jwt_admit(struct request *req, const char *role_name, const json_t *role, const json_t *claims)
@@ -122,7 +123,7 @@ int jwt_admit(struct request *req, const char *role_name, const json_t *role, co
     if (rc == OK)
         rc = claims_metadata(req, role, claims, &metadata);
     if (rc == OK)
-        grant(req, role_name, role, user, metadata);
+        grant(req, role_name, role, user, claims, metadata);
     return rc;
 }
 
@@ -158,6 +159,26 @@ int jwt_login_role(struct request *req, const char **ret_name)
     return rc == OK ? jwt_find_role(req, config, ret_name, &role) : rc;
 }
 
+/*
+ * The claims of the login, against what the role requires now. Not their times and signature: a JWT is meant to expire
+ * long before the token, and providers replace their keys as a routine.
+ */
+static int check_again(struct request *req, const json_t *role, const json_t *claims)
+{
+    const json_t *config;
+    if (claims == NULL) /* a token of an earlier version, or an imported one */
+        return json_flag(role, ROLE_REBOUND, false)
+                   ? fail(req, ERR_DENIED, "the role's bounds have changed, not renewing")
+                   : OK;
+    int rc = jwt_config_load(req, &config);
+    if (rc != OK)
+        return rc;
+    rc = strcmp(json_str(role, "role_type", ""), "oidc") == 0
+             ? oidc_check_claims(req, claims_check_names, config, role, claims)
+             : claims_check_names(req, config, role, claims);
+    return rc == OK ? claims_check_bound(req, role, claims) : rc;
+}
+
 /* It says nothing of groups: what it knows is as old as the token, and somebody may have logged in anew since. */
 int jwt_renew(struct request *req, const json_t *data, struct renew_terms *renewal)
 {
@@ -166,6 +187,8 @@ int jwt_renew(struct request *req, const json_t *data, struct renew_terms *renew
     int rc = jwt_role_load(req, name, &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INTERNAL, "role %.128s does not exist during renewal", name);
+    if (rc == OK)
+        rc = check_again(req, role, json_map_at(data, "claims"));
     if (rc == OK)
         token_params_limits(role, renewal);
     return rc;

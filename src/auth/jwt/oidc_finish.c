@@ -87,19 +87,26 @@ static int exchange(struct request *req, const json_t *config, const json_t *tol
 
 /* ---- What they say ---- */
 
+int oidc_check_claims(struct request *req, claims_checker *check, const json_t *config, const json_t *role,
+                      const json_t *claims)
+{
+    json_t *issuer = json_pack("{s:s}", "bound_issuer", json_str(config, "oidc_discovery_url", ""));
+    json_t *for_us = json_copy((json_t *)role);
+    json_object_set_new(for_us, "bound_audiences", json_pack("[s]", json_str(config, "oidc_client_id", "")));
+    request_own(req, issuer);
+    request_own(req, for_us);
+    int rc = check(req, issuer, for_us, claims);
+    if (rc == OK && json_array_size(json_list_at(role, "bound_audiences")) > 0)
+        rc = check(req, issuer, role, claims);
+    return rc;
+}
+
 /* That the token is the provider's, for us, for this login: section 3.1.3.7. */
 static int check_token(struct request *req, const json_t *config, const json_t *role, const json_t *login,
                        const json_t *claims)
 {
-    json_t *issuer = json_pack("{s:O}", "bound_issuer", json_object_get(config, "oidc_discovery_url"));
-    json_t *for_us = json_copy((json_t *)role);
     int64_t max_age_s = json_int(role, "max_age", 0), now_s = request_clock_s(req);
-    json_object_set_new(for_us, "bound_audiences", json_pack("[O]", json_object_get(config, "oidc_client_id")));
-    request_own(req, issuer);
-    request_own(req, for_us);
-    int rc = claims_check(req, issuer, for_us, claims);
-    if (rc == OK && json_array_size(json_list_at(role, "bound_audiences")) > 0)
-        rc = claims_check(req, issuer, role, claims);
+    int rc = oidc_check_claims(req, claims_check, config, role, claims);
     if (rc != OK)
         return rc;
     if (!secret_equal_str(json_str(claims, "nonce", ""), json_str(login, "nonce", "")))
@@ -109,6 +116,14 @@ static int check_token(struct request *req, const json_t *config, const json_t *
     if (max_age_s > 0 && json_int(claims, "auth_time", 0) < now_s - max_age_s - SKEW_S)
         return refuse(req, "the user logged in to the provider longer ago than max_age");
     return OK;
+}
+
+/* Issuer and audience stay those of the ID token, which were checked, and are again at each renewal. */
+static void take_user_info(json_t *claims, json_t *info)
+{
+    json_object_del(info, "iss");
+    json_object_del(info, "aud");
+    json_object_update(claims, info);
 }
 
 /* Many providers tell the groups only there. Without an answer the token's own claims have to do. */
@@ -132,7 +147,7 @@ static int add_user_info(struct request *req, const json_t *config, const json_t
     else if (strcmp(json_str(info, "sub", ""), json_str(claims, "sub", "")) != 0) /* section 5.3.2 */
         log_warn("auth", "the OIDC provider returned data about another user, which was ignored");
     else
-        json_object_update(claims, info);
+        take_user_info(claims, info);
     json_decref(info);
     return OK;
 }

@@ -134,6 +134,18 @@ static int check_bounds(struct request *req, const json_t *role)
     return OK;
 }
 
+/* Tokens that do not have the claims of their login can be renewed only while the role requires what it did. */
+static void note_rebinding(json_t *role, const json_t *before)
+{
+    static const char *const bounds[] = {"bound_audiences", "bound_subject", "bound_claims", "bound_claims_type"};
+    for (size_t i = 0; i < sizeof bounds / sizeof bounds[0] && json_object_size(before) > 0; i++) {
+        const json_t *now = json_object_get(role, bounds[i]);
+        bool requires_any = json_array_size(now) + json_object_size(now) + json_string_length(now) > 0;
+        if (requires_any && !json_equal(now, json_object_get(before, bounds[i])))
+            json_object_set_new(role, ROLE_REBOUND, json_true());
+    }
+}
+
 /* ---- Requests ---- */
 
 int jwt_role_exists(struct request *req, bool *ret_exists)
@@ -154,8 +166,11 @@ int jwt_role_write(struct request *req)
         request_own(req, role);
         rc = OK;
     }
-    if (rc == OK)
-        rc = take_kinds(req, role);
+    if (rc != OK)
+        return rc;
+    json_t *before = json_copy(role);
+    request_own(req, before);
+    rc = take_kinds(req, role);
     if (rc == OK)
         rc = token_params_take(req, role, token_old_names);
     if (rc == OK)
@@ -169,6 +184,7 @@ int jwt_role_write(struct request *req)
         rc = check_mappings(req, role);
     if (rc == OK)
         rc = check_bounds(req, role);
+    note_rebinding(role, before);
     return rc == OK ? mount_put(req, path_of(req, name), role) : rc;
 }
 

@@ -132,9 +132,66 @@ static int ask_cluster(struct request *req, const struct cluster_api *api, const
     return status / 100 == 2 && is_of(req, said, account) && heeds_audience(role, said) ? OK : refuse(req);
 }
 
+/* ---- Whether the role admits it ---- */
+
+/* An object of the account's namespace. One that was deleted and created again has another UID. */
+static int ask_for_object(struct request *req, const struct cluster_api *api, const char *namespace, const char *kind,
+                          const char *name, const char *uid)
+{
+    const char *path = arena_join(&req->arena, "/api/v1/namespaces/", namespace, "/", kind, "/", name, NULL);
+    json_t *object;
+    int rc = api->reviewer[0] != '\0' ? cluster_api_get(req, api, "", path, &object)
+                                      : fail(req, ERR_UPSTREAM, "there is no token_reviewer_jwt to ask with");
+    if (rc == ERR_UPSTREAM)
+        return fail(req, ERR_DENIED,
+                    "the login's JWT can no longer be reviewed, and %s cannot be read instead (%s); log in again", kind,
+                    arena_strdup(&req->arena, err_text(&req->err)));
+    return rc == OK && strcmp(json_str(json_map_at(object, "metadata"), "uid", ""), uid) != 0 ? refuse(req) : rc;
+}
+
+/* What a review would find out, for a JWT that has expired or was not kept (claims: NULL). */
+static int ask_without_token(struct request *req, const struct cluster_api *api, const json_t *claims,
+                             const struct account *account)
+{
+    const json_t *pod = json_map_at(json_map_at(claims, "kubernetes.io"), "pod");
+    int rc = ask_for_object(req, api, account->namespace, "serviceaccounts", account->name, account->uid);
+    if (rc == OK && pod != NULL)
+        rc = ask_for_object(req, api, account->namespace, "pods", json_str(pod, "name", ""), json_str(pod, "uid", ""));
+    return rc;
+}
+
+static bool has_expired(const struct request *req, const json_t *claims)
+{
+    return json_int(claims, "exp", INT64_MAX) <= request_clock_s(req);
+}
+
+/*
+ * All checks, for logins and renewals alike. token: "" at the renewal of a token that does not have it; then the
+ * account comes filled in, and otherwise it is read from the token.
+ */
+static int admit(struct request *req, const struct cluster_api *api, const json_t *role, const char *token,
+                 bool is_renewal, struct account *account)
+{
+    json_t *claims = NULL;
+    int rc = token[0] != '\0' ? check_claims(req, api, role, token, &claims) : OK;
+    if (rc != OK)
+        return rc;
+    if (claims != NULL)
+        read_account(claims, account);
+    rc = check_account(req, role, account);
+    if (rc == OK && account->uid[0] == '\0')
+        rc = refuse(req);
+    if (rc == OK)
+        rc = is_renewal && (claims == NULL || has_expired(req, claims))
+                 ? ask_without_token(req, api, claims, account)
+                 : ask_cluster(req, api, role, claims, token, account);
+    return rc == OK ? namespace_check(req, api, role, token, account->namespace) : rc;
+}
+
 /* ---- Logging in ---- */
 
-static void grant(struct request *req, const char *role_name, const json_t *role, const struct account *account)
+static void grant(struct request *req, const char *role_name, const json_t *role, const char *token,
+                  const struct account *account)
 {
     bool by_name = strcmp(json_str(role, "alias_name_source", ""), "serviceaccount_name") == 0;
     token_params_grant(req, role);
@@ -145,7 +202,7 @@ static void grant(struct request *req, const char *role_name, const json_t *role
                   "service_account_namespace", account->namespace, "service_account_secret_name", account->secret_name);
     req->auth.metadata = json_copy(req->auth.alias_metadata);
     json_object_set_new(req->auth.metadata, "role", json_string(role_name));
-    req->auth.internal = json_pack("{s:s}", "role", role_name);
+    req->auth.internal = json_pack("{s:s, s:s}", "role", role_name, "jwt", token);
 }
 
 int kubernetes_login(struct request *req)
@@ -153,7 +210,7 @@ int kubernetes_login(struct request *req)
     const char *role_name = field_str(req, "role", ""), *token = field_trimmed(req, "jwt");
     struct cluster_api api;
     struct account account = {0};
-    json_t *role, *claims = NULL;
+    json_t *role;
     if (role_name[0] == '\0' || token[0] == '\0')
         return fail(req, ERR_INVALID, "missing %s", role_name[0] == '\0' ? "role" : "jwt");
     int rc = kubernetes_role_load(req, role_name, &role);
@@ -164,20 +221,10 @@ int kubernetes_login(struct request *req)
     if (rc == OK)
         rc = cluster_api_find(req, &api);
     if (rc == OK)
-        rc = check_claims(req, &api, role, token, &claims);
+        rc = admit(req, &api, role, token, false, &account);
     if (rc != OK)
         return rc;
-    read_account(claims, &account);
-    rc = check_account(req, role, &account);
-    if (rc == OK && account.uid[0] == '\0')
-        rc = refuse(req);
-    if (rc == OK)
-        rc = ask_cluster(req, &api, role, claims, token, &account);
-    if (rc == OK)
-        rc = namespace_check(req, &api, role, token, account.namespace);
-    if (rc != OK)
-        return rc;
-    grant(req, role_name, role, &account);
+    grant(req, role_name, role, token, &account);
     return annotations_add(req, &api, token, account.namespace, account.name, req->auth.alias_metadata);
 }
 
@@ -191,10 +238,20 @@ int kubernetes_login_role(struct request *req, const char **ret_name)
 int kubernetes_renew(struct request *req, const json_t *data, struct renew_terms *renewal)
 {
     const char *name = json_str(data, "role", "");
+    struct account account = {.namespace = json_str(renewal->metadata, "service_account_namespace", ""),
+                              .name = json_str(renewal->metadata, "service_account_name", ""),
+                              .uid = json_str(renewal->metadata, "service_account_uid", "")};
+    struct cluster_api api;
     json_t *role;
     int rc = kubernetes_role_load(req, name, &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INTERNAL, "role %.128s does not exist during renewal", name);
+    if (rc == OK)
+        rc = request_waits_outside(req);
+    if (rc == OK)
+        rc = cluster_api_find(req, &api);
+    if (rc == OK)
+        rc = admit(req, &api, role, json_str(data, "jwt", ""), true, &account);
     if (rc == OK)
         token_params_limits(role, renewal);
     return rc;

@@ -155,6 +155,12 @@ static int policies_write(struct request *req)
 
 /* ---- Logging in ---- */
 
+/* The start of a bcrypt hash, up to the end of its salt: new with each password, and of no use for guessing it. */
+static const char *salt_of(struct request *req, const json_t *user)
+{
+    return arena_printf(&req->arena, "%.29s", json_str(user, "hash", ""));
+}
+
 static void grant(struct request *req, const char *name, const json_t *user)
 {
     json_t *policies = token_params_policies(user);
@@ -163,7 +169,8 @@ static void grant(struct request *req, const char *name, const json_t *user)
     req->auth.alias = name;
     req->auth.path = arena_join(&req->arena, "login/", name, NULL);
     req->auth.metadata = json_pack("{s:s}", "username", name);
-    req->auth.internal = json_pack("{s:s, s:o}", "username", name, "policies", policies);
+    req->auth.internal =
+        json_pack("{s:s, s:o, s:s}", "username", name, "policies", policies, "salt", salt_of(req, user));
 }
 
 /* The answer, its time, and being locked out are the same for a user who is not there. */
@@ -198,6 +205,9 @@ static int renew(struct request *req, const json_t *data, struct renew_terms *re
         return fail(req, ERR_INTERNAL, "the user does not exist any more, not renewing");
     if (rc != OK)
         return rc;
+    const char *salt = salt_of(req, user);
+    if (strcmp(json_str(data, "salt", salt), salt) != 0) /* tokens of earlier versions have none */
+        return fail(req, ERR_DENIED, "the password has changed, not renewing");
     token_params_limits(user, renewal);
     return token_params_check_renewal(req, token_params_policies(user), json_object_get(data, "policies"));
 }

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/cidr.h"
 #include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
@@ -19,6 +20,7 @@
 #include "core/token/ttl.h"
 
 #define ACCESSOR_LENGTH 24
+#define LOGIN_ADDRESS   "login_address" /* in a token's `internal` */
 
 static json_t *list_of(json_t *list)
 {
@@ -326,6 +328,8 @@ int token_create_login(struct request *req)
         .is_batch = login_is_batch(req),
     };
     int rc = OK;
+    if (order.internal != NULL && req->remote_addr != NULL)
+        json_object_set_new(order.internal, LOGIN_ADDRESS, json_string(req->remote_addr));
     if (req->logs_in_for != NULL) { /* for one request */
         order.num_uses = order.period_s = 0;
         order.ttl_s = REQUEST_MS_MAX / 1000;
@@ -352,15 +356,34 @@ static const struct mount *mount_of(struct request *req, const struct token *tok
     return mount != NULL ? mount : mount_table_find(req->mounts, "auth/token/");
 }
 
+/* Not the address of whoever renews, who may be an administrator. Tokens of earlier versions have none. */
+static int check_login_address(struct request *req, const struct token *token, const json_t *cidrs)
+{
+    const char *address = json_str(token->internal, LOGIN_ADDRESS, NULL);
+    if (address == NULL || cidr_list_has(cidrs, address))
+        return OK;
+    return fail(req, ERR_DENIED, "logins from the address that this token was issued to are no longer allowed");
+}
+
+/* A login that cannot be checked again is not extended. Tokens that were created without a role have none. */
+static int check_login(struct request *req, const struct token *token, struct renew_terms *renewal)
+{
+    const struct mount *mount = req->mount;
+    if (token->internal == NULL && (mount == NULL || strcmp(mount->type, "token") == 0))
+        return OK;
+    if (token->internal == NULL || mount == NULL || mount->engine == NULL || mount->engine->renew == NULL)
+        return fail(req, ERR_DENIED, "the login of this token cannot be checked again; log in again");
+    int rc = mount->engine->renew(req, token->internal, renewal);
+    return rc == OK ? check_login_address(req, token, renewal->login_cidrs) : rc;
+}
+
 /* The method may refuse (its role is gone) or lower the limits. It reads its own mount's storage for that. */
 static int ask_method(struct request *req, const struct token *token, const struct mount *mount,
                       struct renew_terms *renewal)
 {
-    if (token->internal == NULL || mount == NULL || mount->engine == NULL || mount->engine->renew == NULL)
-        return OK;
     const struct mount *was = req->mount;
     req->mount = mount;
-    int rc = mount->engine->renew(req, token->internal, renewal);
+    int rc = check_login(req, token, renewal);
     req->mount = was;
     if (rc != OK && req->err.text[0] != '\0')
         return fail(req, rc, "1 error occurred:\n\t* failed to renew entry: %s\n\n",
@@ -407,6 +430,7 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
         .max_ttl_s = token->max_ttl_s,
         .period_s = token->period_s,
         .explicit_max_ttl_s = token->explicit_max_ttl_s,
+        .metadata = json_map_at(token->record, "meta"),
     };
     int64_t ttl_s;
     int rc = ask_method(req, token, mount, &renewal);

@@ -293,4 +293,5 @@ void token_params_limits(const json_t *record, struct renew_terms *renewal)
     renewal->ttl_s = json_int(record, "token_ttl", 0);
     renewal->max_ttl_s = json_int(record, "token_max_ttl", 0);
     renewal->period_s = json_int(record, "token_period", 0);
+    renewal->login_cidrs = json_list_at(record, "token_bound_cidrs");
 }

@@ -61,7 +61,7 @@ void token_params_describe(const json_t *record, const struct token_alias *alias
 json_t *token_cidrs_shown(const json_t *blocks);
 /* Sets what a login grants by them: policies in lower case, limits, addresses. */
 void token_params_grant(struct request *req, const json_t *record);
-/* What renewing a token must keep to now: ttl, period and max. */
+/* What renewing a token must keep to now: ttl, period, max and networks. The record must be the request's. */
 void token_params_limits(const json_t *record, struct renew_terms *renewal);
 /* The policies as a token has them: lower case, sorted, each once. A new reference. */
 json_t *token_params_policies(const json_t *record);
