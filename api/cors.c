@@ -6,12 +6,12 @@
 #include "api/call_reply.h"
 #include "core/request/cors.h"
 
-#define METHODS   "DELETE,GET,OPTIONS,POST,PUT,LIST,SCAN"
+#define METHODS   "DELETE,GET,OPTIONS,POST,PUT,LIST,SCAN,PATCH"
 #define MAX_AGE_S "300"
 
 static bool is_method(const char *method)
 {
-    static const char *const methods[] = {"DELETE", "GET", "OPTIONS", "POST", "PUT", "LIST", "SCAN"};
+    static const char *const methods[] = {"DELETE", "GET", "OPTIONS", "POST", "PUT", "LIST", "SCAN", "PATCH"};
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
         if (strcmp(methods[i], method) == 0)
             return true;

@@ -1038,6 +1038,11 @@
   request: "GET *[?]kept"
   in: [cors, jwt, kubernetes, mfa]
 
+- why: A web application may patch a secret.
+  at: header access-control-allow-methods
+  coffer: '"*,PATCH"'
+  in: [cors]
+
 # ---- mfa ----
 
 - why: A name that is taken, and a method that is in use, are the client's mistakes, not the server's.

@@ -21,6 +21,7 @@ from cryptography.x509.oid import NameOID
 
 from lib import addresses, settings
 from lib.acme import Account, b64
+from lib.client import Client
 from lib.dns import NameServer
 from lib.process import wait_for
 
@@ -380,3 +381,18 @@ def test_of_an_account_s_key_nothing_is_kept_but_the_key(server, pki):
     account.register()
     signed = new.signed({"account": account.kid, "oldKey": key}, url=account.known["keyChange"])
     assert account.post(account.known["keyChange"], signed).status_code == 200
+
+
+@pytest.mark.parametrize("ordered, asked", [("WEB01.example.test", "WEB01.example.test"), ("a.example.test", "A.Example.test")])
+def test_the_case_of_a_name_does_not_matter(account: Account, ordered: str, asked: str) -> None:
+    subject = [x509.NameAttribute(NameOID.COMMON_NAME, asked)]
+    done = account.post(proved(account, ordered)["finalize"], {"csr": csr_for(asked, subject=subject)}).json()
+    assert done.get("status") == "valid", done
+    assert [name.lower() for name in names_in(account.post(done["certificate"]).content)] == [ordered.lower()]
+
+
+def test_a_name_that_the_issuer_may_not_sign_for_is_refused(root: Client, unique: str, account: Account) -> None:
+    made = root.write(f"{unique}/root/generate/internal", common_name="Constrained", key_type="ec", permitted_dns_domains="b.test")
+    root.write(f"{unique}/config/issuers", default=made.ok(200).data["issuer_id"]).ok(200)
+    refused = account.post(proved(account, "a.example.test")["finalize"], {"csr": csr_for("a.example.test")}).json()
+    assert "name constraints" in refused.get("detail", ""), refused

@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from lib import settings
+from lib.node import Node
 
 pytestmark = pytest.mark.coffer_only  # and quick, but for those that start a hundred processes
 
@@ -145,6 +146,12 @@ def test_kv_asks_for_the_mount_and_prints_the_policy_of_the_rest(server, root, u
     assert done.stdout == f'path "{unique}/data/a" {{\n  capabilities = ["create", "update"]\n}}\n'
     done = server.cli("kv", "put", "-output-curl-string", f"{unique}/a", "b=c", token=server.keys.root_token)
     assert done.stdout.startswith("curl -X PUT") and f"/v1/{unique}/data/a" in done.stdout
+
+
+def test_init_prints_its_own_request_and_not_the_one_that_prepares_it(node: Node) -> None:
+    printed = node.cli("operator", "init", "-output-curl-string", "-key-shares=3", "-key-threshold=2").stdout
+    assert printed.startswith("curl -X PUT") and "/v1/sys/init" in printed and '"secret_shares":3' in printed
+    assert node.client().read("sys/init").json["initialized"] is False
 
 
 def test_sudo_is_asked_for_where_the_server_wants_it(coffer, root):

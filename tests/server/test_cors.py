@@ -2,6 +2,9 @@
 """What browsers are told about pages of other origins. The answers themselves are in tests/scenarios/cors.scenario."""
 import pytest
 
+from lib.client import Client
+from lib.node import Node
+
 pytestmark = pytest.mark.quick
 
 ORIGIN = "https://tools.example.com"
@@ -58,3 +61,9 @@ def test_without_a_setting_no_origin_is_spoken_of(root):
 def test_what_cannot_stand_in_a_header_is_refused(root, body):
     root.request("POST", "sys/config/cors", body=body).refused(400)
     assert root.read("sys/config/cors").ok(200).data == {"enabled": False}
+
+
+@pytest.mark.coffer_only
+def test_a_page_may_patch(server: Node, allowed: Client) -> None:
+    answer = ask(server.client(), "OPTIONS", "secret/data/a", **{"Access-Control-Request-Method": "PATCH"}).ok(200)
+    assert "PATCH" in answer.headers["Access-Control-Allow-Methods"].split(",")

@@ -14,6 +14,8 @@ import pytest
 from lib import active_directory
 from lib.active_directory import ActiveDirectory
 from lib.certs import Authority
+from lib.client import Client
+from lib.node import Node
 from lib.slapd import BASE, PASSWORD, SERVICE, Slapd
 
 PEOPLE = ["ann", "bob", "carl"]
@@ -404,3 +406,20 @@ def test_a_rule_about_a_name_with_capitals_holds_where_they_tell_people_apart(ro
         path "{mount}/groups/Ops" {{ capabilities = ["deny"] }}""")
     client.write(f"{mount}/groups/ops", policies="a").ok(204)
     client.write(f"{mount}/groups/Ops", policies="admin").refused(403)
+
+
+@pytest.mark.coffer_only
+def test_who_has_two_addresses_logs_in_with_either_and_is_locked_out_of_both(server: Node, root: Client, mount: str,
+                                                                             directory: Slapd) -> None:
+    directory.modify(f"dn: {directory.dn('carl')}\nchangetype: modify\nreplace: mail\nmail: carl@a.test\nmail: Carl@b.test\n")
+    root.write(f"{mount}/config", userattr="mail").ok(200, 204)
+    root.write(f"{mount}/users/carl@b.test", policies="of-b").ok(204)
+    assert login(server, mount, "carl@a.test").ok(200).auth["policies"] == ["default"]
+    second = login(server, mount, "CARL@b.test").ok(200).auth
+    assert "of-b" in second["policies"] and second["entity_id"] == login(server, mount, "carl@b.test").ok(200).auth["entity_id"]
+    root.write(f"{mount}/config", userfilter="(uid={{.Username}})").ok(200, 204)
+    login(server, mount, "carl").refused(400, "several and none is the name that was typed")
+    root.write(f"{mount}/config", userfilter="").ok(200, 204)
+    for _ in range(5):
+        login(server, mount, "carl@a.test", "wrong").refused(400)
+    login(server, mount, "carl@b.test").refused(403)

@@ -21,6 +21,7 @@ from cryptography.x509 import ocsp
 from cryptography.x509.oid import NameOID
 
 from lib import settings
+from lib.client import Answer, Client
 from lib.process import wait_for
 
 
@@ -886,3 +887,53 @@ def test_what_clients_of_newer_versions_of_vault_set_is_kept_and_holds(root, pki
     for no_limit in (0, -1):  # the former is what Terraform's provider sends with any other change
         root.write(f"{pki}/config/crl", max_crl_entries=no_limit).ok(200)
         root.read(f"{pki}/cert/crl").ok(200)
+
+
+# ---- What will not verify ----
+
+def sign_intermediate(root: Client, pki: str, issuer: str = "default", **options: object) -> Answer:
+    csr = root.write(f"{pki}/intermediate/generate/internal", common_name="Below", key_type="ec").ok(200).data["csr"]
+    return root.write(f"{pki}/issuer/{issuer}/sign-intermediate", csr=csr, common_name="Below", **options)
+
+
+def said_of_verifying(answer: Answer) -> str:
+    return " ".join(warning for warning in answer.ok(200).warnings if "will not verify" in warning)
+
+
+@pytest.mark.coffer_only
+def test_an_intermediate_that_outlives_its_issuer_or_has_an_expired_one_is_warned_of(root: Client, pki: str) -> None:
+    assert not said_of_verifying(sign_intermediate(root, pki, ttl="600h"))
+    assert "outlives its issuer" in said_of_verifying(sign_intermediate(root, pki, ttl="750h"))
+    old = root.write(f"{pki}/root/generate/internal", common_name="Old", key_type="ec", not_before="2020-01-01T00:00:00Z",
+                     not_after="2021-01-01T00:00:00Z").ok(200).data["issuer_id"]
+    assert f"issuer {old} expired at 2021-01-01" in said_of_verifying(sign_intermediate(root, pki, old))
+
+
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("signer", ["constrained", "below"])
+@pytest.mark.parametrize("request_, is_allowed", [
+    ({"common_name": "x.b.test"}, True), ({"common_name": "x.other.test"}, False),
+    ({"common_name": "x.b.test", "alt_names": "y.other.test"}, False),
+    ({"common_name": "x.other.test", "exclude_cn_from_sans": True}, False)])
+def test_a_name_outside_of_the_constraints_of_any_issuer_is_warned_of(root: Client, pki: str, signer: str,
+                                                                      request_: dict[str, object], is_allowed: bool) -> None:
+    root.write(f"{pki}/root/generate/internal", common_name="Constrained", issuer_name="constrained", key_type="ec", ttl="700h",
+               permitted_dns_domains="b.test").ok(200)
+    below = sign_intermediate(root, pki, "constrained", ttl="600h").ok(200).data["certificate"]
+    below_id, = root.write(f"{pki}/intermediate/set-signed", certificate=below).ok(200).data["imported_issuers"]
+    issue = new_role(root, pki, allow_any_name=True, issuer_ref=below_id if signer == "below" else signer)
+    assert ("name constraints" not in said_of_verifying(root.write(issue, **request_))) == is_allowed
+
+
+@pytest.mark.coffer_only
+def test_an_intermediate_ends_with_its_issuer_if_the_request_enforces_it(root: Client, pki: str) -> None:
+    sign_intermediate(root, pki, ttl="750h", enforce_leaf_not_after_behavior=True).refused(400, "beyond the expiration of the CA")
+
+
+@pytest.mark.coffer_only  # OpenBao signs with the issuer that the body names
+@pytest.mark.parametrize("path", ["root/sign-intermediate", "sign-verbatim"])
+def test_who_names_another_issuer_in_the_body_does_not_get_the_default_ones_signature(root: Client, pki: str, path: str) -> None:
+    root.write(f"{pki}/root/generate/internal", common_name="Other", issuer_name="other", key_type="ec", ttl="700h").ok(200)
+    request = {"csr": new_csr(), "common_name": "a.example.com", "ttl": "1h"}
+    root.write(f"{pki}/{path}", **request, issuer_ref="other").refused(400, "use issuer/other/")
+    root.write(f"{pki}/{path}", **request, issuer_ref=root.read(f"{pki}/config/issuers").data["default"]).ok(200)

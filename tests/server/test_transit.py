@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519, padding, rsa
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
+from lib.client import Client
 from lib.node import Bao
 from lib.process import wait_for
 
@@ -515,3 +516,24 @@ def test_what_is_no_backup_restores_nothing(root, transit):
         tree = changed(lambda tree, name=name: tree["policy"].update(name=name))
         root.write(f"{transit}/restore", backup=b64(json.dumps(tree).encode())).refused(400, "does not name a key")
     assert root.list(f"{transit}/keys").data["keys"] == ["a"]
+
+
+@pytest.mark.coffer_only
+def test_a_key_version_beside_a_batch_is_for_the_items_that_name_none(root: Client, transit: str) -> None:
+    for path in ("keys/k", "keys/k/rotate", "keys/k/rotate"):
+        root.write(f"{transit}/{path}").ok()
+    items = [{"plaintext": TEXT}, {"plaintext": TEXT, "key_version": 2}]
+    made = root.write(f"{transit}/encrypt/k", batch_input=items, key_version=1).ok(200).data["batch_results"]
+    assert [one["ciphertext"][:9] for one in made] == ["vault:v1:", "vault:v2:"]
+    again = root.write(f"{transit}/rewrap/k", batch_input=[{"ciphertext": made[0]["ciphertext"]}], key_version=2).ok(200)
+    assert again.data["batch_results"][0]["ciphertext"].startswith("vault:v2:")
+
+
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("name", ["associated_data", "context"])
+def test_what_is_ignored_beside_a_batch_is_named_in_a_warning(root: Client, transit: str, name: str) -> None:
+    warning = f"{name} is ignored beside batch_input: give it in each item"
+    made = root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}], **{name: TEXT}).ok(200)
+    opened = root.write(f"{transit}/decrypt/k", batch_input=made.data["batch_results"], **{name: TEXT}).ok(200)
+    assert made.warnings == opened.warnings == [warning]
+    assert not root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}], **{name: ""}).ok(200).warnings

@@ -73,7 +73,9 @@ int ldap_login(struct request *req)
     if (rc == ERR_DENIED && req->err.code == OK)
         return login_refuse(req, ERR_INVALID, refused);
     if (rc == OK && person.alias[0] == '\0')
-        return fail(req, ERR_INVALID, "missing entity alias attribute value");
+        return fail(req, ERR_INVALID,
+                    "missing entity alias attribute value: the user's entry has no value of userattr, or several and "
+                    "none is the name that was typed");
     if (rc == OK)
         rc = policies_of(req, config, &person, &policies);
     if (rc == OK)

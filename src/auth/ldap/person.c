@@ -72,6 +72,20 @@ static bool is_found_by_attribute(const json_t *config)
     return json_str(config, "upndomain", "")[0] == '\0' && strstr(user_filter(config), ".UserAttr") != NULL;
 }
 
+/* The only value of userattr, or of several the one that was typed; "" if there is none. */
+static const char *choose_value(struct request *req, const json_t *values, const char *typed)
+{
+    const json_t *value;
+    size_t i;
+    json_array_foreach(values, i, value)
+    {
+        if (json_array_size(values) == 1 ||
+            strcmp(ldap_name(req, NULL, json_string_value(value)), ldap_name(req, NULL, typed)) == 0)
+            return json_string_value(value);
+    }
+    return "";
+}
+
 /*
  * How the directory writes what he logs in by is his name here: he may have typed it in any way that it takes for that.
  * Where it does not say it, what he typed is, and his entry tells that it is always the same one who is guessed at.
@@ -81,11 +95,13 @@ static void take_entry(struct request *req, const json_t *config, const json_t *
     const json_t *values = json_object_get(entry, "values");
     person->exists = true;
     person->dn = json_str(entry, "dn", "");
-    person->alias = json_array_size(values) == 1 ? json_string_value(json_array_get(values, 0)) : "";
-    if (is_found_by_attribute(config) && person->alias[0] != '\0')
-        person->name = person->account = ldap_name(req, config, person->alias);
-    else
-        person->account = person->dn;
+    person->alias = choose_value(req, values, person->typed);
+    person->account = person->dn;
+    if (!is_found_by_attribute(config) || person->alias[0] == '\0')
+        return;
+    person->name = ldap_name(req, config, person->alias);
+    if (json_array_size(values) == 1) /* with several, failed logins by all of them count together */
+        person->account = person->name;
 }
 
 /* The filter, or one for his account's name as well, where people may log in by that, too. */

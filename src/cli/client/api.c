@@ -283,6 +283,19 @@ int api_call(struct cli *cli, const char *method, const char *path, json_t *quer
     return rc ? rc : parse_body(cli, ret_reply);
 }
 
+int api_preflight(struct cli *cli, const char *path, json_t **ret_reply)
+{
+    json_t *options = cli->options;
+    cli->options = json_copy(options);
+    json_object_del(cli->options, "output-curl-string");
+    json_object_del(cli->options, "output-policy");
+    json_object_del(cli->options, "wrap-ttl");
+    int rc = api_call(cli, "GET", path, NULL, NULL, ret_reply);
+    json_decref(cli->options);
+    cli->options = options;
+    return rc;
+}
+
 /*
  * Turns "not found, but with data or warnings" into an answer, and plain "not found" into none. Where there is no such
  * namespace, nothing was looked for.

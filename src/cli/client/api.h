@@ -29,6 +29,9 @@ int api_send(struct cli *cli, const char *method, const char *path, json_t *body
 int api_write(struct cli *cli, const char *path, json_t *body, json_t **ret_secret) MUST_CHECK;
 int api_post(struct cli *cli, const char *path, json_t *body, json_t **ret_secret) MUST_CHECK;
 
+/* A GET that prepares the command's own request. It is really sent, and never wrapped, whatever the options say. */
+int api_preflight(struct cli *cli, const char *path, json_t **ret_reply) MUST_CHECK;
+
 /* As api_call(), but leaves the answer unread in cli->body. */
 int api_fetch(struct cli *cli, const char *method, const char *path, json_t *query, json_t *body) MUST_CHECK;
 

@@ -27,21 +27,6 @@ static void read_mount(struct cli *cli, const json_t *secret, struct kv_place *p
     place->version = atoi(json_str(json_map_at(data, "options"), "version", "1"));
 }
 
-/* Asks which mount a path belongs to. The question is really asked, and never wrapped, whatever the options say. */
-static int ask_for_mount(struct cli *cli, const char *path, json_t **ret_secret)
-{
-    json_t *options = cli->options;
-    int rc;
-    cli->options = json_copy(options);
-    json_object_del(cli->options, "output-curl-string");
-    json_object_del(cli->options, "output-policy");
-    json_object_del(cli->options, "wrap-ttl");
-    rc = api_call(cli, "GET", cli_printf(cli, "sys/internal/ui/mounts/%s", path), NULL, NULL, ret_secret);
-    json_decref(cli->options);
-    cli->options = options;
-    return rc;
-}
-
 int kv_find_place(struct cli *cli, struct kv_place *ret_place)
 {
     const char *mount = option_text(cli, "mount"), *path = cli->argc ? cli_trim_path(cli, cli->argv[0]) : "";
@@ -50,7 +35,8 @@ int kv_find_place(struct cli *cli, struct kv_place *ret_place)
     int rc;
     if (!cli->argc && mount == NULL)
         return cli_mistake("Not enough arguments (expected >0, got 0)");
-    rc = ask_for_mount(cli, mount != NULL ? cli_trim_path(cli, mount) : path, &secret);
+    rc = api_preflight(
+        cli, cli_printf(cli, "sys/internal/ui/mounts/%s", mount != NULL ? cli_trim_path(cli, mount) : path), &secret);
     if (rc && cli->status != 404)
         return cli_fail(cli, NULL);
     if (!rc)

@@ -144,7 +144,7 @@ static int operator_init(struct cli *cli)
     int code;
     if (option_flag(cli, "status"))
         return init_status(cli);
-    if (api_call(cli, "GET", "sys/seal-status", NULL, NULL, &seal))
+    if (api_preflight(cli, "sys/seal-status", &seal))
         return cli_fail(cli, "Error initializing");
     asked = init_request(cli, json_flag(seal, "recovery_seal", false));
     code = add_pgp_keys(cli, asked);

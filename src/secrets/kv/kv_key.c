@@ -193,10 +193,10 @@ int kv_version_erase(struct request *req, const struct kv_key *key, int64_t numb
     return mount_delete(req, version_path(req, key, number));
 }
 
-/* How many versions are kept: as many as the mount or the key wants, whichever wants more. */
+/* How many versions are kept: the key's own number, or else the mount's. */
 static int64_t versions_max(const struct kv_key *key, const struct kv_limits *config)
 {
-    int64_t max = key->limits.max_versions > config->max_versions ? key->limits.max_versions : config->max_versions;
+    int64_t max = key->limits.max_versions > 0 ? key->limits.max_versions : config->max_versions;
     return max > 0 ? max : KV_VERSIONS_DEFAULT;
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* acme_certificate.c — what somebody gets for his proofs, and how he gives it up: RFC 8555, 7.4 and 7.6. */
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "base/encoding.h"
@@ -16,18 +17,27 @@ static const unsigned char *bytes_of(struct request *req, const struct acme *acm
 
 /* ---- Names ---- */
 
+/* One spelling for each name: the DNS ignores case, and an IPv6 address can be written in several ways. */
+static void add_name(struct request *req, json_t *set, const char *name)
+{
+    struct in6_addr address;
+    char text[INET6_ADDRSTRLEN];
+    if (inet_pton(AF_INET6, name, &address) == 1)
+        name = inet_ntop(AF_INET6, &address, text, sizeof text);
+    json_object_set_new(set, arena_lower(&req->arena, name), json_true());
+}
+
 /* What was proved, and nothing else, whatever the CSR says. */
-static bool is_for(const struct order *order, const json_t *identifiers)
+static bool is_for(struct request *req, const struct order *order, const json_t *identifiers)
 {
     json_t *identifier, *wanted = json_object(), *got = json_object(), *name;
     json_t *const lists[] = {order->dns, order->ips};
     size_t i;
-    json_array_foreach(identifiers, i, identifier)
-        json_object_set_new(wanted, json_str(identifier, "value", ""), json_true());
+    json_array_foreach(identifiers, i, identifier) add_name(req, wanted, json_str(identifier, "value", ""));
     for (size_t k = 0; k < 2; k++)
-        json_array_foreach(lists[k], i, name) json_object_set_new(got, json_string_value(name), json_true());
+        json_array_foreach(lists[k], i, name) add_name(req, got, json_string_value(name));
     if (order->common_name[0] != '\0')
-        json_object_set_new(got, order->common_name, json_true());
+        add_name(req, got, order->common_name);
     bool is_same = json_equal(wanted, got) && json_array_size(order->emails) == 0 &&
                    json_array_size(order->uris) == 0 && json_array_size(order->others) == 0;
     json_decref(wanted);
@@ -86,7 +96,7 @@ static int issue(struct request *req, const struct acme *acme, const struct ca *
     if (ttl_s == 0 || ttl_s > most_s) /* whoever proves something now has not proved it for ever */
         json_object_set_new(acme->role, "max_ttl", json_integer(most_s));
     int rc = order_take(req, &order);
-    if (rc == OK && !is_for(&order, identifiers))
+    if (rc == OK && !is_for(req, &order, identifiers))
         rc = fail(req, ERR_INVALID, "the names in the CSR are not those of the order");
     if (rc == OK)
         rc = certificate_make(req, &order, key, &certificate);

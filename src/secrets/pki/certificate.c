@@ -145,6 +145,8 @@ int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X5
         !extensions_put(req, order, urls, certificate) || X509_sign_ctx(certificate, context) <= 0)
         rc = failed(req, "unable to create certificate");
     EVP_MD_CTX_free(context);
+    if (rc == OK && order->ca != NULL)
+        rc = chain_check(req, order, certificate);
     if (rc == OK && !order->is_ca) {
         *ret_certificate = certificate;
         return OK;

@@ -200,6 +200,8 @@ const struct field pki_intermediate_fields[] = {
     ISSUER_REF,
     {"csr", FIELD_STRING, "CSR of the intermediate CA in PEM."},
     {"use_csr_values", FIELD_BOOL, "Copy the subject and extensions from the CSR unchanged."},
+    {"enforce_leaf_not_after_behavior", FIELD_BOOL,
+     "Apply the issuer's leaf_not_after_behavior to this certificate, too. Default: it may outlive the issuer."},
     {"skid", FIELD_STRING,
      "Subject key ID in hex, if another certificate of the CA uses a different one; default: the hash of the public "
      "key."},

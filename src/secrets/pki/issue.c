@@ -7,10 +7,32 @@
 #include "core/lease/lease.h"
 #include "secrets/pki/pki_private.h"
 
+/*
+ * Without a role, Vault lets the body choose the issuer. Here only the path does, so that policies decide who may use
+ * which. A body that names another issuer must not get the default one's signature.
+ */
+static int check_issuer_in_body(struct request *req)
+{
+    const char *wanted = field_str(req, "issuer_ref", "");
+    json_t *named, *signer;
+    if (wanted[0] == '\0' || strcmp(wanted, "default") == 0 || json_object_size(req->captures) > 0)
+        return OK;
+    int rc = item_find(req, &issuer_items, wanted, &named);
+    if (rc == OK)
+        rc = item_find(req, &issuer_items, "default", &signer);
+    if (rc == OK && !json_equal(json_object_get(named, "id"), json_object_get(signer, "id")))
+        return fail(req, ERR_INVALID, "this path signs with the default issuer: for another one, use issuer/%.128s/…",
+                    wanted);
+    return rc;
+}
+
 int signer_open(struct request *req, const json_t *role, struct ca *ret_ca)
 {
     const char *ref = json_str(req->captures, "issuer_ref", json_str(role, "issuer_ref", "default"));
-    int rc = ca_open(req, ref, USAGE_ISSUE, ret_ca);
+    int rc = check_issuer_in_body(req);
+    if (rc != OK)
+        return rc;
+    rc = ca_open(req, ref, USAGE_ISSUE, ret_ca);
     return rc == ERR_INVALID || rc == ERR_MISSING
                ? err_wrap(&req->err, "could not fetch the CA certificate (was one set?)")
                : rc;

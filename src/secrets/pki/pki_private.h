@@ -220,6 +220,8 @@ GENERAL_NAMES *names_of_urls(const json_t *urls);
 
 /* A certificate for a public key, signed by the order's ca or, without one, by the key. The caller frees it. */
 int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X509 **ret_certificate) MUST_CHECK;
+/* Warns if an issuer has expired or may not sign for the certificate's names; for ACME, ERR_INVALID, said. */
+int chain_check(struct request *req, const struct order *order, X509 *certificate) MUST_CHECK;
 /* A request for one, signed by its key. The caller frees it. */
 int certificate_request(struct request *req, const struct order *order, EVP_PKEY *key, X509_REQ **ret_csr) MUST_CHECK;
 /* Signs what somebody else has made once more, with what it says of its issuer changed. */

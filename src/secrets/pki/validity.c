@@ -125,9 +125,12 @@ static int take_end(struct request *req, struct order *order, int64_t now_s)
 static int fit_issuer(struct request *req, struct order *order)
 {
     int64_t end_s = order->ca != NULL ? time_s(X509_get0_notAfter(order->ca->certificate)) : INT64_MAX;
+    bool is_exempt = order->is_ca && !field_bool(req, "enforce_leaf_not_after_behavior", false);
     const char *behavior =
-        order->is_ca ? "permit"
-                     : json_str(order->ca != NULL ? order->ca->issuer : NULL, "leaf_not_after_behavior", "err");
+        is_exempt ? "permit" : json_str(order->ca != NULL ? order->ca->issuer : NULL, "leaf_not_after_behavior", "err");
+    if (is_exempt && order->not_after_s > end_s)
+        reply_warn(req, "the certificate outlives its issuer: it will not verify after %s, unless that is reissued",
+                   time_text(req, end_s));
     if (order->not_after_s <= end_s || strcmp(behavior, "permit") == 0)
         return OK;
     if (strcmp(behavior, "truncate") != 0)

@@ -63,6 +63,27 @@ static json_t *with_digits(json_t *item)
     return changed != NULL ? changed : json_incref(item);
 }
 
+/* A key_version beside the batch is for the items that name none. Takes over the item, and returns a new reference. */
+static json_t *with_version(struct request *req, json_t *item)
+{
+    if (field_int(req, "key_version", 0) == 0 || !json_is_object(item) ||
+        (json_object_get(item, "key_version") != NULL && !json_is_null(json_object_get(item, "key_version"))))
+        return item;
+    json_t *changed = json_copy(item);
+    json_object_set(changed, "key_version", field_json(req, "key_version"));
+    json_decref(item);
+    return changed;
+}
+
+/* These cannot count for all items: ciphertexts that were made with them beside the batch would no longer decrypt. */
+static void warn_of_ignored(struct request *req)
+{
+    static const char *const names[] = {"associated_data", "context", "nonce"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (field_str(req, names[i], "")[0] != '\0')
+            reply_warn(req, "%s is ignored beside batch_input: give it in each item", names[i]);
+}
+
 int batch_items(struct request *req, bool takes_numbers, json_t **ret_items)
 {
     json_t *given = field_given(req, "batch_input") ? json_object_get(request_data(req), "batch_input") : NULL, *item;
@@ -76,11 +97,12 @@ int batch_items(struct request *req, bool takes_numbers, json_t **ret_items)
         return fail(req, ERR_INVALID, "failed to parse batch input: source data must be an array or slice");
     if (json_array_size(given) == 0)
         return fail(req, ERR_INVALID, "missing batch input to process");
+    warn_of_ignored(req);
     *ret_items = json_array();
     request_own(req, *ret_items);
     json_array_foreach(given, i, item)
     {
-        json_t *taken = takes_numbers ? with_digits(item) : json_incref(item);
+        json_t *taken = with_version(req, takes_numbers ? with_digits(item) : json_incref(item));
         json_array_append_new(*ret_items, taken);
         int rc = check_item(req, i, taken);
         if (rc != OK)

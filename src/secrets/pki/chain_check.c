@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* chain_check.c — says when a new certificate will not verify because of the issuers above it. */
+#include <string.h>
+
+#include "secrets/pki/pki_private.h"
+
+/* X509_V_OK, or how the certificate violates the name constraints of an authority. */
+static int check_names(X509 *certificate, const X509 *authority)
+{
+    NAME_CONSTRAINTS *constraints = X509_get_ext_d2i(authority, NID_name_constraints, NULL, NULL);
+    if (constraints == NULL)
+        return X509_V_OK;
+    X509 *parsed = must_have(X509_dup(certificate));
+    bool is_ca = X509_check_ca(parsed) != 0; /* also decodes the names that are checked */
+    int result = NAME_CONSTRAINTS_check(parsed, constraints);
+    if (result == X509_V_OK && !is_ca && X509_get_ext_by_NID(parsed, NID_subject_alt_name, -1) < 0)
+        result = NAME_CONSTRAINTS_check_CN(parsed, constraints);
+    X509_free(parsed);
+    NAME_CONSTRAINTS_free(constraints);
+    return result;
+}
+
+/* Why the certificate cannot verify under this authority; NULL if it can. */
+static const char *fault_under(struct request *req, X509 *certificate, const X509 *authority, const char *id)
+{
+    int64_t end_s = time_s(X509_get0_notAfter(authority));
+    if (end_s < request_clock_s(req))
+        return arena_printf(&req->arena, "issuer %s expired at %s", id, time_text(req, end_s));
+    int result = check_names(certificate, authority);
+    return result == X509_V_OK ? NULL
+                               : arena_printf(&req->arena, "the name constraints of issuer %s do not allow it: %s", id,
+                                              X509_verify_cert_error_string(result));
+}
+
+static int fault_under_issuer(struct request *req, X509 *certificate, const char *id, const char **ret_fault)
+{
+    json_t *issuer;
+    int rc = item_load(req, &issuer_items, id, &issuer);
+    X509 *authority = rc == OK ? issuer_certificate(issuer) : NULL;
+    *ret_fault = authority != NULL ? fault_under(req, certificate, authority, id) : NULL;
+    X509_free(authority);
+    return rc == ERR_NOTFOUND ? OK : rc; /* a manual chain may name a deleted issuer */
+}
+
+/*
+ * A chain can hold several paths, such as an expired root and its successor. A fault of the signing issuer is on all of
+ * them; one further up may not be, so it is never a reason to refuse.
+ */
+int chain_check(struct request *req, const struct order *order, X509 *certificate)
+{
+    const char *own = json_str(order->ca->issuer, "id", "");
+    const char *fault = fault_under(req, certificate, order->ca->certificate, own);
+    if (fault != NULL && order->is_proved) /* an ACME client would not see a warning */
+        return fail(req, ERR_INVALID, "the certificate would not verify: %s", fault);
+    if (fault != NULL)
+        reply_warn(req, "the certificate will not verify: %s", fault);
+    json_t *id;
+    size_t i;
+    json_array_foreach(json_list_at(order->ca->issuer, "chain"), i, id)
+    {
+        if (strcmp(json_string_value(id), own) == 0)
+            continue;
+        int rc = fault_under_issuer(req, certificate, json_string_value(id), &fault);
+        if (rc != OK)
+            return rc;
+        if (fault != NULL)
+            reply_warn(req, "the certificate will not verify through one issuer of its chain: %s", fault);
+    }
+    return OK;
+}
