@@ -6,7 +6,7 @@ coffer_layer(coffer_core SOURCES
     request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_queue.c request/request_run.c request/request_finish.c
     request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_rules.c namespace/namespace_size.c
     request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
-    request/settings.c
+    request/settings.c request/unsupported.c
     request/quota.c request/quota_leases.c request/quota_storage.c request/quota_table.c request/carried.c request/cors.c request/in_flight.c request/inline_login.c request/oauth.c request/tools.c request/ui_headers.c
     seal/seal.c seal/seal_auto.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_renew.c seal/seal_setting.c seal/seal_take_over.c seal/seal_wrap.c
     seal/seal_type.c seal/seal_awskms.c seal/seal_pkcs11.c seal/hsm.c seal/seal_static.c seal/seal_transit.c

@@ -13,6 +13,7 @@
 #include "core/request/field.h"
 #include "core/request/help.h"
 #include "core/request/request_private.h"
+#include "core/request/unsupported.h"
 #include "core/request/wrapping.h"
 #include "core/token/lockout.h"
 #include "core/token/token.h"
@@ -75,6 +76,8 @@ static void handle(struct request *req)
         rc = check_members(req);
     if (rc == OK)
         rc = field_convert(req);
+    if (rc == OK)
+        rc = unsupported_refuse(req);
     if (rc == OK)
         rc = req->route->handler(req);
     if (rc == OK)
