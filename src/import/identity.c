@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "core/identity/member.h"
 #include "core/identity/registry.h"
+#include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "import/import_private.h"
 
@@ -28,6 +29,11 @@ static const struct protobuf_row alias_rows[] = {{1, PROTOBUF_TEXT, "id", NULL},
                                                  {13, PROTOBUF_BOOL, "local", NULL},
                                                  {0}};
 
+static const struct protobuf_row totp_rows[] = {{1, PROTOBUF_TEXT, "issuer", NULL},   {2, PROTOBUF_INT, "period", NULL},
+                                                {3, PROTOBUF_INT, "algorithm", NULL}, {4, PROTOBUF_INT, "digits", NULL},
+                                                {5, PROTOBUF_INT, "skew", NULL},      {0}};
+static const struct protobuf_row enrollment_rows[] = {{2, PROTOBUF_MESSAGE, "totp", totp_rows}, {0}};
+
 static const struct protobuf_row entity_rows[] = {{1, PROTOBUF_MESSAGES, "aliases", alias_rows},
                                                   {2, PROTOBUF_TEXT, "id", NULL},
                                                   {3, PROTOBUF_TEXT, "name", NULL},
@@ -36,6 +42,7 @@ static const struct protobuf_row entity_rows[] = {{1, PROTOBUF_MESSAGES, "aliase
                                                   {6, PROTOBUF_TIME, "updated", NULL},
                                                   {7, PROTOBUF_TEXTS, "merged", NULL},
                                                   {8, PROTOBUF_TEXTS, "policies", NULL},
+                                                  {10, PROTOBUF_MAP, "enrollments", enrollment_rows},
                                                   {11, PROTOBUF_BOOL, "disabled", NULL},
                                                   {0}};
 
@@ -95,6 +102,9 @@ static int put_entity(struct import *import, const char *id, json_t *entity)
     struct request *req = import_request(import);
     json_t *aliases = json_incref(json_object_get(entity, "aliases"));
     (void)id;
+    if (json_map_at(entity, "enrollments") != NULL)
+        json_object_set(import->enrollments, json_str(entity, "id", ""), json_map_at(entity, "enrollments"));
+    json_object_del(entity, "enrollments");
     json_object_del(entity, "aliases");
     int rc = put_aliases(req, entity, aliases, false);
     json_decref(aliases);
@@ -148,6 +158,19 @@ static int put_parents(struct request *req, const json_t *group)
     return rc;
 }
 
+/* Here a group and its members are in one namespace. The group's policies may have denied them something. */
+static void check_namespaces(struct import *import, const json_t *group, const json_t *ids)
+{
+    struct request *req = import_request(import);
+    for (size_t i = 0; i < json_array_size(ids); i++)
+        if (!namespace_has_name(req->namespace, json_string_value(json_array_get(ids, i))))
+            import_lose_restriction(
+                import, arena_join(&req->arena, "group/name/", json_str(group, "name", ""), NULL),
+                "The group has members or parent groups in another namespace. These memberships would end.",
+                "Their members lose what the group's policies allowed, and what they denied. Use a group in their own "
+                "namespace.");
+}
+
 static int put_group(struct import *import, const char *id, json_t *group)
 {
     struct request *req = import_request(import);
@@ -155,6 +178,8 @@ static int put_group(struct import *import, const char *id, json_t *group)
            *members = json_incref(json_object_get(group, "members"));
     int rc = OK;
     (void)id;
+    check_namespaces(import, group, members);
+    check_namespaces(import, group, json_list_at(group, "parents"));
     json_object_del(group, "alias");
     json_object_del(group, "members");
     if (json_str(alias, "id", "")[0] != '\0') {
@@ -192,8 +217,8 @@ static int import_item(struct import *import, const struct protobuf_field *item,
     int rc = record != NULL ? kind->put(import, name, record) : ERR_INVALID;
     json_decref(record);
     if (rc == ERR_INVALID)
-        import_leave_out(import, name, "An entity or a group has a name, or a form, that Coffer does not have.",
-                         "Rename it on the old server.");
+        import_lose_restriction(import, name, "An entity or a group has a name, or a form, that Coffer does not have.",
+                                "Rename it on the old server. Otherwise what its policies deny is no longer denied.");
     return rc == ERR_INVALID ? OK : rc;
 }
 

@@ -76,6 +76,12 @@ struct request *import_request(struct import *import)
     return beside_request(import->beside);
 }
 
+/* No other request of the node's own runs outside an epoch. */
+bool import_is_caller(const struct request *req)
+{
+    return req->is_internal && req->epoch == 0;
+}
+
 static const char *full_path(struct import *import, const char *path)
 {
     return arena_join(&beside_request(import->beside)->arena, import->root, import->base, path, NULL);
@@ -85,7 +91,7 @@ static const char *full_path(struct import *import, const char *path)
 
 static int say_closed(struct import *import, const char *path)
 {
-    import_leave_out(
+    import_lose_record(
         import, path,
         "The record cannot be decrypted with the keys of the snapshot, or is compressed in an unknown way.",
         "Read it on the old server, which says whether it is damaged there.");
@@ -104,8 +110,8 @@ static json_t *read_json(struct import *import, const char *path, const struct b
 {
     json_t *value = json_read_exactly(text->data, text->len);
     if (value == NULL)
-        import_leave_out(import, path, "The record has an unknown format.",
-                         "It is of a newer version of the old server, or of an extension. Create it again by hand.");
+        import_lose_record(import, path, "The record has an unknown format.",
+                           "It is of a newer version of the old server, or of an extension. Create it again by hand.");
     return value;
 }
 
@@ -219,9 +225,39 @@ void import_count(struct import *import, const char *what)
     import_report_count(import->report, import->place, what);
 }
 
+static const char *place_of(const struct import *import)
+{
+    return *import->place != '\0' ? import->place : import->namespace_path;
+}
+
 void import_leave_out(struct import *import, const char *path, const char *reason, const char *advice)
 {
-    import_report_leave_out(import->report, import->place, path, reason, advice);
+    import_report_leave_out(import->report, place_of(import), path, reason, advice);
+}
+
+void import_lose_restriction(struct import *import, const char *path, const char *reason, const char *advice)
+{
+    const char *name = arena_join(&import_request(import)->arena, place_of(import), path, NULL);
+    import_report_restriction(import->report, name, reason, advice);
+}
+
+static bool begins_with_any(const char *path, const char *const *prefixes)
+{
+    for (; prefixes != NULL && *prefixes != NULL; prefixes++)
+        if (strncmp(path, *prefixes, strlen(*prefixes)) == 0)
+            return true;
+    return false;
+}
+
+void import_lose_record(struct import *import, const char *path, const char *reason, const char *advice)
+{
+    static const char *const of_core[] = {"sys/policy/", "sys/login-mfa/", "sys/quotas/", NULL};
+    const struct engine *engine = import->row != NULL ? import_engine_of(import, import->row) : NULL;
+    const char *const *of_mount = engine != NULL && engine->import != NULL ? engine->import->restrictions : NULL;
+    if (begins_with_any(path, import->row != NULL ? of_mount : of_core))
+        import_lose_restriction(import, path, reason, advice);
+    else
+        import_leave_out(import, path, reason, advice);
 }
 
 /* ---- Values ---- */

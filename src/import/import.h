@@ -9,7 +9,8 @@
  *
  * A secrets engine or auth method names its struct importer in its struct engine (core/engine.h), and has it in a file
  * of its own. Of what it cannot take over it says why, and what people can do about it: import_leave_out(). Records
- * that it never asks for are listed as left out by themselves, and so are mounts of types without an importer.
+ * that it never asks for are listed as left out by themselves, and so are mounts of types without an importer. Where
+ * more would be allowed without it, it says import_lose_restriction() instead, and the operator has to accept that.
  *
  * Paths are relative to the mount, there and here. Other codes than OK end the import: return them only for what is
  * wrong with this server or with the file, not for one record. Threads: one.
@@ -18,6 +19,7 @@
 #define COFFER_IMPORT_IMPORT_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -40,6 +42,11 @@ struct importer {
      * internal_data: what was kept of it there, "secret_type" and more; ret_place: as in struct lease_terms. Optional.
      */
     json_t *(*lease)(const json_t *internal_data, const char **ret_place);
+    /*
+     * Prefixes of the paths, there or here, of records without which more is allowed; ended by NULL. One that cannot be
+     * read, or that its route refuses, is a lost restriction. Optional.
+     */
+    const char *const *restrictions;
 };
 
 /* ---- What the other server has ---- */
@@ -71,6 +78,8 @@ void import_drop(struct import *import, const char *prefix);
 /* ---- What this server gets ---- */
 
 struct request *import_request(struct import *import);
+/* For handlers: whether the request is an import's. It calls no other service, so they skip checks that need one. */
+bool import_is_caller(const struct request *req);
 /* Writes a record of the mount; takes over the value. What cannot be stored here, as of a path that is too long, is
  * reported, and OK. */
 int import_put(struct import *import, const char *path, json_t *value) MUST_CHECK;
@@ -84,8 +93,23 @@ void import_count(struct import *import, const char *what);
  * pass a secret.
  */
 void import_leave_out(struct import *import, const char *path, const char *reason, const char *advice);
+/*
+ * The same for something that restricts access. The import then takes effect only if the operator accepts its name,
+ * which is the path with that of the mount or namespace before it.
+ */
+void import_lose_restriction(struct import *import, const char *path, const char *reason, const char *advice);
+/* Either of the two, depending on whether the path is among the importer's `restrictions`. */
+void import_lose_record(struct import *import, const char *path, const char *reason, const char *advice);
+/*
+ * For a record that is converted member by member: each member that is set and not known is a lost restriction. kind:
+ * for its name, "roles". known: the names of those that are used or of no use here, separated by spaces.
+ */
+void import_check_members(struct import *import, const char *kind, const json_t *record, const char *known);
 
 /* ---- Values ---- */
+
+/* False for Go's zero values, which it also writes for what was never given: null, false, 0, "", [], {}, the year 1. */
+bool import_is_set(const json_t *value);
 
 /* Of Go: durations are in nanoseconds, or texts such as "1h0m0s". In seconds, rounded up; 0 when it is none. */
 int64_t import_seconds(const json_t *value);

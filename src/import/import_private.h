@@ -14,6 +14,8 @@ struct import {
     struct import_report *report;
     json_t *mounts;     /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
     json_t *cubbyholes; /* of the tokens that came: their ids there → the tokens' hashes here */
+    json_t *enrollments; /* entity id → method id → the parameters of its TOTP key; identity.c finds them for mfa.c */
+    json_t *token_config; /* of auth/token/ in the root namespace */
     /* The namespace that is being filled (namespaces.c), and where its records lie there; "" of the root's. */
     const char *namespace_id, *namespace_path, *root;
     const char *base;  /* what paths are relative to there: "logical/<uuid>/", or "" for the core's */
@@ -23,6 +25,11 @@ struct import {
     size_t n_read;     /* bytes since the last commit; what is written is about as much */
     struct err *err;
 };
+
+/* For import_check_members(): the record of a lease, be it a token's or a secret's. */
+#define IMPORT_LEASE_MEMBERS                                                                                           \
+    "lease_id client_token token_type path data secret auth issue_time expire_time last_renewal_time version "         \
+    "login_role revokeErr"
 
 /* Sets where paths are relative to. row NULL: the core's records. The request has that mount, if there is one. */
 int import_enter(struct import *import, const char *base, const json_t *row) MUST_CHECK;
@@ -36,6 +43,9 @@ int import_put_core(struct import *import, const char *path, json_t *value) MUST
 
 /* As import_each_json(), of those records that nobody has asked for yet. */
 int import_each_left(struct import *import, const char *prefix, import_visit_json *visit, void *arg) MUST_CHECK;
+
+/* One member that import_check_members() would find. */
+void import_lose_member(struct import *import, const char *kind, const char *member);
 
 /* Of a mount's row there; NULL: there is none of its type. */
 const struct engine *import_engine_of(struct import *import, const json_t *row);
@@ -58,6 +68,8 @@ int import_lockouts(struct import *import) MUST_CHECK;
 int import_token_roles(struct import *import) MUST_CHECK;
 /* Settings of the server: audit devices, rate limits, CORS, headers. */
 int import_system(struct import *import) MUST_CHECK;
+/* Autopilot, and the rotation of the encryption key. */
+int import_cluster(struct import *import) MUST_CHECK;
 /* All others, each with what is in it. */
 int import_namespaces(struct import *import) MUST_CHECK;
 /* Lists what nobody has asked for of the namespace. */

@@ -58,6 +58,7 @@ static int import_lease(struct import *import, const char *id, json_t *lease, vo
                          "stand for by hand.");
         return OK;
     }
+    import_check_members(import, "sys/leases", lease, IMPORT_LEASE_MEMBERS);
     int rc = token[0] != '\0' ? token_hash(req, token, hash) : OK;
     if (rc == OK)
         rc = lease_take_over(req, new_record(id, lease, mount, hash, place, data));

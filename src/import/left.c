@@ -70,8 +70,8 @@ static void list_one(struct import *import, const char *path)
     if (is_unneeded(path))
         return;
     const char *rest = place_of(import, path, &import->place);
-    import_leave_out(import, rest, "Records of this kind are not imported.",
-                     "Find out on the old server what they are for, and set it up again here.");
+    import_lose_record(import, rest, "Records of this kind are not imported.",
+                       "Find out on the old server what they are for, and set it up again here.");
 }
 
 /* They have their turn. */

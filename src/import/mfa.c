@@ -40,16 +40,22 @@ static int say(struct import *import, int rc)
     return rc == OK ? OK : err_set(import->err, rc, "second factors cannot be written: %s", err_default_text(rc));
 }
 
-static json_t *own_method(const json_t *method)
+/* NULL if there are no parameters, or the algorithm is unknown. */
+static const char *algorithm_of(const json_t *totp)
 {
     static const char *const algorithms[] = {"SHA1", "SHA256", "SHA512"};
+    size_t number = (size_t)json_int(totp, "algorithm", 0);
+    return totp != NULL && number < sizeof algorithms / sizeof algorithms[0] ? algorithms[number] : NULL;
+}
+
+static json_t *own_method(const json_t *method)
+{
     const json_t *totp = json_map_at(method, "totp");
-    size_t algorithm = (size_t)json_int(totp, "algorithm", 0);
-    if (totp == NULL || algorithm >= sizeof algorithms / sizeof algorithms[0])
+    if (algorithm_of(totp) == NULL)
         return NULL;
     json_t *own = json_pack("{s:s, s:i, s:i}", "type", "totp", "skew", 0, "qr_size", 0);
     json_object_update(own, (json_t *)totp);
-    json_object_set_new(own, "algorithm", json_string(algorithms[algorithm]));
+    json_object_set_new(own, "algorithm", json_string(algorithm_of(totp)));
     json_object_set_new(own, "name", json_string(json_str(method, "name", "")));
     json_object_set(own, "id", json_object_get(method, "id"));
     return own;
@@ -92,6 +98,37 @@ static int complete(struct request *req, json_t *enforcement, bool *ret_has_meth
     return rc;
 }
 
+static void put_logins(const struct import *import, const json_t *enforcement, struct buf *text)
+{
+    static const char *const lists[][2] = {{"auth_method_types", "auth methods of type"},
+                                           {"identity_group_ids", "group"},
+                                           {"identity_entity_ids", "entity"}};
+    const char *path;
+    json_t *row, *item;
+    size_t at;
+    json_object_foreach(import->mounts, path, row)
+    {
+        if (json_list_has(json_list_at(enforcement, "auth_method_accessors"), json_str(row, "accessor", "")))
+            buf_printf(text, "%s%s", text->len > 0 ? ", " : "", json_str(row, "place", path));
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        json_array_foreach(json_list_at(enforcement, lists[i][0]), at, item)
+            buf_printf(text, "%s%s %s", text->len > 0 ? ", " : "", lists[i][1], json_string_value(item));
+}
+
+static void lose_enforcement(struct import *import, const char *id, const json_t *enforcement)
+{
+    struct arena *arena = &import_request(import)->arena;
+    struct buf logins = BUF_INIT;
+    put_logins(import, enforcement, &logins);
+    import_lose_restriction(
+        import, arena_join(arena, "identity/mfa/login-enforcement/", json_str(enforcement, "name", id), NULL),
+        arena_join(arena, "None of its second factors is supported here. These logins would need none: ",
+                   logins.len > 0 ? buf_str(&logins) : "those at mounts that are not imported", ".", NULL),
+        "Add a TOTP method to it on the old server, or write the rule again before you let clients in.");
+    buf_close(&logins);
+}
+
 static int import_enforcement(struct import *import, const char *name, const struct buf *value, void *arg)
 {
     json_t *enforcement = protobuf_json(value->data, value->len, enforcement_rows);
@@ -101,13 +138,21 @@ static int import_enforcement(struct import *import, const char *name, const str
     snprintf(key, sizeof key, "%s", json_str(enforcement, "name", ""));
     int rc = enforcement != NULL ? complete(import_request(import), enforcement, &has_methods) : OK;
     if (rc != OK || !has_methods) {
+        lose_enforcement(import, name, enforcement);
         json_decref(enforcement);
-        import_leave_out(import, name, "None of the second factors that a login must show is known here.",
-                         "These logins ask for none: write the rule again before you let clients in.");
         return say(import, rc);
     }
     import_count(import, "rules for second factors");
     return say(import, mfa_set(import_request(import), MFA_ENFORCEMENTS, key, enforcement));
+}
+
+/* With the parameters that the method had when the person enrolled: their app still uses those. */
+static json_t *own_key(const char *entity, const json_t *totp, const json_t *value)
+{
+    return json_pack("{s:s, s:s, s:I, s:s, s:I, s:I, s:s, s:[]}", "account_name", entity, "issuer",
+                     json_str(totp, "issuer", ""), "period", (json_int_t)json_int(totp, "period", 30), "algorithm",
+                     algorithm_of(totp), "digits", (json_int_t)json_int(totp, "digits", 6), "skew",
+                     (json_int_t)json_int(totp, "skew", 0), "key", json_str(value, "key", ""), "spent");
 }
 
 /* name: "<method>/<entity>". */
@@ -116,21 +161,21 @@ static int import_key(struct import *import, const char *name, json_t *value, vo
     struct request *req = import_request(import);
     const char *slash = strchr(name, '/'), *entity = slash != NULL ? slash + 1 : "";
     const char *id = arena_strndup(&req->arena, name, slash != NULL ? (size_t)(slash - name) : 0);
-    const json_t *methods, *method;
+    const json_t *methods, *totp = json_map_at(json_map_at(json_map_at(import->enrollments, entity), id), "totp");
     json_t *keys;
     (void)arg;
     int rc = mfa_all(req, MFA_METHODS, &methods);
-    if (rc == OK && (method = json_object_get(methods, id)) == NULL)
-        return OK; /* it was left out, and said */
+    if (rc == OK && (json_object_get(methods, id) == NULL || algorithm_of(totp) == NULL)) {
+        import_leave_out(import, name, "The method or the entity of this TOTP key is gone, or is in another namespace.",
+                         "If the person still needs a second factor, generate a new key.");
+        return OK;
+    }
     if (rc == OK)
         rc = mfa_keys(req, entity, &keys);
     if (rc != OK)
         return say(import, rc);
-    json_t *key = json_pack("{s:s, s:O, s:O, s:O, s:O, s:O, s:O, s:[]}", "account_name", entity, "issuer",
-                            json_object_get(method, "issuer"), "period", json_object_get(method, "period"), "algorithm",
-                            json_object_get(method, "algorithm"), "digits", json_object_get(method, "digits"), "skew",
-                            json_object_get(method, "skew"), "key", json_object_get(value, "key"), "spent");
-    json_object_set_new(keys, id, key);
+    import_check_members(import, "identity/mfa/key", value, "key");
+    json_object_set_new(keys, id, own_key(entity, totp, value));
     import_count(import, "keys of second factors");
     return say(import, mfa_keys_put(req, entity, keys));
 }

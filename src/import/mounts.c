@@ -33,6 +33,8 @@ static void add_row(struct import *import, struct rows *rows, json_t *row)
     const char *type = json_str(row, "type", "");
     if (strncmp(type, "ns_", 3) == 0) /* what every namespace has */
         json_object_set_new(row, "type", json_string(arena_strdup(arena, type + 3)));
+    else if (strcmp(type, "generic") == 0) /* the old name of kv, version 1 */
+        json_object_set_new(row, "type", json_string("kv"));
     json_object_set_new(row, "place", json_string(arena_join(arena, import->namespace_path, path, NULL)));
     if (json_flag(row, "tainted", false))
         import_leave_out(import, path, "The mount is being disabled on the old server.", "Nothing needs to be done.");
@@ -124,6 +126,32 @@ static void set_seconds(const json_t *row, const char *name, json_t *own)
         json_object_set_new(own, name, json_integer(seconds));
 }
 
+/* There, one token store serves all namespaces, with the lifetimes that are set for the root namespace. */
+static void inherit_token_ttls(struct import *import, const json_t *row, json_t *own)
+{
+    static const char *const names[] = {"default_lease_ttl", "max_lease_ttl"};
+    if (*import->namespace_path == '\0')
+        import->token_config = json_incref(json_map_at(row, "config"));
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        int64_t root_s = import_seconds(json_object_get(import->token_config, names[i]));
+        if (root_s > 0 && root_s < json_int(own, names[i], INT64_MAX))
+            json_object_set_new(own, names[i], json_integer(root_s));
+    }
+}
+
+static void check_members(struct import *import, const json_t *row)
+{
+    const char *kind = strncmp(json_str(row, "path", ""), "auth/", 5) == 0 ? "sys/auth" : "sys/mounts";
+    import_check_members(import, kind, row,
+                         "table path place type description uuid backend_aware_uuid accessor config options local "
+                         "seal_wrap external_entropy_access namespace_id plugin_version running_plugin_version "
+                         "running_sha256 mount_state");
+    import_check_members(import, kind, json_map_at(row, "config"),
+                         "default_lease_ttl max_lease_ttl force_no_cache audit_non_hmac_request_keys "
+                         "audit_non_hmac_response_keys listing_visibility passthrough_request_headers "
+                         "allowed_response_headers token_type user_lockout_config plugin_name");
+}
+
 /* `type` and `local` are as they are known here. */
 static int convert(struct import *import, const json_t *row, json_t **ret_own)
 {
@@ -139,6 +167,9 @@ static int convert(struct import *import, const json_t *row, json_t **ret_own)
         json_object_set(own, "options", options);
     set_seconds(row, "default_lease_ttl", own);
     set_seconds(row, "max_lease_ttl", own);
+    if (strcmp(json_str(row, "path", ""), "auth/token/") == 0)
+        inherit_token_ttls(import, row, own);
+    check_members(import, row);
     int rc = add_lockout(import, row, own);
     if (rc == OK)
         *ret_own = own;

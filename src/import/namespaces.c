@@ -12,6 +12,8 @@
 #include "core/request/request.h"
 #include "import/import_private.h"
 
+#define DEPTH_MAX 64
+
 /* One that is on the way here, and the id of the one above it. */
 struct found {
     json_t *rows;
@@ -27,6 +29,7 @@ static int add_one(struct import *import, const char *uuid, json_t *row, void *a
                          "Nothing needs to be done.");
         return OK;
     }
+    import_check_members(import, "sys/namespaces", row, "id uuid path custom_metadata unlock_key");
     json_object_set_new(row, "parent", json_string(found->parent));
     json_array_append(found->rows, row);
     return OK;
@@ -48,6 +51,39 @@ static bool has_own_keys(struct import *import, const char *root)
     return has;
 }
 
+/* The paths of its records are not encrypted, and they contain the IDs of its leases. */
+static void report_leases(struct import *import, const char *root)
+{
+    struct buf prefix = BUF_INIT;
+    buf_printf(&prefix, "%ssys/expire/id/", root);
+    struct source_cursor cursor = source_seek(import->source, buf_str(&prefix));
+    while (source_next(import->source, &cursor))
+        if (strncmp(cursor.path + prefix.len, "auth/", 5) != 0)
+            import_leave_out(import, cursor.path + prefix.len,
+                             "The leases in this namespace, or in one below it, will never be revoked.",
+                             "Revoke them on the old server before the switch (\"bao lease revoke\").");
+    source_cursor_close(&cursor);
+    buf_close(&prefix);
+}
+
+/* With all below it, whose names are encrypted: they are known by their UUIDs. */
+static void leave_out_sealed(struct import *import, const char *root, int depth)
+{
+    char prefix[160], below[128];
+    report_leases(import, root);
+    snprintf(prefix, sizeof prefix, "%score/namespaces/", root);
+    struct source_cursor cursor = source_seek(import->source, prefix);
+    while (depth < DEPTH_MAX && source_next(import->source, &cursor)) {
+        const char *uuid = cursor.path + strlen(prefix);
+        import_leave_out(import, uuid, "The namespaces below it are left out with it.",
+                         "\"bao namespace list\" in the unsealed namespace shows their names.");
+        snprintf(below, sizeof below, "namespaces/%s/", uuid);
+        leave_out_sealed(import, below, depth + 1);
+    }
+    source_cursor_close(&cursor);
+    source_skip_all(import->source, root);
+}
+
 static int fill(struct import *import)
 {
     static import_part *const parts[] = {
@@ -66,7 +102,7 @@ static int import_one(struct import *import, const json_t *row, json_t *rows)
         import_leave_out(import, import->namespace_path,
                          "The namespace has unseal keys of its own, and the server's keys do not open it.",
                          "Copy its data with a client, from the unsealed namespace to one here.");
-        source_skip_all(import->source, root);
+        leave_out_sealed(import, root, 0);
         return OK;
     }
     int rc = namespace_take_over(import_request(import), row);

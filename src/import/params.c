@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "base/duration.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/mount/mount.h"
 #include "core/request/field.h"
 #include "core/request/request.h"
@@ -14,23 +16,45 @@
 
 /* ---- Parameters ---- */
 
-static bool is_set(const json_t *value)
+static json_t *duration_text(const json_t *value)
 {
-    if (json_is_integer(value))
-        return json_integer_value(value) != 0;
-    if (json_is_string(value))
-        return json_string_length(value) > 0;
-    if (json_is_array(value) || json_is_object(value))
-        return json_array_size(value) + json_object_size(value) > 0;
-    return json_is_true(value) || json_is_real(value);
+    char text[40];
+    if (!json_is_integer(value))
+        return json_incref((json_t *)value);
+    duration_format_go(json_integer_value(value), text, sizeof text);
+    return json_string(text);
+}
+
+/* {"IP", "Mask"}, the mask in base64. Anything else stays as it is, for the route to judge. */
+static json_t *network_text(json_t *network)
+{
+    struct buf mask = BUF_INIT;
+    int bits = 0;
+    bool is_one = text_bytes(json_str(network, "Mask", ""), &mask) && mask.len > 0;
+    for (size_t i = 0; is_one && i < mask.len; i++)
+        bits += __builtin_popcount(mask.data[i]);
+    buf_close(&mask);
+    return is_one ? json_sprintf("%s/%d", json_str(network, "IP", ""), bits) : json_incref(network);
+}
+
+static json_t *network_texts(const json_t *networks)
+{
+    json_t *texts = json_array();
+    for (size_t i = 0; i < json_array_size(networks); i++)
+        json_array_append_new(texts, network_text(json_array_get(networks, i)));
+    return texts;
 }
 
 /* A new reference, or NULL when it is not given. */
 static json_t *param_of(const json_t *value, enum import_form form)
 {
-    if (form != IMPORT_AS_IS && !is_set(value))
+    if (form != IMPORT_AS_IS && form != IMPORT_SECONDS_OR_ZERO && !import_is_set(value))
         return NULL;
-    return form == IMPORT_SECONDS ? json_integer(import_seconds(value)) : json_incref((json_t *)value);
+    if (form == IMPORT_SECONDS || form == IMPORT_SECONDS_OR_ZERO)
+        return json_integer(import_seconds(value));
+    if (form == IMPORT_DURATION_TEXT)
+        return duration_text(value);
+    return form == IMPORT_NETWORKS && json_is_array(value) ? network_texts(value) : json_incref((json_t *)value);
 }
 
 static void convert(json_t *record, const struct import_param *params)
@@ -63,6 +87,8 @@ void import_params(json_t *record, const struct import_param *params)
     json_int_t type = json_integer_value(json_object_get(record, "token_type"));
     convert(record, params);
     convert(record, token_params);
+    if (json_string_length(json_object_get(record, "token_type")) > 0) /* as old versions stored it */
+        return;
     json_object_del(record, "token_type");
     if (type > 0 && type < (json_int_t)(sizeof types / sizeof types[0]))
         json_object_set_new(record, "token_type", json_string(types[type]));
@@ -93,6 +119,28 @@ static int call(struct request *req, const char *path)
     return rc == OK ? req->route->handler(req) : rc;
 }
 
+static bool has_field(const struct route *route, const char *name)
+{
+    for (const struct field *field = route->fields; field->name != NULL; field++)
+        if (strcmp(field->name, name) == 0)
+            return true;
+    return false;
+}
+
+/* The kind of a record is its route's path, up to the name: "roles". */
+static void check_parameters(struct import *import, struct request *req)
+{
+    const char *route = req->route->path, *name;
+    size_t len = strcspn(route, ":@*");
+    const char *kind = arena_strndup(&req->arena, route, len - (len > 0 && route[len - 1] == '/'));
+    json_t *value;
+    json_object_foreach(req->data, name, value)
+    {
+        if (import_is_set(value) && json_object_get(req->captures, name) == NULL && !has_field(req->route, name))
+            import_lose_member(import, kind, name);
+    }
+}
+
 /* The request is used for the next record, too. */
 static void end_call(struct request *req, json_t *data)
 {
@@ -106,10 +154,19 @@ static void end_call(struct request *req, json_t *data)
     reply_drop(req);
 }
 
-/* Of what was sent, and not of this server. */
+/* Of what was sent, and not of this server. A handler that tries to call another service is told ERR_NOTLEADER. */
 static bool is_refusal(int rc)
 {
-    return rc == ERR_INVALID || rc == ERR_NOTFOUND || rc == ERR_UNSUPPORTED || rc == ERR_INTERNAL || rc == ERR_DENIED;
+    return rc == ERR_INVALID || rc == ERR_NOTFOUND || rc == ERR_UNSUPPORTED || rc == ERR_INTERNAL || rc == ERR_DENIED ||
+           rc == ERR_NOTLEADER;
+}
+
+static const char *reason_of(struct request *req, int rc)
+{
+    if (rc == ERR_NOTLEADER)
+        return "Writing it needs an answer from another service, and the import calls none.";
+    const char *said = req->err.code != OK ? err_text(&req->err) : err_default_text(rc);
+    return arena_join(&req->arena, "It is refused here: ", said, NULL);
 }
 
 int import_write(struct import *import, const char *path, json_t *params, bool *ret_done)
@@ -120,11 +177,11 @@ int import_write(struct import *import, const char *path, json_t *params, bool *
     int rc = call(req, path);
     if (ret_done != NULL)
         *ret_done = rc == OK;
+    if (rc == OK && req->route->fields != NULL)
+        check_parameters(import, req);
     if (is_refusal(rc))
-        import_leave_out(import, path,
-                         arena_join(&req->arena, "It is refused here: ",
-                                    req->err.code != OK ? err_text(&req->err) : err_default_text(rc), NULL),
-                         "Change it on the old server so that it fits, or write it again here.");
+        import_lose_record(import, path, reason_of(req, rc),
+                           "Change it on the old server so that it fits, or write it again here.");
     else if (rc != OK)
         rc = err_set(import->err, rc, "%s cannot be written: %s", path, err_text(&req->err));
     end_call(req, data);

@@ -17,6 +17,9 @@ enum import_form {
     IMPORT_AS_IS,
     IMPORT_IF_SET,  /* null, false, 0 and what is empty are left out: Go cannot tell them from what was never given */
     IMPORT_SECONDS, /* a duration of Go's, if it is set */
+    IMPORT_SECONDS_OR_ZERO, /* the same where 0 is not the default */
+    IMPORT_DURATION_TEXT,   /* the same for a parameter that is a text: "1.5s" */
+    IMPORT_NETWORKS,        /* a list of Go's net.IPNet */
 };
 
 /* How a member of a record becomes a parameter. here NULL: it does not. Members that no row names stay as they are. */
@@ -44,7 +47,7 @@ json_t *import_own_policies(const json_t *token);
 
 /*
  * Writes as a client does to a path of the mount. Takes over params. ret_done (or NULL): whether the route took it.
- * What it refuses is reported with its sentence, and OK.
+ * What it refuses is reported with its sentence, and OK; so are parameters that are set, and that it does not have.
  */
 int import_write(struct import *import, const char *path, json_t *params, bool *ret_done) MUST_CHECK;
 

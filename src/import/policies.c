@@ -8,6 +8,21 @@
 #include "core/request/request.h"
 #include "import/import_private.h"
 
+#define POLICY_MEMBERS                                                                                                 \
+    "Raw DataVersion Modified Expiration CASRequired AllowSlashesInIdentityTemplates "                                 \
+    "AllowWildcardsInIdentityTemplates Version Templated"
+
+/* A deny, or a limit on parameters, also holds against what the token's other policies allow. */
+static void lose_policy(struct import *import, const char *name)
+{
+    struct request *req = import_request(import);
+    import_lose_restriction(import, arena_join(&req->arena, "sys/policies/acl/", name, NULL),
+                            arena_join(&req->arena, "The policy is refused here: ", err_text(&req->err), NULL),
+                            "Without it, its tokens may do more than before where it denied something, and less "
+                            "elsewhere. Change it on the old server, or write it here before you let clients in.");
+    req->err = (struct err){0};
+}
+
 static int import_policy(struct import *import, const char *name, json_t *value, void *arg)
 {
     struct request *req = import_request(import);
@@ -24,11 +39,9 @@ static int import_policy(struct import *import, const char *name, json_t *value,
     (void)arg;
     if (strcmp(name, "response-wrapping") == 0) /* the server's own */
         return OK;
+    import_check_members(import, "sys/policies/acl", value, POLICY_MEMBERS);
     if (policy_take_over(req, &record) != OK)
-        import_leave_out(import, arena_join(&req->arena, "sys/policy/", name, NULL),
-                         "The policy cannot be parsed here.",
-                         "Until you write it again, tokens with it may do less than before. \"coffer policy fmt\" says "
-                         "what is wrong.");
+        lose_policy(import, name);
     else
         import_count(import, "policies");
     return OK;
@@ -38,6 +51,7 @@ static int import_password_policy(struct import *import, const char *name, json_
 {
     const char *sys = json_str(json_object_get(import->mounts, "sys/"), "uuid", "");
     (void)arg;
+    import_check_members(import, "sys/policies/password", value, "policy");
     import_count(import, "password policies");
     return import_put_core(
         import, arena_join(&import_request(import)->arena, "logical/", sys, "/" PASSWORD_POLICY_DIR, name, NULL),

@@ -4,13 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
+#include "base/buf.h"
 #include "base/json.h"
 
-#define EXAMPLES_MAX 5
+#define EXAMPLES_MAX    1000
+#define NAMES_BYTES_MAX 250 /* in an error */
 
 struct import_report {
     json_t *imported, *left_out;
+    json_t *restrictions; /* by name */
 };
 
 struct import_report *import_report_new(void)
@@ -18,6 +20,7 @@ struct import_report *import_report_new(void)
     struct import_report *report = must_have(calloc(1, sizeof *report));
     report->imported = json_array();
     report->left_out = json_array();
+    report->restrictions = json_object();
     return report;
 }
 
@@ -27,6 +30,7 @@ void import_report_free(struct import_report *report)
         return;
     json_decref(report->imported);
     json_decref(report->left_out);
+    json_decref(report->restrictions);
     free(report);
 }
 
@@ -77,11 +81,50 @@ void import_report_leave_out(struct import_report *report, const char *place, co
     }
     json_t *examples = json_list_at(row, "examples");
     json_object_set_new(row, "count", json_integer(json_int(row, "count", 0) + 1));
-    if (json_array_size(examples) < EXAMPLES_MAX && path[0] != '\0')
+    if (json_array_size(examples) < EXAMPLES_MAX && path[0] != '\0' && !json_list_has(examples, path))
         json_array_append_new(examples, json_string(path));
+}
+
+void import_report_restriction(struct import_report *report, const char *name, const char *reason, const char *advice)
+{
+    if (json_object_get(report->restrictions, name) != NULL)
+        return;
+    /* Unchecked: a name that is not UTF-8 must still stop the import. */
+    json_t *row = json_pack("{s:o, s:o, s:s, s:b}", "name", json_string_nocheck(name), "reason",
+                            json_string_nocheck(reason), "advice", advice, "accepted", false);
+    json_object_set_new_nocheck(report->restrictions, name, row);
+}
+
+int import_report_accept(struct import_report *report, const json_t *names, struct err *err)
+{
+    struct buf refused = BUF_INIT;
+    const char *name;
+    json_t *row;
+    size_t n = 0, n_named = 0;
+    json_object_foreach(report->restrictions, name, row)
+    {
+        if (json_list_has(names, name))
+            json_object_set_new(row, "accepted", json_true());
+        else if (n++ == n_named && refused.len + strlen(name) < NAMES_BYTES_MAX)
+            buf_printf(&refused, "%s%s", n_named++ > 0 ? ", " : "", name);
+    }
+    if (n > n_named)
+        buf_printf(&refused, "%s%zu more", n_named > 0 ? " and " : "", n - n_named);
+    int rc = n == 0 ? OK
+                    : err_set(err, ERR_INVALID,
+                              "nothing was imported, because more would be allowed than before without these: %s. "
+                              "\"coffer operator import -check\" says why they cannot be imported. Change each on the "
+                              "old server, or accept its loss with -accept",
+                              buf_str(&refused));
+    buf_close(&refused);
+    return rc;
 }
 
 json_t *import_report_json(const struct import_report *report)
 {
-    return json_pack("{s:O, s:O}", "imported", report->imported, "left_out", report->left_out);
+    json_t *restrictions = json_array(), *row;
+    const char *name;
+    json_object_foreach(report->restrictions, name, row) json_array_append(restrictions, row);
+    return json_pack("{s:O, s:O, s:o}", "imported", report->imported, "left_out", report->left_out, "lost_restrictions",
+                     restrictions);
 }

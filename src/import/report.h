@@ -8,6 +8,8 @@
 
 #include <jansson.h>
 
+#include "base/err.h"
+
 struct import_report;
 
 struct import_report *import_report_new(void);
@@ -17,9 +19,13 @@ void import_report_add_place(struct import_report *report, const char *place, co
 void import_report_count(struct import_report *report, const char *place, const char *what);
 void import_report_leave_out(struct import_report *report, const char *place, const char *path, const char *reason,
                              const char *advice);
+/* Each name is listed, once. */
+void import_report_restriction(struct import_report *report, const char *name, const char *reason, const char *advice);
+/* Marks the restrictions that an array names as accepted. ERR_INVALID, naming them, if there are others. */
+int import_report_accept(struct import_report *report, const json_t *names, struct err *err) MUST_CHECK;
 /*
  * {"imported": [{"path", "type", "counts": {what: n}}], "left_out": [{"path", "count", "examples", "reason",
- * "advice"}]}: a new reference.
+ * "advice"}], "lost_restrictions": [{"name", "reason", "advice", "accepted"}]}: a new reference.
  */
 json_t *import_report_json(const struct import_report *report);
 

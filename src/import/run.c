@@ -84,11 +84,29 @@ static int put_keys(struct import *import)
 static int convert(struct import *import)
 {
     static import_part *const parts[] = {
-        import_mounts, import_policies, import_identity, import_engines,     import_tokens, import_leases,
-        import_mfa,    import_system,   import_lockouts, import_token_roles, put_keys,      NULL,
+        import_mounts, import_policies, import_identity,    import_engines, import_tokens, import_leases, import_mfa,
+        import_system, import_lockouts, import_token_roles, import_cluster, put_keys,      NULL,
     };
     int rc = import_parts(import, parts);
     return rc == OK ? import_namespaces(import) : rc;
+}
+
+/* A check reports what is not accepted, and does not fail for it. */
+static int check_accepted(struct import *import, const struct import_wish *wish)
+{
+    int rc = import_report_accept(import->report, wish->accepted, wish->only_check ? NULL : import->err);
+    return wish->only_check ? OK : rc;
+}
+
+static json_t *finish(const struct import *import, const struct import_wish *wish)
+{
+    bool has_keys = source_people(import->source) != NULL;
+    json_t *report = import_report_json(import->report);
+    json_object_set_new(report, "has_unseal_keys", json_boolean(has_keys));
+    if (!wish->only_check)
+        log_warn("import", "the data of another server was imported and has replaced all data%s",
+                 has_keys ? ". From now on, its unseal keys unseal this cluster" : "");
+    return report;
 }
 
 static int run(struct import *import, struct core *core, uint64_t epoch, const struct import_wish *wish)
@@ -98,6 +116,8 @@ static int run(struct import *import, struct core *core, uint64_t epoch, const s
         rc = beside_begin(core, &import->beside, import->err);
     if (rc == OK)
         rc = convert(import);
+    if (rc == OK)
+        rc = check_accepted(import, wish);
     if (rc == OK)
         rc = keep_asker(import, core, epoch, wish->token);
     if (rc == OK && !wish->only_check)
@@ -129,14 +149,14 @@ int import_run(struct core *core, uint64_t epoch, const struct file_range *file,
         return rc;
     import.report = import_report_new();
     import.cubbyholes = json_object();
+    import.enrollments = json_object();
     rc = run(&import, core, epoch, wish);
     if (rc != OK && err->code == OK) /* nobody has said why; but it must not pass for done */
         rc = err_set(err, rc, "the data cannot be imported: %s", err_default_text(rc));
     if (rc == OK)
-        *ret_report = import_report_json(import.report);
-    if (rc == OK && !wish->only_check)
-        log_warn("import", "the data of another server was imported and has replaced all data. From now on, its unseal "
-                           "keys unseal this cluster");
+        *ret_report = finish(&import, wish);
+    json_decref(import.enrollments);
+    json_decref(import.token_config);
     json_decref(import.cubbyholes);
     json_decref(import.mounts);
     import_report_free(import.report);

@@ -18,14 +18,16 @@
 struct core;
 
 struct import_wish {
-    const json_t *keys; /* the other server's key shares: an array of texts */
-    const char *token;  /* hash of the token that asks: a root token goes on working; or "" */
-    bool only_check;    /* does everything but the swap */
-    bool force;         /* also where there are mounts already: what is there is replaced */
+    const json_t *keys;     /* the other server's key shares: an array of texts */
+    const json_t *accepted; /* the names of restrictions that may be lost: an array of texts */
+    const char *token;      /* hash of the token that asks: a root token goes on working; or "" */
+    bool only_check;        /* does everything but the swap */
+    bool force;             /* also where there are mounts already: what is there is replaced */
 };
 
 /*
- * ret_report: see report.h (a new reference). Waits. Errors: ERR_INVALID, saying what is wrong with the file, the keys,
+ * ret_report: see report.h, with "has_unseal_keys": whether the other server's replace this one's; a new reference.
+ * Waits. Errors: ERR_INVALID, saying what is wrong with the file, the keys,
  * or this cluster; ERR_BUSY; ERR_NOSPACE; ERR_UNAVAILABLE when the leadership was lost in the last step: then nobody
  * knows whether it took effect. Nothing has changed after any other.
  */

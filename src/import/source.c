@@ -246,6 +246,7 @@ void source_close(struct import_source *source)
     buf_close(&source->sealed);
     json_decref(source->seal);
     json_decref(source->people);
+    json_decref(source->rotation);
     foreign_keys_free(source->keys);
     secret_free(source->people_key);
     free(source);

@@ -42,6 +42,9 @@ int source_unlock(struct import_source *source, const json_t *shares, struct err
 const unsigned char *source_people_key(const struct import_source *source);
 const json_t *source_people(const struct import_source *source);
 
+/* When it rotated its encryption key: {"Disabled", "MaxOperations", "Interval"}; borrowed, or NULL. */
+const json_t *source_rotation(const struct import_source *source);
+
 /* Appends a value, uncompressed. ERR_NOTFOUND; ERR_CORRUPT when it does not open. */
 int source_get(struct import_source *source, const char *path, struct buf *ret) MUST_CHECK;
 

@@ -19,6 +19,7 @@ struct import_source {
     json_t *people;            /* the same of the key that people hold shares of; or NULL */
     unsigned char *people_key; /* secret memory */
     struct foreign_keys *keys;
+    json_t *rotation; /* the keyring's "RotationConfig"; or NULL */
 };
 
 /* source_unpack.c: writes all records of a file to source->fd, and sets what is known of them. Errors as source_open().

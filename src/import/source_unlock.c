@@ -89,6 +89,9 @@ static int open_keyring(struct import_source *source, struct err *err)
         rc = foreign_value_open(root_key, "core/keyring", record.value, record.len, &text);
     if (rc == OK && (source->keys = foreign_keys_new(&text)) == NULL)
         rc = ERR_CORRUPT;
+    json_t *keyring = rc == OK ? json_read(text.data, text.len) : NULL;
+    source->rotation = json_incref(json_map_at(keyring, "RotationConfig"));
+    json_decref(keyring);
     secret_free(root_key);
     buf_close(&text);
     return rc;
@@ -170,4 +173,9 @@ const json_t *source_people(const struct import_source *source)
 const unsigned char *source_people_key(const struct import_source *source)
 {
     return source->people_key;
+}
+
+const json_t *source_rotation(const struct import_source *source)
+{
+    return source->rotation;
 }

@@ -17,10 +17,13 @@ static int import_device(struct import *import, const json_t *row)
 {
     struct request *req = import_request(import);
     const char *path = json_str(row, "path", "");
+    import_check_members(import, "sys/audit", row,
+                         "table path type description uuid backend_aware_uuid accessor config options local "
+                         "namespace_id");
     struct buf salt = BUF_INIT;
     int rc = import_get(import, arena_join(&req->arena, "audit/", json_str(row, "uuid", ""), "/salt", NULL), &salt);
-    if (rc == OK)
-        rc = audit_take_over(req, path, row, buf_str(&salt));
+    if (rc == OK || rc == ERR_NOTFOUND) /* a device that has never hashed anything has none yet */
+        rc = audit_take_over(req, path, row, salt.len > 0 ? buf_str(&salt) : NULL);
     buf_close(&salt);
     if (rc == OK)
         import_count(import, "audit devices");
@@ -52,8 +55,12 @@ static int import_devices(struct import *import, const char *path)
 
 static int import_rate(struct import *import, const char *name, json_t *row, void *quotas)
 {
-    const char *path = arena_join(&import_request(import)->arena, json_str(row, "mount_path", ""),
-                                  json_str(row, "path_suffix", ""), NULL);
+    const char *namespace = json_str(row, "namespace_path", "");
+    const char *path = arena_join(&import_request(import)->arena, strcmp(namespace, "root") != 0 ? namespace : "",
+                                  json_str(row, "mount_path", ""), json_str(row, "path_suffix", ""), NULL);
+    import_check_members(import, "sys/quotas/rate-limit", row,
+                         "id type name namespace_path mount_path path_suffix role rate interval block_interval "
+                         "inheritable");
     json_t *rate = json_plain(json_object_get(row, "rate"));
     json_t *own = json_pack("{s:o, s:I, s:I, s:s, s:b, s:s}", "rate", rate, "interval",
                             (json_int_t)import_seconds(json_object_get(row, "interval")), "block_interval",
@@ -72,6 +79,9 @@ static int import_quotas(struct import *import)
     if (rc != OK)
         return rc;
     if (import_get_json(import, "sys/quotas/config", &config) == OK) {
+        import_check_members(import, "sys/quotas/config", config,
+                             "enable_rate_limit_audit_logging enable_rate_limit_response_headers "
+                             "rate_limit_exempt_paths");
         json_object_update_existing(json_map_at(quotas, "config"), config);
         json_decref(config);
     }
@@ -91,6 +101,7 @@ static int import_cors(struct import *import)
     int rc = import_get_json(import, "sys/config/cors", &cors);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
+    import_check_members(import, "sys/config/cors", cors, "enabled allowed_origins allowed_headers allow_credentials");
     if (json_int(cors, "enabled", 0) == 1)
         rc = import_put_core(import, "core/cors",
                              json_pack("{s:O, s:O, s:b}", "allowed_origins", json_object_get(cors, "allowed_origins"),

@@ -174,7 +174,18 @@ static const char *refusal(const json_t *token, const json_t *lease)
         return "The token had ended.";
     if (json_str(token, "inline_policy", "")[0] != '\0')
         return "The token has a policy of its own in its record, which Coffer does not have.";
+    if (json_flag(token, "no_identity_policies", false))
+        return "The token does not get the policies of its entity, and here it would.";
     return NULL;
+}
+
+static void check_members(struct import *import, const json_t *token, const json_t *lease)
+{
+    import_check_members(import, "sys/leases", lease, IMPORT_LEASE_MEMBERS);
+    import_check_members(import, "auth/token", token,
+                         "type id external_id accessor parent policies path meta internal_meta display_name num_uses "
+                         "creation_time ttl explicit_max_ttl role period entity_id bound_cidrs namespace_id "
+                         "cubbyhole_id");
 }
 
 static int write_token(struct import *import, const json_t *token, const json_t *lease, const char *name)
@@ -192,6 +203,7 @@ static int write_token(struct import *import, const json_t *token, const json_t 
     }
     if (rc != OK)
         return err_set(import->err, rc, "a token cannot be written: %s", err_default_text(rc));
+    check_members(import, token, lease);
     import_count(import, "tokens");
     return keep_all(import, token, name, hash);
 }

@@ -5,6 +5,7 @@
  */
 #include <jansson.h>
 
+#include "base/url.h"
 #include "core/core.h"
 #include "core/request/field.h"
 #include "core/request/request.h"
@@ -13,33 +14,52 @@
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 
-#define KEY_HEADER "x-coffer-import-key" /* one key share, or several with commas between them; or several headers */
+/* Each has one value, or several with commas between them, and may be repeated. */
+#define KEY_HEADER    "x-coffer-import-key"    /* key shares */
+#define ACCEPT_HEADER "x-coffer-import-accept" /* names of restrictions, percent-encoded */
 
-static json_t *given_keys(struct request *req)
+static json_t *header_list(struct request *req, const char *name)
 {
-    json_t *values = req->header_values != NULL ? req->header_values(req, KEY_HEADER) : NULL, *value;
-    json_t *keys = json_array();
+    json_t *values = req->header_values != NULL ? req->header_values(req, name) : NULL, *value;
+    json_t *list = json_array();
     size_t i;
     json_array_foreach(values, i, value)
     {
         json_t *some = field_to_list(value);
-        json_array_extend(keys, some);
+        json_array_extend(list, some);
         json_decref(some);
     }
     json_decref(values);
-    return keys;
+    return list;
+}
+
+/* What cannot be decoded names nothing, and so accepts nothing. */
+static json_t *accepted_names(struct request *req)
+{
+    json_t *encoded = header_list(req, ACCEPT_HEADER), *names = json_array(), *value;
+    char name[TXN_PATH_MAX];
+    size_t i, len;
+    json_array_foreach(encoded, i, value)
+    {
+        if (url_unescape(json_string_value(value), json_string_length(value), false, name, sizeof name, &len) == OK)
+            json_array_append_new(names, json_string(name));
+    }
+    json_decref(encoded);
+    return names;
 }
 
 static int import_file(struct request *req, const struct file_range *file, struct import_wish wish)
 {
     struct err err = {0};
-    json_t *report, *keys = given_keys(req);
+    json_t *report, *keys = header_list(req, KEY_HEADER), *accepted = accepted_names(req);
     wish.keys = keys;
+    wish.accepted = accepted;
     wish.token = req->token != NULL ? arena_strdup(&req->arena, req->token->hash) : "";
     txn_free(req->txn); /* as for a restore */
     req->txn = NULL;
     int rc = import_run(req->core, req->epoch, file, &wish, &report, &err);
     json_decref(keys);
+    json_decref(accepted);
     if (rc != OK)
         return fail_with(req, &err);
     reply_data(req, report);

@@ -77,6 +77,9 @@ class Snapshot:
         value = self.stored[path]
         return key.decrypt(value[5:17], value[17:], path.encode())
 
+    def open(self, path: str) -> bytes:
+        return self._open(self.key, path)
+
     def below(self, prefix: str) -> dict[str, bytes]:
         return {path: self._open(self.key, path) for path in self.stored if path.startswith(prefix)}
 

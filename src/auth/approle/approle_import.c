@@ -35,6 +35,9 @@ static int import_secret(struct import *import, const char *name, json_t *value,
                   metadata != NULL ? json_incref(metadata) : json_object(), "cidr_list",
                   blocks != NULL ? json_incref(blocks) : json_array(), "token_bound_cidrs",
                   token_blocks != NULL ? json_incref(token_blocks) : json_array());
+    import_check_members(import, "secret-id", value,
+                         "secret_id_accessor secret_id_num_uses secret_id_ttl creation_time last_updated_time "
+                         "expiration_time metadata cidr_list token_cidr_list");
     int rc = secret_put(import_request(import), role, mac + 1, record);
     json_decref(record);
     import_count(import, "secret IDs");
@@ -61,12 +64,12 @@ static int import_role(struct import *import, const char *name, json_t *value, v
 {
     static const struct import_param params[] = {
         {"secret_id_ttl", "secret_id_ttl", IMPORT_SECONDS},
+        {"bound_cidr_list_list", "secret_id_bound_cidrs", IMPORT_IF_SET}, /* its former name */
         {"secret_id_bound_cidrs", "secret_id_bound_cidrs", IMPORT_IF_SET},
         {"policies", "policies", IMPORT_IF_SET},
         {"period", "period", IMPORT_SECONDS},
         {"hmac_key", NULL, IMPORT_AS_IS},
         {"secret_id_prefix", NULL, IMPORT_AS_IS},
-        {"bound_cidr_list_list", NULL, IMPORT_AS_IS},
         {"lower_case_role_name", NULL, IMPORT_AS_IS},
         {0},
     };

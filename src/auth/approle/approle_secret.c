@@ -49,7 +49,8 @@ static int load_by_mac(struct request *req, const json_t *role, const char *mac,
     return OK;
 }
 
-int secret_load(struct request *req, const json_t *role, const char *secret_id, struct secret *ret_secret)
+/* Under its own MAC, or under that of the server it was imported from. It may have expired. */
+static int find_record(struct request *req, const json_t *role, const char *secret_id, struct secret *ret_secret)
 {
     struct secret secret = {0};
     if (strlen(secret_id) > APPROLE_TEXT_MAX || (secret.mac = approle_mac(req, uid_of(role), secret_id)) == NULL)
@@ -60,11 +61,15 @@ int secret_load(struct request *req, const json_t *role, const char *secret_id, 
         secret.mac = foreign;
         rc = load_by_mac(req, role, foreign, &secret.record);
     }
-    if (rc == OK && is_over(req, secret.record))
-        rc = ERR_NOTFOUND;
     if (rc == OK)
         *ret_secret = secret;
     return rc;
+}
+
+int secret_load(struct request *req, const json_t *role, const char *secret_id, struct secret *ret_secret)
+{
+    int rc = find_record(req, role, secret_id, ret_secret);
+    return rc == OK && is_over(req, ret_secret->record) ? ERR_NOTFOUND : rc;
 }
 
 static int delete_secret(struct request *req, const json_t *role, const char *mac, const json_t *secret)
@@ -157,13 +162,13 @@ int secret_put(struct request *req, const json_t *role, const char *mac, const j
 
 static int store_new(struct request *req, const json_t *role, const char *secret_id, json_t *secret)
 {
-    const json_t *there;
+    struct secret there;
     const char *mac = approle_mac(req, uid_of(role), secret_id);
     if (mac == NULL)
         return ERR_SEALED;
-    int rc = load_by_mac(req, role, mac, &there);
-    if (rc == OK && is_over(req, there))
-        rc = delete_secret(req, role, mac, there) == OK ? ERR_NOTFOUND : ERR_IO;
+    int rc = find_record(req, role, secret_id, &there);
+    if (rc == OK && is_over(req, there.record))
+        rc = delete_secret(req, role, there.mac, there.record) == OK ? ERR_NOTFOUND : ERR_IO;
     if (rc == OK)
         return fail(req, ERR_INTERNAL,
                     "1 error occurred:\n\t* failed to store secret_id: SecretID is already registered\n\n");
@@ -280,9 +285,12 @@ int secret_destroy(struct request *req)
     json_t *role;
     struct secret secret;
     int rc = find_secret(req, &role, &secret);
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? OK : rc;
-    return delete_secret(req, role, secret.mac, secret.record);
+    while (rc == OK) { /* earlier versions let an imported one be registered a second time */
+        rc = delete_secret(req, role, secret.mac, secret.record);
+        if (rc == OK)
+            rc = find_secret(req, &role, &secret);
+    }
+    return rc == ERR_NOTFOUND ? OK : rc;
 }
 
 /* Only among the secret ids of the role in the path. */

@@ -10,6 +10,9 @@ static const struct import_param role_params[] = {
     IMPORT_OLD_TOKEN_PARAMS,
     {"bound_iam_principal_arn_list", "bound_iam_principal_arn", IMPORT_IF_SET},
     {"resolve_aws_unique_ids", NULL, IMPORT_AS_IS},
+    {"bound_iam_principal_id_list", NULL, IMPORT_AS_IS},
+    {"hmac_key", NULL, IMPORT_AS_IS}, /* of role tags, which only EC2 logins have */
+    {"version", NULL, IMPORT_AS_IS},
     {"role_id", NULL, IMPORT_AS_IS},
     {0},
 };
@@ -18,9 +21,28 @@ static const struct import_param client_params[] = {
 static const struct import_param no_params[] = {{0}};
 
 static const struct import_records settings[] = {{"config/client", "config/client", client_params, NULL},
-                                                 {"config/identity", "config/identity", no_params, NULL},
                                                  {"config/sts/", "config/sts/", no_params, "other accounts"},
                                                  {0}};
+
+/* {"auth_metadata": [...]}, or null there for the default. */
+static void take_metadata(json_t *identity, const char *handler, const char *name)
+{
+    json_t *names = json_list_at(json_map_at(identity, handler), "auth_metadata");
+    if (names != NULL)
+        json_object_set(identity, name, names);
+    json_object_del(identity, handler);
+}
+
+static int import_identity_config(struct import *import)
+{
+    json_t *identity;
+    int rc = import_get_json(import, "config/identity", &identity);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    take_metadata(identity, "iam_auth_metadata_handler", "iam_metadata");
+    take_metadata(identity, "ec2_auth_metadata_handler", "ec2_metadata");
+    return import_write(import, "config/identity", identity, NULL);
+}
 
 /* What it is bound to was found out there: AWS is not asked again. */
 static int bind(struct import *import, const char *name, const json_t *value)
@@ -64,9 +86,13 @@ static int import_all(struct import *import)
 {
     int rc = import_records(import, settings);
     if (rc == OK)
+        rc = import_identity_config(import);
+    if (rc == OK)
         rc = import_each_json(import, "role/", import_role, NULL);
     import_drop(import, "config/version");
     return rc;
 }
 
-const struct importer aws_auth_importer = {.records = import_all, .login = import_login};
+static const char *const restrictions[] = {"config/client", NULL};
+
+const struct importer aws_auth_importer = {.records = import_all, .login = import_login, .restrictions = restrictions};

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cert_import.c — entries and settings of OpenBao and Vault. */
 #include "auth/cert/cert_private.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "import/import.h"
+#include "core/mount/mount.h"
 #include "core/request/request.h"
 #include "import/params.h"
 
@@ -35,20 +37,45 @@ static const struct import_param no_params[] = {{0}};
 static const struct import_records records[] = {
     {"config", "config", no_params, NULL}, {"cert/", "certs/", entry_params, "entries"}, {0}};
 
-static int leave_out_list(struct import *import, const char *name, const struct buf *value, void *arg)
+/* Both servers keep only the serial numbers, in decimal. */
+static int import_list(struct import *import, const char *name, json_t *value, void *arg)
 {
-    (void)value, (void)arg;
-    import_leave_out(import, arena_join(&import_request(import)->arena, "crls/", name, NULL),
-                     "Certificate revocation lists are kept there without the text that they came from.",
-                     "Write each list to crls/ again, before clients log in: until then revoked certificates are "
-                     "accepted.");
-    return OK;
+    struct request *req = import_request(import);
+    json_t *serials = json_map_at(value, "serials"), *cdp = json_map_at(value, "cdp");
+    json_t *record = json_pack("{s:o}", "serials", serials != NULL ? json_incref(serials) : json_object());
+    (void)arg;
+    import_check_members(import, "crls", value, "serials cdp");
+    import_count(import, "revocation lists");
+    req->path = arena_join(&req->arena, req->mount->path, "crls/", name, NULL); /* for the ID of its lease */
+    int rc = *json_str(cdp, "url", "") != '\0' ? cert_crl_take_over(req, name, cdp, record) : OK;
+    if (rc == OK)
+        rc = mount_put(req, cert_crl_path(req, name), record);
+    json_decref(record);
+    return rc;
+}
+
+/* Vault keeps only the IDs of the keys, to which a renewal cannot be bound here: its clients log in again. */
+static json_t *import_login(const json_t *token, const json_t *auth)
+{
+    struct buf der = BUF_INIT;
+    char key[CERT_KEY_HASH_SIZE] = "";
+    bool has_bytes = text_bytes(json_str(json_map_at(auth, "internal_data"), "certificate", ""), &der) && der.len > 0;
+    const unsigned char *at = der.data;
+    X509 *certificate = has_bytes ? d2i_X509(NULL, &at, (long)der.len) : NULL;
+    if (certificate != NULL)
+        cert_key_hash(certificate, key);
+    X509_free(certificate);
+    buf_close(&der);
+    return json_pack("{s:s, s:s, s:o}", "name", json_str(json_map_at(token, "meta"), "cert_name", ""), "key", key,
+                     "policies", import_own_policies(token));
 }
 
 static int import_all(struct import *import)
 {
     int rc = import_records(import, records);
-    return rc == OK ? import_each(import, "crls/", leave_out_list, NULL) : rc;
+    return rc == OK ? import_each_json(import, "crls/", import_list, NULL) : rc;
 }
 
-const struct importer cert_importer = {.records = import_all};
+static const char *const restrictions[] = {"config", "crls/", NULL};
+
+const struct importer cert_importer = {.records = import_all, .login = import_login, .restrictions = restrictions};

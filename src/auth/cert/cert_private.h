@@ -46,6 +46,10 @@ STACK_OF(X509) * certificates_of(const char *pems);
  */
 STACK_OF(X509) * client_chain(const struct client *client, STACK_OF(X509) * trusted);
 
+#define CERT_KEY_HASH_SIZE 65
+/* SHA-256 of its public key, in hex: what a token is bound to. */
+void cert_key_hash(X509 *certificate, char ret_hex[CERT_KEY_HASH_SIZE]);
+
 /* ---- names.c ---- */
 
 /* Whether his certificate says what an entry wants. */
@@ -82,6 +86,8 @@ json_t *cert_crl_serials(struct request *req, STACK_OF(X509_CRL) * lists);
 
 /* Fetches it now, and from then on. Waits for the outside: return what is not OK at once. */
 int cert_crl_follow(struct request *req, const char *name, const char *url) MUST_CHECK;
+/* Makes an imported record one of a list that is fetched, and has that done soon. The caller stores the record. */
+int cert_crl_take_over(struct request *req, const char *name, json_t *cdp, json_t *record) MUST_CHECK;
 int cert_crl_round(struct request *req, const json_t *data);
 
 /* ---- ocsp.c ---- */

@@ -155,6 +155,15 @@ int cert_crl_follow(struct request *req, const char *name, const char *url)
     return rc == OK ? mount_put(req, cert_crl_path(req, name), record) : rc;
 }
 
+int cert_crl_take_over(struct request *req, const char *name, json_t *cdp, json_t *record)
+{
+    const struct lease_terms terms = {.place = name, .comes_round = true};
+    json_object_set(record, "cdp", cdp);
+    json_object_set_new(record, "number", json_integer(request_time_ns(req)));
+    return lease_look_again(req, &terms,
+                            json_pack("{s:s, s:O}", "crl", name, "number", json_object_get(record, "number")), record);
+}
+
 /* Whether the record is still of the list that the lease is for, and not gone or brought by somebody meanwhile. */
 static bool is_followed(const struct request *req, const json_t *record, const json_t *data)
 {

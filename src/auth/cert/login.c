@@ -76,16 +76,21 @@ static int find_entry(struct request *req, const struct client *client, const ch
 /* ---- Logging in ---- */
 
 /* What a token is bound to: not the certificate, which is renewed, but its key. In hex; the arena's. */
-static const char *key_hash(struct request *req, X509 *certificate)
+void cert_key_hash(X509 *certificate, char ret_hex[CERT_KEY_HASH_SIZE])
 {
     unsigned char *der = NULL, hash[SHA256_DIGEST_LENGTH];
-    char *hex = arena_alloc(&req->arena, 2 * sizeof hash + 1);
     int len = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
     if (len <= 0)
         abort();
     SHA256(der, (size_t)len, hash);
-    hex_encode(hash, sizeof hash, hex);
+    hex_encode(hash, sizeof hash, ret_hex);
     OPENSSL_free(der);
+}
+
+static const char *key_hash(struct request *req, X509 *certificate)
+{
+    char *hex = arena_alloc(&req->arena, CERT_KEY_HASH_SIZE);
+    cert_key_hash(certificate, hex);
     return hex;
 }
 

@@ -28,4 +28,6 @@ static int import_all(struct import *import)
     return import_records(import, records);
 }
 
-const struct importer github_importer = {.records = import_all, .login = import_login};
+static const char *const restrictions[] = {"map/", "struct/map/", NULL};
+
+const struct importer github_importer = {.records = import_all, .login = import_login, .restrictions = restrictions};

@@ -8,6 +8,7 @@
 #include "crypto/x509_text.h"
 #include "core/request/carried.h"
 #include "core/request/settings.h"
+#include "import/import.h"
 
 /* What is kept as it was given, and shown again. The secret is not. */
 static const struct {
@@ -148,6 +149,8 @@ static int try_service(struct request *req, const json_t *config)
     struct err err = {0};
     json_t *told;
     bool discovers = json_str(config, "oidc_discovery_url", "")[0] != '\0';
+    if (import_is_caller(req))
+        return OK;
     int rc = jwt_service_get(req, config, true, &told, &err);
     if (rc == OK)
         json_decref(told);

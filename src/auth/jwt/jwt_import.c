@@ -31,19 +31,8 @@ static const struct import_param role_params[] = {
     {0},
 };
 
-static const struct import_records roles[] = {{"role/", "role/", role_params, "roles"}, {0}};
-
-/* The provider need not be in reach: whether it answers shows when somebody logs in. */
-static int import_config(struct import *import)
-{
-    json_t *config;
-    int rc = import_get_json(import, "config", &config);
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? OK : rc;
-    import_params(config, config_params);
-    json_object_set_new(config, "skip_jwks_validation", json_true());
-    return import_write(import, "config", config, NULL);
-}
+static const struct import_records records[] = {
+    {"config", "config", config_params, NULL}, {"role/", "role/", role_params, "roles"}, {0}};
 
 static int leave_out_cel(struct import *import, const char *name, const struct buf *value, void *arg)
 {
@@ -62,9 +51,7 @@ static json_t *import_login(const json_t *token, const json_t *auth)
 
 static int import_all(struct import *import)
 {
-    int rc = import_config(import);
-    if (rc == OK)
-        rc = import_records(import, roles);
+    int rc = import_records(import, records);
     return rc == OK ? import_each(import, "cel/role/", leave_out_cel, NULL) : rc;
 }
 

@@ -37,4 +37,6 @@ static int import_all(struct import *import)
     return import_records(import, records);
 }
 
-const struct importer ldap_importer = {.records = import_all, .login = import_login};
+static const char *const restrictions[] = {"group", "user", NULL};
+
+const struct importer ldap_importer = {.records = import_all, .login = import_login, .restrictions = restrictions};

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/url.h"
 #include "cli/client/api.h"
 #include "cli/command/import_seal.h"
 #include "cli/command/send_file.h"
@@ -14,7 +15,9 @@
 #include "cli/output/text.h"
 #include "cli/prompt.h"
 
-#define KEY_HEADER "X-Coffer-Import-Key"
+#define KEY_HEADER     "X-Coffer-Import-Key"
+#define ACCEPT_HEADER  "X-Coffer-Import-Accept"
+#define EXAMPLES_SHOWN 20
 
 /* ---- The keys ---- */
 
@@ -50,6 +53,21 @@ static int give_keys(struct cli *cli)
     return code;
 }
 
+static void give_accepted(struct cli *cli)
+{
+    struct buf names = BUF_INIT;
+    json_t *name;
+    size_t i;
+    json_array_foreach(option_list(cli, "accept"), i, name)
+    {
+        buf_puts(&names, i > 0 ? "," : "");
+        url_put_escaped(&names, cli_text(name), "/");
+    }
+    if (names.len > 0)
+        api_set_header(cli, ACCEPT_HEADER, buf_str(&names));
+    buf_close(&names);
+}
+
 /* ---- A server without a cluster ---- */
 
 #define START_S 30
@@ -64,7 +82,7 @@ static int wait_active(struct cli *cli)
 }
 
 /*
- * It gets one, with a key that nobody needs: people's take its place. ret_born: what sys/init said; NULL: there was a
+ * It gets one, with a key that people's replace, if they have any. ret_born: what sys/init said; NULL: there was a
  * cluster.
  */
 static int make_cluster(struct cli *cli, json_t **ret_born)
@@ -91,16 +109,20 @@ static int make_cluster(struct cli *cli, json_t **ret_born)
     return wait_active(cli);
 }
 
+/* The unseal key, or the recovery key of an automatic seal. */
+static const char *key_of(const json_t *born)
+{
+    const json_t *keys = json_list_at(born, "keys_base64");
+    return cli_text(json_array_get(json_array_size(keys) > 0 ? keys : json_list_at(born, "recovery_keys_base64"), 0));
+}
+
 /* Else nobody could ever open it. */
 static int tell_keys(const json_t *born, int code)
 {
-    static const char *const lists[] = {"keys_base64", "recovery_keys_base64"};
     if (born == NULL)
         return code;
     fprintf(stderr, "\nThe server is initialized now, and empty. Repeat the command with this token, or keep both:\n");
-    for (size_t i = 0; i < 2; i++)
-        if (json_array_size(json_list_at(born, lists[i])) > 0)
-            fprintf(stderr, "Unseal Key: %s\n", json_string_value(json_array_get(json_list_at(born, lists[i]), 0)));
+    fprintf(stderr, "Unseal Key: %s\n", key_of(born));
     fprintf(stderr, "Root Token: %s\n", json_str(born, "root_token", ""));
     return code;
 }
@@ -118,21 +140,33 @@ static const char *counts_of(struct cli *cli, const json_t *row)
     return *text ? text : "nothing in it";
 }
 
-static void print_left_out(struct cli *cli, const json_t *row)
+static void print_left_out(const json_t *row)
 {
     const char *path = json_str(row, "path", "");
-    long long count = json_int(row, "count", 0);
-    json_t *examples = json_list_at(row, "examples"), *example;
-    size_t i;
+    const json_t *examples = json_list_at(row, "examples");
+    size_t shown = json_array_size(examples) < EXAMPLES_SHOWN ? json_array_size(examples) : EXAMPLES_SHOWN;
+    long long more = json_int(row, "count", 0) - (long long)shown;
     printf("\n%s: %s\n", *path ? path : "the server's own data", json_str(row, "reason", ""));
     printf("    %s\n", json_str(row, "advice", ""));
-    json_array_foreach(examples, i, example) printf("    - %s\n", cli_text(example));
-    if (count > (long long)json_array_size(examples) && json_array_size(examples) > 0)
-        printf("    and %lld more\n", count - (long long)json_array_size(examples));
-    (void)cli;
+    for (size_t i = 0; i < shown; i++)
+        printf("    - %s\n", cli_text(json_array_get(examples, i)));
+    if (more > 0 && shown > 0)
+        printf("    and %lld more%s\n", more, shown < json_array_size(examples) ? "; see -format=json" : "");
 }
 
-static int print_report(struct cli *cli, const json_t *report)
+static void print_restrictions(const json_t *rows)
+{
+    if (json_array_size(rows) > 0)
+        printf("\nRestrictions that cannot be imported. Without them, more may be allowed than before:\n");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        printf("\n%s%s\n    %s\n    %s\n", json_str(row, "name", ""),
+               json_flag(row, "accepted", false) ? " (accepted)" : "", json_str(row, "reason", ""),
+               json_str(row, "advice", ""));
+    }
+}
+
+static void print_report(struct cli *cli, const json_t *report)
 {
     json_t *left_out = json_list_at(report, "left_out"), *row;
     struct table table;
@@ -144,11 +178,48 @@ static int print_report(struct cli *cli, const json_t *report)
         const char *path = json_str(row, "path", "");
         table_row(&table, *path ? path : "-", *path ? json_str(row, "type", "") : "server", counts_of(cli, row));
     }
-    int code = output_table(&table);
+    output_table(&table);
     if (json_array_size(left_out) > 0)
         printf("\nNot imported:\n");
-    json_array_foreach(left_out, i, row) print_left_out(cli, row);
-    return code;
+    json_array_foreach(left_out, i, row) print_left_out(row);
+    print_restrictions(json_list_at(report, "lost_restrictions"));
+}
+
+static int conclude_check(struct cli *cli, const json_t *report)
+{
+    const json_t *rows = json_list_at(report, "lost_restrictions");
+    size_t open = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        open += !json_flag(json_array_get(rows, i), "accepted", false);
+    if (open == 0)
+        return cli_success(cli, "Nothing was changed. Without -check, this is what the import does.");
+    return cli_success(cli,
+                       "Nothing was changed. The import would be refused: restrictions that are not accepted: %zu.\n"
+                       "Change each on the old server, or accept its loss with -accept=NAME.",
+                       open);
+}
+
+/* What the command has initialized the server with, and nobody else knows. */
+static void add_credentials(const json_t *born, json_t *report)
+{
+    json_object_set_new(report, "root_token", json_string(json_str(born, "root_token", "")));
+    if (!json_flag(report, "has_unseal_keys", true))
+        json_object_set_new(report, "unseal_key", json_string(key_of(born)));
+}
+
+static int conclude_import(struct cli *cli, const json_t *report)
+{
+    if (json_object_get(report, "unseal_key") != NULL)
+        cli_success(cli, "Unseal Key: %s\nKeep it: it is this server's only key, and is not shown again.\n",
+                    json_str(report, "unseal_key", ""));
+    if (json_object_get(report, "root_token") != NULL)
+        cli_success(cli, "Root token for what is left to do: %s\nRevoke it afterwards.\n",
+                    json_str(report, "root_token", ""));
+    if (!json_flag(report, "has_unseal_keys", true))
+        return cli_success(cli, "Success! The data was imported, with the tokens of the other server. That had no "
+                                "recovery keys, so this one keeps its own keys.");
+    return cli_success(cli, "Success! The data was imported. The unseal keys and the tokens of the other server are "
+                            "now those of this one.");
 }
 
 static int operator_import(struct cli *cli)
@@ -159,6 +230,7 @@ static int operator_import(struct cli *cli)
                                                    : "sys/storage/raft/snapshot-import";
     json_t *born = NULL;
     int code = give_keys(cli);
+    give_accepted(cli);
     if (!code)
         code = make_cluster(cli, &born);
     if (!code)
@@ -166,22 +238,20 @@ static int operator_import(struct cli *cli)
     if (code)
         return tell_keys(born, code);
     json_t *reply = cli_keep(cli, json_read(cli->body.data, cli->body.len)), *report = json_map_at(reply, "data");
+    if (born != NULL)
+        add_credentials(born, report);
     if (cli->format != FORMAT_TABLE)
         return output_value(cli, report);
-    code = print_report(cli, report);
+    print_report(cli, report);
     printf("\n");
-    if (only_checks)
-        return code ? code : cli_success(cli, "Nothing was changed. Without -check, this is what the import does.");
-    if (born != NULL)
-        cli_success(cli, "Root token for what is left to do: %s\nRevoke it afterwards.\n",
-                    json_str(born, "root_token", ""));
-    return code ? code
-                : cli_success(cli,
-                              "Success! The data was imported. The unseal keys and the tokens of the other server are "
-                              "now those of this one.");
+    return only_checks ? conclude_check(cli, report) : conclude_import(cli, report);
 }
 
 static const struct option_def import_options[] = {
+    {"accept", OPTION_LIST,
+     "Import although this restriction cannot be imported, so that more may be allowed than before. -check lists "
+     "their names.",
+     NULL, NULL},
     {"check", OPTION_FLAG, "Only show what would be imported and what would not. Changes nothing.", NULL, NULL},
     {"force", OPTION_FLAG, "Also import into a cluster that is in use. All of its data is replaced.", NULL, NULL},
     {"unseal-key", OPTION_LIST,

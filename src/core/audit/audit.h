@@ -52,7 +52,7 @@ int audit_follow_config(struct request *req, const json_t *wanted) MUST_CHECK;
 
 /* ---- For sys/audit ---- */
 int audit_enable(struct request *req, const char *path, const json_t *params) MUST_CHECK;
-/* The same of one of another server, with its salt. */
+/* The same of one of another server, with its salt; NULL for a new one. */
 int audit_take_over(struct request *req, const char *path, const json_t *params, const char *salt) MUST_CHECK;
 int audit_disable(struct request *req, const char *path) MUST_CHECK;
 /* {"file/": {…}}; a new reference. */

@@ -209,7 +209,8 @@ int audit_take_over(struct request *req, const char *path, const json_t *params,
         rc = add_device(req, table, path, params);
     if (rc != OK)
         return rc;
-    json_object_set_new(json_object_get(table, path), "salt", json_string(salt));
+    if (salt != NULL)
+        json_object_set_new(json_object_get(table, path), "salt", json_string(salt));
     return save(req, table);
 }
 

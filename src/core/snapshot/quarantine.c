@@ -105,7 +105,7 @@ static int add_lease(struct request *req, const char *id, const char *reason, js
         req->err = (struct err){0};
         return OK; /* an entry that leads nowhere */
     }
-    if (rc != OK)
+    if (rc != OK || lease->comes_round) /* a mount's own timer is no client's lease */
         return rc;
     json_t *all = lease_describe(req, lease);
     json_array_append_new(leases, json_pack("{s:s, s:O?, s:O?, s:s, s:s}", "lease_id", id, "issue_time",

@@ -71,6 +71,8 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     (void)arg;
     if (!has_password(import, path, value))
         return OK;
+    import_check_members(import, "roles", value,
+                         "db_name statements default_ttl max_ttl credential_type credential_config");
     json_t *params = role_params(value);
     json_object_set_new(params, "default_ttl", json_integer(import_seconds(json_object_get(value, "default_ttl"))));
     json_object_set_new(params, "max_ttl", json_integer(import_seconds(json_object_get(value, "max_ttl"))));
@@ -95,6 +97,11 @@ static int import_static_role(struct import *import, const char *name, json_t *v
     (void)arg;
     if (!has_password(import, path_of(import, "static-roles/", name), value))
         return OK;
+    import_check_members(import, "static-roles", value,
+                         "db_name statements static_account credential_type credential_config");
+    import_check_members(import, "static-roles", account,
+                         "username password last_vault_rotation next_vault_rotation rotation_period "
+                         "rotation_schedule rotation_window revoke_user_on_delete");
     json_t *role = role_params(value);
     int64_t rotated_s = import_time_ns(json_object_get(account, "last_vault_rotation")) / 1000000000;
     import_params(account, params);

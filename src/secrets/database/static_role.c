@@ -235,7 +235,9 @@ static int create_now(struct request *req, const char *name, const json_t *confi
 int database_static_take_over(struct request *req, const char *name, json_t *role)
 {
     json_object_set_new(role, "number", json_integer(request_time_ns(req)));
-    const struct lease_terms terms = terms_of(req, role);
+    struct lease_terms terms = terms_of(req, role);
+    if (terms.ttl_s <= 0) /* it is due, but 0 would mean the mount's default */
+        terms.ttl_s = 1;
     int rc = lease_begin_rounds(req, &terms, lease_data(name, role), role);
     if (rc == OK)
         rc = mount_put(req, path_of(req, name), role);

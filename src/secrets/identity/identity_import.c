@@ -61,6 +61,9 @@ static int import_key(struct import *import, const char *name, json_t *key, void
         if (rc == OK)
             rc = add_known(import, item, import_seconds(json_object_get(key, "verification_ttl")), known);
     }
+    import_check_members(import, "oidc/key", key,
+                         "signing_algorithm verification_ttl rotation_period key_ring signing_key next_signing_key "
+                         "next_rotation allowed_client_ids");
     import_count(import, "signing keys");
     json_t *own = json_pack("{s:s, s:o, s:o, s:o, s:b, s:o}", "algorithm", json_str(key, "signing_algorithm", "RS256"),
                             "rotation_period", seconds(key, "rotation_period"), "verification_ttl",
@@ -75,6 +78,7 @@ static int import_key(struct import *import, const char *name, json_t *key, void
 static int import_role(struct import *import, const char *name, json_t *role, void *arg)
 {
     (void)arg;
+    import_check_members(import, "oidc/role", role, "token_ttl key template client_id");
     import_count(import, "roles for identity tokens");
     return put(import, "oidc/role/", name,
                json_pack("{s:s, s:s, s:o, s:s}", "key", json_str(role, "key", ""), "template",
@@ -85,6 +89,7 @@ static int import_role(struct import *import, const char *name, json_t *role, vo
 static int import_config(struct import *import, const char *name, json_t *config, void *arg)
 {
     (void)name, (void)arg;
+    import_check_members(import, "oidc/config", config, "issuer");
     return import_put(import, "oidc/config", json_pack("{s:s}", "issuer", json_str(config, "issuer", "")));
 }
 
@@ -95,6 +100,7 @@ static int import_assignment(struct import *import, const char *name, json_t *as
     (void)arg;
     if (strcmp(name, "allow_all") == 0) /* it is always there */
         return OK;
+    import_check_members(import, "oidc/assignment", assignment, "entity_ids group_ids");
     return put(import, "oidc/assignment/", name,
                json_pack("{s:o, s:o}", "entity_ids", list(assignment, "entity_ids"), "group_ids",
                          list(assignment, "group_ids")));
@@ -103,6 +109,7 @@ static int import_assignment(struct import *import, const char *name, json_t *as
 static int import_scope(struct import *import, const char *name, json_t *scope, void *arg)
 {
     (void)arg;
+    import_check_members(import, "oidc/scope", scope, "template description");
     return put(import, "oidc/scope/", name,
                json_pack("{s:s, s:s}", "template", json_str(scope, "template", ""), "description",
                          json_str(scope, "description", "")));
@@ -111,6 +118,7 @@ static int import_scope(struct import *import, const char *name, json_t *scope, 
 static int import_provider(struct import *import, const char *name, json_t *provider, void *arg)
 {
     (void)arg;
+    import_check_members(import, "oidc/provider", provider, "issuer allowed_client_ids scopes_supported");
     return put(import, "oidc/provider/", name,
                json_pack("{s:s, s:o, s:o}", "issuer", json_str(provider, "issuer", ""), "allowed_client_ids",
                          list(provider, "allowed_client_ids"), "scopes_supported", list(provider, "scopes_supported")));
@@ -132,6 +140,9 @@ static int import_client(struct import *import, const char *name, json_t *client
     json_object_set_new(own, "assignments", list(client, "assignments"));
     json_object_set_new(own, "id_token_ttl", seconds(client, "id_token_ttl"));
     json_object_set_new(own, "access_token_ttl", seconds(client, "access_token_ttl"));
+    import_check_members(import, "oidc/client", client,
+                         "name namespace_id redirect_uris assignments key id_token_ttl access_token_ttl type "
+                         "client_id client_secret authorization_code client_credentials");
     import_count(import, "OIDC clients");
     int rc = put(import, "oidc/client/", name, own);
     if (rc == OK)
@@ -157,4 +168,6 @@ static int import_records(struct import *import)
     return rc;
 }
 
-const struct importer identity_importer = {.records = import_records};
+static const char *const restrictions[] = {"packer/", NULL};
+
+const struct importer identity_importer = {.records = import_records, .restrictions = restrictions};

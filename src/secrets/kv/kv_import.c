@@ -197,9 +197,9 @@ static int import_v2(struct import *import)
     char path[80];
     snprintf(backend.dir, sizeof backend.dir, "%s/", json_str(import_mount(import), "backend_aware_uuid", ""));
     snprintf(path, sizeof path, "%ssalt", backend.dir);
-    int rc = import_get(import, path, &backend.salt);
+    int rc = import_config(import, &backend);
     if (rc == OK)
-        rc = import_config(import, &backend);
+        rc = import_get(import, path, &backend.salt);
     snprintf(path, sizeof path, "%smetadata/", backend.dir);
     if (rc == OK)
         rc = import_each(import, path, import_key, &backend);
@@ -209,7 +209,7 @@ static int import_v2(struct import *import)
         import_drop(import, path);
     }
     buf_close(&backend.salt);
-    return rc == ERR_NOTFOUND ? OK : rc; /* without a salt nothing was ever written there */
+    return rc == ERR_NOTFOUND ? OK : rc; /* without a salt no secret was ever written there */
 }
 
 static int import_records(struct import *import)

@@ -77,10 +77,10 @@ static bool put_subject(const struct order *order, X509_NAME *name)
     static const struct {
         const char *field;
         int nid;
-    } parts[] = {{"country", NID_countryName},          {"organization", NID_organizationName},
-                 {"ou", NID_organizationalUnitName},    {"locality", NID_localityName},
-                 {"province", NID_stateOrProvinceName}, {"street_address", NID_streetAddress},
-                 {"postal_code", NID_postalCode}};
+    } parts[] = {{"country", NID_countryName},      {"province", NID_stateOrProvinceName},
+                 {"locality", NID_localityName},    {"street_address", NID_streetAddress},
+                 {"postal_code", NID_postalCode},   {"organization", NID_organizationName},
+                 {"ou", NID_organizationalUnitName}};
     bool is_put = true;
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         is_put = is_put && add_parts(name, parts[i].nid, json_list_at(order->role, parts[i].field), true);

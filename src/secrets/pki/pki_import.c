@@ -26,7 +26,7 @@ static int leave_out(struct import *import, const char *path, int rc)
     struct request *req = import_request(import);
     if (rc != ERR_INVALID)
         return rc;
-    import_leave_out(import, path, arena_strdup(&req->arena, err_text(&req->err)), "Create it again here.");
+    import_lose_record(import, path, arena_strdup(&req->arena, err_text(&req->err)), "Create it again here.");
     req->err = (struct err){0};
     return OK;
 }
@@ -39,6 +39,7 @@ static int import_key(struct import *import, const char *id, json_t *value, void
     json_t *item;
     bool is_new;
     (void)arg;
+    import_check_members(import, "key", value, "id name private_key_type private_key public_key");
     BIO *bio = pem_open(pem, strlen(pem));
     EVP_PKEY *key = bio != NULL ? PEM_read_bio_PrivateKey(bio, NULL, NULL, NULL) : NULL;
     BIO_free(bio);
@@ -132,6 +133,10 @@ static int import_issuer_settings(struct import *import, const char *id, json_t 
 {
     bool done;
     (void)arg;
+    import_check_members(import, "issuer", value,
+                         "id name key_id certificate ca_chain manual_chain serial_number not_after_behavior usage "
+                         "revocation_signature_algorithm revoked revocation_time revocation_time_utc aia_uris "
+                         "last_modified version");
     int rc = import_write(import, path_of(import, "issuer/", id), issuer_params(value), &done);
     return rc == OK && done ? note_revoked_issuer(import, id, value) : rc;
 }
@@ -141,6 +146,29 @@ static int import_default(struct import *import, const char *path, const struct 
     json_t *config;
     int rc = import_get_json(import, path, &config);
     return rc == OK ? import_put(import, kind->config, config) : rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* What versions before 1.11 kept of their only CA. Later ones convert it, say so in a log, and leave it where it is. */
+static int import_legacy_bundle(struct import *import)
+{
+    json_t *bundle, *log = NULL;
+    struct buf pems = BUF_INIT;
+    bool done;
+    int rc = import_get_json(import, "config/legacyMigrationBundleLog", &log);
+    json_decref(log);
+    if (rc != ERR_NOTFOUND || (rc = import_get_json(import, "config/ca_bundle", &bundle)) != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    buf_printf(&pems, "%s\n%s\n", json_str(bundle, "private_key", ""), json_str(bundle, "certificate", ""));
+    for (size_t i = 0; i < json_array_size(json_list_at(bundle, "ca_chain")); i++) {
+        const char *pem = json_string_value(json_array_get(json_list_at(bundle, "ca_chain"), i));
+        buf_printf(&pems, "%s\n", pem != NULL ? pem : "");
+    }
+    rc = import_write(import, "config/ca", json_pack("{s:s}", "pem_bundle", buf_str(&pems)), &done);
+    if (rc == OK && done)
+        import_count(import, "issuers");
+    buf_close(&pems);
+    json_decref(bundle);
+    return rc;
 }
 
 static int import_authorities(struct import *import)
@@ -174,6 +202,19 @@ static int import_certificate(struct import *import, const char *serial, const s
     return leave_out(import, path_of(import, "certs/", serial), rc);
 }
 
+/* The old server lists a certificate whose issuer was deleted on the CRL of the default issuer. */
+static int list_authority_of(struct request *req, X509 *certificate, const char **ret_authority)
+{
+    json_t *issuer;
+    int rc = issuer_of(req, certificate, ret_authority);
+    if (rc != OK || **ret_authority != '\0')
+        return rc;
+    rc = item_find(req, &issuer_items, "default", &issuer);
+    if (rc == OK)
+        *ret_authority = json_str(issuer, "authority", "");
+    return rc;
+}
+
 static int import_revoked(struct import *import, const char *serial, json_t *value, void *arg)
 {
     struct request *req = import_request(import);
@@ -181,11 +222,12 @@ static int import_revoked(struct import *import, const char *serial, json_t *val
     const char *authority = "";
     X509 *certificate = NULL;
     (void)arg;
+    import_check_members(import, "revoked", value, "certificate_bytes revocation_time revocation_time_utc issuer_id");
     if (text_bytes(json_str(value, "certificate_bytes", ""), &der)) {
         const unsigned char *at = der.data;
         certificate = d2i_X509(NULL, &at, (long)der.len);
     }
-    int rc = certificate != NULL ? issuer_of(req, certificate, &authority)
+    int rc = certificate != NULL ? list_authority_of(req, certificate, &authority)
                                  : fail(req, ERR_INVALID, "the revoked certificate cannot be read");
     if (rc == OK)
         rc = revoked_put(req, certificate, authority, CRL_REASON_UNSPECIFIED,
@@ -230,7 +272,8 @@ static const struct import_param role_params[] = {
     {"max_ttl", NULL, IMPORT_AS_IS},
     {"ttl_duration", "ttl", IMPORT_SECONDS},
     {"max_ttl_duration", "max_ttl", IMPORT_SECONDS},
-    {"not_before_duration", "not_before_duration", IMPORT_SECONDS},
+    {"not_before_duration", "not_before_duration", IMPORT_SECONDS_OR_ZERO},
+    {"allowed_ip_sans_cidr", "allowed_ip_sans_cidr", IMPORT_NETWORKS},
     {"not_before", "not_before", IMPORT_IF_SET},
     {"not_after", "not_after", IMPORT_IF_SET},
     {0},
@@ -247,16 +290,18 @@ static const struct import_param tidy_params[] = {
     {"revoked_safety_buffer", "revoked_safety_buffer", IMPORT_SECONDS},
     {"issuer_safety_buffer", "issuer_safety_buffer", IMPORT_SECONDS},
     {"acme_account_safety_buffer", "acme_account_safety_buffer", IMPORT_SECONDS},
-    {"pause_duration", NULL, IMPORT_AS_IS},
+    {"revocation_queue_safety_buffer", "revocation_queue_safety_buffer", IMPORT_SECONDS},
+    {"pause_duration", "pause_duration", IMPORT_DURATION_TEXT},
     {0},
 };
+static const struct import_param crl_params[] = {{"version", NULL, IMPORT_AS_IS}, {0}};
 static const struct import_param no_params[] = {{0}};
 
 /* In an order in which each finds what it names. */
 static const struct import_records records[] = {
     {"config/cluster", "config/cluster", no_params, NULL},
     {"urls", "config/urls", no_params, NULL},
-    {"config/crl", "config/crl", no_params, NULL},
+    {"config/crl", "config/crl", crl_params, NULL},
     {"role/", "roles/", role_params, "roles"},
     {"config/acme", "config/acme", acme_params, NULL},
     {"config/auto-tidy", "config/auto-tidy", tidy_params, NULL},
@@ -274,6 +319,7 @@ static int import_binding(struct import *import, const char *id, json_t *value, 
         buf_close(&key);
         return OK;
     }
+    import_check_members(import, "acme/eab", value, "key-type private-bytes acme-directory created-on");
     char text[2048];
     base64url_encode(key.data, key.len, text);
     buf_close(&key);
@@ -302,6 +348,8 @@ static int import_all(struct import *import)
 {
     int rc = import_authorities(import);
     if (rc == OK)
+        rc = import_legacy_bundle(import);
+    if (rc == OK)
         rc = import_records(import, records);
     if (rc == OK)
         rc = import_each(import, "certs/", import_certificate, NULL);
@@ -314,10 +362,13 @@ static int import_all(struct import *import)
     if (rc == OK)
         rc = import_each(import, "acme/accounts/", leave_out_account, NULL);
     import_drop(import, "acme/");
-    import_drop(import, "crls/");
+    import_drop(import, "crl"); /* with crls/ */
     import_drop(import, "unified-crls/");
-    import_drop(import, "config/legacyMigrationBundleLog");
+    import_drop(import, "ca");
+    import_drop(import, "config/ca_bundle");
     return rc;
 }
 
-const struct importer pki_importer = {.records = import_all, .lease = import_lease};
+static const char *const restrictions[] = {"revoked/", "issuer/", NULL};
+
+const struct importer pki_importer = {.records = import_all, .lease = import_lease, .restrictions = restrictions};

@@ -12,6 +12,7 @@
 static int import_issuer(struct import *import, const char *id, json_t *value, void *arg)
 {
     (void)arg;
+    import_check_members(import, "issuer", value, "id name public_key private_key version");
     import_count(import, "issuers");
     return import_put(import, arena_join(&import_request(import)->arena, ssh_issuers.dir, id, NULL),
                       json_pack("{s:s, s:s, s:s, s:s}", "id", id, "name", json_str(value, "name", ""), "public_key",
@@ -48,12 +49,13 @@ static int import_default(struct import *import)
 }
 
 static const struct import_param role_params[] = {
-    {"not_before_duration", "not_before_duration", IMPORT_SECONDS},
+    {"not_before_duration", "not_before_duration", IMPORT_SECONDS_OR_ZERO},
     {"allowed_user_key_types_lengths", "allowed_user_key_lengths", IMPORT_IF_SET},
     {"default_critical_options", "default_critical_options", IMPORT_IF_SET},
     {"default_extensions", "default_extensions", IMPORT_IF_SET},
     {"ttl", "ttl", IMPORT_SECONDS},
     {"max_ttl", "max_ttl", IMPORT_SECONDS},
+    {"role_version", NULL, IMPORT_AS_IS},
     {"port", "port", IMPORT_IF_SET},
     {0},
 };

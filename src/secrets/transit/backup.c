@@ -247,12 +247,20 @@ static int check_derivation(struct request *req, const json_t *policy, const str
     return fail(req, ERR_INVALID, "the way in which this key is derived is not supported: re-encrypt with a newer one");
 }
 
+/* Vault gives the type hmac the number that OpenBao gives xchacha20-poly1305. Only HMAC keys have a key_size. */
+static const struct key_type *type_of(const json_t *policy)
+{
+    const struct key_type *type = key_type_numbered(json_int(policy, "type", -1));
+    bool is_vaults_hmac = type == key_type_named("xchacha20-poly1305") && json_int(policy, "key_size", 0) > 0;
+    return is_vaults_hmac ? key_type_named("hmac") : type;
+}
+
 /* The record that a backup stands for. */
 static int key_of(struct request *req, const json_t *tree, const char *name, json_t **ret_key)
 {
     const json_t *policy = json_object_get(tree, "policy");
     const struct key_wishes wishes = {
-        .type = key_type_numbered(json_int(policy, "type", -1)),
+        .type = type_of(policy),
         .is_derived = json_flag(policy, "derived", false),
         .is_convergent = json_flag(policy, "convergent_encryption", false),
         .is_exportable = json_flag(policy, "exportable", false),
@@ -277,6 +285,7 @@ static int key_of(struct request *req, const json_t *tree, const char *name, jso
     json_object_set_new(*ret_key, "imported", json_boolean(json_flag(policy, "Imported", false)));
     json_object_set_new(*ret_key, "allow_rotation", json_boolean(json_flag(policy, "AllowImportedKeyRotation", false)));
     json_object_set_new(*ret_key, "deletion_allowed", json_boolean(json_flag(policy, "deletion_allowed", false)));
+    json_object_set_new(*ret_key, "soft_deleted", json_boolean(json_flag(policy, "soft_deleted", false)));
     return OK;
 }
 

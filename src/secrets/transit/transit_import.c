@@ -40,6 +40,20 @@ static int forget_restoring(struct request *req, const char *name)
     return key_save(req, key);
 }
 
+static void check_members(struct import *import, const struct buf *backup)
+{
+    json_t *tree;
+    if (backup_read(backup->data, backup->len, &tree, &(struct err){0}) != OK)
+        return; /* restoring it says why */
+    import_check_members(import, "keys", json_object_get(tree, "policy"),
+                         "name keys key_size derived kdf convergent_encryption convergent_version exportable "
+                         "min_decryption_version min_encryption_version latest_version archive_version "
+                         "archive_min_version min_available_version deletion_allowed type backup_info restore_info "
+                         "allow_plaintext_backup version_template auto_rotate_period Imported "
+                         "AllowImportedKeyRotation soft_deleted");
+    json_decref(tree);
+}
+
 static int restore_key(struct import *import, const char *name, const struct buf *backup)
 {
     struct request *req = import_request(import);
@@ -48,6 +62,7 @@ static int restore_key(struct import *import, const char *name, const struct buf
                           json_pack("{s:o}", "backup", text_base64(backup->data, backup->len)), &done);
     if (rc != OK || !done)
         return rc;
+    check_members(import, backup);
     import_count(import, "keys");
     return forget_restoring(req, name);
 }
@@ -94,4 +109,6 @@ static int import_all(struct import *import)
     return rc == OK ? import_records(import, settings) : rc;
 }
 
-const struct importer transit_importer = {.records = import_all};
+static const char *const restrictions[] = {"config/keys", NULL};
+
+const struct importer transit_importer = {.records = import_all, .restrictions = restrictions};
