@@ -65,11 +65,22 @@ def test_the_bar_runs_until_the_last_user_is_gone_and_waits_for_no_new_lease(ser
     with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
         terminal.wait_for(r"\[\.+\] 0/3 ended, 0 cleaned up, 0 failing")
         aws.creds().ok(200)
+        iam.hold("DeleteUser")
+        terminal.wait_for(r"\[=+\] 3/3 ended, 0 cleaned up")
         iam.hold()
         status, text = terminal.finish()
     assert status == 0 and len(iam.moto.users()) == 1
     assert text.endswith(f"#] 3/3 ended, 3 cleaned up, 0 failing\nSuccess! Revoked any leases with prefix: {aws.path}\n"
                          "New leases with this prefix: 1\n")
+
+
+def test_the_bar_does_not_wait_for_a_lease_that_is_only_checked_again(server: Node, aws: Mount, iam: GatedAws) -> None:
+    """IAM does not show the users, which are new: so their leases stay for some minutes."""
+    iam.on("*", "not_yet", times=1000)
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
+        assert terminal.finish()[0] == 0
+    assert server.root.list(f"sys/leases/lookup/{aws.path}", summary="true").ok(200).data["counts"]["verifying"] == 3
+    server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
 
 
 @pytest.mark.parametrize("columns", [80, 52, 30, 8])
