@@ -2,6 +2,7 @@
 """Rotation of the credentials that mounts have for AWS, databases and LDAP: on request, and by the clock."""
 import concurrent.futures
 import contextlib
+import pathlib
 import time
 from collections.abc import Iterator
 
@@ -209,6 +210,24 @@ def test_the_database_password_is_rotated_when_due_though_the_node_dies_at_each_
         node.root.delete("database/config/db").ok(204)
         assert timers(node.root, "database/config/db") == []
     finally:
+        database.close()
+
+
+def test_a_request_that_a_rotation_overtakes_logs_in_with_the_new_password(nodes, tmp_path: pathlib.Path) -> None:
+    database, gate = PostgreSQL(), tmp_path / "gate"
+    gate.touch()
+    try:
+        node = started(nodes, f"database.before_log_in=hold:{gate}@1")
+        test_database.configure(node.root, "database", database, verify_connection=False)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            slow = pool.submit(node.client(node.keys.root_token).read, "database/creds/app")
+            wait_for("it is held", lambda: 'coffer_target_running{target="database/config/db"} 1'
+                     in node.root.read("sys/metrics", format="prometheus").raw.decode())
+            node.root.write("database/rotate-root/db").ok(204)
+            gate.unlink()
+            slow.result().ok(200)
+    finally:
+        gate.unlink(missing_ok=True)
         database.close()
 
 

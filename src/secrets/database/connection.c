@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
@@ -140,6 +141,40 @@ static int log_in(struct database *database, const json_t *config, struct err *e
     return rc;
 }
 
+struct latest {
+    const char *name;
+    json_t *config; /* a reference; or NULL */
+};
+
+static int load_latest(struct request *own, void *arg)
+{
+    struct latest *latest = arg;
+    json_t *config;
+    int rc = database_config_get(own, latest->name, &config);
+    latest->config = rc == OK ? json_incref(config) : NULL;
+    return rc;
+}
+
+static bool is_same(const json_t *one, const json_t *other, const char *name)
+{
+    return strcmp(json_str(one, name, ""), json_str(other, name, "")) == 0;
+}
+
+/* The password may have been rotated while the request waited for its slot. ERR_DENIED, and err unchanged, if not. */
+static int log_in_with_latest(struct database *database, const char *name, const json_t *config, struct err *err)
+{
+    struct request *req = database->req;
+    struct latest latest = {.name = name};
+    int rc = request_run_engine(req->core, req->epoch, req->namespace->id, req->mount->uuid, OP_READ, load_latest,
+                                &latest, NULL);
+    bool is_rotated = rc == OK && is_same(latest.config, config, "connection_url") &&
+                      is_same(latest.config, config, "username") &&
+                      !(is_same(latest.config, config, "password") && is_same(latest.config, config, "next_password"));
+    rc = is_rotated ? log_in(database, latest.config, err) : ERR_DENIED;
+    json_decref(latest.config);
+    return rc;
+}
+
 static int reuse_or_log_in(struct database *database, const char *name, const json_t *config, struct err *err)
 {
     unsigned char settings[TARGET_SETTINGS_SIZE];
@@ -148,7 +183,9 @@ static int reuse_or_log_in(struct database *database, const char *name, const js
         return OK;
     memcpy(database->kept.settings, settings, sizeof settings);
     database->kept.expires_ms = expires_ms(config);
-    return log_in(database, config, err);
+    (void)failpoint("database.before_log_in");
+    int rc = log_in(database, config, err);
+    return rc == ERR_DENIED ? log_in_with_latest(database, name, config, err) : rc;
 }
 
 int database_open(struct request *req, const char *name, const json_t *config, struct database *ret, struct err *err)

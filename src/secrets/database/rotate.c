@@ -141,6 +141,21 @@ const char *database_rotation_obstacle(const json_t *config)
                : "the password is written into connection_url";
 }
 
+/* After the wait for a connection: a next_password that others have settled and replaced since must not be set again.
+ */
+static int check_unchanged(struct request *req, const char *name, const json_t *config)
+{
+    const json_t *next = json_object_get(config, "next_password");
+    json_t *latest;
+    int rc = next != NULL ? request_still_leading(req) : OK;
+    if (rc != OK || next == NULL || (rc = database_config_get(req, name, &latest)) != OK)
+        return rc;
+    if (json_equal(next, json_object_get(latest, "next_password")) ||
+        json_equal(next, json_object_get(latest, "password")))
+        return OK;
+    return fail(req, ERR_UNAVAILABLE, "the password of %s was changed while this rotation waited", name);
+}
+
 static int rotate_connection(struct request *req, const char *name, const void *arg)
 {
     (void)arg;
@@ -152,6 +167,8 @@ static int rotate_connection(struct request *req, const char *name, const void *
         return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", database_rotation_obstacle(config));
     if (rc == OK && database_open(req, name, config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
+    if (rc == OK)
+        rc = check_unchanged(req, name, config);
     if (rc == OK)
         rc = rotate(req, config, &database);
     database_close(&database);
