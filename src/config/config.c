@@ -58,6 +58,11 @@ static const struct config_key config_keys[] = {
     {"request_forwarding", KEY_BOOL, CONFIG(request_forwarding), NULL, "`false`",
      "Whether a standby [forwards requests](../load-balancers.md) to the active node instead of redirecting clients "
      "there."},
+    {"unseal_with_recovery_keys", KEY_BOOL, CONFIG(unseal_with_recovery_keys), NULL, "`false`",
+     "Let the shares of the recovery key [unseal the cluster without its "
+     "seal](../seals.md#unsealing-with-the-recovery-keys). "
+     "Their holders can then decrypt its data and snapshots."},
+    {"enable_multiseal", KEY_OTHER, 0, NULL, NULL, NULL}, /* Vault asks for it; several seal stanzas are enough here */
     {"allow_audit_log_prefixing", KEY_BOOL, CONFIG(allow_audit_log_prefixing), NULL, "`false`",
      "Allow audit devices with the option `prefix`."},
     {"raw_storage_endpoint", KEY_BOOL, CONFIG(raw_storage_endpoint), NULL, "`false`",
@@ -114,7 +119,7 @@ const struct config_block config_blocks[] = {
      config_listener_keys},
     {"seal", config_read_seal, "seal \"static\"",
      "[Unseals the node](../deploying.md#unsealing) with a key from a file, a variable or the configuration. Without a "
-     "`seal`, people enter key shares.",
+     "`seal`, people enter key shares. There may be [several](../seals.md), of any types.",
      config_static_keys},
     {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../deploying.md#aws-kms).",
      config_awskms_keys},
@@ -435,7 +440,7 @@ void config_free(struct config *config)
     free(config->storage_path);
     free(config->node_id);
     json_decref(config->retry_join);
-    json_decref(config->seal);
+    json_decref(config->seals);
     json_decref(config->old_seal);
     json_decref(config->audit);
     json_decref(config->user_lockout);

@@ -51,6 +51,8 @@ struct config_listener {
     json_t *stated; /* what was written, of what is known; NULL for a listener that nobody wrote */
 };
 
+#define CONFIG_SEALS_MAX 4
+
 /* What is said where log_rotates is set. */
 #define CONFIG_NO_ROTATION "the log's file is not rotated here: leave that to logrotate, and send SIGHUP afterwards"
 
@@ -90,9 +92,11 @@ struct config {
     bool raw_storage_endpoint;
     bool enable_response_header_hostname, enable_response_header_raft_node_id;
     bool allow_audit_log_prefixing;
-    int64_t drain_s;           /* Coffer's own: before a step-down and a stop */
-    const char *seal_type;     /* "shamir" or an automatic one; NULL: not given */
-    json_t *seal;              /* its settings: texts by Vault's names; or NULL */
+    int64_t drain_s; /* Coffer's own: before a step-down and a stop */
+    json_t *seals;   /* [{"name", "type", "settings"}] by priority, without the disabled one; or NULL */
+    bool unseal_with_recovery_keys;
+    const char *seal_type;     /* of the first of them: "shamir" or an automatic one; NULL: not given */
+    json_t *seal;              /* its settings: texts by Vault's names, owned by seals; or NULL */
     const char *old_seal_type; /* the same of one that is marked as disabled, since it is being replaced */
     json_t *old_seal;
     int64_t election_ms, heartbeat_ms; /* Coffer's own, in the storage stanza; 0: not given */

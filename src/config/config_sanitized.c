@@ -36,6 +36,10 @@ static json_t *seals(const struct config *config)
 {
     const char *type = config->seal_type != NULL ? config->seal_type : "shamir";
     json_t *list = json_pack("[{s:s, s:b}]", "type", type, "disabled", 0);
+    for (size_t i = 1; i < json_array_size(config->seals); i++) {
+        type = json_str(json_array_get(config->seals, i), "type", "");
+        json_array_append_new(list, json_pack("{s:s, s:b}", "type", type, "disabled", 0));
+    }
     if (config->old_seal_type != NULL)
         json_array_append_new(list, json_pack("{s:s, s:b}", "type", config->old_seal_type, "disabled", 1));
     return list;

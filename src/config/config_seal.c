@@ -3,6 +3,7 @@
  * config_seal.c — the seal stanza: its type and texts, as the type's own code will read them
  * (src/core/seal/seal_type.h).
  */
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -16,11 +17,18 @@ struct seal_settings {
     const struct config_key *keys; /* all of them are kept as texts */
 };
 
-#define DISABLED                                                                                                       \
-    {                                                                                                                  \
-        "disabled", KEY_BOOL, 0, NULL, "`false`",                                                                      \
-            "Marks the seal that is [being replaced](../deploying.md#changing-the-type-of-seal)."                      \
-    }
+/* What every automatic seal has. */
+/* clang-format off */
+#define COMMON_KEYS \
+    {"name", KEY_TEXT, 0, NULL, "the type", "Tells [several seals](../seals.md) apart: up to 32 letters, digits, `-` and `_`."}, \
+    {"priority", KEY_TEXT, 0, NULL, "the order of the stanzas", "Seals are tried in this order, 1 first."}, \
+    {"disabled", KEY_BOOL, 0, NULL, "`false`", \
+     "Marks the seal that is [being replaced](../deploying.md#changing-the-type-of-seal)."}
+/* clang-format on */
+
+#define HOW_TO_CHANGE "to change from one to another, add disabled = \"true\" to the old one"
+#define NAME_LEN_MAX  32
+#define NAME_LETTERS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 
 static const struct config_key no_keys[] = {{0}};
 
@@ -32,7 +40,7 @@ const struct config_key config_static_keys[] = {
     {"previous_key_id", KEY_TEXT, 0, NULL, NULL,
      "Name of the previous key, while you [change the key](../deploying.md#changing-the-key-of-a-seal)."},
     {"previous_key", KEY_TEXT, 0, NULL, NULL, "The previous key."},
-    DISABLED,
+    COMMON_KEYS,
     {0},
 };
 
@@ -45,7 +53,7 @@ const struct config_key config_awskms_keys[] = {
     {"secret_key", KEY_TEXT, 0, NULL, NULL, "The secret access key."},
     {"session_token", KEY_TEXT, 0, NULL, NULL, "Session token of temporary credentials."},
     {"endpoint", KEY_TEXT, 0, NULL, "the region's", "URL of the KMS API."},
-    DISABLED,
+    COMMON_KEYS,
     {0},
 };
 
@@ -65,7 +73,7 @@ const struct config_key config_transit_keys[] = {
     {"tls_server_name", KEY_TEXT, 0, NULL, "the host in `address`", "Name that the server's certificate must have."},
     {"tls_skip_verify", KEY_BOOL, 0, NULL, "`false`",
      "Do not verify the server's certificate. Anyone on the network can then read the unseal key."},
-    DISABLED,
+    COMMON_KEYS,
     {0},
 };
 
@@ -80,7 +88,7 @@ const struct config_key config_pkcs11_keys[] = {
     {"mechanism", KEY_TEXT, 0, NULL, "depends on the type of key", "`AES_GCM` or `RSA_PKCS_OAEP`."},
     {"rsa_oaep_hash", KEY_TEXT, 0, NULL, "`sha256`", "`sha1`, `sha224`, `sha256`, `sha384` or `sha512`."},
     {"disable_software_encryption", KEY_OTHER, 0, NULL, NULL, NULL},
-    DISABLED,
+    COMMON_KEYS,
     {0},
 };
 
@@ -146,16 +154,91 @@ static int read_disabled(const char *file, const struct hcl_body *body, bool *re
     return config_fail(err, file, item->line, "\"disabled\" must be true or false");
 }
 
+/* ---- Several seals ---- */
+
+/* A stanza as config->seals holds it. */
+static json_t *describe(const char *type, json_t *settings)
+{
+    return json_pack("{s:s, s:s, s:O}", "name", json_str(settings, "name", type), "type", type, "settings", settings);
+}
+
+/* 0 if it is not a number from 1 to 999; a seal without one comes last. */
+static int priority_of(const json_t *seal)
+{
+    const char *text = json_str(json_object_get(seal, "settings"), "priority", NULL);
+    if (text == NULL)
+        return 1000;
+    return strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0' ? (int)strtol(text, NULL, 10) : 0;
+}
+
+static bool is_shamir(const json_t *seal)
+{
+    return strcmp(json_str(seal, "type", ""), "shamir") == 0;
+}
+
+static int check_addition(const json_t *others, const json_t *seal, struct err *err)
+{
+    const char *name = json_str(seal, "name", "");
+    if (name[0] == '\0' || strlen(name) > NAME_LEN_MAX || name[strspn(name, NAME_LETTERS)] != '\0')
+        return err_set(err, ERR_INVALID, "a seal's \"name\" has 1 to %d letters, digits, \"-\" and \"_\"",
+                       NAME_LEN_MAX);
+    if (priority_of(seal) == 0)
+        return err_set(err, ERR_INVALID, "\"priority\" must be a number from 1 to 999");
+    if (json_array_size(others) == CONFIG_SEALS_MAX)
+        return err_set(err, ERR_INVALID, "more than %d seals", CONFIG_SEALS_MAX);
+    for (size_t i = 0; i < json_array_size(others); i++) {
+        const json_t *other = json_array_get(others, i);
+        if (is_shamir(seal) || is_shamir(other))
+            return err_set(err, ERR_INVALID, "there is already a seal; " HOW_TO_CHANGE);
+        if (strcmp(json_str(other, "name", ""), name) == 0)
+            return err_set(
+                err, ERR_INVALID,
+                "there is already a seal named \"%s\"; to use both, give each its own \"name\"; " HOW_TO_CHANGE, name);
+    }
+    return OK;
+}
+
+static int add_seal(struct config *config, const char *type, json_t *settings, struct err *err)
+{
+    json_t *seal = describe(type, settings);
+    size_t at = 0;
+    if (config->seals == NULL)
+        config->seals = json_array();
+    int rc = check_addition(config->seals, seal, err);
+    while (at < json_array_size(config->seals) && priority_of(json_array_get(config->seals, at)) <= priority_of(seal))
+        at++;
+    if (rc == OK)
+        json_array_insert(config->seals, at, seal);
+    if (rc == OK && at == 0) {
+        config->seal_type = type;
+        config->seal = settings;
+    }
+    json_decref(seal);
+    return rc;
+}
+
+static int set_old_seal(struct config *config, const char *type, json_t *settings, struct err *err)
+{
+    if (config->old_seal_type != NULL)
+        return err_set(err, ERR_INVALID, "there is already a seal that is disabled; remove those that are not needed");
+    config->old_seal_type = type;
+    config->old_seal = json_incref(settings);
+    return OK;
+}
+
 int config_set_seal_type(struct config *config, const char *type, struct err *err)
 {
     const struct seal_settings *seal;
     int rc = find_seal(type, &seal, err);
     if (rc != OK)
         return rc;
-    config->seal_type = seal->type;
-    if (config->seal == NULL)
-        config->seal = json_object();
-    return OK;
+    if (json_array_size(config->seals) > 1)
+        return err_set(err, ERR_INVALID, "it cannot be used with several seal stanzas");
+    json_t *settings = config->seal != NULL ? json_incref(config->seal) : json_object();
+    json_array_clear(config->seals);
+    rc = add_seal(config, seal->type, settings, err);
+    json_decref(settings);
+    return rc;
 }
 
 int config_read_seal(const char *file, const struct hcl_item *item, struct config *config, struct err *err)
@@ -168,20 +251,12 @@ int config_read_seal(const char *file, const struct hcl_item *item, struct confi
     bool is_old;
     if (find_seal(type, &seal, &why) != OK)
         return config_fail(err, file, item->line, "%s", err_text(&why));
-    if (read_disabled(file, item->body, &is_old, err) != OK)
-        return ERR_INVALID;
-    const char **place = is_old ? &config->old_seal_type : &config->seal_type;
+    int rc = read_disabled(file, item->body, &is_old, err);
     json_t *settings = json_object();
-    if (*place != NULL) {
-        json_decref(settings);
-        return config_fail(
-            err, file, item->line,
-            "there is already a seal; to change from one to another, add disabled = \"true\" to the old one");
-    }
-    *place = seal->type;
-    *(is_old ? &config->old_seal : &config->seal) = settings;
-    int rc = OK;
     for (size_t i = 0; rc == OK && i < item->body->n_items; i++)
         rc = read_setting(file, &item->body->items[i], seal, settings, err);
+    if (rc == OK && (is_old ? set_old_seal : add_seal)(config, seal->type, settings, &why) != OK)
+        rc = config_fail(err, file, item->line, "%s", err_text(&why));
+    json_decref(settings);
     return rc;
 }

@@ -8,7 +8,7 @@ coffer_layer(coffer_core SOURCES
     request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
     request/settings.c request/unsupported.c
     request/quota.c request/quota_leases.c request/quota_storage.c request/quota_table.c request/carried.c request/cors.c request/in_flight.c request/inline_login.c request/oauth.c request/tools.c request/ui_headers.c
-    seal/seal.c seal/seal_auto.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_renew.c seal/seal_setting.c seal/seal_take_over.c seal/seal_wrap.c
+    seal/seal.c seal/seal_auto.c seal/seal_copies.c seal/seal_monitor.c seal/seal_recovery.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_renew.c seal/seal_setting.c seal/seal_take_over.c seal/seal_wrap.c
     seal/seal_type.c seal/seal_awskms.c seal/seal_pkcs11.c seal/hsm.c seal/seal_static.c seal/seal_transit.c
     seal/shares.c seal/recipients.c seal/ceremony.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c
     seal/rotate_root.c seal/rotator.c seal/realm.c seal/realm_make.c seal/realm_open.c seal/realm_order.c seal/realm_keeper.c seal/realm_wipe.c

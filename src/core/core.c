@@ -244,6 +244,7 @@ void core_close_files(struct core *core)
     if (core->store != NULL)
         store_close(core->store);
     mount_cache_free(core->mount_cache);
+    seal_monitor_free(core->seal_monitor);
     shares_free(core->unsealing);
     seal_migrate_hold(core, NULL);
     json_decref(core->old_stored);

@@ -44,9 +44,9 @@ struct core_options {
     bool non_leader;                     /* votes, but does not lead: raft/cluster.h */
     const struct engine *const *engines; /* NULL ends it: the table in main.c */
     const struct audit_device *const *audit_devices;
-    const char *seal_type;     /* NULL: "shamir" */
-    const json_t *seal;        /* its stanza's settings; or NULL */
-    const char *old_seal_type; /* of the seal that it replaces; NULL: there is none */
+    const json_t *seals;            /* [{"name", "type", "settings"}] by priority; NULL or empty: key shares */
+    bool unseal_with_recovery_keys; /* seal/seal_recovery.c */
+    const char *old_seal_type;      /* of the seal that it replaces; NULL: there is none */
     const json_t *old_seal;
     bool prometheus_disable;
     bool allow_raw;             /* sys/raw shows the storage's records */

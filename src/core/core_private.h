@@ -29,7 +29,7 @@ struct joining; /* join.c: whom to ask */
 struct core {
     struct core_options options;
     int lock_fd;                      /* of the data directory */
-    const struct seal_type *seal;     /* the configured one */
+    const struct seal_type *seal;     /* the first of the configured ones */
     const struct seal_type *old_seal; /* the one that it replaces; or NULL */
     struct store *store;
     struct barrier *barrier;
@@ -92,7 +92,8 @@ struct core {
     pthread_t auto_thread; /* seal_auto.c: unseals */
     bool auto_running;
     atomic_bool auto_stopping;
-    struct seal_keeper *seal_keeper, *old_seal_keeper; /* seal_keep.c; or NULL */
+    struct seal_keeper *seal_keepers[SEALS_MAX + 1]; /* seal_keep.c: of each seal, and of the disabled one; or NULL */
+    struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
     pthread_mutex_t realm_mutex; /* seal/realm.h: one change of who has a realm's keys at a time; guards what follows */

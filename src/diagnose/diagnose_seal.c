@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* diagnose_seal.c — whether what the node is to unseal itself with encrypts a key, and opens it again. */
+#include "base/json.h"
 #include "base/secret.h"
 #include "core/seal/seal_type.h"
 #include "diagnose/diagnose_private.h"
@@ -21,18 +22,30 @@ static int try_seal(const struct seal_type *seal, const json_t *settings, struct
     return rc;
 }
 
+#define CHECK "Check Automatic Unsealing"
+
+static void report_seal(struct diagnosis *diagnosis, const json_t *stanza)
+{
+    const char *name = json_str(stanza, "name", "");
+    struct err err = {0};
+    if (try_seal(seal_type_find(json_str(stanza, "type", "")), json_object_get(stanza, "settings"), &err) == OK)
+        report_add(diagnosis->report, VERDICT_OK, CHECK, "seal \"%s\" can encrypt and decrypt", name);
+    else if (json_array_size(diagnosis->config->seals) > 1)
+        report_add(diagnosis->report, VERDICT_FAIL, CHECK, "\"%s\": %s", name, err_text(&err));
+    else
+        report_add(diagnosis->report, VERDICT_FAIL, CHECK, "%s", err_text(&err));
+}
+
 void diagnose_seal(struct diagnosis *diagnosis)
 {
-    const char *name = "Check Automatic Unsealing", *type = diagnosis->config->seal_type;
-    const struct seal_type *seal = type != NULL ? seal_type_find(type) : NULL;
-    struct err err = {0};
+    const struct config *config = diagnosis->config;
+    const struct seal_type *first = config->seal_type != NULL ? seal_type_find(config->seal_type) : NULL;
+    bool is_auto = first != NULL && first->encrypt != NULL;
     report_begin(diagnosis->report, "Check Seal");
-    if (seal == NULL || seal->encrypt == NULL)
-        report_add(diagnosis->report, VERDICT_SKIPPED, name,
+    if (!is_auto)
+        report_add(diagnosis->report, VERDICT_SKIPPED, CHECK,
                    "auto-unseal is not configured: this node is unsealed with key shares");
-    else if (try_seal(seal, diagnosis->config->seal, &err) != OK)
-        report_add(diagnosis->report, VERDICT_FAIL, name, "%s", err_text(&err));
-    else
-        report_add(diagnosis->report, VERDICT_OK, name, "seal \"%s\" can encrypt and decrypt", type);
+    for (size_t i = 0; is_auto && i < json_array_size(config->seals); i++)
+        report_seal(diagnosis, json_array_get(config->seals, i));
     report_end(diagnosis->report);
 }

@@ -130,8 +130,8 @@ static void fill_core_options(struct server *server)
     server->core_options.max_lease_ttl_s = config->max_lease_ttl_s;
     server->core_options.election_ms = (int)config->election_ms;
     server->core_options.heartbeat_ms = (int)config->heartbeat_ms;
-    server->core_options.seal_type = config->seal_type;
-    server->core_options.seal = config->seal;
+    server->core_options.seals = config->seals;
+    server->core_options.unseal_with_recovery_keys = config->unseal_with_recovery_keys;
     server->core_options.old_seal_type = config->old_seal_type;
     server->core_options.old_seal = config->old_seal;
     server->core_options.user_lockout = config->user_lockout;

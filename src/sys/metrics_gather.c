@@ -16,6 +16,7 @@
 #include "core/core.h"
 #include "core/metrics.h"
 #include "core/request/request.h"
+#include "core/seal/seal.h"
 #include "core/usage.h"
 #include "storage/barrier/barrier.h"
 #include "sys/metrics_table.h"
@@ -38,9 +39,20 @@ static void add_times(json_t *list, enum metric_id id, struct metric_times *time
 
 /* ---- Standing ---- */
 
+static void add_seals(json_t *list, struct core *core)
+{
+    json_t *seals = seal_health(core);
+    for (size_t i = 0; i < json_array_size(seals); i++) {
+        const json_t *seal = json_array_get(seals, i);
+        add_labelled(list, M_SEAL_HEALTHY, json_str(seal, "name", ""), json_flag(seal, "healthy", false));
+    }
+    json_decref(seals);
+}
+
 static void add_standing(json_t *list, struct core *core)
 {
     add(list, M_UNSEALED, !barrier_is_sealed(core_barrier(core)));
+    add_seals(list, core);
     add(list, M_ACTIVE, core_standing(core) == CORE_ACTIVE);
     add(list, M_IN_FLIGHT, core_in_flight(core));
 }

@@ -10,6 +10,7 @@
 
 enum metric_id {
     M_UNSEALED,
+    M_SEAL_HEALTHY,
     M_ACTIVE,
     M_IN_FLIGHT,
     M_REQUEST,

@@ -20,13 +20,13 @@ class StaticSeal:
     def successor(self, key_id):
         return StaticSeal(self.folder, key_id, self)
 
-    def stanza(self, current=None, disabled=False):
+    def stanza(self, current=None, disabled=False, name=None):
         """`current`: the key's text, where it is not the file. disabled: the cluster is to change to another seal."""
         previous = "" if self.previous is None else f'''
   previous_key_id = "{self.previous.key_id}"
   previous_key = "file://{self.previous.file}"'''
         return f'''
-seal "static" {{
+seal "static" {{{f' name = "{name}"' if name else ""}
   current_key_id = "{self.key_id}"
   current_key = "{current or f'file://{self.file}'}"{previous}{'  disabled = "true"' if disabled else ""}
 }}

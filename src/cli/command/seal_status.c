@@ -28,11 +28,24 @@ static void put_if_set(struct table *table, const char *title, const char *value
         table_row(table, title, value);
 }
 
+/* A single seal that works needs no row. */
+static void put_health_rows(struct cli *cli, const json_t *seals, struct table *table)
+{
+    for (size_t i = 0; i < json_array_size(seals); i++) {
+        const json_t *seal = json_array_get(seals, i);
+        bool is_healthy = json_flag(seal, "healthy", false);
+        if (json_array_size(seals) > 1 || !is_healthy)
+            table_row(table, cli_printf(cli, "Seal \"%s\"", json_str(seal, "name", "")),
+                      is_healthy ? "healthy" : "cannot unseal this node: see the server log");
+    }
+}
+
 static void put_seal_rows(struct cli *cli, const json_t *seal, struct table *table)
 {
     bool is_recovery = json_flag(seal, "recovery_seal", false);
     table_row(table, "Seal Type", json_str(seal, "type", ""));
     put_if_set(table, "Recovery Seal Type", json_str(seal, "recovery_seal_type", ""));
+    put_health_rows(cli, json_object_get(seal, "seals"), table);
     table_row(table, "Initialized", yes_no(seal, "initialized"));
     table_row(table, "Sealed", yes_no(seal, "sealed"));
     table_row(table, is_recovery ? "Total Recovery Shares" : "Total Shares", number(cli, seal, "n"));

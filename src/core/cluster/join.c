@@ -28,6 +28,7 @@
 #include "core/cluster/join_private.h"
 #include "core/core_private.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_private.h"
 
 #define ASK_AGAIN_MS 5000 /* when nothing has come for so long, */
 #define VAIN_MAX     12   /* so many times in a row at the most */
@@ -231,7 +232,7 @@ static int check_seal(struct core *core, const json_t *seal, struct err *err)
     int64_t shares = json_int(seal, "shares", 0), threshold = json_int(seal, "threshold", 0);
     bool has_none = seal_is_auto(core) && shares == 0 && threshold == 0;
     const char *type = json_str(seal, "type", "");
-    if (strcmp(type, seal_name(core)) != 0)
+    if (type[0] == '\0' || seal_migrates(core, seal))
         return err_set(err, ERR_INVALID, "the leader's seal is \"%.32s\", and this node is configured for \"%s\"", type,
                        seal_name(core));
     if (!has_none && (shares < 1 || shares > 255 || threshold < 1 || threshold > shares))

@@ -11,9 +11,10 @@
 #include "base/encoding.h"
 #include "base/secret.h"
 
-#define SLOTS_MAX 64
-#define ID_MAX    128
-#define TAG_BITS  128
+#define SLOTS_MAX  64
+#define ID_MAX     128
+#define TAG_BITS   128
+#define WRONG_PINS 8 /* that are remembered: each of several seals may have one */
 
 struct hsm {
     struct ck_function_list *calls;
@@ -166,18 +167,21 @@ static int find_slot(const struct hsm *hsm, const struct hsm_place *place, ck_sl
 /* Who tries to unseal tries again and again, and after some wrong PINs a token is locked for good. */
 static int log_in(const struct hsm *hsm, const char *pin, struct err *err)
 {
-    static char *wrong_pin; /* secret memory */
+    static char *wrong_pins[WRONG_PINS]; /* secret memory; the oldest is replaced */
+    static size_t n_wrong;
     static const char advice[] = "it is not tried again, because that would lock the token: configure another PIN";
-    if (wrong_pin != NULL && secret_equal_str(wrong_pin, pin))
-        return err_set(err, ERR_DENIED, "the HSM has refused the PIN; %s", advice);
+    for (size_t i = 0; i < WRONG_PINS; i++)
+        if (wrong_pins[i] != NULL && secret_equal_str(wrong_pins[i], pin))
+            return err_set(err, ERR_DENIED, "the HSM has refused the PIN; %s", advice);
     ck_rv_t rv = hsm->calls->C_Login(hsm->session, CKU_USER, (unsigned char *)pin, strlen(pin));
     if (rv == CKR_USER_ALREADY_LOGGED_IN)
         return OK;
     if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE && rv != CKR_PIN_INVALID)
         return refused(rv, "let us log in", err);
-    secret_free(wrong_pin);
-    wrong_pin = secret_alloc(strlen(pin) + 1);
-    memcpy(wrong_pin, pin, strlen(pin));
+    char **wrong_pin = &wrong_pins[n_wrong++ % WRONG_PINS];
+    secret_free(*wrong_pin);
+    *wrong_pin = secret_alloc(strlen(pin) + 1);
+    memcpy(*wrong_pin, pin, strlen(pin));
     return err_set(err, ERR_DENIED, "the HSM refuses the PIN; %s", advice);
 }
 

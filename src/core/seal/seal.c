@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/core_private.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
 #include "core/version.h"
 #include "core/seal/shares.h"
@@ -44,15 +45,31 @@ json_t *seal_config(struct core *core)
     return config;
 }
 
+/* A seal whose key is gone must not keep the node from starting while there is another way to unseal it. */
+static int check_settings(const struct core *core, struct err *err)
+{
+    const struct seals seals = seals_configured(core);
+    size_t n_ways = seals.n + core->options.unseal_with_recovery_keys;
+    for (size_t i = 0; i < seals.n; i++) {
+        const struct seal *seal = &seals.all[i];
+        int rc = seal->type->check(seal->settings, err);
+        if (rc != OK && (!seal->type->check_reads_key || --n_ways == 0))
+            return rc;
+        if (rc != OK)
+            log_warn("seal", "seal \"%s\" cannot be used: %s", seal->name, err_text(err));
+    }
+    return OK;
+}
+
 int seal_configure(struct core *core, struct err *err)
 {
-    const char *type = core->options.seal_type != NULL ? core->options.seal_type : "shamir";
+    const char *type = json_str(json_array_get(core->options.seals, 0), "type", "shamir");
     core->seal = seal_type_find(type);
     /* Its settings are not looked at: when it is not needed any more, its key may be gone. */
     core->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
     if (core->seal == NULL)
         return err_set(err, ERR_INVALID, "there is no seal of type \"%.64s\"", type);
-    return core->seal->check != NULL ? core->seal->check(core->options.seal, err) : OK;
+    return check_settings(core, err);
 }
 
 static int read_clear(struct core *core, enum txn_clear record, struct buf *ret, struct err *err)
@@ -127,7 +144,7 @@ static int check_recovery(const json_t *config, const unsigned char key[BARRIER_
     return err_set(err, ERR_INVALID, "recovery key verification failed: the recovery keys are not this cluster's");
 }
 
-static int check_unseal_key(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
+int seal_check_unseal_key(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
 {
     struct buf wrapped = BUF_INIT;
     unsigned char *root_key = secret_alloc(BARRIER_KEY_SIZE);
@@ -157,9 +174,22 @@ static int check_vouched(struct core *core, const json_t *config, struct err *er
 int seal_check_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
 {
     if (!seal_opens_itself(config))
-        return check_unseal_key(core, key, err);
+        return seal_check_unseal_key(core, key, err);
     int rc = check_recovery(config, key, err);
     return rc == OK ? check_vouched(core, config, err) : rc;
+}
+
+static int open_by_recovery_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE],
+                                struct err *err)
+{
+    unsigned char *unseal_key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = seal_recovery_decrypt(config, key, unseal_key, err);
+    if (rc == OK)
+        rc = seal_open(core, unseal_key, err);
+    if (rc == OK)
+        log_warn("seal", "unsealed with the recovery keys alone, as unseal_with_recovery_keys allows");
+    secret_free(unseal_key);
+    return rc;
 }
 
 /* All shares are there: a wrong one among them starts the count again. */
@@ -170,7 +200,8 @@ static int finish_unsealing(struct core *core, const json_t *config, struct err 
     if (rc == OK && seal_opens_itself(config)) {
         rc = check_recovery(config, key, err);
         if (rc == OK)
-            rc = seal_auto_open(core, err);
+            rc = seal_recovery_opens(core, config) ? open_by_recovery_key(core, config, key, err)
+                                                   : seal_auto_open(core, err);
     } else if (rc == OK) {
         rc = seal_open(core, key, err);
     }
@@ -273,6 +304,10 @@ json_t *seal_status(struct core *core)
         json_object_set_new(status, "joining", json_string(buf_str(&joining)));
     pthread_mutex_unlock(&core->seal_mutex);
     buf_close(&joining);
+    json_t *health = seal_health(core);
+    if (json_array_size(health) > 0)
+        json_object_set(status, "seals", health);
+    json_decref(health);
     if (config != NULL && quarantine_of_state(core) != 0)
         json_object_set_new(status, "quarantine", json_true());
     json_decref(config);

@@ -65,6 +65,11 @@ int seal_open_foreign(const struct core *core, const char *type, const char *key
  * is automatic, are those of its recovery key.
  */
 int seal_take_over(struct request *req, const unsigned char key[32], int shares, int threshold) MUST_CHECK;
+/*
+ * What this node could be unsealed with, as last checked: [{"name", "type", "healthy", "checked_at"}], a new reference.
+ * Empty with key shares, and until the first check. Waits for nothing.
+ */
+json_t *seal_health(struct core *core);
 /* The body of sys/seal-status; a new reference. */
 json_t *seal_status(struct core *core);
 /* {"cluster_name","cluster_id"}; a new reference. */

@@ -16,57 +16,72 @@
 #include "base/secret.h"
 #include "core/core_private.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
 
 #define PAUSE_FIRST_MS 100
 #define PAUSE_MAX_MS   5000
 
-/* What a seal could not open again, since it may only encrypt or has a fault, would keep the cluster sealed for ever.
- */
-static int try_stored(struct core *core, const json_t *stored, const unsigned char key[BARRIER_KEY_SIZE],
+int seal_auto_encrypt(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], json_t **ret_copies,
                       struct err *err)
 {
-    unsigned char *opened = secret_alloc(BARRIER_KEY_SIZE);
-    int rc = core->seal->decrypt(core->options.seal, stored, opened, NULL, err);
+    const struct seals seals = seals_configured(core);
+    json_t *copies = json_array(), *copy;
+    for (size_t i = 0; i < seals.n; i++) {
+        int rc = seal_copy_encrypt(&seals.all[i], key, &copy, err);
+        if (rc != OK) {
+            json_decref(copies);
+            if (seals.n > 1)
+                err_wrap(err, "all seals must work for a new unseal key, and \"%s\" does not", seals.all[i].name);
+            return rc;
+        }
+        json_array_append_new(copies, copy);
+    }
+    *ret_copies = copies;
+    return OK;
+}
+
+/* By the first of several that can. The error names the reason of each. */
+static int decrypt_by_any(const struct seals *seals, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
+                          bool *ret_is_old, struct err *err)
+{
+    struct buf reasons = BUF_INIT;
+    int rc = ERR_INVALID;
+    for (size_t i = 0; rc != OK && i < seals->n; i++) {
+        struct err why = {0};
+        rc = seal_copy_decrypt(&seals->all[i], config, ret_key, ret_is_old, &why);
+        buf_printf(&reasons, "%s\"%s\": %.*s", i > 0 ? "; " : "", seals->all[i].name, (int)(360 / seals->n),
+                   err_text(&why));
+    }
     if (rc != OK)
-        err_wrap(err, "the seal cannot decrypt what it has encrypted");
-    else if (!secret_equal(opened, key, BARRIER_KEY_SIZE))
-        rc = err_set(err, ERR_UPSTREAM, "the seal does not decrypt to what was encrypted");
-    secret_free(opened);
+        err_set(err, rc, "no seal can decrypt the unseal key: %s", buf_str(&reasons));
+    buf_close(&reasons);
     return rc;
 }
 
-int seal_auto_encrypt(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], json_t **ret_stored,
-                      struct err *err)
+static int decrypt_by_configured(struct core *core, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
+                                 bool *ret_is_old, struct err *err)
 {
-    json_t *stored;
-    int rc = core->seal->encrypt(core->options.seal, key, &stored, err);
-    if (rc != OK)
-        return rc;
-    rc = try_stored(core, stored, key, err);
-    if (rc == OK)
-        *ret_stored = stored;
-    else
-        json_decref(stored);
-    return rc;
+    const struct seals seals = seals_configured(core);
+    if (seals.n > 1)
+        return decrypt_by_any(&seals, config, ret_key, ret_is_old, err);
+    if (seals.n == 1)
+        return seal_copy_decrypt(&seals.all[0], config, ret_key, ret_is_old, err);
+    return err_set(err, ERR_INVALID, "the cluster's seal is \"%.32s\", and this node is configured for \"%s\"",
+                   json_str(config, "type", ""), core->seal->name);
 }
 
 int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
                       bool *ret_is_old, struct err *err)
 {
-    const char *type = json_str(config, "type", "");
-    const json_t *stored = json_object_get(config, "stored");
-    bool is_ours = seal_is_auto(core) && strcmp(type, core->seal->name) == 0,
-         is_former = core->old_seal != NULL && strcmp(type, core->old_seal->name) == 0 && seal_opens_itself(config);
-    int rc = is_ours ? core->seal->decrypt(core->options.seal, stored, ret_key, ret_is_old, err) : ERR_INVALID;
-    if (rc != OK && is_former) {
-        if (ret_is_old != NULL)
-            *ret_is_old = true;
-        return core->old_seal->decrypt(core->options.old_seal, stored, ret_key, NULL, err);
-    }
-    return is_ours ? rc
-                   : err_set(err, rc, "the cluster's seal is \"%.32s\", and this node is configured for \"%s\"", type,
-                             core->seal->name);
+    int rc = decrypt_by_configured(core, config, ret_key, ret_is_old, err);
+    if (rc == OK || !seal_has_former(core, config))
+        return rc;
+    const struct seal former = {json_str(core->options.old_seal, "name", core->old_seal->name), core->old_seal,
+                                core->options.old_seal};
+    if (ret_is_old != NULL)
+        *ret_is_old = true;
+    return seal_copy_decrypt(&former, config, ret_key, NULL, err);
 }
 
 /*
@@ -147,10 +162,13 @@ static void *unseal_by_itself(void *arg)
 
 void seal_auto_start(struct core *core)
 {
-    core->seal_keeper = seal_keeper_start(core->seal, core->options.seal);
-    core->old_seal_keeper = seal_keeper_start(core->old_seal, core->options.old_seal);
+    const struct seals seals = seals_configured(core);
+    for (size_t i = 0; i < seals.n; i++)
+        core->seal_keepers[i] = seal_keeper_start(seals.all[i].type, seals.all[i].settings);
+    core->seal_keepers[SEALS_MAX] = seal_keeper_start(core->old_seal, core->options.old_seal);
     if (!seal_is_auto(core))
         return;
+    core->seal_monitor = seal_monitor_start(core);
     core->auto_running = pthread_create(&core->auto_thread, NULL, unseal_by_itself, core) == 0;
 }
 
@@ -163,9 +181,11 @@ void seal_auto_stop(struct core *core)
     pthread_mutex_unlock(&core->seal_mutex);
     if (was_running)
         pthread_join(core->auto_thread, NULL);
-    seal_keeper_stop(core->seal_keeper);
-    seal_keeper_stop(core->old_seal_keeper);
-    core->seal_keeper = core->old_seal_keeper = NULL;
+    for (size_t i = 0; i <= SEALS_MAX; i++) {
+        seal_keeper_stop(core->seal_keepers[i]);
+        core->seal_keepers[i] = NULL;
+    }
+    seal_monitor_stop(core->seal_monitor);
 }
 
 /* ---- After the state was replaced ---- */

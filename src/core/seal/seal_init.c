@@ -17,6 +17,7 @@
 #include "core/request/request.h"
 #include "core/seal/recipients.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
 #include "core/seal/shares.h"
 #include "core/token/token.h"
@@ -42,7 +43,9 @@ static const unsigned char *key_of(const struct birth *birth, int which)
 static int put_seal(struct request *req, const struct birth *birth)
 {
     struct buf wrapped = BUF_INIT;
-    int rc = seal_put_text(req, TXN_CLEAR_SEAL, json_incref(birth->seal));
+    int rc = seal_recovery_update(req, birth->seal, key_of(birth, UNSEAL), key_of(birth, RECOVERY));
+    if (rc == OK)
+        rc = seal_put_text(req, TXN_CLEAR_SEAL, json_incref(birth->seal));
     seal_wrap(key_of(birth, UNSEAL), SEAL_ROOT_KEY, key_of(birth, ROOT), &wrapped);
     if (rc == OK)
         rc = txn_put_clear(req->txn, TXN_CLEAR_ROOT_KEY, wrapped.data, wrapped.len);
@@ -78,11 +81,11 @@ static int write_first(struct request *req, void *arg)
     struct birth *birth = arg;
     json_decref(birth->auth); /* of a run before this one */
     birth->auth = NULL;
-    int rc = put_seal(req, birth);
+    int rc = put_join(req, birth);
     if (rc == OK)
         rc = put_cluster(req);
     if (rc == OK)
-        rc = put_join(req, birth);
+        rc = put_seal(req, birth);
     if (rc == OK)
         rc = mount_init(req);
     if (rc == OK)
@@ -95,7 +98,7 @@ static int write_first(struct request *req, void *arg)
 /* What is stored of the seal. An automatic one is waited for. */
 static int describe_seal(struct core *core, struct birth *birth, struct err *err)
 {
-    json_t *stored;
+    json_t *copies = NULL;
     char recovery[65];
     birth->seal = json_pack("{s:s, s:i, s:i}", "type", seal_name(core), "shares", birth->wish->shares, "threshold",
                             birth->wish->threshold);
@@ -104,9 +107,10 @@ static int describe_seal(struct core *core, struct birth *birth, struct err *err
     recovery_mark(key_of(birth, RECOVERY), recovery);
     if (birth->wish->shares > 0)
         json_object_set_new(birth->seal, "recovery", json_string(recovery));
-    int rc = seal_auto_encrypt(core, key_of(birth, UNSEAL), &stored, err);
+    int rc = seal_auto_encrypt(core, key_of(birth, UNSEAL), &copies, err);
     if (rc == OK)
-        json_object_set_new(birth->seal, "stored", stored);
+        seal_copies_put(birth->seal, copies);
+    json_decref(copies);
     return rc;
 }
 

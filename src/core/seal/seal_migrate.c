@@ -17,10 +17,20 @@
 #include "base/secret.h"
 #include "core/core_private.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
+
+bool seal_has_former(const struct core *core, const json_t *config)
+{
+    return core->old_seal != NULL && core->old_seal->decrypt != NULL && seal_copies_have_type(config, core->old_seal);
+}
 
 bool seal_migrates(const struct core *core, const json_t *config)
 {
+    const struct seals seals = seals_configured(core);
+    for (size_t i = 0; i < seals.n; i++)
+        if (seal_copies_have_type(config, seals.all[i].type))
+            return false;
     return strcmp(json_str(config, "type", core->seal->name), core->seal->name) != 0;
 }
 
@@ -69,7 +79,7 @@ int seal_check_stored(struct core *core, struct err *err)
 {
     json_t *config = seal_config(core);
     const char *type = json_str(config, "type", "");
-    bool is_known = !seal_opens_itself(config) || (core->old_seal != NULL && strcmp(core->old_seal->name, type) == 0);
+    bool is_known = !seal_opens_itself(config) || seal_has_former(core, config) || seal_recovery_opens(core, config);
     int rc = OK;
     if (seal_migrates(core, config) && !is_known)
         rc = check_unknown(core, type, err);
@@ -140,7 +150,7 @@ static int change(struct core *core, uint64_t epoch, const json_t *config, struc
     int rc = copy_held(core, held, err);
     if (rc == OK && seal_opens_itself(config)) {
         renewal = (struct seal_renewal){.old_key = keys, .new_key = held};
-        rc = seal_auto_decrypt(core, config, keys, NULL, err);
+        rc = seal_present_unseal_key(core, epoch, config, keys, NULL, err);
     }
     if (rc == OK)
         rc = seal_replace_unseal_key(core, epoch, &renewal, err);

@@ -32,24 +32,30 @@ int seal_unwrap_root_key(const unsigned char unseal_key[BARRIER_KEY_SIZE], const
                          unsigned char ret_root_key[BARRIER_KEY_SIZE]) MUST_CHECK;
 /* That other one. It is kept behind the barrier. */
 void seal_root_wrapper(const unsigned char unseal_key[BARRIER_KEY_SIZE], unsigned char ret_key[BARRIER_KEY_SIZE]);
+/* The X25519 private key that belongs to a recovery key. */
+void recovery_private_key(const unsigned char recovery_key[BARRIER_KEY_SIZE], unsigned char ret_key[32]);
 /* What is stored of a recovery key, to know it again: it cannot be turned back. */
 void recovery_mark(const unsigned char recovery_key[BARRIER_KEY_SIZE], char ret_hex[65]);
 
 /* What the cluster stores of its seal: {"type","shares","threshold"}; of an automatic one the shares are of the
- * recovery key, and there are "recovery" (recovery_mark's) and "stored" (see seal_type.h). A new reference; NULL when
+ * recovery key, and there are "recovery" (recovery_mark's) and "stored" (see seal_copies.h). A new reference; NULL when
  * the cluster is not initialized. Under seal_mutex, unless it is known to be. */
 json_t *seal_config(struct core *core);
-/* Finds the configured type and checks its settings; sets core->seal. */
+/* Finds the configured types and checks their settings; sets core->seal. */
 int seal_configure(struct core *core, struct err *err) MUST_CHECK;
 /* Whether a key, put together from people's shares, is the one that they hold: Vault's sentences. */
 int seal_check_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE],
                    struct err *err) MUST_CHECK;
+/* Whether it is the key that opens the stored root key. */
+int seal_check_unseal_key(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], struct err *err) MUST_CHECK;
 /* With the unseal key: joins, if that was begun, and opens the barrier. Under seal_mutex. */
 int seal_open(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err) MUST_CHECK;
 
 /* ---- seal_migrate.c: from one kind of seal to another. `config` is seal_config()'s ---- */
 
-/* Whether the cluster has another kind of seal than this node is configured for. */
+/* Whether the disabled seal is of a kind that the cluster has. */
+bool seal_has_former(const struct core *core, const json_t *config);
+/* Whether the cluster has none of the kinds of seal that this node is configured for. */
 bool seal_migrates(const struct core *core, const json_t *config);
 /* Whether it has that, or a key of its seal that is being replaced, as far as is known. Under seal_mutex. */
 bool seal_is_behind(const struct core *core, const json_t *config);
@@ -92,7 +98,7 @@ struct seal_renewal {
     const unsigned char *recovery_key;      /* with an unseal key; NULL: it stays as it is */
     int shares, threshold;                  /* of the new one; 0: as they are */
     bool is_first;                          /* of a recovery key: there must be none yet */
-    json_t *stored;                         /* an unseal key as seal_auto_encrypt() gave it; NULL: people have it */
+    json_t *copies;                         /* an unseal key as seal_auto_encrypt() gave it; NULL: people have it */
 };
 /* arg is a struct seal_renewal; for request_run_internal(). ERR_INVALID when old_key does not fit any more. */
 /* The unseal key's makes the configured seal the cluster's, too. */
@@ -101,21 +107,49 @@ int seal_write_recovery_key(struct request *req, void *arg) MUST_CHECK;
 /* Has the configured seal encrypt the new unseal key, if it is an automatic one, and writes it. Waits for both. */
 int seal_replace_unseal_key(struct core *core, uint64_t epoch, struct seal_renewal *renewal,
                             struct err *err) MUST_CHECK;
+/* As seal_auto_decrypt(); if all seals are lost, from seal_recovery_unseal_key(), which counts as old. */
+int seal_present_unseal_key(struct core *core, uint64_t epoch, const json_t *config,
+                            unsigned char ret_key[BARRIER_KEY_SIZE], bool *ret_is_old, struct err *err) MUST_CHECK;
 /* With an automatic seal: a new unseal key. Waits. */
 int seal_auto_rekey(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 
 /* ---- seal_auto.c ---- */
 
-/* By the configured seal, which was seen to open it again. ret_stored: a new reference. Waits for the seal. */
-int seal_auto_encrypt(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], json_t **ret_stored,
+/* By each configured seal; fails unless all can. ret_copies: a new reference, for seal_copies_put(). Waits. */
+int seal_auto_encrypt(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], json_t **ret_copies,
                       struct err *err) MUST_CHECK;
-/* By the configured seal, or by the one that it replaces. ret_is_old (or NULL): by that one, or by a key that is
+/* By any configured seal, or by the disabled one. ret_is_old (or NULL): by that one, or by a key that is
  * being replaced. Waits for the seal. */
 int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
                       bool *ret_is_old, struct err *err) MUST_CHECK;
 
 /* Gets the unseal key from the seal and opens the barrier with it, as seal_open() does. Under seal_mutex. */
 int seal_auto_open(struct core *core, struct err *err) MUST_CHECK;
+
+/* ---- seal_recovery.c: unseal_with_recovery_keys. `config` is seal_config()'s ---- */
+
+/* Whether that is configured, and the record has a copy of the unseal key for the present recovery key. */
+bool seal_recovery_opens(const struct core *core, const json_t *config);
+/* Decrypts that copy. */
+int seal_recovery_decrypt(const json_t *config, const unsigned char recovery_key[BARRIER_KEY_SIZE],
+                          unsigned char ret_unseal_key[BARRIER_KEY_SIZE], struct err *err) MUST_CHECK;
+/*
+ * Call it with each change of either key, after core/join is written and before `config` is: brings both up to date.
+ * Either key is NULL if it stays.
+ */
+int seal_recovery_update(struct request *req, json_t *config, const unsigned char *unseal_key,
+                         const unsigned char *recovery_key) MUST_CHECK;
+/* The unseal key without any seal, on the active node. ERR_NOTFOUND unless the option has been in force. Waits. */
+int seal_recovery_unseal_key(struct core *core, uint64_t epoch, unsigned char ret_key[BARRIER_KEY_SIZE]) MUST_CHECK;
+/* Whether what is stored disagrees with the option, so that a new unseal key is due. On the active node; waits. */
+bool seal_recovery_is_behind(struct core *core, uint64_t epoch, const json_t *config);
+
+/* ---- seal_monitor.c: seal_health() ---- */
+
+struct seal_monitor *seal_monitor_start(struct core *core);
+/* Waits for a call that is under way. The results can be read until it is freed. NULL is fine for both. */
+void seal_monitor_stop(struct seal_monitor *monitor);
+void seal_monitor_free(struct seal_monitor *monitor);
 
 /* ---- seal_keep.c ---- */
 

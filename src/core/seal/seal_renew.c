@@ -16,6 +16,7 @@
 #include "core/core_private.h"
 #include "core/request/request.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
 
 int seal_put_text(struct request *req, enum txn_clear record, json_t *value)
@@ -126,6 +127,7 @@ static int set_shared_seal(struct request *req, const struct seal_renewal *renew
                     "the recovery key was replaced after its shares had unsealed this node; seal it, and unseal it "
                     "with the present ones and -migrate");
     json_object_del(config, "stored");
+    json_object_del(config, "copies");
     json_object_del(config, "recovery");
     return OK;
 }
@@ -135,13 +137,13 @@ static int set_seal(struct request *req, const struct seal_renewal *renewal, jso
 {
     char mark[65];
     json_object_set_new(config, "type", json_string(seal_name(req->core)));
-    if (renewal->stored == NULL)
+    if (renewal->copies == NULL)
         return set_shared_seal(req, renewal, config);
     if (renewal->recovery_key != NULL) {
         recovery_mark(renewal->recovery_key, mark);
         json_object_set_new(config, "recovery", json_string(mark));
     }
-    json_object_set(config, "stored", renewal->stored);
+    seal_copies_put(config, renewal->copies);
     return OK;
 }
 
@@ -159,8 +161,10 @@ int seal_write_unseal_key(struct request *req, void *arg)
     set_shares(config, renewal);
     rc = set_seal(req, renewal, config);
     /* Else it is what it was, or should be. */
-    if (rc == OK && (renewal->stored == NULL || renewal->recovery_key != NULL))
+    if (rc == OK && (renewal->copies == NULL || renewal->recovery_key != NULL))
         rc = seal_vouch(req, config);
+    if (rc == OK)
+        rc = seal_recovery_update(req, config, renewal->new_key, renewal->recovery_key);
     if (rc == OK)
         return seal_put_text(req, TXN_CLEAR_SEAL, config);
     json_decref(config);
@@ -169,11 +173,11 @@ int seal_write_unseal_key(struct request *req, void *arg)
 
 int seal_replace_unseal_key(struct core *core, uint64_t epoch, struct seal_renewal *renewal, struct err *err)
 {
-    int rc = seal_is_auto(core) ? seal_auto_encrypt(core, renewal->new_key, &renewal->stored, err) : OK;
+    int rc = seal_is_auto(core) ? seal_auto_encrypt(core, renewal->new_key, &renewal->copies, err) : OK;
     if (rc == OK)
         rc = request_run_internal(core, epoch, seal_write_unseal_key, renewal, err);
-    json_decref(renewal->stored);
-    renewal->stored = NULL;
+    json_decref(renewal->copies);
+    renewal->copies = NULL;
     return rc;
 }
 
@@ -194,6 +198,8 @@ int seal_write_recovery_key(struct request *req, void *arg)
     set_shares(config, renewal);
     rc = seal_vouch(req, config);
     if (rc == OK)
+        rc = seal_recovery_update(req, config, NULL, renewal->new_key);
+    if (rc == OK)
         return seal_put_text(req, TXN_CLEAR_SEAL, config);
     json_decref(config);
     return rc;
@@ -201,17 +207,51 @@ int seal_write_recovery_key(struct request *req, void *arg)
 
 /* ---- Of an automatic seal ---- */
 
+int seal_present_unseal_key(struct core *core, uint64_t epoch, const json_t *config,
+                            unsigned char ret_key[BARRIER_KEY_SIZE], bool *ret_is_old, struct err *err)
+{
+    int rc = seal_auto_decrypt(core, config, ret_key, ret_is_old, err);
+    if (rc == OK || seal_recovery_unseal_key(core, epoch, ret_key) != OK)
+        return rc;
+    if (ret_is_old != NULL)
+        *ret_is_old = true;
+    return OK;
+}
+
+/* Whether one of several seals has made its copy with a key that is being replaced. One that is away cannot tell. */
+static bool has_old_copy(const struct seals *seals, const json_t *config)
+{
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    bool found = false;
+    for (size_t i = 0; !found && seals->n > 1 && i < seals->n; i++) {
+        struct err why = {0};
+        bool is_old = false;
+        found = seal_copy_decrypt(&seals->all[i], config, key, &is_old, &why) == OK && is_old;
+    }
+    secret_free(key);
+    return found;
+}
+
+/* Whether the configuration asks for other copies of the unseal key than there are. */
+static bool copies_are_behind(struct core *core, uint64_t epoch, const json_t *config)
+{
+    const struct seals seals = seals_configured(core);
+    return !seal_copies_match(config, &seals) || seal_recovery_is_behind(core, epoch, config) ||
+           has_old_copy(&seals, config);
+}
+
 /*
  * The unseal key itself is made anew: whoever had the old key of the seal, and has seen what it encrypted, has nothing.
  */
 static int renew(struct core *core, uint64_t epoch, bool only_if_old, bool *ret_is_done, struct err *err)
 {
-    bool is_old;
+    bool is_old = false;
     unsigned char *keys = secret_alloc(2 * BARRIER_KEY_SIZE), *new_key = keys + BARRIER_KEY_SIZE;
     struct seal_renewal renewal = {.old_key = keys, .new_key = new_key};
     random_bytes(new_key, BARRIER_KEY_SIZE);
     json_t *config = seal_config(core);
-    int rc = seal_auto_decrypt(core, config, keys, &is_old, err);
+    int rc = seal_present_unseal_key(core, epoch, config, keys, &is_old, err);
+    is_old = is_old || (rc == OK && copies_are_behind(core, epoch, config));
     pthread_mutex_lock(&core->seal_mutex);
     seal_note_old(core, config, rc != OK || is_old);
     pthread_mutex_unlock(&core->seal_mutex);

@@ -181,5 +181,9 @@ static int open_foreign(const json_t *settings, const char *key_id, const struct
     return rc;
 }
 
-const struct seal_type seal_static = {
-    .name = "static", .check = check, .encrypt = encrypt, .decrypt = decrypt, .open_foreign = open_foreign};
+const struct seal_type seal_static = {.name = "static",
+                                      .check = check,
+                                      .check_reads_key = true,
+                                      .encrypt = encrypt,
+                                      .decrypt = decrypt,
+                                      .open_foreign = open_foreign};

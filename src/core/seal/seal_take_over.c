@@ -8,22 +8,30 @@
 #include "core/request/request.h"
 #include "core/seal/rotate.h"
 #include "core/seal/seal.h"
+#include "core/seal/seal_copies.h"
 #include "core/seal/seal_private.h"
+
+/* The first configured seal of a type, or else the disabled one; its type is NULL if there is neither. */
+static struct seal find_seal(const struct core *core, const char *type)
+{
+    const struct seals seals = seals_configured(core);
+    for (size_t i = 0; i < seals.n; i++)
+        if (strcmp(seals.all[i].type->name, type) == 0)
+            return seals.all[i];
+    bool is_disabled = core->old_seal != NULL && strcmp(core->old_seal->name, type) == 0;
+    return (struct seal){.type = is_disabled ? core->old_seal : NULL, .settings = core->options.old_seal};
+}
 
 int seal_open_foreign(const struct core *core, const char *type, const char *key_id, const struct buf *sealed,
                       struct buf *ret, struct err *err)
 {
-    const struct seal_type *const seals[] = {core->seal, core->old_seal};
-    const json_t *const settings[] = {core->options.seal, core->options.old_seal};
-    for (size_t i = 0; i < 2; i++) {
-        if (seals[i] == NULL || strcmp(seals[i]->name, type) != 0)
-            continue;
-        if (seals[i]->open_foreign == NULL)
-            return err_set(err, ERR_UNSUPPORTED,
-                           "Coffer cannot decrypt what the seal \"%s\" of another server has encrypted", type);
-        return seals[i]->open_foreign(settings[i], key_id, sealed, ret, err);
-    }
-    return err_set(err, ERR_INVALID, "this node has no seal \"%.32s\" in its configuration", type);
+    const struct seal seal = find_seal(core, type);
+    if (seal.type == NULL)
+        return err_set(err, ERR_INVALID, "this node has no seal \"%.32s\" in its configuration", type);
+    if (seal.type->open_foreign == NULL)
+        return err_set(err, ERR_UNSUPPORTED,
+                       "Coffer cannot decrypt what the seal \"%s\" of another server has encrypted", type);
+    return seal.type->open_foreign(seal.settings, key_id, sealed, ret, err);
 }
 
 /* Nobody has the present unseal key, or the root key: so that becomes another one, and the present one's heir. */

@@ -3,8 +3,8 @@
  * seal_type.h — how the unseal key is kept between one start and the next.
  *
  * With "shamir" people keep it, in shares. With an automatic seal the cluster stores it encrypted by a key that is kept
- * elsewhere, and a node opens it by itself; people hold shares of a recovery key, which opens nothing but proves
- * that enough of them agree.
+ * elsewhere, and a node opens it by itself; people hold shares of a recovery key, which proves that enough of them
+ * agree, and opens nothing unless that is configured (seal_recovery.c).
  *
  * A new one: its file, its line in seal_type.c, and its settings in src/config/config_seal.c.
  */
@@ -19,11 +19,14 @@
 #include "base/err.h"
 #include "storage/barrier/barrier.h"
 
+#define SEALS_MAX 4 /* configured at a time, besides a disabled one */
+
 /* The functions may be called on any thread, and may wait for what keeps the key. `settings` is the stanza. */
 struct seal_type {
     const char *name;
     /* Looks whether the settings can work, before the server starts; warns of what is unwise. NULL: no settings. */
     int (*check)(const json_t *settings, struct err *err);
+    bool check_reads_key; /* so it also fails when the key is lost; the other functions are safe to call then */
     /* NULL, both, where people keep the key. ret_stored (a new reference) is what decrypt() needs; it is stored, and
      * told to joining nodes, in clear. */
     int (*encrypt)(const json_t *settings, const unsigned char unseal_key[BARRIER_KEY_SIZE], json_t **ret_stored,

@@ -88,3 +88,8 @@ void recovery_mark(const unsigned char recovery_key[BARRIER_KEY_SIZE], char ret_
     derive(recovery_key, "coffer recovery", mark);
     hex_encode(mark, sizeof mark, ret_hex);
 }
+
+void recovery_private_key(const unsigned char recovery_key[BARRIER_KEY_SIZE], unsigned char ret_key[32])
+{
+    derive(recovery_key, "coffer recovery unseal", ret_key);
+}

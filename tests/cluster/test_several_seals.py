@@ -1,0 +1,279 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A lost seal does not lose the cluster: any of several opens it, and so may the recovery keys."""
+import pathlib
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from lib import released, settings
+from lib.auto_seal import initialise, restart_with, says, wait_open
+from lib.ceremony import RECOVERY, rekey
+from lib.loose_kms import LooseKms
+from lib.node import Keys, Node
+from lib.process import wait_for
+from lib.static_seal import StaticSeal
+
+pytestmark = pytest.mark.coffer_only
+
+BY_RECOVERY_KEYS = "unseal_with_recovery_keys = true\n"
+CHECK_OFTEN = {"COFFER_FAILPOINTS": "seal.check_often=error"}
+RAW = {"Content-Type": "application/octet-stream"}
+RENEWED = "the unseal key was replaced"
+
+
+class Seals:
+    """Three seals, by name. Each can be taken away and given back."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.kms = LooseKms()
+        self.files = {name: StaticSeal(folder, name) for name in ("east", "west")}
+
+    def stanzas(self, *names: str) -> str:
+        return "".join(self.kms.stanza("k1", name=name) if name == "kms" else self.files[name].stanza(name=name) for name in names)
+
+    def keep_only(self, *names: str) -> None:
+        denied = 400, {"__type": "NotFoundException", "message": "the key does not exist"}
+        self.kms.instead = {} if "kms" in names else {"Encrypt": denied, "Decrypt": denied}
+        for name, seal in self.files.items():
+            if name in names:
+                seal.file.write_bytes(seal.key)
+            else:
+                seal.file.unlink(missing_ok=True)
+
+
+@pytest.fixture
+def seals(tmp_path: pathlib.Path) -> Iterator[Seals]:
+    made = Seals(tmp_path / "keys")
+    yield made
+    made.kms.close()
+
+
+def with_secret(nodes: Any, config: str, **options: Any) -> Node:
+    node: Node = nodes.node(config_extra=config, **options)
+    node.start()
+    initialise(node, 3, 2)
+    wait_open(node)
+    node.root.write("sys/mounts/kv", type="kv").ok(204)
+    node.root.write("kv/a", x="1").ok(204)
+    return node
+
+
+def wait_secret(node: Node) -> None:
+    wait_open(node)
+    assert node.root.read("kv/a").ok(200).data == {"x": "1"}
+
+
+def wait_health(node: Node, wanted: dict[str, bool]) -> None:
+    wait_for(f"the seals are {wanted}", lambda: {seal["name"]: seal["healthy"] for seal in node.status().get("seals", [])} == wanted)
+
+
+def reconfigure(node: Node, config: str) -> None:
+    """Until the unseal key is stored as the new configuration says."""
+    before = node.process.text().count(RENEWED)
+    restart_with(node, config)
+    wait_for(RENEWED, lambda: node.process.text().count(RENEWED) > before)
+
+
+def stays_sealed(node: Node, config: str) -> None:
+    before = node.process.text().count("cannot unseal yet")
+    restart_with(node, config)
+    wait_for("it has tried", lambda: node.process.text().count("cannot unseal yet") > before)
+    assert node.status()["sealed"] is True
+
+
+def give(node: Node, shares: list[str], **more: Any) -> Any:
+    """The answer to the last one."""
+    return [node.api("PUT", "sys/unseal", key=share, **more) for share in shares][-1]
+
+
+def rekey_recovery(node: Node) -> None:
+    done = rekey(node, node.keys.shares[:2], RECOVERY, secret_shares=3, secret_threshold=2)
+    node.keys = Keys(done["keys_base64"], 2, node.keys.root_token)
+
+
+# ---- Several seals ----
+
+def test_each_seal_alone_opens_the_cluster_and_none_does_not(nodes: Any, seals: Seals) -> None:
+    names = "kms", "east", "west"
+    node = with_secret(nodes, seals.stanzas(*names))
+    for name in names:
+        seals.keep_only(name)
+        node.restart()
+        wait_secret(node)
+        assert node.status()["migration"] is False
+    seals.keep_only()
+    stays_sealed(node, node.config_extra)
+    says(node, 'no seal can decrypt the unseal key: "kms": ')
+    give(node, node.keys.shares[:2])
+    assert node.status()["sealed"] is True
+
+
+def test_status_and_metrics_name_a_lost_seal_while_the_node_still_serves(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("kms", "east"), env=CHECK_OFTEN)
+    wait_health(node, {"kms": True, "east": True})
+    seals.keep_only("east")
+    wait_health(node, {"kms": False, "east": True})
+    metrics = node.root.read("sys/metrics", format="prometheus").ok(200).raw.decode()
+    assert 'coffer_seal_healthy{seal="kms"} 0' in metrics and 'coffer_seal_healthy{seal="east"} 1' in metrics
+    rows = [" ".join(line.split()) for line in node.cli("status").stdout.splitlines()]
+    assert 'Seal "east" healthy' in rows and 'Seal "kms" cannot unseal this node: see the server log' in rows
+    says(node, '"kms" could not unseal this node')
+    seals.keep_only("kms", "east")
+    wait_health(node, {"kms": True, "east": True})
+
+
+def test_a_lost_seal_is_replaced_and_a_removed_one_opens_nothing_any_more(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("kms", "east"))
+    seals.keep_only("east", "west")
+    reconfigure(node, seals.stanzas("east", "west"))
+    reconfigure(node, seals.stanzas("west"))
+    stays_sealed(node, seals.stanzas("east"))
+    restart_with(node, seals.stanzas("west"))
+    wait_secret(node)
+
+
+def test_no_new_unseal_key_is_made_while_a_seal_is_away(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("kms", "east"))
+    seals.keep_only("east", "west")
+    restart_with(node, seals.stanzas("kms", "east", "west"))
+    says(node, 'all seals must work for a new unseal key, and "kms" does not')
+    assert node.status()["migration"] is True
+    seals.keep_only("kms")
+    node.restart()
+    wait_secret(node)
+
+
+def test_the_key_of_the_second_seal_is_changed_like_that_of_the_first(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("kms", "east"))
+    newer = seals.files["east"].successor("newer")
+    reconfigure(node, seals.stanzas("kms") + newer.stanza(name="east"))
+    seals.keep_only()
+    newer.previous = None
+    restart_with(node, seals.stanzas("kms") + newer.stanza(name="east"))
+    wait_secret(node)
+
+
+def test_a_node_joins_and_a_snapshot_is_restored_with_the_second_seal_alone(nodes: Any, seals: Seals) -> None:
+    first = with_secret(nodes, seals.stanzas("kms", "east"))
+    snapshot = first.root.read("sys/storage/raft/snapshot").ok(200).raw
+    first.root.delete("kv/a").ok(204)
+    seals.keep_only("east")
+    assert first.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot, headers=RAW).status == 204
+    wait_secret(first)
+    second = nodes.node(name="node2", config_extra=seals.stanzas("east"))
+    second.start()
+    second.api("POST", "sys/storage/raft/join", leader_api_addr=first.address, leader_ca_cert=first.authority.ca_file.read_text()).ok(200)
+    wait_for("it stands by", lambda: second.health() == 429, timeout=30)
+
+
+@pytest.mark.parametrize("stanzas, text", [
+    ('seal "static" {}\nseal "static" {}', 'give each its own "name"'),
+    ('seal "shamir" {}\nseal "static" {}', "there is already a seal"),
+    ('seal "static" { name = "a b" }', "letters, digits"),
+    ('seal "static" { priority = "first" }', '"priority" must be a number'),
+    ("".join(f'seal "static" {{ name = "s{n}" }}\n' for n in range(5)), "more than 4 seals"),
+    ('seal "static" {}\nseal "pkcs11" {}', 'seal "pkcs11": lib must be given'),
+])
+def test_seal_stanzas_that_cannot_work_are_refused_at_the_start(nodes: Any, stanzas: str, text: str) -> None:
+    node = nodes.node(config_extra=stanzas)
+    node.launch()
+    assert node.process.wait() == 1 and text in node.process.text()
+
+
+def test_the_seal_with_the_lowest_priority_number_is_the_first(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("east") + seals.kms.stanza("k1", priority="1"))
+    assert node.status()["type"] == "awskms"
+
+
+# ---- The recovery keys ----
+
+def test_the_recovery_keys_unseal_without_the_seal_and_the_cluster_moves_to_a_new_one(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, BY_RECOVERY_KEYS + seals.stanzas("kms"))
+    wait_health(node, {"kms": True, "recovery keys": True})
+    rekey(node, node.keys.shares[:2], secret_shares=1, secret_threshold=1)  # a new unseal key, without the recovery key at hand
+    seals.keep_only("east")
+    former = node.keys.shares
+    rekey_recovery(node)  # and a new recovery key, without the seal
+    stays_sealed(node, node.config_extra)
+    give(node, former[:2]).refused(400, "the recovery keys are not this cluster's")
+    give(node, node.keys.shares[:2]).ok(200)
+    wait_secret(node)
+
+    restart_with(node, BY_RECOVERY_KEYS + seals.stanzas("east"))
+    give(node, node.keys.shares[1:], migrate=True).ok(200)
+    wait_for("the seal is changed", lambda: node.status()["migration"] is False)
+    node.restart()
+    wait_secret(node)
+
+
+def test_a_snapshot_outlives_its_seal_with_the_recovery_keys(nodes: Any, seals: Seals) -> None:
+    lost = with_secret(nodes, BY_RECOVERY_KEYS + seals.stanzas("east"))
+    snapshot = lost.root.read("sys/storage/raft/snapshot").ok(200).raw
+    lost.stop()
+    seals.keep_only("west")
+    node = with_secret(nodes, BY_RECOVERY_KEYS + seals.stanzas("west"), name="node2")
+    node.root.request("POST", "sys/storage/raft/snapshot-force", raw=snapshot, headers=RAW).ok(204)
+    wait_for("it is sealed", lambda: node.status()["sealed"])
+    node.keys = lost.keys
+    give(node, node.keys.shares[:2]).ok(200)
+    says(node, RENEWED)
+    node.restart()
+    wait_secret(node)
+
+
+def test_the_recovery_keys_unseal_only_between_turning_the_option_on_and_off(nodes: Any, seals: Seals) -> None:
+    kms = seals.stanzas("kms")
+    node = with_secret(nodes, kms)
+    for config, opens in ((None, False), (BY_RECOVERY_KEYS + kms, True), (kms, False)):
+        seals.keep_only("kms")
+        if config:
+            reconfigure(node, config)
+        seals.keep_only()
+        stays_sealed(node, BY_RECOVERY_KEYS + kms)
+        give(node, node.keys.shares[:2])
+        assert node.status()["sealed"] is not opens
+
+
+# ---- With an older version ----
+
+@pytest.fixture
+def old_binary() -> pathlib.Path:
+    if not released.binary().exists():
+        pytest.skip("the released program is not built: tests/lib/released.py")
+    return released.binary()
+
+
+def test_a_cluster_of_an_older_version_gets_a_second_seal_and_recovery_keys_that_unseal(nodes: Any, seals: Seals, old_binary: pathlib.Path) -> None:
+    node = with_secret(nodes, seals.files["east"].stanza(), binary=old_binary)
+    node.binary = settings.coffer_bin()
+    reconfigure(node, BY_RECOVERY_KEYS + seals.stanzas("east", "kms"))
+    wait_health(node, {"east": True, "kms": True, "recovery keys": False})
+    rekey_recovery(node)
+    wait_health(node, {"east": True, "kms": True, "recovery keys": True})
+    seals.keep_only()
+    stays_sealed(node, node.config_extra)
+    give(node, node.keys.shares[:2]).ok(200)
+    wait_secret(node)
+
+
+def test_an_older_node_unseals_beside_several_seals_and_its_new_unseal_key_voids_their_copies(
+        nodes: Any, seals: Seals, old_binary: pathlib.Path) -> None:
+    east = seals.files["east"]
+    cluster = nodes.cluster(0, config_extra=east.stanza())
+    old, new = cluster.add_node("node1", binary=old_binary), cluster.add_node("node2", config_extra=seals.stanzas("east", "kms"))
+    cluster.keys = new.keys = initialise(old)
+    new.api("POST", "sys/storage/raft/join", leader_api_addr=old.address, leader_ca_cert=old.authority.ca_file.read_text()).ok(200)
+    cluster.wait_voters(2)
+    wait_health(new, {"east": True, "kms": False})
+    cluster.hand_over(new)
+    wait_health(new, {"east": True, "kms": True})
+    cluster.wait_level()
+    old.restart()
+    wait_for("the older node has unsealed", lambda: old.health() in (200, 429), timeout=30)
+
+    cluster.hand_over(old)
+    rekey(old, old.keys.shares, secret_shares=1, secret_threshold=1)
+    wait_health(new, {"east": True, "kms": False})
+    cluster.hand_over(new)
+    wait_health(new, {"east": True, "kms": True})
