@@ -437,6 +437,7 @@ def check_credential(load, credential):
     elif asked > credential.ends_by and load.world.calm_since(credential.ends_by) > LATE_S:
         load.world.violated("no lease is revoked late", f"{credential.what} {credential.name} still works "
                             f"{now - credential.ends_by:.1f} s after its end")
+        credential.ends_by = math.inf  # once is enough: repeats would push other violations out of the report
 
 
 COMMON = (use_registers, use_registers, use_registers, use_registers, keep_ledger, change_policies, use_up_tokens,
