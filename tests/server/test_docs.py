@@ -145,7 +145,8 @@ def adapted(text, page, request, place):
         moto = request.getfixturevalue("moto")
         aws = moto.root_config()
         for policy in re.findall(r"^```json\n(.*?)^```", page.read_text(), re.S | re.M):  # what the page says is enough
-            moto.iam.put_user_policy(UserName=OWN_USER, PolicyName="all", PolicyDocument=policy)
+            if '"Principal"' not in policy:  # a trust policy, which test_aws_web_identity.py tries
+                moto.iam.put_user_policy(UserName=OWN_USER, PolicyName="all", PolicyDocument=policy)
         if "role/web" in text:
             moto.iam.create_role(RoleName="web", AssumeRolePolicyDocument="{}")
         if "username=billing" in text:
