@@ -39,8 +39,11 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
         journal_open(dir, &cluster.journal, NULL) != OK || atexit(clean_up) != 0)
         abort();
     cluster.options.store = store;
-    snprintf(cluster.raft_dir, sizeof cluster.raft_dir, "%s", dir);
-    snprintf(path, sizeof path, "%s/peers.json", dir);
+    cluster.options.dir = dir;
+    snprintf(cluster.raft_dir, sizeof cluster.raft_dir, "%s/raft", dir);
+    snprintf(path, sizeof path, "%s/raft/peers.json", dir);
+    if (file_make_dir(cluster.raft_dir, 0700, NULL) != OK)
+        abort();
     return 0;
 }
 
