@@ -26,7 +26,7 @@ def listed() -> list[tuple[str, str, str]]:
 
 @pytest.fixture(scope="module", autouse=True)
 def mounts(server: Node) -> None:
-    for path in ("auth/aws", "auth/cert", "mounts/aws", "mounts/database", "mounts/pki", "mounts/ssh", "mounts/transit"):
+    for path in ("auth/aws", "auth/cert", "auth/ldap", "mounts/aws", "mounts/database", "mounts/pki", "mounts/ssh", "mounts/transit"):
         server.root.write(f"sys/{path}", type=path.split("/")[1]).ok(204)
 
 

@@ -34,6 +34,11 @@ static const struct unsupported auth_cert[] = {
     {0},
 };
 
+static const struct unsupported auth_ldap[] = {
+    {"config", NAMES("rotation_url"), "bindpass is rotated at url", NULL},
+    {0},
+};
+
 static const struct unsupported aws[] = {
     {"static-roles/*", NAMES("assume_role_arn", "external_id"),
      "mount the engine once more, with credentials for the other account", NULL},
@@ -89,9 +94,9 @@ static const struct {
     const char *type;
     const struct unsupported *rows;
 } engines[] = {
-    {ENGINE_AUTH, "aws", auth_aws},        {ENGINE_AUTH, "cert", auth_cert}, {ENGINE_SECRET, "aws", aws},
-    {ENGINE_SECRET, "database", database}, {ENGINE_SECRET, "pki", pki},      {ENGINE_SECRET, "ssh", ssh},
-    {ENGINE_SECRET, "transit", transit},   {ENGINE_SYSTEM, "system", sys},
+    {ENGINE_AUTH, "aws", auth_aws}, {ENGINE_AUTH, "cert", auth_cert},      {ENGINE_AUTH, "ldap", auth_ldap},
+    {ENGINE_SECRET, "aws", aws},    {ENGINE_SECRET, "database", database}, {ENGINE_SECRET, "pki", pki},
+    {ENGINE_SECRET, "ssh", ssh},    {ENGINE_SECRET, "transit", transit},   {ENGINE_SYSTEM, "system", sys},
 };
 
 static const struct unsupported *rows_of(const struct engine *engine)
