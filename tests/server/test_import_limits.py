@@ -135,9 +135,10 @@ class Move:
         wait_for("the mount is ready", lambda: self.old.write("empty/config", cas_required=True, max_versions=3).status == 204)
 
     def fill_pki(self) -> None:
-        for mount in "pki", "legacy":
+        for mount in "pki", "legacy", "tidy":
             self.old.write(f"sys/mounts/{mount}", type="pki").ok(204)
-        self.legacy_uuid = self.old.read("sys/mounts").ok(200).data["legacy/"]["uuid"]
+        self.pki_uuid, self.legacy_uuid = (self.old.read(f"sys/mounts/{mount}").ok(200).data["uuid"] for mount in ("pki", "legacy"))
+        self.old.write("tidy/config/auto-tidy", enabled=True, tidy_cert_store=True).ok(200)
         for name in "stays", "goes":
             self.ca = self.old.write("pki/root/generate/exported", common_name=name, issuer_name=name, key_type="ec", ttl="9h").ok(200).data
         self.old.write("pki/roles/web", allow_any_name=True, key_type="ec", ttl="1h", allowed_ip_sans_cidr="10.1.0.0/16,fd00::/8",
@@ -170,7 +171,7 @@ class Move:
     def make_older(self, records: dict[str, bytes]) -> None:
         """As Vault, or an old version, stores them."""
         edit(records, "/policy/mac", type=11)
-        edit(records, "/config/auto-tidy", revocation_queue_safety_buffer=172800 * 10**9)
+        edit(records, f"{self.pki_uuid}/config/auto-tidy", revocation_queue_safety_buffer=172800 * 10**9)
         edit(records, "/role/batch", token_type="batch")
         [static] = [json.loads(value)["static_account"] for path, value in records.items() if path.endswith("/static-role/billing")]
         edit(records, "/static-role/billing", static_account=static | {"last_vault_rotation": "2020-01-01T00:00:00Z"})

@@ -42,7 +42,8 @@ struct watch {
 
     struct tally tally;
     int64_t total;
-    char error[512]; /* of one failing lease */
+    int64_t ended_before; /* at the first count; they say nothing about the pace */
+    char error[512];      /* of one failing lease */
     int64_t started_ms, progressed_ms;
     int64_t cleaning_ms, cleaning_from; /* when the last credential ended, and how many leases were left then */
 };
@@ -111,7 +112,7 @@ static int64_t seconds_left(const struct watch *watch)
 {
     const struct tally *tally = &watch->tally;
     int64_t now_ms = clock_steady_ms(), cleaned = watch->cleaning_from - tally->left;
-    int64_t steps_left = tally->left + tally->working, steps_done = 2 * watch->total - steps_left;
+    int64_t steps_left = tally->left + tally->working, steps_done = 2 * watch->total - watch->ended_before - steps_left;
     if (tally->left == tally->failing)
         return -1;
     if (now_ms - watch->cleaning_ms >= ESTIMATE_MS && cleaned > 0)
@@ -266,6 +267,7 @@ static int follow(struct watch *watch, const struct tally *first)
 {
     int rc = OK;
     watch->started_ms = watch->progressed_ms = clock_steady_ms();
+    watch->ended_before = first->left - first->working;
     take_tally(watch, first);
     if (first->left > 0) {
         show(watch, true);

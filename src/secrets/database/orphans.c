@@ -70,9 +70,12 @@ static int list_users(struct request *req, void *arg, json_t *users)
 /* drop_user() puts the name into SQL as it is. It has matched a pattern, so it has no quote or backslash. */
 static int delete_user(struct request *req, void *arg, const char *name)
 {
-    const struct database *database = arg;
+    struct database *database = arg;
     struct err err = {0};
-    int rc = database->driver->drop_user(database->connection, name, &err);
+    int rc = database_lock(database, &err);
+    if (rc != OK)
+        return fail_with(req, &err);
+    rc = database->driver->drop_user(database->connection, name, &err);
     return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
 }
 
