@@ -65,8 +65,8 @@ json_t *acl_describe(const struct acl *acl);
 bool acl_touches(const struct acl *acl, const char *prefix);
 
 /*
- * Rules with templates ("secret/{{identity.entity.id}}") have no part in an ACL until it is filled for somebody. So one
- * ACL does for all who have the same policies, but on the few paths that begin as such a rule does.
+ * Rules with templates ("secret/{{identity.entity.id}}") have no values in an ACL until it is filled for somebody. So
+ * one ACL does for all who have the same policies, but on the few paths that begin as such a rule does.
  */
 struct acl_template {
     const char *text;    /* the rule's path as it is written */
@@ -76,9 +76,12 @@ struct acl_template {
 const struct acl_template *acl_templates(const struct acl *acl, size_t *ret_n);
 /* Whether one of them might decide about a path (NULL: about any). */
 bool acl_wants_values(const struct acl *acl, const char *path);
-/* The ACL with them: filled[i] is what acl_templates()[i] has become; NULL: it has no value, and grants and denies
- * nothing. */
-struct acl *acl_filled(const struct acl *acl, const char *const *filled);
+/*
+ * The ACL with them: filled[i] is what acl_templates()[i] has become, NULL if a value is missing; is_refused[i]: one of
+ * its values has a refused character (is_refused may be NULL). Such a rule grants nothing, and closes paths, whatever
+ * other rules say: a denial all that it could have matched, any other rule those that its refused values spell.
+ */
+struct acl *acl_filled(const struct acl *acl, const char *const *filled, const bool *is_refused);
 
 /*
  * Whether a value may stand in a rule's path, where a template refuses these characters: one that is empty, or more

@@ -178,29 +178,46 @@ static struct acl *new_acl(struct policy *const *policies, size_t n, bool is_roo
     return acl;
 }
 
+/* For a template that could not be filled. filled: what it has become all the same, or NULL. */
+static void close_paths(struct acl *acl, const struct acl *of, size_t i, const char *filled)
+{
+    const char *path = of->awaiting[i].rule->capabilities == CAP_DENY ? of->templates[i].text : filled;
+    if (path == NULL)
+        return;
+    if (acl->closures == NULL)
+        acl->closures = arena_alloc(&acl->arena, of->n_templates * sizeof *acl->closures);
+    acl->closures[acl->n_closures++] = (struct acl_closure){closure_glob(&acl->arena, path), of->awaiting[i].policy};
+}
+
 struct acl *acl_new(struct policy *const *policies, size_t n, bool is_root)
 {
     struct acl *acl = new_acl(policies, n, is_root);
     merge_all(acl, NULL, 0);
+    for (size_t i = 0; i < acl->n_templates; i++)
+        close_paths(acl, acl, i, NULL);
     return acl;
 }
 
-/* Adds a template's rule as if its path had been written so; one that could not have been is left out. */
-static void add_filled(struct acl *full, const struct acl_source *template, const char *path,
-                       struct acl_source *sources, size_t *n)
+/* A template's rule as if its path had been written so; false when it could not have been. */
+static bool fill_rule(struct acl *full, const struct acl_source *template, const char *path, struct acl_source *ret)
 {
     struct rule *rule = arena_dup(&full->arena, template->rule, sizeof *rule);
-    if (path != NULL && policy_read_pattern(&full->arena, path, &rule->pattern, NULL) == OK)
-        sources[(*n)++] = (struct acl_source){rule, template->policy};
+    *ret = (struct acl_source){rule, template->policy};
+    return policy_read_pattern(&full->arena, path, &rule->pattern, NULL) == OK;
 }
 
-struct acl *acl_filled(const struct acl *acl, const char *const *filled)
+struct acl *acl_filled(const struct acl *acl, const char *const *filled, const bool *is_refused)
 {
     struct acl *full = new_acl(acl->policies, acl->n_policies, acl->is_root);
     struct acl_source *sources = arena_alloc(&full->arena, (acl->n_templates + 1) * sizeof *sources);
     size_t n = 0;
-    for (size_t i = 0; i < acl->n_templates; i++)
-        add_filled(full, &acl->awaiting[i], filled[i], sources, &n);
+    for (size_t i = 0; i < acl->n_templates; i++) {
+        bool is_usable = filled[i] != NULL && (is_refused == NULL || !is_refused[i]);
+        if (is_usable && fill_rule(full, &acl->awaiting[i], filled[i], &sources[n]))
+            n++;
+        else
+            close_paths(full, acl, i, filled[i]);
+    }
     merge_all(full, sources, n);
     return full;
 }
@@ -219,7 +236,7 @@ const struct acl_template *acl_templates(const struct acl *acl, size_t *ret_n)
 /* How much of a template's text stands in every path that it can fit. */
 static size_t certain_length(const char *text)
 {
-    size_t plus = strcspn(text, "+"), braces = (size_t)(strstr(text, "{{") - text);
+    size_t plus = strcspn(text, "+*"), braces = (size_t)(strstr(text, "{{") - text);
     return plus < braces ? plus : braces;
 }
 

@@ -13,6 +13,8 @@ unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list)
 {
     if (acl->is_root)
         return CAP_ROOT;
+    if (acl->n_closures > 0 && closure_find(acl, path, as_list) != NULL)
+        return CAP_DENY;
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, as_list);
     return rule != NULL && rule->capabilities != 0 ? rule->capabilities : CAP_DENY;
 }
@@ -173,6 +175,10 @@ struct acl_verdict acl_check_wrapped(const struct acl *acl, enum operation opera
         return (struct acl_verdict){.allowed = true, .sudo = true, .granted_by = "root"};
     if (operation == OP_HELP)
         return (struct acl_verdict){.allowed = true};
+    const struct acl_closure *closure =
+        acl->n_closures > 0 ? closure_find(acl, path, operation_lists(operation)) : NULL;
+    if (closure != NULL)
+        return (struct acl_verdict){.granted_by = closure->policy};
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, operation_lists(operation));
     unsigned needed = capability_for(operation);
     struct acl_verdict verdict = {0};

@@ -114,6 +114,18 @@ void matcher_build(struct matcher *matcher, struct arena *arena, const struct ac
 /* NULL when no rule fits. as_list: a rule for the path without its last '/' counts too. */
 const struct acl_rule *matcher_find(const struct matcher *matcher, const char *path, bool as_list);
 
+/* ---- policy_closure.c: what a rule denies whose template cannot be filled ---- */
+
+struct acl_closure {
+    const char *glob;   /* base/glob.h */
+    const char *policy; /* the name of the one with the rule */
+};
+
+/* A rule's path as a glob that fits whatever it could match, with any text in place of a template. Of the arena. */
+const char *closure_glob(struct arena *arena, const char *path);
+/* One that fits the path, or NULL. as_list: as for matcher_find(). */
+const struct acl_closure *closure_find(const struct acl *acl, const char *path, bool as_list);
+
 /* ---- policy_acl.c ---- */
 
 /* What the rules of a token's policies come to. Immutable once made; policy.h has what is done with one. */
@@ -130,6 +142,8 @@ struct acl {
     struct acl_source *awaiting;    /* rules that await values, */
     struct acl_template *templates; /* and what of them is to be filled */
     size_t n_templates;
+    struct acl_closure *closures; /* of the templates that could not be filled */
+    size_t n_closures;
 };
 
 /* From when on it grants too much; 0: never. */

@@ -159,17 +159,20 @@ static int find_acl(struct request *req, struct token *token, struct buf *acl_ke
 struct holder {
     struct request *req;
     const char *entity_id;
-    const char *refused; /* by the template that is being filled */
+    const char *refused; /* by the template that is being filled, */
+    bool is_refused;     /* and whether one of its values was */
 };
 
 static int value_of_holder(void *arg, const char *name, const char **ret_value)
 {
-    const struct holder *holder = arg;
+    struct holder *holder = arg;
     const json_t *value;
     int rc = holder_value(holder->req, holder->entity_id, name, &value);
-    if (rc == OK && json_is_string(value) && policy_takes_value(json_string_value(value), holder->refused))
-        *ret_value = json_string_value(value);
-    return rc;
+    if (rc != OK || json_string_length(value) == 0)
+        return rc;
+    *ret_value = json_string_value(value);
+    holder->is_refused |= !policy_takes_value(*ret_value, holder->refused);
+    return OK;
 }
 
 size_t policy_count_segments(const char *path)
@@ -215,22 +218,25 @@ static int fill_acl(struct request *req, const char *entity_id, struct buf *key,
     size_t n;
     const struct acl_template *templates = acl_templates(*acl, &n);
     const char **filled = arena_alloc(&req->arena, (n + 1) * sizeof *filled);
-    struct holder holder = {.req = req, .entity_id = entity_id};
+    bool *is_refused = arena_alloc(&req->arena, (n + 1) * sizeof *is_refused);
     bool is_kept = key->len > 0;
     if (is_kept)
         buf_put_u32(key, UINT32_MAX); /* no name is as long: here the policies end */
     for (size_t i = 0; i < n; i++) {
-        holder.refused = templates[i].refused;
+        struct holder holder = {.req = req, .entity_id = entity_id, .refused = templates[i].refused};
         int rc = template_fill(&req->arena, templates[i].text, value_of_holder, &holder, &filled[i]);
         if (rc != OK)
             return rc;
         filled[i] = as_asked(req, filled[i]);
-        if (is_kept)
+        is_refused[i] = holder.is_refused;
+        if (is_kept) {
             buf_put_block(key, filled[i], filled[i] != NULL ? strlen(filled[i]) : 0);
+            buf_put_u8(key, is_refused[i]);
+        }
     }
     struct acl *full = acl_kept(req, key);
     if (full == NULL) {
-        full = acl_filled(*acl, filled);
+        full = acl_filled(*acl, filled, is_refused);
         acl_keep(key, full);
     }
     acl_unref(*acl);

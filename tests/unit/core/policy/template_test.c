@@ -81,18 +81,18 @@ static const char rules[] = "path \"kv/{{who}}/" WILD "\" { capabilities = [\"re
 static void test_filled_acl(void **state)
 {
     static const char *const values[] = {"kv/bob/" WILD, "kv/+/bob"}, *const none[] = {NULL, NULL};
-    struct acl *acl = acl_of(rules), *full = acl_filled(acl, values), *bare = acl_filled(acl, none);
+    struct acl *acl = acl_of(rules), *full = acl_filled(acl, values, NULL), *bare = acl_filled(acl, none, NULL);
     size_t n;
     (void)state;
     const struct acl_template *templates = acl_templates(acl, &n);
     assert_int_equal(n, 2);
     assert_string_equal(templates[0].text, "kv/{{who}}/" WILD);
-    assert_int_equal(acl_capabilities(acl, "kv/bob/x", false), CAP_LIST);
+    assert_int_equal(acl_capabilities(acl, "kv/bob/x", false), CAP_DENY); /* "x" might be who */
     acl_unref(acl);
     assert_int_equal(acl_capabilities(full, "kv/bob/x", false), CAP_READ | CAP_LIST);
     assert_int_equal(acl_capabilities(full, "kv/eve/bob", false), CAP_DENY);
     assert_int_equal(acl_capabilities(full, "kv/eve/x", false), CAP_DENY);
-    assert_int_equal(acl_capabilities(bare, "kv/bob/x", false), CAP_LIST);
+    assert_int_equal(acl_capabilities(bare, "kv/bob/x", false), CAP_DENY);
     acl_unref(full);
     acl_unref(bare);
 }
