@@ -18,7 +18,7 @@ coffer_layer(coffer_core SOURCES
     token/token.c token/token_create.c token/token_batch.c token/token_end.c token/token_name.c token/token_params.c token/ttl.c
     token/lockout.c token/cubbyhole.c token/held.c
     policy/policy.c policy/policy_acl.c policy/policy_match.c policy/policy_decide.c policy/policy_describe.c
-    policy/policy_closure.c
+    policy/policy_closure.c policy/policy_parameters.c policy/policy_values.c
     policy/policy_record.c policy/policy_store.c policy/policy_rights.c policy/password.c policy/password_store.c identity/holder.c identity/member.c identity/registry.c identity/template.c
     lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_revoke.c lease/lease_revoke_request.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_wish.c
     lease/lease_list.c lease/orphans.c lease/orphans_claims.c

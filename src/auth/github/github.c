@@ -102,7 +102,7 @@ static const struct field config_fields[] = {
 };
 static const struct field map_fields[] = {
     {"key", FIELD_STRING, "The slug of the team, or the username; default applies to everyone."},
-    {"value", FIELD_STRING, "The policies, separated by commas."},
+    {"value", FIELD_COMMAS, "The policies, separated by commas."},
     {0}};
 static const struct field login_fields[] = {
     {"token", FIELD_STRING, "A GitHub personal access token with the scope read:org."}, {0}};

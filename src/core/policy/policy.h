@@ -102,11 +102,19 @@ struct acl_verdict {
      * rights; lives as long; or NULL. */
     const char *names_filter;
 };
-/* Decides on one operation with its body (object, or NULL): capability and parameter constraints. */
-struct acl_verdict acl_check(const struct acl *acl, enum operation operation, const char *path, const json_t *body);
-/* The same for a caller who wants the answer wrapped for wrap_ttl_s; acl_check() is for one who does not (0). */
+struct acl_request {
+    enum operation operation;
+    const char *path;
+    const json_t *body;         /* an object, or NULL */
+    const struct field *fields; /* of its route, by which the body will be read; NULL: as it is */
+    int64_t wrap_ttl_s;         /* 0: the answer is not to be wrapped */
+};
+/* Decides on a request: by its capability, then by the limits on parameters and wrapping. */
+struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *request);
+/* The same without a route; and without wrapping, too. */
 struct acl_verdict acl_check_wrapped(const struct acl *acl, enum operation operation, const char *path,
                                      const json_t *body, int64_t wrap_ttl_s);
+struct acl_verdict acl_check(const struct acl *acl, enum operation operation, const char *path, const json_t *body);
 
 /* The path of a name in the list at `path` ("secret/metadata/"), of the arena. ERR_INVALID with what is wrong. */
 int policy_path_of_name(const char *names_filter, const char *path, const char *name, struct arena *arena,

@@ -114,6 +114,17 @@ void matcher_build(struct matcher *matcher, struct arena *arena, const struct ac
 /* NULL when no rule fits. as_list: a rule for the path without its last '/' counts too. */
 const struct acl_rule *matcher_find(const struct matcher *matcher, const char *path, bool as_list);
 
+/* ---- policy_parameters.c ---- */
+
+/* Whether the body keeps to required_parameters, allowed_parameters and denied_parameters. */
+bool parameters_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *body);
+
+/* ---- policy_values.c: listed is an array of a rule, not empty; field is NULL for a value that is taken as it is ----
+ */
+
+bool value_is_denied(const json_t *listed, const struct field *field, const json_t *value);
+bool value_is_allowed(const json_t *listed, const struct field *field, const json_t *value);
+
 /* ---- policy_closure.c: what a rule denies whose template cannot be filled ---- */
 
 struct acl_closure {

@@ -299,9 +299,24 @@ const char *field_type_name(enum field_type type)
     return types[type].openapi;
 }
 
+bool field_ignores(enum field_type type, const json_t *value)
+{
+    return json_is_null(value) && types[type].skips_null;
+}
+
+json_t *field_interpret(enum field_type type, const json_t *value)
+{
+    if (type == FIELD_COMMAS || type == FIELD_DURATION_TEXT)
+        type = type == FIELD_COMMAS ? FIELD_LIST : FIELD_SIGNED_DURATION;
+    json_t *usable = json_plain(value);
+    json_t *converted = usable != NULL ? types[type].convert(types[type].keeps ? value : usable) : NULL;
+    json_decref(usable);
+    return converted;
+}
+
 static int convert(struct request *req, const struct field *field, const json_t *value)
 {
-    if (json_is_null(value) && types[field->type].skips_null)
+    if (field_ignores(field->type, value))
         return OK;
     json_t *usable = json_plain(value);
     if (usable == NULL && field->type != FIELD_KEPT)
@@ -333,12 +348,12 @@ int field_convert(struct request *req)
     return rc;
 }
 
-static bool field_is_known(const struct request *req, const char *name)
+const struct field *field_find(const struct field *fields, const char *name)
 {
-    for (const struct field *field = req->route->fields; field->name != NULL; field++)
+    for (const struct field *field = fields; field != NULL && field->name != NULL; field++)
         if (strcmp(field->name, name) == 0)
-            return true;
-    return false;
+            return field;
+    return NULL;
 }
 
 /* "[a b]", sorted, as Go prints a list. */
@@ -367,7 +382,7 @@ void field_warn(struct request *req)
     {
         if (json_object_get(req->captures, name) != NULL)
             json_array_append_new(replaced, json_string(name));
-        else if (!field_is_known(req, name))
+        else if (field_find(req->route->fields, name) == NULL)
             json_array_append_new(unknown, json_string(name));
     }
     if (json_array_size(unknown) > 0)

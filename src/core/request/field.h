@@ -11,6 +11,12 @@
 int field_convert(struct request *req) MUST_CHECK;
 /* Adds the warnings about parameters that the route does not know. */
 void field_warn(struct request *req);
+/* A row of a route's table, which may be NULL; NULL when there is none. */
+const struct field *field_find(const struct field *fields, const char *name);
+/* Whether a value counts as not given. */
+bool field_ignores(enum field_type type, const json_t *value);
+/* What a handler will make of a value, parsed where it gets a string: a new reference; NULL when it would refuse it. */
+json_t *field_interpret(enum field_type type, const json_t *value);
 /* What stands for a text, or for a boolean, as one: a new reference; NULL when nothing like it does. */
 json_t *field_to_text(const json_t *value);
 json_t *field_to_bool(const json_t *value);

@@ -309,7 +309,12 @@ static int check_policies(struct request *req)
     int rc = policy_acl(req, req->token, path, &acl);
     if (rc != OK)
         return rc;
-    struct acl_verdict verdict = acl_check_wrapped(acl, req->operation, path, req->data, req->wrap_ttl_s);
+    const struct acl_request question = {.operation = req->operation,
+                                         .path = path,
+                                         .body = req->data,
+                                         .fields = req->route != NULL ? req->route->fields : NULL,
+                                         .wrap_ttl_s = req->wrap_ttl_s};
+    struct acl_verdict verdict = acl_decide(acl, &question);
     if (!verdict.allowed || (has_flag(req, ROUTE_SUDO) && !verdict.sudo))
         rc = deny(req);
     else if (verdict.granted_by != NULL)

@@ -284,16 +284,16 @@ const struct field pki_default_fields[] = {
     {"default_follows_latest_issuer", FIELD_BOOL, "Make each new issuer the default."},
     {0}};
 const struct field pki_crl_fields[] = {
-    {"expiry", FIELD_STRING, "Lifetime of a CRL; default 72h."},
+    {"expiry", FIELD_DURATION_TEXT, "Lifetime of a CRL; default 72h."},
     {"disable", FIELD_BOOL, "Publish empty CRLs."},
     {"ocsp_disable", FIELD_BOOL, "Disable OCSP."},
-    {"ocsp_expiry", FIELD_STRING, "Lifetime of an OCSP response; default 12h."},
+    {"ocsp_expiry", FIELD_DURATION_TEXT, "Lifetime of an OCSP response; default 12h."},
     {"auto_rebuild", FIELD_BOOL,
      "Required for enable_delta; otherwise without effect, because CRLs are always up to date."},
     {"auto_rebuild_grace_period", FIELD_STRING, "Accepted for compatibility, without effect."},
     {"enable_delta", FIELD_BOOL,
      "Rebuild the complete CRL only before it expires, and publish later revocations in a delta CRL."},
-    {"delta_rebuild_interval", FIELD_STRING, "Lifetime of a delta CRL; default 15m."},
+    {"delta_rebuild_interval", FIELD_DURATION_TEXT, "Lifetime of a delta CRL; default 15m."},
     {"allow_expired_cert_revocation", FIELD_BOOL, "Allow revoking expired certificates."},
     {"max_crl_entries", FIELD_INT, "Maximum number of certificates on a CRL; default -1: no limit, as with 0."},
     {0}};
@@ -302,7 +302,7 @@ const struct field pki_crl_fields[] = {
     ISSUER_REF, {"crl_number", FIELD_INT, "Number of the new CRL."},                                                   \
         {"delta_crl_base_number", FIELD_INT,                                                                           \
          "Number of the CRL that the new one extends as a delta CRL; default -1: the new CRL is complete."},           \
-        {"next_update", FIELD_STRING, "Lifetime of the new CRL; default 72h."},                                        \
+        {"next_update", FIELD_DURATION_TEXT, "Lifetime of the new CRL; default 72h."},                                 \
     {                                                                                                                  \
         "format", FIELD_STRING, "Output format: pem (default), or der in base64."                                      \
     }

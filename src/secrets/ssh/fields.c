@@ -6,10 +6,10 @@ const struct field ssh_role_fields[] = {
     {"role", FIELD_STRING, "Name of the role."},
     {"key_type", FIELD_STRING, "Type of role: ca to sign SSH keys, or otp to create one-time passwords."},
     {"default_user", FIELD_STRING, "User name on the host if the request names none."},
-    {"allowed_users", FIELD_STRING, "Allowed user names, comma-separated; * for any."},
+    {"allowed_users", FIELD_COMMAS, "Allowed user names, comma-separated; * for any."},
     /* Of otp. */
-    {"cidr_list", FIELD_STRING, "Address blocks (CIDR) of the hosts, comma-separated (otp)."},
-    {"exclude_cidr_list", FIELD_STRING, "Address blocks (CIDR) to exclude from cidr_list, comma-separated (otp)."},
+    {"cidr_list", FIELD_COMMAS, "Address blocks (CIDR) of the hosts, comma-separated (otp)."},
+    {"exclude_cidr_list", FIELD_COMMAS, "Address blocks (CIDR) to exclude from cidr_list, comma-separated (otp)."},
     {"port", FIELD_INT, "Port of the hosts' SSH server, returned with each password; default 22 (otp)."},
     /* Of ca. */
     {"issuer_ref", FIELD_STRING, "ID or name of the issuer that signs; default: the default issuer (ca)."},
@@ -23,7 +23,7 @@ const struct field ssh_role_fields[] = {
     {"allow_host_certificates", FIELD_BOOL, "Allow host certificates (ca)."},
     {"allowed_users_template", FIELD_BOOL, "Replace {{identity.…}} in allowed_users with the caller's values."},
     {"default_user_template", FIELD_BOOL, "Replace {{identity.…}} in default_user with the caller's values (ca)."},
-    {"allowed_domains", FIELD_STRING, "Domains allowed in host certificates, comma-separated; * for any host (ca)."},
+    {"allowed_domains", FIELD_COMMAS, "Domains allowed in host certificates, comma-separated; * for any host (ca)."},
     {"allowed_domains_template", FIELD_BOOL,
      "Replace {{identity.…}} in allowed_domains with the caller's values (ca)."},
     {"allow_bare_domains", FIELD_BOOL, "Allow host certificates for the allowed_domains themselves (ca)."},
@@ -37,11 +37,11 @@ const struct field ssh_role_fields[] = {
     {"key_id_format", FIELD_STRING,
      "Template for the key ID if the request sets none, with {{token_display_name}}, {{role_name}} and "
      "{{public_key_hash}} (ca)."},
-    {"allowed_critical_options", FIELD_STRING,
+    {"allowed_critical_options", FIELD_COMMAS,
      "Critical options that can be requested, comma-separated; default: any (ca)."},
     {"default_critical_options", FIELD_KV,
      "Critical options if none are requested, for example {\"force-command\": \"uptime\"} (ca)."},
-    {"allowed_extensions", FIELD_STRING, "Extensions that can be requested, comma-separated; * for any (ca)."},
+    {"allowed_extensions", FIELD_COMMAS, "Extensions that can be requested, comma-separated; * for any (ca)."},
     {"default_extensions", FIELD_KV, "Extensions if none are requested, for example {\"permit-pty\": \"\"} (ca)."},
     {"default_extensions_template", FIELD_BOOL,
      "Replace {{identity.…}} in default_extensions with the caller's values (ca)."},
@@ -75,7 +75,7 @@ const struct field ssh_default_fields[] = {{"default", FIELD_STRING, "ID or name
 #define CERTIFICATE                                                                                                    \
     {"role", FIELD_STRING, "Name of the role."},                                                                       \
         {"cert_type", FIELD_STRING, "Type of certificate: user (default) or host."},                                   \
-        {"valid_principals", FIELD_STRING,                                                                             \
+        {"valid_principals", FIELD_COMMAS,                                                                             \
          "User names or host names that the certificate is valid for, comma-separated."},                              \
         {"ttl", FIELD_DURATION, "Lifetime of the certificate; default: the role's ttl."},                              \
         {"key_id", FIELD_STRING, "Key ID of the certificate, which sshd logs."},                                       \
