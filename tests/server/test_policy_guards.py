@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Rules that restrict hold whatever their templates are filled with, and for as long and as far as they say."""
+import time
 from collections.abc import Callable
 
 import pytest
 
 from lib.client import Client
 from lib.node import Node
+from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
@@ -68,3 +70,41 @@ def test_a_narrower_rule_with_a_refused_value_does_not_give_way_to_a_wider_one(s
 def test_a_policy_that_accepts_slashes_denies_that_place_alone(server: Node, kv: str) -> None:
     client = person(server, kv, rule(f"{kv}/*", "read") + rule(f"{kv}/{PLACE}/*", "deny"), "c/d", allow_slashes_in_identity_templates=True)
     assert [client.read(f"{kv}/{place}/x").status for place in ("c/d", "e")] == [403, 404]
+
+
+# ---- Rules that end ----
+
+def test_a_rule_ends_at_its_expiration_and_the_others_stay(server: Node, kv: str) -> None:
+    ends = int(time.time()) + 2
+    text = (rule(f"{kv}/soon", "read", more=f'expiration = "{ends}"') + rule(f"{kv}/{PLACE}", "read", more=f"expiration = {ends}")
+            + rule(f"{kv}/over", "read", more='expiration = "2020-01-01T00:00:00Z"') + rule(f"{kv}/epoch", "read", more='expiration = "0"')
+            + rule(f"{kv}/later", "read", more='expiration = "2200-01-01T00:00:00+02:00"'))
+    client = person(server, kv, text, "own")
+    early = [client.read(f"{kv}/{name}").status for name in ("soon", "own")]
+    assert early == [404, 404] or time.time() >= ends
+    wait_for("the rule has ended", lambda: client.read(f"{kv}/soon").status == 403)
+    assert [client.read(f"{kv}/{name}").status for name in ("own", "over", "epoch", "later")] == [403, 403, 403, 404]
+
+
+@pytest.mark.parametrize("more", ['expiration = "tomorrow"', "expiration = true", "pagination_limit = -1", 'pagination_limit = "many"'])
+def test_a_limit_that_cannot_be_read_refuses_the_policy(root: Client, unique: str, more: str) -> None:
+    root.write(f"sys/policies/acl/{unique}", policy=rule("a", "list", more=more)).refused(400, more.split(maxsplit=1)[0])
+
+
+# ---- Lists in pages: tests/scenarios/policy_pages.scenario compares them with OpenBao ----
+
+def test_a_list_has_no_more_names_than_the_least_pagination_limit(root: Client, policy_token: PolicyToken, kv: str) -> None:
+    for name in "abcd":
+        root.write(f"{kv}/{name}", x="1").ok(204)
+    client = policy_token(rule(f"{kv}/*", "list", "scan", more="pagination_limit = 3") + rule(f"{kv}/*", "list", more="pagination_limit = 2"))
+    for method in ("LIST", "SCAN"):
+        for query in ({}, {"limit": 0}, {"limit": ""}, {"limit": "max"}, {"limit": 2}):
+            assert client.request(method, f"{kv}/", query=query).ok(200).data["keys"] == ["a", "b"], (method, query)
+        for limit in (3, -1, "0x10", "many"):
+            client.request(method, f"{kv}/", query={"limit": limit}).refused(403)
+    assert client.list(kv, after="b").ok(200).data["keys"] == ["c", "d"]
+
+
+def test_capabilities_that_have_no_paths_here_are_accepted_and_grant_nothing(policy_token: PolicyToken, kv: str) -> None:
+    client = policy_token(rule(f"{kv}/*", "read", "subscribe", more='subscribe_event_types = ["*"]') + rule(f"{kv}/b", "recover"))
+    assert [client.read(f"{kv}/{name}").status for name in "ab"] == [404, 403]

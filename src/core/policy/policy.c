@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/duration.h"
 #include "base/template.h"
 #include "config/hcl.h"
@@ -17,8 +18,18 @@ static const struct {
     const char *name;
     unsigned capabilities;
 } capability_names[] = {
-    {"create", CAP_CREATE}, {"read", CAP_READ}, {"update", CAP_UPDATE}, {"delete", CAP_DELETE}, {"list", CAP_LIST},
-    {"patch", CAP_PATCH},   {"sudo", CAP_SUDO}, {"deny", CAP_DENY},     {"scan", CAP_SCAN},
+    {"create", CAP_CREATE},
+    {"read", CAP_READ},
+    {"update", CAP_UPDATE},
+    {"delete", CAP_DELETE},
+    {"list", CAP_LIST},
+    {"patch", CAP_PATCH},
+    {"sudo", CAP_SUDO},
+    {"deny", CAP_DENY},
+    {"scan", CAP_SCAN},
+    /* For events and for reading from snapshots, which there are no paths for. */
+    {"subscribe", 0},
+    {"recover", 0},
 };
 
 /* The one word of the oldest policies. */
@@ -156,6 +167,41 @@ static int read_names_filter(struct rule *rule, json_t *value, struct err *err)
     return OK;
 }
 
+/* A number, also in a string. */
+static bool read_count(const json_t *value, int64_t *ret_count)
+{
+    const char *text = json_string_value(value);
+    size_t len = json_string_length(value);
+    if (text != NULL && (len == 0 || len > 18 || strspn(text, "0123456789") != len))
+        return false;
+    *ret_count = text != NULL ? strtoll(text, NULL, 10) : json_integer_value(value);
+    return (text != NULL || json_is_integer(value)) && *ret_count >= 0;
+}
+
+static int read_page_limit(struct rule *rule, json_t *value, struct err *err)
+{
+    return read_count(value, &rule->limits.page_limit)
+               ? OK
+               : err_set(err, ERR_INVALID, "pagination_limit must be a number that is not negative");
+}
+
+/* Seconds since 1970, or RFC 3339. */
+static int read_expiration(struct rule *rule, json_t *value, struct err *err)
+{
+    int64_t seconds, ns = -1;
+    if (json_is_string(value) && json_string_length(value) == 0)
+        return OK;
+    if (read_count(value, &seconds))
+        ns = clock_ns_of_s(seconds);
+    else if (json_is_string(value))
+        ns = clock_parse_rfc3339(json_string_value(value));
+    if (ns == -1)
+        return err_set(err, ERR_INVALID,
+                       "invalid expiration time: it is written 2030-01-31T12:00:00Z, or in seconds since 1970");
+    rule->expires_ns = ns > 0 ? ns : 1; /* 0 would be never */
+    return OK;
+}
+
 /* Allows nothing by itself, so that it may be passed over. */
 static int read_nothing(struct rule *rule, json_t *value, struct err *err)
 {
@@ -169,19 +215,16 @@ static const struct {
     const char *key;
     int (*read)(struct rule *rule, json_t *value, struct err *err);
 } rule_keys[] = {
-    {"capabilities", read_capabilities},
-    {"policy", read_old_policy},
-    {"allowed_parameters", read_allowed},
-    {"denied_parameters", read_denied},
-    {"required_parameters", read_required},
-    {"min_wrapping_ttl", read_min_wrap},
-    {"max_wrapping_ttl", read_max_wrap},
-    {NAMES_FILTER, read_names_filter},
-    {"comment", read_nothing},
+    {"capabilities", read_capabilities},     {"policy", read_old_policy},
+    {"allowed_parameters", read_allowed},    {"denied_parameters", read_denied},
+    {"required_parameters", read_required},  {"min_wrapping_ttl", read_min_wrap},
+    {"max_wrapping_ttl", read_max_wrap},     {NAMES_FILTER, read_names_filter},
+    {"pagination_limit", read_page_limit},   {"expiration", read_expiration},
+    {"subscribe_event_types", read_nothing}, {"comment", read_nothing},
 };
 
 /* They narrow what a rule allows, so that to pass over them would allow more than was meant. */
-static const char *const unsupported_keys[] = {"mfa_methods", "control_group", "pagination_limit", "expiration"};
+static const char *const unsupported_keys[] = {"mfa_methods", "control_group"};
 
 /* Where something stands, as far as it is known: not in JSON. */
 static const char *place_of(const struct hcl_item *item, char buffer[32])

@@ -101,7 +101,9 @@ struct acl_verdict {
     /* Of a list: only those of its names are to be shown for which policy_path_of_name() gives a path where there are
      * rights; lives as long; or NULL. */
     const char *names_filter;
+    int64_t page_limit; /* of a list: its `limit` is no greater, and has to be set to this if it is none; 0: any */
 };
+
 struct acl_request {
     enum operation operation;
     const char *path;

@@ -34,7 +34,8 @@ static void merge_values(json_t **slot, json_t *more)
     }
 }
 
-static void merge_ttl(int64_t *slot, int64_t more)
+/* The least of those that are set. */
+static void merge_least(int64_t *slot, int64_t more)
 {
     if (more > 0 && (*slot <= 0 || more < *slot))
         *slot = more;
@@ -49,8 +50,9 @@ static void merge_limits(struct rule_limits *limits, const struct rule_limits *m
             limits->required = json_array();
         json_array_extend(limits->required, more->required);
     }
-    merge_ttl(&limits->min_wrap_s, more->min_wrap_s);
-    merge_ttl(&limits->max_wrap_s, more->max_wrap_s);
+    merge_least(&limits->min_wrap_s, more->min_wrap_s);
+    merge_least(&limits->max_wrap_s, more->max_wrap_s);
+    merge_least(&limits->page_limit, more->page_limit);
     if (limits->names_filter == NULL)
         limits->names_filter = json_incref(more->names_filter);
 }
@@ -116,6 +118,9 @@ static struct acl_source *collect(struct acl *acl, const struct acl_source *fill
         const struct policy *policy = acl->policies[i];
         for (size_t k = 0; k < policy->n_rules; k++) {
             struct acl_source source = {&policy->rules[k], policy->name};
+            if (source.rule->expires_ns != 0 && source.rule->expires_ns <= acl->made_ns)
+                continue;
+            merge_least(&acl->expires_ns, source.rule->expires_ns);
             if (is_template(source.rule))
                 add_template(acl, policy, source);
             else
@@ -161,19 +166,17 @@ static void merge_all(struct acl *acl, const struct acl_source *filled, size_t n
 }
 
 /* Without rules yet. */
-static struct acl *new_acl(struct policy *const *policies, size_t n, bool is_root)
+static struct acl *new_acl(struct policy *const *policies, size_t n, int64_t now_ns)
 {
     struct acl *acl = must_have(calloc(1, sizeof *acl));
     atomic_init(&acl->refs, 1);
-    acl->is_root = is_root;
+    acl->made_ns = now_ns;
     arena_init(&acl->arena);
     acl->n_policies = n;
     acl->policies = arena_alloc(&acl->arena, (n + 1) * sizeof *acl->policies);
     for (size_t i = 0; i < n; i++) {
-        int64_t expires_ns = policies[i]->expires_ns;
         acl->policies[i] = policy_ref(policies[i]);
-        if (expires_ns != 0 && (acl->expires_ns == 0 || expires_ns < acl->expires_ns))
-            acl->expires_ns = expires_ns;
+        merge_least(&acl->expires_ns, policies[i]->expires_ns);
     }
     return acl;
 }
@@ -189,12 +192,19 @@ static void close_paths(struct acl *acl, const struct acl *of, size_t i, const c
     acl->closures[acl->n_closures++] = (struct acl_closure){closure_glob(&acl->arena, path), of->awaiting[i].policy};
 }
 
-struct acl *acl_new(struct policy *const *policies, size_t n, bool is_root)
+struct acl *acl_new_at(struct policy *const *policies, size_t n, int64_t now_ns)
 {
-    struct acl *acl = new_acl(policies, n, is_root);
+    struct acl *acl = new_acl(policies, n, now_ns);
     merge_all(acl, NULL, 0);
     for (size_t i = 0; i < acl->n_templates; i++)
         close_paths(acl, acl, i, NULL);
+    return acl;
+}
+
+struct acl *acl_new(struct policy *const *policies, size_t n, bool is_root)
+{
+    struct acl *acl = acl_new_at(policies, n, 0);
+    acl->is_root = is_root;
     return acl;
 }
 
@@ -208,7 +218,8 @@ static bool fill_rule(struct acl *full, const struct acl_source *template, const
 
 struct acl *acl_filled(const struct acl *acl, const char *const *filled, const bool *is_refused)
 {
-    struct acl *full = new_acl(acl->policies, acl->n_policies, acl->is_root);
+    struct acl *full = new_acl(acl->policies, acl->n_policies, acl->made_ns);
+    full->is_root = acl->is_root;
     struct acl_source *sources = arena_alloc(&full->arena, (acl->n_templates + 1) * sizeof *sources);
     size_t n = 0;
     for (size_t i = 0; i < acl->n_templates; i++) {

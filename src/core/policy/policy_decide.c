@@ -4,7 +4,9 @@
  */
 #include <string.h>
 
+#include "base/json.h"
 #include "core/policy/policy_private.h"
+#include "core/request/field.h"
 
 unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list)
 {
@@ -59,11 +61,26 @@ static bool wrapping_allowed(const struct rule_limits *limits, int64_t wrap_ttl_
     return limits->min_wrap_s <= 0 || wrap_ttl_s >= limits->min_wrap_s;
 }
 
+/* No `limit`, 0 and "max" stand for the most that is allowed. */
+static bool page_allowed(const struct rule_limits *limits, const json_t *body)
+{
+    const json_t *given = json_object_get(body, "limit");
+    if (given == NULL)
+        return !json_list_has(limits->required, "limit");
+    json_t *number = field_interpret(FIELD_INT, given);
+    bool is_within =
+        number != NULL && json_integer_value(number) >= 0 && json_integer_value(number) <= limits->page_limit;
+    json_decref(number);
+    return is_within || strcmp(json_str(body, "limit", ""), "max") == 0;
+}
+
 static bool limits_allow(const struct rule_limits *limits, const struct acl_request *request)
 {
     enum operation operation = request->operation;
     if (!wrapping_allowed(limits, request->wrap_ttl_s))
         return false;
+    if (operation_lists(operation))
+        return limits->page_limit == 0 || page_allowed(limits, request->body);
     if (limits->allowed == NULL && limits->denied == NULL && limits->required == NULL)
         return true;
     bool has_parameters =
@@ -99,8 +116,10 @@ struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *r
     verdict.sudo = (rule->capabilities & CAP_SUDO) != 0;
     verdict.allowed = (rule->capabilities & needed) != 0 && limits_allow(&rule->limits, request);
     verdict.granted_by = granter(rule, verdict.allowed ? needed : CAP_DENY);
-    if (operation_lists(operation))
+    if (operation_lists(operation)) {
         verdict.names_filter = json_string_value(rule->limits.names_filter);
+        verdict.page_limit = rule->limits.page_limit;
+    }
     return verdict;
 }
 

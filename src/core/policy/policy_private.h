@@ -32,6 +32,7 @@ struct rule_limits {
     json_t *allowed, *denied; /* lower-case name → array of values; an empty array stands for any value */
     json_t *required;         /* array of lower-case names */
     int64_t min_wrap_s, max_wrap_s;
+    int64_t page_limit;   /* names in one answer to a list; 0: any number */
     json_t *names_filter; /* a string: list_scan_response_keys_filter_path */
 };
 
@@ -39,6 +40,7 @@ struct rule {
     struct rule_pattern pattern;
     unsigned capabilities; /* CAP_DENY alone, if it is there */
     struct rule_limits limits;
+    int64_t expires_ns; /* 0: never */
 };
 
 struct policy {
@@ -146,7 +148,8 @@ struct acl {
     struct arena arena;
     struct policy **policies; /* referenced: patterns and names are theirs */
     size_t n_policies;
-    int64_t expires_ns;     /* of the policy that ends first; 0: none does */
+    int64_t made_ns;        /* rules that had expired by then are left out */
+    int64_t expires_ns;     /* of the policy or rule that ends first; 0: none does */
     struct acl_rule *rules; /* sorted by pattern, each once */
     size_t n_rules;
     struct matcher matcher;
@@ -157,7 +160,9 @@ struct acl {
     size_t n_closures;
 };
 
-/* From when on it grants too much; 0: never. */
+/* The union of the rules that have not expired by now. */
+struct acl *acl_new_at(struct policy *const *policies, size_t n, int64_t now_ns);
+/* From when on it is out of date; 0: never. */
 int64_t acl_expires_ns(const struct acl *acl);
 
 #endif

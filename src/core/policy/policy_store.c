@@ -147,7 +147,7 @@ static int build_acl(struct request *req, const struct stored *stored, size_t n,
     if (rc == OK && n_rules > MANY_RULES)
         rc = request_takes_time(req);
     if (rc == OK)
-        *ret_acl = acl_new(parsed, n_parsed, false);
+        *ret_acl = acl_new_at(parsed, n_parsed, request_time_ns(req));
     while (n_parsed > 0)
         policy_unref(parsed[--n_parsed]);
     return rc;

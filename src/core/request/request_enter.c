@@ -9,6 +9,7 @@
 #include "core/core_private.h"
 #include "core/namespace/namespace.h"
 #include "core/policy/policy.h"
+#include "core/request/field.h"
 #include "core/request/request_private.h"
 #include "core/request/router.h"
 #include "core/request/wrapping.h"
@@ -300,6 +301,18 @@ static const char *path_for_policies(struct request *req)
     return policy_fold_path(&req->arena, path, req->folds_behind);
 }
 
+/* A list that asks for all names, or for "max", gets as many as its rule allows. page_limit 0: all. */
+static void set_page_size(struct request *req, int64_t page_limit)
+{
+    if (req->route == NULL || field_find(req->route->fields, "limit") == NULL)
+        return;
+    const json_t *given = json_object_get(req->data, "limit");
+    json_t *number = given != NULL ? field_interpret(FIELD_INT, given) : NULL;
+    if (strcmp(json_str(req->data, "limit", ""), "max") == 0 || (page_limit > 0 && json_integer_value(number) == 0))
+        json_object_set_new(req->data, "limit", json_integer(page_limit));
+    json_decref(number);
+}
+
 static int check_policies(struct request *req)
 {
     struct acl *acl;
@@ -321,6 +334,8 @@ static int check_policies(struct request *req)
         req->granted_by = arena_strdup(&req->arena, verdict.granted_by);
     if (verdict.names_filter != NULL)
         req->names_filter = arena_strdup(&req->arena, verdict.names_filter);
+    if (rc == OK && operation_lists(req->operation))
+        set_page_size(req, verdict.page_limit);
     req->has_sudo = verdict.sudo;
     acl_unref(acl);
     return rc;
