@@ -16,8 +16,8 @@ static const struct field user_fields[] = {
     {0}};
 
 static const struct route ldap_routes[] = {
-    {"login/*username", OP_UPDATE, ldap_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS, "Log in.", login_fields,
-     NULL},
+    {"login/*username", OP_UPDATE, ldap_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS | ROUTE_FOLDS, "Log in.",
+     login_fields, NULL},
     {"config", OP_READ, ldap_config_read, 0, "Read how Coffer uses the directory.", ldap_config_fields, NULL},
     {"config", OP_UPDATE, ldap_config_write, 0, "Configure how Coffer uses the directory.", ldap_config_fields, NULL},
     {"config/rotate-root", OP_UPDATE, ldap_rotate_root, ROUTE_BLOCKS,

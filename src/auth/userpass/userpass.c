@@ -250,7 +250,7 @@ static const struct field login_fields[] = {NAME, {"password", FIELD_STRING, "Th
 #define USER "users/:username"
 
 static const struct route userpass_routes[] = {
-    {"login/:username", OP_UPDATE, login, ROUTE_UNAUTH | ROUTE_LOGIN, "Log in.", login_fields, NULL},
+    {"login/:username", OP_UPDATE, login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_FOLDS, "Log in.", login_fields, NULL},
     {"users/", OP_LIST, user_list, 0, "List the users.", list_fields, NULL},
     {USER, OP_READ, user_read, ROUTE_FOLDS, "Read a user, without the password.", user_fields, NULL},
     {USER, OP_UPDATE, user_write, ROUTE_FOLDS, "Create or update a user.", user_fields, user_exists},

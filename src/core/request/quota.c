@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "core/core_private.h"
 #include "core/namespace/namespace.h"
+#include "core/policy/policy.h"
 #include "core/request/field.h"
 #include "core/request/quota_leases.h"
 #include "core/request/quota_storage.h"
@@ -203,22 +204,27 @@ static bool is_exempt(const struct quotas *quotas, const char *path)
     return false;
 }
 
-/* That for its role, before all others. */
-static size_t rule_fits(const struct quota_rule *rule, const char *path, size_t namespace_len, const char *role)
+/* That for its role, before all others. Where the route ignores the case of names, that of the rule is ignored too. */
+static size_t rule_fits(const struct quota_rule *rule, struct request *req, const char *path, const char *role)
 {
-    size_t fit = quota_fits(rule->path, rule->is_inheritable, path, namespace_len);
+    const char *wanted =
+        req->folds_behind > 0 ? policy_fold_path(&req->arena, rule->path, req->folds_behind) : rule->path;
+    size_t fit = quota_fits(wanted, rule->is_inheritable, path, strlen(req->namespace->path));
+    if (fit == 0 && has_flag(req, ROUTE_TRIMS))
+        fit = quota_fits(wanted, rule->is_inheritable, arena_join(&req->arena, path, "/", NULL),
+                         strlen(req->namespace->path));
     if (rule->role[0] == '\0' || fit == 0)
         return fit;
     return strcasecmp(rule->role, role) == 0 ? SIZE_MAX : 0;
 }
 
-static const struct quota_rule *find_rule(const struct quotas *quotas, const char *path, size_t namespace_len,
+static const struct quota_rule *find_rule(const struct quotas *quotas, struct request *req, const char *path,
                                           const char *role)
 {
     const struct quota_rule *best = NULL;
     size_t best_fit = 0;
     for (size_t i = 0; i < quotas->n; i++) {
-        size_t fit = rule_fits(&quotas->rules[i], path, namespace_len, role);
+        size_t fit = rule_fits(&quotas->rules[i], req, path, role);
         if (fit > best_fit) {
             best = &quotas->rules[i];
             best_fit = fit;
@@ -244,11 +250,9 @@ static void put_headers(struct request *req, const struct quota_verdict *verdict
 }
 
 /* With the lock held for reading. */
-static int check(struct quotas *quotas, struct request *req, const char *role)
+static int check(struct quotas *quotas, struct request *req, const char *path, const char *role)
 {
-    const char *path = request_whole_path(req, req->path);
-    size_t namespace_len = strlen(req->namespace->path);
-    const struct quota_rule *rule = is_exempt(quotas, path) ? NULL : find_rule(quotas, path, namespace_len, role);
+    const struct quota_rule *rule = is_exempt(quotas, path) ? NULL : find_rule(quotas, req, path, role);
     if (rule == NULL || req->remote_addr == NULL)
         return OK;
     struct quota_verdict verdict = quota_table_take(quotas->table, rule, req->remote_addr, clock_steady_ms());
@@ -301,8 +305,9 @@ enum step_result step_limit(struct request *req)
         return LONG;
     }
     const char *role = has_role && result == NEXT ? find_role(req) : "";
+    const char *path = request_guarded_path(req);
     pthread_rwlock_rdlock(&quotas->lock);
-    int rc = check(quotas, req, role);
+    int rc = check(quotas, req, path, role);
     pthread_rwlock_unlock(&quotas->lock);
     return rc == OK ? result : failed(req, rc);
 }

@@ -286,14 +286,31 @@ static int say_no_route(struct request *req)
     return fail(req, ERR_NOTFOUND, "1 error occurred:\n\t* unsupported path\n\n");
 }
 
-/* The path as its route takes it: what is one thing in any spelling has one path, and one rule. */
-static const char *path_for_policies(struct request *req)
+/* A directory takes a name for the same whatever blanks are in and around it. Changes the path. */
+static const char *squeeze_blanks(char *path)
 {
-    bool (*keeps_case)(struct request *) = req->mount != NULL ? req->mount->engine->keeps_case : NULL;
+    char *to = path;
+    for (const char *at = path; *at != '\0'; at++) {
+        bool is_needless = to == path || to[-1] == ' ' || to[-1] == '/' || at[strspn(at, " \t\r\n")] == '\0';
+        if (strchr(" \t\r\n", *at) == NULL)
+            *to++ = *at;
+        else if (!is_needless)
+            *to++ = ' ';
+    }
+    *to = '\0';
+    return path;
+}
+
+const char *request_guarded_path(struct request *req)
+{
+    bool (*keeps_case)(struct request *) = has_flag(req, ROUTE_FOLDS) ? req->mount->engine->keeps_case : NULL;
     const char *path = request_whole_path(req, req->path);
     size_t len = strlen(path);
     if (has_flag(req, ROUTE_TRIMS) && path[len - 1] == '/')
         return arena_strndup(&req->arena, path, len - 1);
+    if (has_flag(req, ROUTE_FOLDS) && has_flag(req, ROUTE_LOGIN))
+        path = arena_join(&req->arena, req->namespace->path, req->mount->path,
+                          squeeze_blanks(arena_strdup(&req->arena, req->mount_relative)), NULL);
     req->folds_behind = 0;
     if (!has_flag(req, ROUTE_FOLDS) || (keeps_case != NULL && keeps_case(req)))
         return path;
@@ -316,7 +333,7 @@ static void set_page_size(struct request *req, int64_t page_limit)
 static int check_policies(struct request *req)
 {
     struct acl *acl;
-    const char *path = path_for_policies(req);
+    const char *path = request_guarded_path(req);
     if (!namespace_is_within(req->namespace, req->token->namespace))
         return deny(req);
     int rc = policy_acl(req, req->token, path, &acl);

@@ -45,6 +45,12 @@ enum step_result step_respond(struct request *req);
 /* It does not hold up a hand-over of leadership any more. */
 void request_let_go(struct request *req);
 
+/*
+ * request_enter.c: the whole path as policies and quotas see it. What its route takes for one thing in any spelling has
+ * one path, and so one rule. Sets folds_behind.
+ */
+const char *request_guarded_path(struct request *req);
+
 /* request_long.c: what holds others up too long runs elsewhere. */
 /* LONG; or FAIL, when too many strangers wait there already. */
 enum step_result request_begin_long(struct request *req);
