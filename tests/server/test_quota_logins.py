@@ -32,3 +32,18 @@ def test_a_limit_for_a_secret_counts_no_other_case(root: Client, unique: str) ->
     limit(root, unique, path=f"{unique}/a")
     assert [root.read(f"{unique}/{name}").status for name in "aaA"] == [404, 429, 404]
     root.delete(f"sys/mounts/{unique}").ok(204)
+
+
+def test_a_limit_for_an_entry_of_cert_counts_logins_that_do_not_name_it(server: Node, root: Client, unique: str, tmp_path: pathlib.Path) -> None:
+    company = Signer("Company")
+    root.write(f"sys/auth/{unique}", type="cert").ok(204)
+    for name in ("ann", "bob"):
+        root.write(f"auth/{unique}/certs/{name}", certificate=company.pem, allowed_common_names=name).ok(204)
+    limit(root, unique, path=f"auth/{unique}", role="bob")
+
+    def login(who: str, **body: str) -> int:
+        return requests.post(f"{server.address}/v1/auth/{unique}/login", json=body, cert=company.issue(who).files(tmp_path),
+                             verify=str(server.authority.ca_file), timeout=30).status_code
+    assert [login("bob"), login("bob"), login("bob", name="Bob"), login("ann"), login("ann"), login("eve")] == [200, 429, 429, 200, 200, 400]
+    server.client().write(f"auth/{unique}/login").refused(400, "no client certificate")
+    root.delete(f"sys/auth/{unique}").ok(204)

@@ -159,8 +159,8 @@ def test_a_limit_for_a_role_counts_however_a_login_names_it(ready):
 
 @pytest.mark.coffer_only
 def test_where_no_login_can_be_told_by_its_role_a_limit_for_one_is_refused(ready):
-    ready.root.write("sys/auth/cert", type="cert").ok(204)
-    limit(ready.root, "a", path="auth/cert", role="r", rate=1).refused(400, "does not support use with role-based quotas")
+    ready.root.write("sys/auth/userpass", type="userpass").ok(204)
+    limit(ready.root, "a", path="auth/userpass", role="r", rate=1).refused(400, "does not support use with role-based quotas")
     ready.root.request("POST", "sys/quotas/lease-count/a", body={"max_leases": 1, "role": "r"}).refused(400, "leave out 'role'")
 
 

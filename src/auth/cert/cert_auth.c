@@ -46,5 +46,6 @@ const struct engine cert_engine = {
     .routes = routes,
     .revoke = cert_crl_round,
     .renew = cert_renew,
+    .login_role = cert_login_role,
     .import = &cert_importer,
 };

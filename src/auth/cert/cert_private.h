@@ -109,6 +109,7 @@ int cert_config_load(struct request *req, json_t **ret_config) MUST_CHECK;
 /* ---- login.c ---- */
 
 int cert_login(struct request *req);
+int cert_login_role(struct request *req, const char **ret_name);
 int cert_renew(struct request *req, const json_t *data, struct renew_terms *renewal);
 
 /* cert_import.c: data of OpenBao and Vault. */

@@ -153,6 +153,50 @@ int cert_login(struct request *req)
     return rc;
 }
 
+/* ---- Which entry a login is for, before it is made ---- */
+
+/* Not whether he was revoked, for which others may have to be asked. */
+static bool entry_admits(struct request *req, const struct client *client, const json_t *entry)
+{
+    STACK_OF(X509) *trusted = certificates_of(json_str(entry, "certificate", ""));
+    STACK_OF(X509) *chain = trusted != NULL ? client_chain(client, trusted) : NULL;
+    bool admits = chain != NULL && entry_allows(req, entry, client->own);
+    sk_X509_pop_free(chain, X509_free);
+    sk_X509_pop_free(trusted, X509_free);
+    return admits;
+}
+
+static int first_admitting(struct request *req, const struct client *client, const char **ret_name)
+{
+    json_t *names, *entry;
+    int rc = entry_names(req, &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        *ret_name = json_string_value(json_array_get(names, i));
+        rc = cert_entry_load(req, *ret_name, &entry);
+        if (rc == OK && entry_admits(req, client, entry))
+            return OK;
+    }
+    return rc == OK ? ERR_NOTFOUND : rc;
+}
+
+int cert_login_role(struct request *req, const char **ret_name)
+{
+    struct client client;
+    json_t *entry;
+    *ret_name = field_str(req, "name", "");
+    if ((*ret_name)[0] != '\0')
+        return cert_entry_load(req, *ret_name, &entry);
+    if (!req->is_long) { /* it verifies chains; request_takes_time() would take this for the thread of the handler */
+        req->takes_time = true;
+        return ERR_BUSY;
+    }
+    int rc = client_open(req, &client);
+    if (rc == OK)
+        rc = first_admitting(req, &client, ret_name);
+    client_close(&client);
+    return rc;
+}
+
 /* ---- Renewing ---- */
 
 /* Whoever has stolen the token has not the key; and who was let in may be wanted no more. */

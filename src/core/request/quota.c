@@ -305,6 +305,10 @@ enum step_result step_limit(struct request *req)
         return LONG;
     }
     const char *role = has_role && result == NEXT ? find_role(req) : "";
+    if (req->takes_time) { /* the role is found there; a request that is turned away is not counted */
+        req->is_counted = false;
+        return request_begin_long(req);
+    }
     const char *path = request_guarded_path(req);
     pthread_rwlock_rdlock(&quotas->lock);
     int rc = check(quotas, req, path, role);
