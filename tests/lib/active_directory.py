@@ -68,7 +68,7 @@ class ActiveDirectory:
         return [*entries, ("searchResDone", self._result(rfc2251.SearchResultDone(), NO_SUCH_OBJECT if found is None else SUCCESS))]
 
     def _bind(self, asked: rfc2251.BindRequest) -> int:
-        name = str(asked["name"]).removeprefix("CN=").split(",")[0]
+        name = str(asked["name"]).removeprefix("CN=").split(",")[0].split("@")[0]
         is_right = str(asked["authentication"]["simple"]) == self.PASSWORD
         return self.said.get(name, SUCCESS if is_right else INVALID_CREDENTIALS)
 
@@ -81,6 +81,8 @@ class ActiveDirectory:
     def _fits(self, entry: dict, wanted: rfc2251.Filter) -> bool:
         if wanted.getName() == "or":
             return any(self._fits(entry, part) for part in wanted["or"])
+        if wanted.getName() == "and":
+            return all(self._fits(entry, part) for part in wanted["and"])
         attribute = str(wanted["equalityMatch"]["attributeDesc"]).lower()
         names = next((values for name, values in entry.items() if name.lower() == attribute), [])
         return wanted["equalityMatch"]["assertionValue"].asOctets().lower() in [name.lower() for name in names]

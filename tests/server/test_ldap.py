@@ -195,6 +195,27 @@ def test_somebody_logs_in_with_the_name_of_his_account_where_the_domain_has_anot
     login(server, mount, "ann").ok(200)
 
 
+@pytest.mark.parametrize("way", ["by himself", "by his account's name"])
+def test_userfilter_keeps_out_whom_it_does_not_find_in_a_domain(server, root, mount, domain, way):
+    for name, kind in (("ann", b"staff"), ("bob", b"contractor")):
+        upn = f"{name}@example.org" if way == "by himself" else f"{name}.smith@example.org"
+        domain.entries[domain.dn(name)] |= {"employeeType": [kind], "userPrincipalName": [upn.encode()]}
+    options = {"binddn": "", "bindpass": ""} if way == "by himself" else {"binddn": domain.dn("bob"), "bindpass": domain.PASSWORD, "enable_samaccountname_login": True}
+    root.write(f"{mount}/config", upndomain="example.org", userfilter="(&({{.UserAttr}}={{.Username}})(employeeType=staff))", **options).ok(204)
+    login(server, mount, "ann").ok(200)
+    login(server, mount, "bob").refused(400, BAD)
+
+
+@pytest.mark.parametrize("userfilter", ["(&({{.UserAttr}}={{.Username}})(sn=ann))", "sn=ann"])
+def test_userfilter_holds_without_binddn(server, root, mount, userfilter):
+    root.write(f"{mount}/config", binddn="", bindpass="").ok(200, 204)
+    bob = server.client(login(server, mount, "bob").ok(200).auth["client_token"])
+    root.write(f"{mount}/config", userfilter=userfilter).ok(200, 204)
+    login(server, mount, "ann").ok(200)
+    login(server, mount, "bob").refused(400, BAD)
+    bob.write("auth/token/renew-self").refused(400, BAD)
+
+
 # ---- TLS ----
 
 def test_a_certificate_that_cannot_be_handed_to_the_library_is_not_as_good_as_none(nodes, directory):

@@ -59,11 +59,13 @@ static bool looks_for_people(const json_t *config)
            (json_str(config, "binddn", "")[0] != '\0' && json_str(config, "bindpass", "")[0] != '\0');
 }
 
+#define USUAL_FILTER "({{.UserAttr}}={{.Username}})"
+
 /* An empty one is as none. */
 static const char *user_filter(const json_t *config)
 {
     const char *filter = json_str(config, "userfilter", "");
-    return filter[0] != '\0' ? filter : "({{.UserAttr}}={{.Username}})";
+    return filter[0] != '\0' ? filter : USUAL_FILTER;
 }
 
 /* Whether people are found by userattr, and not by another attribute of theirs. */
@@ -104,35 +106,45 @@ static void take_entry(struct request *req, const json_t *config, const json_t *
         person->account = person->name;
 }
 
-/* The filter, or one for his account's name as well, where people may log in by that, too. */
-static const char *or_account_name(struct request *req, const json_t *config, const char *filter, const char *typed)
+/* In parentheses, so that it can be part of another filter. */
+static int render_filter(struct request *req, const char *template, const char *attribute, const char *name,
+                         const char **ret_filter, struct err *err)
 {
-    bool may_be_either =
-        json_str(config, "upndomain", "")[0] != '\0' && json_flag(config, "enable_samaccountname_login", false);
-    return may_be_either
-               ? arena_join(&req->arena, "(|", filter, "(sAMAccountName=", ldap_escape_filter(req, typed), "))", NULL)
-               : filter;
+    const struct template_field fields[] = {{"UserAttr", attribute}, {"Username", name}, {0}};
+    int rc = template_render(template, fields, &req->arena, ret_filter, err);
+    if (rc == OK && (*ret_filter)[strspn(*ret_filter, " \t\r\n")] != '(')
+        *ret_filter = arena_join(&req->arena, "(", *ret_filter, ")", NULL);
+    return rc;
+}
+
+/* A filter for what he typed. Where people may log in by their account's name too, all of it holds for that name. */
+static int filter_for(struct request *req, const json_t *config, const char *template, const struct person *person,
+                      const char **ret_filter, struct err *err)
+{
+    bool has_domain = json_str(config, "upndomain", "")[0] != '\0';
+    const char *typed = ldap_escape_filter(req, person->typed), *by_account;
+    const char *attribute =
+        has_domain ? "userPrincipalName" : ldap_escape_filter(req, json_str(config, "userattr", ""));
+    int rc = render_filter(req, template, attribute, with_domain(req, config, typed), ret_filter, err);
+    if (rc != OK || !has_domain || !json_flag(config, "enable_samaccountname_login", false))
+        return rc;
+    rc = render_filter(req, template, "sAMAccountName", typed, &by_account, err);
+    if (rc == OK)
+        *ret_filter = arena_join(&req->arena, "(|", *ret_filter, by_account, ")", NULL);
+    return rc;
 }
 
 /* There must be one, and one alone. */
 static int look_for(struct request *req, const json_t *config, struct person *person, struct err *err)
 {
-    const char *domain = json_str(config, "upndomain", ""), *filter;
-    const struct template_field fields[] = {
-        {"UserAttr",
-         domain[0] != '\0' ? "userPrincipalName" : ldap_escape_filter(req, json_str(config, "userattr", ""))},
-        {"Username", with_domain(req, config, ldap_escape_filter(req, person->typed))},
-        {0}};
+    struct search search = {
+        .base = json_str(config, "userdn", ""), .attribute = json_str(config, "userattr", ""), .max = 2};
     json_t *entries;
     int rc = ldap_bind_as_service(req, person->directory, config, err);
     if (rc == OK)
-        rc = template_render(user_filter(config), fields, &req->arena, &filter, err);
+        rc = filter_for(req, config, user_filter(config), person, &search.filter, err);
     if (rc != OK)
         return rc;
-    const struct search search = {.base = json_str(config, "userdn", ""),
-                                  .filter = or_account_name(req, config, filter, person->typed),
-                                  .attribute = json_str(config, "userattr", ""),
-                                  .max = 2};
     rc = directory_search(person->directory, &search, &entries, err);
     if (rc != OK)
         return rc == ERR_DENIED ? OK : rc;
@@ -205,19 +217,38 @@ static int find_real_dn(struct request *req, const json_t *config, struct person
     json_t *entries;
     if (json_str(config, "upndomain", "")[0] == '\0')
         return OK;
-    const char *filter =
-        arena_join(&req->arena, "(userPrincipalName=", with_domain(req, config, ldap_escape_filter(req, person->typed)),
-                   ")", NULL);
-    const struct search search = {.base = json_str(config, "userdn", ""),
-                                  .filter = or_account_name(req, config, filter, person->typed),
-                                  .attribute = "cn",
-                                  .max = 1};
-    int rc = directory_search(person->directory, &search, &entries, err);
+    struct search search = {.base = json_str(config, "userdn", ""), .attribute = "cn", .max = 1};
+    int rc = filter_for(req, config, USUAL_FILTER, person, &search.filter, err);
+    if (rc == OK)
+        rc = directory_search(person->directory, &search, &entries, err);
     if (rc != OK)
         return rc;
     request_own(req, entries);
     person->dn = json_str(json_array_get(entries, 0), "dn", "");
     return OK;
+}
+
+/*
+ * Where nobody has looked for him, userfilter has not been applied yet: he looks for his own entry with it. ERR_DENIED
+ * without a sentence when it does not fit, or he may not read it.
+ */
+static int check_filter(struct request *req, const json_t *config, const struct person *person, struct err *err)
+{
+    bool has_dn = json_str(config, "upndomain", "")[0] == '\0';
+    struct search search = {.base = has_dn ? person->dn : json_str(config, "userdn", ""), .is_alone = has_dn, .max = 1};
+    const char *own;
+    json_t *entries;
+    if (looks_for_people(config) || strcmp(user_filter(config), USUAL_FILTER) == 0)
+        return OK;
+    int rc = filter_for(req, config, user_filter(config), person, &search.filter, err);
+    if (rc == OK && !has_dn && (rc = filter_for(req, config, USUAL_FILTER, person, &own, err)) == OK)
+        search.filter = arena_join(&req->arena, "(&", own, search.filter, ")", NULL);
+    if (rc == OK)
+        rc = directory_search(person->directory, &search, &entries, err);
+    if (rc != OK)
+        return rc;
+    request_own(req, entries);
+    return json_array_size(entries) > 0 ? OK : ERR_DENIED;
 }
 
 /* Groups are looked for by whoever may look for people; by himself where that is nobody. */
@@ -241,6 +272,8 @@ static int prove(struct request *req, const json_t *config, const char *password
     int rc = directory_bind(person->directory, exists ? person->dn : dn_of_nobody(req, config), password, err);
     if (rc == OK && !(exists && is_spelt(req, config, person)))
         rc = ERR_DENIED;
+    if (rc == OK)
+        rc = check_filter(req, config, person, err);
     if (rc != OK)
         return rc;
     rc = choose_searcher(req, person->directory, config, err);
