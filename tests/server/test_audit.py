@@ -33,6 +33,16 @@ def test_each_request_has_two_entries_of_one_id(audited):
     assert request["time"].endswith("Z") and "response" not in request
 
 
+def test_a_string_with_an_escape_is_hashed_like_any_other(audited):
+    secrets = {"pem": "-----BEGIN KEY-----\nplanted\n-----END KEY-----\n", "quote": 'a "planted" one', "backslash": "back\\planted"}
+    audited.root.write("kv/a", **secrets).ok(204)
+    audited.root.read("kv/a").ok(200)
+    assert "planted" not in audited.audit_file.read_text()
+    hashes = {name: audited.root.write("sys/audit-hash/file", input=secret).ok(200).data["hash"] for name, secret in secrets.items()}
+    written, read = of_path(audited, "kv/a", "response")
+    assert written["request"]["data"] == read["response"]["data"] == hashes
+
+
 @pytest.mark.cve("N-090")
 def test_secrets_and_tokens_are_only_there_as_hashes(audited):
     audited.root.write("kv/a", secret="top-secret-value", deep={"list": ["another-secret"]}).ok(204)

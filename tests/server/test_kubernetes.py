@@ -83,6 +83,14 @@ def test_who_is_not_of_the_role_is_refused_without_asking(server, mount, kuberne
     assert kubernetes.reviews == []
 
 
+def test_a_login_from_outside_token_bound_cidrs_is_refused_without_asking(server, root, mount, kubernetes):
+    root.write(f"{mount}/role/web", token_bound_cidrs="10.0.0.0/8").ok(204)
+    login(server, mount, kubernetes.token("web")).refused(403, "permission denied")
+    assert kubernetes.reviews == []
+    root.write(f"{mount}/role/web", token_bound_cidrs="10.0.0.0/8,127.0.0.0/8").ok(204)
+    login(server, mount, kubernetes.token("web")).ok(200)
+
+
 def test_tokens_may_come_out_of_files_with_an_end_of_line(server, root, mount, kubernetes):
     root.write(f"{mount}/config", kubernetes_host=kubernetes.url, token_reviewer_jwt="reviewer\n").ok(204)
     token = kubernetes.token("web")

@@ -120,6 +120,14 @@ def test_thousands_of_tokens_that_end_together_are_all_cleared_away(root):
 
 
 @pytest.mark.coffer_only
+def test_a_lease_that_has_ended_cannot_be_renewed_while_it_waits_for_its_revocation(held):
+    root = held("revoke.before")
+    root.write("sys/mounts/ssh/tune", default_lease_ttl="1s").ok(204)
+    lease = password(root)
+    wait_for("it is refused as ended", lambda: "lease expired" in root.write("sys/leases/renew", lease_id=lease).errors, timeout=5)
+
+
+@pytest.mark.coffer_only
 def test_leases_end_in_time_while_tokens_are_cleared_away(held):
     root = held("expiry.before_tokens")
     root.write("auth/token/create", ttl="1s").ok(200)

@@ -424,6 +424,24 @@ def test_empty_fields_are_not_asked_for(server, root, policy_token):
 
 
 @pytest.mark.coffer_only
+def test_a_token_ends_with_its_ancestor_before_the_worker_has_cleared_them_away(nodes):
+    node = nodes.node()
+    worker = node.folder / "worker"
+    node.env["COFFER_FAILPOINTS"] = f"expiry.before_tokens=hold:{worker}"
+    node.start()
+    root = node.ready().root
+    worker.touch()
+    parent = as_token(node, create(root, ttl="1h"))
+    child = as_token(node, create(parent, ttl="1h"))
+    grandchild = as_token(node, create(child, ttl="1h"))
+    parent.write("auth/token/renew-self", increment="1s").ok(200)
+    wait_for("the parent has ended", lambda: parent.read("auth/token/lookup-self").status == 403)
+    statuses = [token.read("auth/token/lookup-self").status for token in (child, grandchild)]
+    worker.unlink()
+    assert statuses == [403, 403]
+
+
+@pytest.mark.coffer_only
 def test_a_token_whose_renewal_was_answered_lives_on_however_late_it_came(nodes):
     """Both gates are shut: the renewal comes before the token's end, and is committed after the worker has met it as one to be ended."""
     node = nodes.node()
