@@ -102,7 +102,7 @@ def test_a_list_has_no_more_names_than_the_least_pagination_limit(root: Client, 
             assert client.request(method, f"{kv}/", query=query).ok(200).data["keys"] == ["a", "b"], (method, query)
         for limit in (3, -1, "0x10", "many"):
             client.request(method, f"{kv}/", query={"limit": limit}).refused(403)
-    assert client.list(kv, after="b").ok(200).data["keys"] == ["c", "d"]
+        assert client.request(method, f"{kv}/", query={"after": "b"}).ok(200).data["keys"] == ["c", "d"]
 
 
 def test_capabilities_that_have_no_paths_here_are_accepted_and_grant_nothing(policy_token: PolicyToken, kv: str) -> None:

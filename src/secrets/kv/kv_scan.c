@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/json.h"
 #include "core/request/request.h"
 #include "secrets/kv/kv_private.h"
 #include "storage/txn/names.h"
@@ -43,6 +44,22 @@ static int scan_dir(struct request *req, struct scan *scan, const char *dir)
     return rc;
 }
 
+/* The page that `after` and `limit` ask for, in sorted order; without them all keys as they are. The request's. */
+static json_t *page_of(struct request *req, json_t *keys)
+{
+    const char *after = field_str(req, "after", "");
+    int64_t limit = field_int(req, "limit", 0);
+    if (after[0] == '\0' && limit <= 0)
+        return keys;
+    json_t *sorted = json_list_sorted(keys), *page = json_array();
+    for (size_t i = 0; i < json_array_size(sorted) && (limit <= 0 || (int64_t)json_array_size(page) < limit); i++)
+        if (strcmp(json_string_value(json_array_get(sorted, i)), after) > 0)
+            json_array_append(page, json_array_get(sorted, i));
+    json_decref(sorted);
+    request_own(req, page);
+    return page;
+}
+
 int kv_scan(struct request *req, const char *root, size_t max, json_t **ret_keys)
 {
     size_t left = failpoint("kv.scan_few") ? 5 : max;
@@ -57,7 +74,7 @@ int kv_scan(struct request *req, const char *root, size_t max, json_t **ret_keys
         rc = scan_dir(req, &scan, dir);
     }
     if (rc == OK)
-        *ret_keys = scan.keys;
+        *ret_keys = page_of(req, scan.keys);
     return rc;
 }
 
