@@ -153,6 +153,7 @@ struct cluster_member {
     bool voter;
     bool non_voter; /* and is not to become one */
     bool non_leader;
+    bool slow; /* cluster_is_slow(), as it last said */
     bool leader;
     bool self;
     bool sealed;           /* as it last said */
@@ -213,6 +214,12 @@ void cluster_disk_marks(uint64_t size, struct cluster_marks *ret);
  * the active node): another leads, if one can. Cheap when nothing changes.
  */
 void cluster_set_hindered(struct cluster *cluster, bool is_hindered);
+
+/*
+ * Whether this node's disk is far slower than a majority's, or hangs, or did so a moment ago. Such a node hands
+ * leadership over. Cheap, and never waits.
+ */
+bool cluster_is_slow(struct cluster *cluster);
 
 /* ---- Time ---- */
 

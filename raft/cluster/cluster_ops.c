@@ -26,15 +26,24 @@ static void op_log_append(void *ctx, struct entry *const *entries, size_t n)
     cluster_write_append(ctx, entries, n);
 }
 
-static int op_log_vote(void *ctx, uint64_t term, uint64_t vote)
+static int write_vote(struct cluster *cluster, uint64_t term, uint64_t vote)
 {
-    struct cluster *cluster = ctx;
     (void)failpoint("raft.before_vote");
     int rc = journal_set_vote(cluster->journal, term, vote);
     if (rc != ERR_NOSPACE)
         return rc;
     cluster_disk_give_up(cluster);
     return journal_set_vote(cluster->journal, term, vote);
+}
+
+static int op_log_vote(void *ctx, uint64_t term, uint64_t vote)
+{
+    struct cluster *cluster = ctx;
+    cluster_publish_term(cluster, term);
+    cluster_loop_blocks(cluster, true);
+    int rc = write_vote(cluster, term, vote);
+    cluster_loop_blocks(cluster, false);
+    return rc;
 }
 
 static void op_log_trim(void *ctx, uint64_t first)
@@ -102,6 +111,7 @@ static void op_changed(void *ctx)
     struct cluster *cluster = ctx;
     cluster->standing_changed = true;
     cluster_publish_lead(cluster);
+    cluster_slow_publish(cluster);
 }
 
 static void op_fatal(void *ctx, const char *why)

@@ -137,13 +137,14 @@ static void forget_strangers(struct cluster *cluster)
 #define TRAIT_SEALED     1
 #define TRAIT_NON_LEADER 2
 #define TRAIT_CRAMPED    4
+#define TRAIT_SLOW       8
 
 static void tell(struct cluster *cluster, const char *node_id)
 {
     struct buf frame = BUF_INIT;
     buf_put_u64(&frame, cluster->id);
     buf_put_u8(&frame, (cluster->sealed ? TRAIT_SEALED : 0) | (cluster->options.non_leader ? TRAIT_NON_LEADER : 0) |
-                           (cluster->cramped ? TRAIT_CRAMPED : 0));
+                           (cluster->cramped ? TRAIT_CRAMPED : 0) | (atomic_load(&cluster->is_slow) ? TRAIT_SLOW : 0));
     buf_put_u64(&frame, cluster_now() - cluster->sealed_since);
     buf_put_block(&frame, cluster->cluster_addr, strlen(cluster->cluster_addr));
     buf_put_block(&frame, cluster->api_addr, strlen(cluster->api_addr));
@@ -203,7 +204,8 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     uint64_t sealed_for = reader_u64(&reader);
     told->traits = (struct driver_traits){.sealed = (traits & TRAIT_SEALED) != 0,
                                           .non_leader = (traits & TRAIT_NON_LEADER) != 0,
-                                          .cramped = (traits & TRAIT_CRAMPED) != 0};
+                                          .cramped = (traits & TRAIT_CRAMPED) != 0,
+                                          .slow = (traits & TRAIT_SLOW) != 0};
     told->heard = cluster_now();
     told->sealed_since = sealed_for < told->heard ? told->heard - sealed_for : 1;
     bool has_texts = get_text(&reader, told->addr, sizeof told->addr) &&
@@ -226,7 +228,7 @@ static bool is_news(const struct cluster_peer *before, const struct cluster_peer
     return before->id != now->id || strcmp(before->addr, now->addr) != 0 ||
            strcmp(before->api_addr, now->api_addr) != 0 || before->traits.sealed != now->traits.sealed ||
            before->traits.non_leader != now->traits.non_leader || before->traits.cramped != now->traits.cramped ||
-           before->traits.format != now->traits.format;
+           before->traits.slow != now->traits.slow || before->traits.format != now->traits.format;
 }
 
 /* Another disk under a member's name is another node: its turn comes when it is added. */
@@ -252,6 +254,7 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
         warn_of_twins(cluster, node_id, told.api_addr);
     *peer = told;
     cluster_time_heard(cluster, peer);
+    cluster_slow_heard(peer, before.traits.slow);
     if (strcmp(before.addr, told.addr) != 0)
         cluster_peers_dial(cluster);
     if (is_news(&before, &told) || !atomic_load(&cluster->time.is_known))

@@ -210,6 +210,8 @@ struct cluster {
     atomic_uint captures; /* how many peers the state is being sent to */
     atomic_int room;      /* enum cluster_room */
     atomic_bool is_hindered;
+    atomic_bool is_slow;         /* by the driver's word */
+    atomic_ullong blocked_since; /* the loop waits for the disk since then; 0: it does not */
     /* snapshots */
     pthread_mutex_t import_lock; /* guards the two below */
     bool importing;
@@ -321,6 +323,14 @@ bool cluster_disk_has(struct cluster *cluster, uint64_t bytes);
 /* A write found no room: gives up what is kept for that case. Any thread. */
 void cluster_disk_give_up(struct cluster *cluster);
 
+/* ---- cluster_slow.c ---- */
+/* Lets callers and peers know at once what the driver says of the disk. */
+void cluster_slow_publish(struct cluster *cluster);
+/* A peer has told its traits. */
+void cluster_slow_heard(const struct cluster_peer *peer, bool was_slow);
+/* Before (true) and after (false) the loop itself writes to the disk. */
+void cluster_loop_blocks(struct cluster *cluster, bool blocks);
+
 /* ---- cluster_time.c ---- */
 /* An entry that was made at this time is applied here: it is not earlier now. Any thread. */
 void cluster_time_applied(struct cluster *cluster, int64_t time_ms);
@@ -348,6 +358,8 @@ bool cluster_may_speak_as(struct cluster *cluster, const char *node_id, uint64_t
 void cluster_publish(struct cluster *cluster);
 /* Until when this node leads for certain, at once: before anything is sent that could end it. */
 void cluster_publish_lead(struct cluster *cluster);
+/* Before a term is written, which may take for ever: the leader of an earlier one, this node or another, is gone. */
+void cluster_publish_term(struct cluster *cluster, uint64_t term);
 
 /* ---- cluster_snapshot.c ---- */
 struct cluster_capture {

@@ -49,6 +49,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed = cluster->sealed;
         ret->sealed_for_ms = age_of(cluster->sealed_since);
         ret->non_leader = cluster->options.non_leader;
+        ret->slow = driver_is_slow(cluster->driver);
         ret->clock_skew_ms = cluster_clock_skew_ms(cluster);
     } else if (peer != NULL && peer->id == server->id) {
         copy_text(ret->api_addr, sizeof ret->api_addr, peer->api_addr);
@@ -56,6 +57,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed = peer->traits.sealed;
         ret->sealed_for_ms = age_of(peer->sealed_since);
         ret->non_leader = peer->traits.non_leader;
+        ret->slow = peer->traits.slow;
         if (peer->has_clock)
             ret->clock_skew_ms = (clock_boot_ns() + peer->clock_ns - cluster_time_ns(cluster)) / 1000000;
     }
@@ -113,6 +115,24 @@ void cluster_publish_lead(struct cluster *cluster)
 {
     if (cluster->driver != NULL)
         atomic_store(&cluster->lead_until, driver_lead_until(cluster->driver));
+}
+
+void cluster_publish_term(struct cluster *cluster, uint64_t term)
+{
+    struct cluster_status next = cluster->status;
+    if (cluster->driver == NULL || term <= next.term || (next.role != CLUSTER_LEADER && next.leader_id[0] == '\0'))
+        return;
+    next.role = CLUSTER_FOLLOWER;
+    next.epoch = 0;
+    next.leader_id[0] = next.leader_api_addr[0] = next.leader_cluster_addr[0] = '\0';
+    atomic_store(&cluster->lead_epoch, 0);
+    pthread_mutex_lock(&cluster->lock);
+    cluster->status = next;
+    pthread_mutex_unlock(&cluster->lock);
+    cluster->standing_changed = true;
+    if (cluster->options.on_change != NULL)
+        cluster->options.on_change(cluster->options.ctx, &next);
+    call_finish_settled(cluster);
 }
 
 /*

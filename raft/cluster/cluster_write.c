@@ -177,8 +177,12 @@ static bool write_at_once(struct cluster *cluster, const struct write_task *writ
     const struct journal_op op = op_of(write);
     struct err err = {0};
     bool is_alone = cluster->n_peers == 0 && cluster->n_members == 1 && atomic_load(&cluster->n_unwritten) == 0;
-    return is_alone && !atomic_load(&cluster->is_log_slow) && write->n == 1 &&
-           write->entries[0]->len <= AT_ONCE_BYTES && write_once(cluster, &op, 1, &err) == OK;
+    if (!is_alone || atomic_load(&cluster->is_log_slow) || write->n > 1 || write->entries[0]->len > AT_ONCE_BYTES)
+        return false;
+    cluster_loop_blocks(cluster, true);
+    int rc = write_once(cluster, &op, 1, &err);
+    cluster_loop_blocks(cluster, false);
+    return rc == OK;
 }
 
 void cluster_write_append(struct cluster *cluster, struct entry *const *entries, size_t n)

@@ -34,8 +34,11 @@ void driver_fatal(struct driver *driver, const char *fmt, ...)
 
 void driver_vote(struct driver *driver)
 {
+    uint64_t began = driver_now(driver);
     if (driver->ops->log_vote(driver->ctx, driver->raft.current_term, driver->raft.voted_for) != OK)
         driver_fatal(driver, "the vote cannot be written");
+    else
+        driver_ballot_written(driver, driver_now(driver) - began);
 }
 
 void driver_done(struct driver *driver, void *token, int rc, uint64_t index)
@@ -125,9 +128,9 @@ static unsigned patience(const struct driver *driver)
 {
     if (driver_is_sole_voter(driver))
         return 0;
-    if (driver->options.non_leader)
-        return LAST_RESORT_TIMEOUTS;
-    return driver->cramped && driver->raft.state == RAFT_FOLLOWER ? CRAMPED_TIMEOUTS : 0;
+    bool is_impaired = (driver->cramped || driver_is_slow(driver)) && driver->raft.state == RAFT_FOLLOWER;
+    unsigned own = driver->options.non_leader ? LAST_RESORT_TIMEOUTS : is_impaired ? CRAMPED_TIMEOUTS : 0;
+    return own + driver_ballot_patience(driver);
 }
 
 /*
@@ -181,6 +184,7 @@ static void take_own_term(struct driver *driver)
 void driver_timeout(struct driver *driver)
 {
     driver->ticked = driver_now(driver);
+    driver_slow_watch(driver);
     driver_ballot_tick(driver);
     if (!rests(driver)) {
         struct raft_event event = {.type = RAFT_TIMEOUT};

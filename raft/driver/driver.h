@@ -21,6 +21,7 @@
  *   R8   who is to take over is told so once it has confirmed the whole log                    driver_send.c
  *   R9   of two changes of members in the log the former counts as committed                   driver_receive.c
  *   R10  a candidate whose election timed out begins with a pre-vote again                     driver_ballot.c
+ *   R11  the time that votes take to be written does not count against an election             driver_ballot.c
  *   N2   never two snapshots at once to one peer                                               driver_send.c
  *   N3   what is written after a pause is sent at once, not with the next heartbeat            driver_lead.c
  *
@@ -100,7 +101,7 @@ struct driver_ops {
     void (*discard)(void *ctx, void *snapshot);
     /* ---- told ---- */
     driver_done_fn *done;
-    void (*changed)(void *ctx); /* role, term, leader or members */
+    void (*changed)(void *ctx); /* role, term, leader, members, or driver_is_slow() */
     /* What must never be has happened: the process ends before it does harm. */
     void (*fatal)(void *ctx, const char *why);
 };
@@ -169,6 +170,7 @@ struct driver_traits {
     bool sealed;
     bool non_leader;
     bool cramped;   /* can hardly write any more */
+    bool slow;      /* driver_is_slow() */
     uint8_t format; /* the newest that it reads (base/format.h); 0 until it said */
 };
 void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_traits *traits);
@@ -228,6 +230,13 @@ const struct raft_server *driver_member(const struct driver *driver, uint64_t id
 void driver_ask_members(struct driver *driver);
 /* A list that another node has: its index u64 ‖ as in an ENTRY_CONFIGURATION. Hostile bytes are dropped. */
 void driver_tell_members(struct driver *driver, const void *list, size_t len);
+/*
+ * Whether this node's log is written far more slowly than a majority's, or hangs, or did so a moment ago. Such a node
+ * hands leadership over, and lets others stand for election first.
+ */
+bool driver_is_slow(const struct driver *driver);
+/* A write that takes less than this is never called slow. Any thread. */
+uint64_t driver_slow_limit_ms(unsigned election_ms);
 /* When this peer was last heard; 0 for never. */
 uint64_t driver_heard(const struct driver *driver, uint64_t peer);
 /* Leader: since when a member has been well without a break, as driver_ops.now counts; 0 when it is not. */

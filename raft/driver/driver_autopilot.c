@@ -30,12 +30,13 @@ uint64_t driver_match_term(const struct driver *driver, uint64_t id)
     return tail_term(&driver->tail, id == driver->raft.id ? tail_last(&driver->tail) : driver_match(driver, id));
 }
 
-static bool is_well(const struct driver *driver, uint64_t id)
+static bool is_well(struct driver *driver, uint64_t id)
 {
     uint64_t heard = driver_heard(driver, id), last = tail_last(&driver->tail);
     if (id == driver->raft.id)
-        return true;
-    return heard != 0 && driver_now(driver) - heard <= driver->autopilot.last_contact_ms &&
+        return !driver_is_slow(driver);
+    return !driver_peer(driver, id)->traits.slow && heard != 0 &&
+           driver_now(driver) - heard <= driver->autopilot.last_contact_ms &&
            driver_match_term(driver, id) == driver->raft.current_term &&
            driver_match(driver, id) + driver->autopilot.max_trailing_logs >= last;
 }

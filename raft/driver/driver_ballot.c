@@ -6,7 +6,10 @@
  * the answer). They cannot say yes before they have not heard the leader for an election timeout themselves, which is
  * some milliseconds later. So the question is kept until then: a refusal would cost another timeout.
  */
+#include "base/log.h"
 #include "raft/driver/driver_private.h"
+
+#define PATIENCE_MAX 16 /* election timeouts */
 
 /* Until when this node keeps to its leader, or to a promise (see driver_promise.c). */
 static uint64_t bound_until(const struct driver *driver)
@@ -51,8 +54,39 @@ void driver_ballot_timed_out(struct driver *driver)
     struct raft *raft = &driver->raft;
     if (!KEEPS_RULE(driver, RULE_R10) || raft->state != RAFT_CANDIDATE || driver_now(driver) < raft_timeout(raft))
         return;
+    driver->timed_out += !raft->candidate_state.in_pre_vote;
     raft->candidate_state.in_pre_vote = true;
     raft->candidate_state.disrupt_leader = false;
+}
+
+/* R11: libraft has started the election timer before the vote was written, and nothing was sent or heard since. */
+void driver_ballot_written(struct driver *driver, uint64_t took_ms)
+{
+    if (!KEEPS_RULE(driver, RULE_R11))
+        return;
+    driver->raft.election_timer_start += took_ms;
+    driver->vote_ms = took_ms;
+    if (2 * took_ms >= driver->options.election_ms)
+        log_warn("raft", "flushing the vote to disk took %llu ms. Elections take longer on so slow a disk",
+                 (unsigned long long)took_ms);
+}
+
+/*
+ * R11: the voters write their votes too. Their disks are probably like this node's; where they are slower, elections
+ * time out, and each one after the second gets more time. A pre-vote writes nothing.
+ */
+unsigned driver_ballot_patience(const struct driver *driver)
+{
+    const struct raft *raft = &driver->raft;
+    bool is_voting = raft->state == RAFT_CANDIDATE
+                         ? !raft->candidate_state.in_pre_vote
+                         : raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == 0;
+    if (!is_voting || !KEEPS_RULE(driver, RULE_R11))
+        return 0;
+    uint64_t more = 2 * driver->vote_ms / driver->options.election_ms;
+    if (raft->state == RAFT_CANDIDATE && driver->timed_out > 1)
+        more += 2 * (uint64_t)(driver->timed_out - 1);
+    return more == 0 ? 0 : more < PATIENCE_MAX ? 1 + (unsigned)more : PATIENCE_MAX;
 }
 
 bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate)

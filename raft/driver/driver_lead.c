@@ -72,15 +72,16 @@ static void give_up_behind(struct driver *driver, uint64_t index)
     }
 }
 
-static void end_term(struct driver *driver)
+void driver_lead_lost(struct driver *driver)
 {
+    bool can_apply = !driver->log_stuck && !driver_is_slow(driver);
     driver->term_start = 0;
     /*
-     * What this leader knew to be committed will be applied, and is answered then; unless there is no room to apply it
-     * in. What is committed by now may be the next leader's: the step that ended the term may have put its entries in
+     * What this leader knew to be committed will be applied, and is answered then; unless the disk is full or
+     * slow. What is committed by now may be the next leader's: the step that ended the term may have put its entries in
      * the place of ours.
      */
-    give_up_behind(driver, driver->log_stuck ? driver->applied : driver->commit_before);
+    give_up_behind(driver, can_apply ? driver->commit_before : driver->applied);
     driver->ops->stop_snapshots(driver->ctx);
     driver_read_lost(driver, ERR_NOTLEADER);
     driver_members_lost(driver);
@@ -100,7 +101,7 @@ void driver_lead_changed(struct driver *driver)
     if (driver->raft.state == RAFT_FOLLOWER)
         driver->handed_by = 0;
     if (led)
-        end_term(driver);
+        driver_lead_lost(driver); /* does nothing a second time */
     if (driver->raft.state == RAFT_LEADER)
         begin_term(driver);
 }
@@ -140,15 +141,15 @@ bool driver_is_online(const struct driver *driver, uint64_t id)
 /* ---- Handing over ---- */
 
 /*
- * How ill a node is fit to lead. A sealed one serves nobody, one that is not to lead is there for other reasons, one
- * whose disk is nearly full serves reads.
+ * How ill a node is fit to lead. A sealed one serves nobody, a slow one holds up every write, one that is not to lead
+ * is there for other reasons, one whose disk is nearly full serves reads.
  */
 static unsigned unfitness(const struct driver_traits *traits)
 {
-    return 4u * traits->sealed + 2u * traits->non_leader + traits->cramped;
+    return 8u * traits->sealed + 4u * traits->slow + 2u * traits->non_leader + traits->cramped;
 }
 
-#define UNFIT_MOST 7
+#define UNFIT_MOST 15
 
 /* A leader asks this node to take over, which ends its rest: the leader found nobody better. */
 void driver_lead_offered(struct driver *driver, uint64_t leader)
@@ -238,10 +239,21 @@ int driver_transfer(struct driver *driver, uint64_t to, unsigned rest_ms, void *
     return begin_transfer(driver, to, rest_ms, token, err);
 }
 
+/*
+ * Whether this leader is slow, and a majority commits without it. If not, the next leader would need this node's disk
+ * too, even to be elected; and this one at least serves reads.
+ */
+static bool holds_others_up(const struct driver *driver)
+{
+    return driver_is_slow(driver) && driver->raft.commit_index > driver->raft.last_stored;
+}
+
 static struct driver_traits own_traits(const struct driver *driver)
 {
-    return (struct driver_traits){
-        .sealed = driver->sealed, .non_leader = driver->options.non_leader, .cramped = driver->cramped};
+    return (struct driver_traits){.sealed = driver->sealed,
+                                  .non_leader = driver->options.non_leader,
+                                  .cramped = driver->cramped,
+                                  .slow = holds_others_up(driver)};
 }
 
 /* Why this node should not lead; NULL when it may. A sealed one cannot serve, one without room cannot acknowledge. */
@@ -249,6 +261,8 @@ static const char *reason_against(const struct driver *driver)
 {
     if (driver->log_stuck)
         return "there is no disk space left for the log";
+    if (holds_others_up(driver))
+        return "the disk is slow";
     if (driver->options.non_leader)
         return "this node is configured not to lead";
     if (driver->sealed)

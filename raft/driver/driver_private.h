@@ -32,6 +32,8 @@
 #define RULE_R1B_VOTE 16u /* the part of R1b that lets a standby vote */
 #define RULE_MEMBERS  64u /* who is no member is not heard */
 #define RULE_R10      128u
+#define RULE_R11      256u
+#define RULE_SLOW     512u /* a slow disk is noticed */
 
 struct peer {
     uint64_t id;
@@ -100,6 +102,22 @@ struct ballot {
     struct raft_message message;
 };
 
+/* An entry on its way to this node's disk. */
+struct timed_write {
+    uint64_t index; /* 0: there is none */
+    uint64_t began;
+    uint64_t waited_ms;   /* since it is the oldest one that is timed */
+    bool is_race;         /* it was not committed yet when it came */
+    uint64_t majority_ms; /* how long it took until it was; 0: not known */
+};
+
+struct disk_watch {
+    struct timed_write oldest, newest;
+    uint64_t looked; /* when waited_ms was last brought up to date */
+    uint64_t slow_until;
+    bool is_slow;
+};
+
 struct driver {
     struct driver_options options;
     const struct driver_ops *ops;
@@ -142,6 +160,9 @@ struct driver {
     struct change change;
     struct transfer transfer;
     struct ballot ballot;
+    uint64_t vote_ms;   /* how long the last vote took to be written */
+    unsigned timed_out; /* elections of this node that have timed out since it last knew a leader */
+    struct disk_watch disk;
     uint64_t refused;     /* when the log last said that a vote was refused */
     uint64_t handed_by;   /* leader: who handed over to it, or 0 */
     uint64_t handed_over; /* when a leader that should not lead last tried to hand over */
@@ -188,11 +209,19 @@ void driver_tell_refusal(struct driver *driver, uint64_t candidate, const char *
 const char *driver_refusal(const struct driver *driver, uint64_t candidate);
 
 /* ---- driver_lead.c ---- */
+/* This node has led until the step under way: answers those who wait for it. */
+void driver_lead_lost(struct driver *driver);
 void driver_lead_changed(struct driver *driver);
 void driver_lead_offered(struct driver *driver, uint64_t leader);
 void driver_lead_tick(struct driver *driver);
 int driver_append(struct driver *driver, struct entry *entry);
 bool driver_is_online(const struct driver *driver, uint64_t id);
+
+/* ---- driver_slow.c ---- */
+/* Entries were given to ops.log_append. */
+void driver_slow_appended(struct driver *driver);
+/* After each step and each timeout. */
+void driver_slow_watch(struct driver *driver);
 
 /* ---- driver_members.c ---- */
 void driver_members_progress(struct driver *driver);
@@ -215,6 +244,10 @@ bool driver_ballot_keep(struct driver *driver, uint64_t from, const struct raft_
 void driver_ballot_tick(struct driver *driver);
 /* Before the core hears of a timeout. */
 void driver_ballot_timed_out(struct driver *driver);
+/* The vote was written, which took so long. */
+void driver_ballot_written(struct driver *driver, uint64_t took_ms);
+/* How many of its timeouts this node gives the election under way; 0 for no more than the usual one. */
+unsigned driver_ballot_patience(const struct driver *driver);
 /* False, and the log says why, while this node is bound by a promise. */
 bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate);
 /* Whether this node's own question goes before this one. */

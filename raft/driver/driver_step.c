@@ -37,6 +37,7 @@ static void take_entries(struct driver *driver, const struct raft_update *update
         tail_push(&driver->tail, entries[i]);
     }
     driver->ops->log_append(driver->ctx, entries, n);
+    driver_slow_appended(driver);
     for (unsigned i = 0; i < n; i++)
         entry_unref(entries[i]);
     if (entries != few)
@@ -65,6 +66,8 @@ static void note_changes(struct driver *driver)
     bool role_changed = state != driver->state_before || driver->raft.current_term != driver->term_before;
     if (role_changed || leader != driver->leader_before)
         driver_tell_changes(driver, leader);
+    if (leader != 0)
+        driver->timed_out = 0;
     if (role_changed)
         driver_lead_changed(driver);
     if (role_changed || leader != driver->leader_before) {
@@ -88,6 +91,8 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
             driver_fatal(driver, "the consensus core failed at event %d: %s", (int)event->type, raft_strerror(rv));
         return rv;
     }
+    if (driver->state_before == RAFT_LEADER && driver->raft.current_term != driver->term_before)
+        driver_lead_lost(driver); /* before the new term is written: the disk may hang */
     if (update.flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
         driver_vote(driver);
     if (update.flags & RAFT_UPDATE_ENTRIES)
@@ -99,6 +104,7 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
             driver_send_message(driver, &update.messages.batch[i]);
     /* From here on other steps may come of it, which use the same memory for their messages. */
     note_changes(driver);
+    driver_slow_watch(driver);
     driver_advance(driver);
     return 0;
 }

@@ -137,6 +137,8 @@ static json_t *describe_server(const struct cluster_member *member, uint64_t las
     json_object_set_new(server, "behind", json_integer((json_int_t)(last_index - member->match_index)));
     json_object_set_new(server, "sealed", json_boolean(member->sealed));
     json_object_set_new(server, "non_leader", json_boolean(member->non_leader));
+    if (member->slow)
+        json_object_set_new(server, "disk_slow", json_true());
     return server;
 }
 

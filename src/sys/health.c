@@ -54,9 +54,21 @@ static int status_code(struct request *req, enum core_standing standing, int *re
     return OK;
 }
 
+/* Whether the disk keeps an unsealed node both from serving requests and from passing them on. */
+static bool is_stalled(struct core *core, enum core_standing standing)
+{
+    struct cluster_status status;
+    if (!cluster_is_slow(core_cluster(core)))
+        return false;
+    if (standing == CORE_ACTIVE)
+        return !cluster_leads(core_cluster(core), core_epoch(core));
+    cluster_status(core_cluster(core), &status);
+    return status.leader_id[0] == '\0';
+}
+
 /*
  * What load balancers are told: who is about to step down is a standby already, though it still serves; who is about
- * to stop is not to be asked at all, whatever codes were asked for.
+ * to stop, or is stalled, is not to be asked at all, whatever codes were asked for.
  */
 static int judge(struct request *req, enum core_standing *ret_standing, int *ret_code)
 {
@@ -65,14 +77,14 @@ static int judge(struct request *req, enum core_standing *ret_standing, int *ret
     enum core_drain draining = is_open ? core_draining(req->core) : CORE_KEEPS_ON;
     *ret_standing = draining == CORE_KEEPS_ON ? standing : CORE_STANDBY;
     int rc = status_code(req, *ret_standing, ret_code);
-    if (draining == CORE_STOPS)
+    if (draining == CORE_STOPS || (is_open && is_stalled(req->core, standing)))
         *ret_code = 503;
     return rc;
 }
 
 int sys_health(struct request *req)
 {
-    int code;
+    int code = 0;
     enum core_standing standing;
     int rc = judge(req, &standing, &code);
     if (rc != OK)
@@ -87,6 +99,8 @@ int sys_health(struct request *req)
     static const char *const rooms[] = {
         [CLUSTER_ROOM_ENOUGH] = "enough", [CLUSTER_ROOM_LOW] = "low", [CLUSTER_ROOM_SCARCE] = "scarce"};
     json_object_set_new(data, "disk_space", json_string(rooms[cluster_room(core_cluster(req->core))]));
+    if (cluster_is_slow(core_cluster(req->core)))
+        json_object_set_new(data, "disk_slow", json_true());
     if (!is_sealed && quarantine_of_state(req->core) != 0)
         json_object_set_new(data, "quarantine", json_true());
     if (!is_sealed) {

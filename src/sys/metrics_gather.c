@@ -112,6 +112,9 @@ static void add_cluster(json_t *list, struct core *core)
     int n = cluster_members(core_cluster(core), members, &index);
     add_raft(list, &status);
     add(list, M_PEERS, n);
+    for (int i = 0; i < n; i++)
+        add_labelled(list, M_DISK_SLOW, members[i].node_id,
+                     members[i].self ? cluster_is_slow(core_cluster(core)) : members[i].slow);
     add_autopilot(list, &status, members, n);
     add_followers(list, &status, members, n);
 }

@@ -92,6 +92,8 @@ const struct metric_def metrics_table[METRICS] = {
                      "The number of further voters that can fail without loss of the quorum. Only on the leader."},
     [M_NODE_HEALTHY] = {"vault.autopilot.node.healthy", METRIC_GAUGE, "node_id",
                         "1 if this member is healthy. Only on the leader."},
+    [M_DISK_SLOW] = {"coffer.raft.disk_slow", METRIC_GAUGE, "node_id",
+                     "1 if the disk of this member is far slower than those of a majority, or hangs."},
     [M_RAFT_STATE] = {"coffer.raft.state", METRIC_GAUGE, "state",
                       "1 for the state that this node has in the Raft cluster: outside, follower, candidate or "
                       "leader."},

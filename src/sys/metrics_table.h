@@ -50,6 +50,7 @@ enum metric_id {
     M_HEALTHY,
     M_TOLERANCE,
     M_NODE_HEALTHY,
+    M_DISK_SLOW,
     M_RAFT_STATE,
     M_PEERS,
     M_TERM,

@@ -35,6 +35,9 @@ enum sim_bug {
     BUG_RESTORE_BESIDE_LOG,
     BUG_RESTORE_NO_PAUSE,
     BUG_RESTORE_ANY_EPOCH,
+    BUG_FIRST_OF_TRIALS, /* from here on: found by sim_trials.c */
+    BUG_SLOW_UNNOTICED = BUG_FIRST_OF_TRIALS,
+    BUG_NO_R11,
 };
 
 /* Faults; a run has a random choice of them. */
@@ -51,8 +54,9 @@ enum sim_fault {
     FAULT_AUTOPILOT = 512,    /* the leader takes out who is gone for long, and lets newcomers wait */
     FAULT_NON_LEADERS = 1024, /* some are not to lead */
     FAULT_LAST = FAULT_NON_LEADERS,
-    FAULT_RESTORES = 2048, /* a snapshot that was taken earlier is put in the state's place */
-    FAULT_REMOVED = 4096,  /* who was taken out goes on speaking */
+    FAULT_RESTORES = 2048,   /* a snapshot that was taken earlier is put in the state's place */
+    FAULT_REMOVED = 4096,    /* who was taken out goes on speaking */
+    FAULT_HUNG_DISKS = 8192, /* disks hang for seconds, or take long for each flush, that of the vote too */
 };
 
 struct world;
@@ -129,6 +133,9 @@ struct node {
     bool sealed, full, non_leader;
     uint64_t paused_until;    /* stopped by a signal: what comes meanwhile waits, and its clock goes on */
     uint64_t term_changed_at; /* the last term in which the operator had it change the members */
+    uint64_t busy_until;      /* its thread waits for the disk: it is paused, and what it does next happens then */
+    uint64_t hung_until;      /* no flush ends before */
+    uint64_t flush_ms;        /* each flush takes about so long, one after the other; 0: disk_delay counts */
     uint64_t disk_delay;
     uint64_t net_delay;
     uint64_t writing; /* submitted, and not answered yet */
@@ -148,7 +155,7 @@ struct canon {
 
 struct sim_stats {
     uint64_t entries, acked, reads, served, elections, crashes, pauses, members, snapshots, transfers, messages, trims;
-    uint64_t restores;
+    uint64_t restores, trials;
 };
 
 struct world {
@@ -212,6 +219,8 @@ void sim_log_truncate(struct sim_log *log, uint64_t index);
 void sim_log_trim(struct sim_log *log, uint64_t first);
 void sim_log_reset(struct sim_log *log, uint64_t first);
 struct entry *sim_log_at(const struct sim_log *log, uint64_t index);
+/* When a flush ends that begins at this time. */
+uint64_t sim_flush_end(struct node *node, uint64_t begin);
 void sim_job_add(struct node *node, struct sim_queue *queue, struct sim_job *job);
 void sim_job_done(struct node *node, struct sim_queue *queue);
 /* The plug is pulled: a prefix of what was under way is on disk, the rest is gone. */
@@ -224,6 +233,7 @@ void sim_node_crash(struct node *node);
 struct node *sim_node_by_id(struct world *world, uint64_t id);
 bool sim_node_leads(const struct node *node); /* by the core's own word */
 bool sim_node_is_paused(const struct node *node);
+uint64_t sim_node_now(const struct node *node);
 void sim_node_submit(struct node *node);
 void sim_node_read(struct node *node);
 /* A request: what was submitted, how much was acknowledged when a read began, or a change of the members. */
@@ -247,6 +257,8 @@ void sim_deliver(struct world *world, struct sim_event *event);
 void sim_tell_traits(struct world *world);
 
 /* ---- sim_faults.c ---- */
+/* The leader of the highest term that is not paused, or NULL. */
+struct node *sim_leader(struct world *world);
 void sim_faults(struct world *world);
 void sim_calm(struct world *world);
 
@@ -279,7 +291,12 @@ struct sim_state sim_state_at(struct world *world, uint64_t index);
 /* All members have all entries, and the same state; and one leads who may, if there is one. */
 bool sim_converged(struct world *world);
 
+/* ---- sim_trials.c ---- */
+void sim_trial(struct world *world);
+
 /* ---- sim_run.c ---- */
+/* Clients read and write at whoever leads. */
+void sim_use_cluster(struct world *world);
 enum sim_outcome { SIM_GOOD, SIM_VIOLATION, SIM_STUCK };
 enum sim_outcome sim_run(uint64_t seed, unsigned seconds, enum sim_bug bug, bool verbose, struct sim_stats *ret_stats,
                          char ret_why[256]);

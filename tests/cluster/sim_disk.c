@@ -60,6 +60,23 @@ static void free_job(struct sim_job *job)
     free(job);
 }
 
+uint64_t sim_flush_end(struct node *node, uint64_t begin)
+{
+    uint64_t end = begin + node->flush_ms;
+    if (node->flush_ms > 0)
+        end += sim_random(node->world, (uint32_t)node->flush_ms / 10 + 1);
+    return end > node->hung_until ? end : node->hung_until;
+}
+
+/* What comes during a flush of the log goes into the next one, together. */
+static uint64_t log_flush_end(struct node *node)
+{
+    const struct sim_queue *queue = &node->log_jobs;
+    if (queue->back == NULL)
+        return sim_flush_end(node, sim_node_now(node));
+    return queue->back->due > queue->front->due ? queue->back->due : sim_flush_end(node, queue->back->due);
+}
+
 void sim_job_add(struct node *node, struct sim_queue *queue, struct sim_job *job)
 {
     uint64_t delay = node->disk_delay;
@@ -68,6 +85,8 @@ void sim_job_add(struct node *node, struct sim_queue *queue, struct sim_job *job
     if (job->kind == JOB_APPLY)
         delay = delay / 4 + 1;
     job->due = node->world->now + 1 + sim_random(node->world, (uint32_t)delay + 1);
+    if (queue == &node->log_jobs && (node->flush_ms > 0 || node->hung_until > job->due))
+        job->due = log_flush_end(node);
     if (queue->back != NULL && job->due < queue->back->due)
         job->due = queue->back->due;
     if (queue->back != NULL)

@@ -15,8 +15,7 @@ static struct node *any_node(struct world *world)
     return &world->nodes[sim_random(world, world->n)];
 }
 
-/* The leader of the highest term, or NULL. */
-static struct node *leader_of(struct world *world)
+struct node *sim_leader(struct world *world)
 {
     struct node *leader = NULL;
     for (unsigned i = 0; i < world->n; i++) {
@@ -243,9 +242,20 @@ static void disturb_disks(struct world *world)
     }
 }
 
+static void hang_disks(struct world *world, struct node *leader)
+{
+    struct node *node = chance(world, 2) && leader != NULL ? leader : any_node(world);
+    if (chance(world, 1000) && node->hung_until < world->now) {
+        node->hung_until = world->now + sim_random(world, 5000);
+        sim_trace(world, "the disk of node %u hangs until %llu", node->number, (unsigned long long)node->hung_until);
+    }
+    if (chance(world, 600))
+        node->flush_ms = chance(world, 4) ? sim_random(world, 1500) : 0;
+}
+
 void sim_faults(struct world *world)
 {
-    struct node *leader = leader_of(world);
+    struct node *leader = sim_leader(world);
     if (world->faults & FAULT_CUTS)
         cut_links(world, leader);
     if (world->faults & FAULT_MEMBERS)
@@ -253,11 +263,13 @@ void sim_faults(struct world *world)
     if (world->faults & FAULT_REMOVED)
         speak_removed(world);
     if (world->faults & FAULT_TRANSFERS)
-        transfer(world, leader_of(world));
+        transfer(world, sim_leader(world));
     if (world->faults & FAULT_PAUSES)
-        pause_nodes(world, leader_of(world));
+        pause_nodes(world, sim_leader(world));
     if (world->faults & FAULT_CRASHES)
-        crash_nodes(world, leader_of(world));
+        crash_nodes(world, sim_leader(world));
+    if (world->faults & FAULT_HUNG_DISKS)
+        hang_disks(world, sim_leader(world));
     disturb_disks(world);
 }
 
@@ -269,7 +281,8 @@ void sim_calm(struct world *world)
         struct node *node = &world->nodes[i];
         node->net_delay = 1;
         node->disk_delay = 2;
-        node->paused_until = 0;
+        node->paused_until = node->busy_until;
+        node->hung_until = node->flush_ms = 0;
         if (node->full && node->driver != NULL)
             driver_log_stuck(node->driver, false);
         node->full = node->sealed = false;

@@ -30,6 +30,8 @@ static const struct {
     {"restore-beside-log", BUG_RESTORE_BESIDE_LOG},
     {"restore-no-pause", BUG_RESTORE_NO_PAUSE},
     {"restore-any-epoch", BUG_RESTORE_ANY_EPOCH},
+    {"slow-unnoticed", BUG_SLOW_UNNOTICED},
+    {"no-r11", BUG_NO_R11},
 };
 
 struct settings {
@@ -86,12 +88,12 @@ static void summarize(const struct settings *settings, const unsigned long count
     printf(
         "  %llu entries, %llu acknowledged, %llu reads, %llu times ready to serve, %llu elections, %llu crashes,\n"
         "  %llu pauses, %llu changes of members, %llu snapshots installed, %llu transfers, %llu trims, %llu messages,\n"
-        "  %llu snapshots restored\n",
+        "  %llu snapshots restored, %llu trials with a fault that stays\n",
         (unsigned long long)sum->entries, (unsigned long long)sum->acked, (unsigned long long)sum->reads,
         (unsigned long long)sum->served, (unsigned long long)sum->elections, (unsigned long long)sum->crashes,
         (unsigned long long)sum->pauses, (unsigned long long)sum->members, (unsigned long long)sum->snapshots,
         (unsigned long long)sum->transfers, (unsigned long long)sum->trims, (unsigned long long)sum->messages,
-        (unsigned long long)sum->restores);
+        (unsigned long long)sum->restores, (unsigned long long)sum->trials);
 }
 
 int main(int argc, char **argv)

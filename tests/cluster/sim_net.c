@@ -20,7 +20,7 @@ static void *copy_of(const void *data, size_t len)
 static uint64_t arrival(struct node *from, unsigned to)
 {
     struct world *world = from->world;
-    uint64_t due = world->now + 1 + sim_random(world, (uint32_t)from->net_delay);
+    uint64_t due = sim_node_now(from) + 1 + sim_random(world, (uint32_t)from->net_delay);
     if (world->faults & FAULT_REORDER) {
         if (sim_random(world, 12) == 0)
             due += sim_random(world, 250);
@@ -144,7 +144,9 @@ void sim_tell_traits(struct world *world)
 {
     for (unsigned a = 0; a < world->n; a++) {
         struct node *node = &world->nodes[a];
-        struct driver_traits traits = {.sealed = node->sealed, .non_leader = node->non_leader};
+        struct driver_traits traits = {.sealed = node->sealed,
+                                       .non_leader = node->non_leader,
+                                       .slow = node->driver != NULL && driver_is_slow(node->driver)};
         for (unsigned b = 0; b < world->n && node->driver != NULL; b++)
             if (a != b)
                 sim_send(node, world->nodes[b].id, FRAME_STATUS, &traits, sizeof traits);

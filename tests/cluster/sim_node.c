@@ -11,7 +11,7 @@
 
 static uint64_t op_now(void *ctx)
 {
-    return ((struct node *)ctx)->world->now;
+    return sim_node_now(ctx);
 }
 
 static struct entry *op_log_read(void *ctx, uint64_t index)
@@ -67,6 +67,9 @@ static int op_log_vote(void *ctx, uint64_t term, uint64_t vote)
     struct node *node = ctx;
     node->term = term;
     node->vote = node->world->bug == BUG_VOTE_NOT_PERSISTED ? 0 : vote;
+    node->busy_until = sim_flush_end(node, sim_node_now(node));
+    if (node->paused_until < node->busy_until)
+        node->paused_until = node->busy_until;
     return OK;
 }
 
@@ -217,6 +220,10 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_PROMISE;
     case BUG_HEARS_REMOVED:
         return RULE_MEMBERS;
+    case BUG_SLOW_UNNOTICED:
+        return RULE_SLOW;
+    case BUG_NO_R11:
+        return RULE_R11;
     default:
         return 0;
     }
@@ -258,7 +265,7 @@ void sim_node_start(struct node *node)
                                      .without = rules_left_out(world->bug)};
     node->life++;
     node->full = false;
-    node->paused_until = node->writing = 0;
+    node->paused_until = node->busy_until = node->writing = 0;
     node->restore = (struct sim_restore){0};
     replay(node);
     sim_log_reset(&node->cache, node->log.first);
@@ -321,6 +328,11 @@ struct node *sim_node_by_id(struct world *world, uint64_t id)
 bool sim_node_is_paused(const struct node *node)
 {
     return node->world->now < node->paused_until;
+}
+
+uint64_t sim_node_now(const struct node *node)
+{
+    return node->busy_until > node->world->now ? node->busy_until : node->world->now;
 }
 
 bool sim_node_propose(struct node *node, const struct sim_command *command)

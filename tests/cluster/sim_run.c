@@ -49,6 +49,12 @@ static bool has_removed(const struct world *world)
     return world->bug == BUG_HEARS_REMOVED || (world->bug == BUG_NONE && world->seed % 3 != 0);
 }
 
+/* Likewise. */
+static bool has_hung_disks(const struct world *world)
+{
+    return world->bug == BUG_NONE && world->seed % 5 < 2;
+}
+
 static void make_cluster(struct world *world)
 {
     unsigned voters = sim_random(world, 2) == 0 ? 3 : 5;
@@ -77,7 +83,7 @@ static void make_cluster(struct world *world)
     raft_configuration_close(&members);
 }
 
-static void use_cluster(struct world *world)
+void sim_use_cluster(struct world *world)
 {
     for (unsigned i = 0; i < world->n && !world->failed; i++) {
         struct node *node = &world->nodes[i];
@@ -150,7 +156,7 @@ static bool recovers(struct world *world)
         if (sim_random(world, 20) == 0)
             sim_tell_traits(world);
         if (world->stats.acked < acked + CALM_ACKED)
-            use_cluster(world);
+            sim_use_cluster(world);
         else if ((world->faults & FAULT_MEMBERS) && !world->changed)
             change_cluster(world);
         else if (sim_converged(world))
@@ -183,16 +189,20 @@ enum sim_outcome sim_run(uint64_t seed, unsigned seconds, enum sim_bug bug, bool
         world->faults |= FAULT_RESTORES;
     if (has_removed(world))
         world->faults |= FAULT_REMOVED;
+    if (has_hung_disks(world))
+        world->faults |= FAULT_HUNG_DISKS;
     set_autopilot(world);
     make_cluster(world);
     for (unsigned i = 0; i < world->n; i++)
         sim_node_start(&world->nodes[i]);
     for (uint64_t end = world->now + seconds * 1000u; world->now < end && !world->failed;) {
         sim_run_until(world, world->now + 5);
-        use_cluster(world);
+        sim_use_cluster(world);
         sim_faults(world);
     }
     bool recovered = !world->failed && recovers(world);
+    if (recovered && (bug == BUG_NONE || bug >= BUG_FIRST_OF_TRIALS))
+        sim_trial(world);
     enum sim_outcome outcome = world->failed ? SIM_VIOLATION : recovered ? SIM_GOOD : SIM_STUCK;
     if (verbose && outcome != SIM_GOOD)
         report(world);

@@ -88,6 +88,8 @@ struct due {
 
 static void consider(struct due *due, uint64_t time, struct due candidate)
 {
+    if (candidate.node != NULL && time < candidate.node->busy_until)
+        time = candidate.node->busy_until;
     if (time < due->time) {
         candidate.time = time;
         *due = candidate;

@@ -36,6 +36,7 @@ static const struct row server_rows[] = {
     {"behind", "Behind", "Behind"},
     {"sealed", "Sealed", "Sealed"},
     {"non_leader", "Non Leader", "NonLeader"},
+    {"disk_slow", "Disk Slow", "DiskSlow"},
 };
 
 static json_t *server_as_json(const json_t *server)

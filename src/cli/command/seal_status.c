@@ -70,6 +70,8 @@ static void put_version_rows(const json_t *seal, struct table *table)
     put_if_set(table, "Cluster ID", json_str(seal, "cluster_id", ""));
     if (json_flag(seal, "quarantine", false))
         table_row(table, "Quarantine", "since a restore: see operator raft quarantine");
+    if (json_flag(seal, "disk_slow", false))
+        table_row(table, "Disk", "slow: see the log of this node");
 }
 
 static void put_leader_rows(struct cli *cli, const json_t *status, struct table *table)

@@ -310,6 +310,8 @@ json_t *seal_status(struct core *core)
     json_decref(health);
     if (config != NULL && quarantine_of_state(core) != 0)
         json_object_set_new(status, "quarantine", json_true());
+    if (cluster_is_slow(core->cluster))
+        json_object_set_new(status, "disk_slow", json_true());
     json_decref(config);
     if (!is_sealed) {
         json_t *cluster = seal_cluster(core);

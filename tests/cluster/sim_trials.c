@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Faults that stay while service is asked for. A run whose cluster has recovered ends with one of these trials, with
+ * whatever members and logs the run has left.
+ */
+#include "raft/driver/driver_private.h"
+#include "sim.h"
+
+#define SETTLE_MS 11000 /* until no disk counts as slow any more, and nobody stands back */
+
+/* So long, with or without clients, or until a write is acknowledged if `until_acked`. Whether one was. */
+static bool run_for(struct world *world, uint64_t ms, bool has_clients, bool until_acked)
+{
+    uint64_t acked = world->stats.acked, end = world->now + ms;
+    while (world->now < end && !world->failed && !(until_acked && world->stats.acked > acked)) {
+        sim_run_until(world, world->now + 20);
+        if (world->now % 500 < 20)
+            sim_tell_traits(world);
+        if (has_clients)
+            sim_use_cluster(world);
+    }
+    return world->stats.acked > acked;
+}
+
+static void rest(struct world *world, uint64_t ms)
+{
+    run_for(world, ms, false, false);
+}
+
+static bool serves_within(struct world *world, uint64_t ms)
+{
+    return run_for(world, ms, true, true);
+}
+
+/* The leader, if the cluster can do without it: three voters or more, all there, and all may lead. */
+static struct node *dispensable_leader(struct world *world)
+{
+    struct node *leader = sim_leader(world);
+    const struct raft_configuration *members = leader == NULL ? NULL : driver_configuration(leader->driver);
+    if (members == NULL || configuration_voters(members) < 3)
+        return NULL;
+    for (unsigned i = 0; i < members->n; i++) {
+        const struct node *node = sim_node_by_id(world, members->servers[i].id);
+        if (node == NULL || node->non_leader)
+            return NULL;
+    }
+    return leader;
+}
+
+static void set_flushes(struct world *world, uint64_t ms)
+{
+    for (unsigned i = 0; i < world->n; i++)
+        world->nodes[i].flush_ms = ms;
+}
+
+/* ---- Slow disks ---- */
+
+static void leader_hangs(struct world *world, struct node *leader)
+{
+    leader->hung_until = world->now + 60000;
+    if (!serves_within(world, 3000))
+        sim_fail(world, "nothing is written while the disk of node %u, the leader, hangs", leader->number);
+}
+
+static void election_on_slow_disks(struct world *world, struct node *leader)
+{
+    uint64_t elections = world->stats.elections, end = world->now + 10000;
+    set_flushes(world, 500);
+    sim_node_crash(leader);
+    while (world->stats.elections == elections && world->now < end && !world->failed)
+        rest(world, 20);
+    if (world->stats.elections == elections || !serves_within(world, 10000))
+        sim_fail(world, "no leader is elected while flushes take 500 ms");
+}
+
+static void all_equally_slow(struct world *world, struct node *leader)
+{
+    uint64_t elections = world->stats.elections;
+    set_flushes(world, 100 + sim_random(world, 3000));
+    run_for(world, 10000, true, false);
+    if (world->stats.elections != elections || driver_is_slow(leader->driver))
+        sim_fail(world, "node %u gives up leading, though all disks are as slow as its own", leader->number);
+}
+
+static void leader_stands_still(struct world *world, struct node *leader)
+{
+    sim_node_submit(leader);
+    leader->busy_until = leader->paused_until = world->now + 1000 + sim_random(world, 15000);
+    rest(world, leader->busy_until + 1000 - world->now);
+    if (driver_is_slow(leader->driver))
+        sim_fail(world, "node %u blames its disk for the time in which it did not run", leader->number);
+}
+
+void sim_trial(struct world *world)
+{
+    static void (*const trials[])(struct world *, struct node *) = {leader_hangs, election_on_slow_disks,
+                                                                    all_equally_slow, leader_stands_still};
+    world->faults = 0;
+    rest(world, SETTLE_MS);
+    struct node *leader = dispensable_leader(world);
+    if (leader == NULL)
+        return;
+    unsigned trial = sim_random(world, sizeof trials / sizeof trials[0]);
+    sim_trace(world, "trial %u begins", trial);
+    world->stats.trials++;
+    trials[trial](world, leader);
+}
