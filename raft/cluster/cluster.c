@@ -190,6 +190,8 @@ static int open_disk(struct cluster *cluster, struct err *err)
     struct journal_vote vote;
     int rc = file_make_dir(cluster->raft_dir, 0700, err);
     if (rc == OK)
+        rc = cluster_check_diverged(cluster, err);
+    if (rc == OK)
         rc =
             journal_open_behind(cluster->raft_dir, store_durable_index(cluster->options.store), &cluster->journal, err);
     if (rc == OK && journal_damage(cluster->journal) != NULL)

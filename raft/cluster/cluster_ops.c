@@ -120,6 +120,11 @@ static void op_fatal(void *ctx, const char *why)
     cluster_die("%s", why);
 }
 
+static void op_diverged(void *ctx, const char *why)
+{
+    cluster_diverged(ctx, why);
+}
+
 const struct driver_ops cluster_ops = {
     .now = op_now,
     .log_read = op_log_read,
@@ -138,4 +143,5 @@ const struct driver_ops cluster_ops = {
     .done = op_done,
     .changed = op_changed,
     .fatal = op_fatal,
+    .diverged = op_diverged,
 };

@@ -323,6 +323,12 @@ bool cluster_disk_has(struct cluster *cluster, uint64_t bytes);
 /* A write found no room: gives up what is kept for that case. Any thread. */
 void cluster_disk_give_up(struct cluster *cluster);
 
+/* ---- cluster_diverged.c ---- */
+/* Ends the process, and keeps it from starting again. */
+void cluster_diverged(struct cluster *cluster, const char *why) __attribute__((noreturn));
+/* At the start: ERR_CORRUPT if that has happened. */
+int cluster_check_diverged(const struct cluster *cluster, struct err *err) MUST_CHECK;
+
 /* ---- cluster_slow.c ---- */
 /* Lets callers and peers know at once what the driver says of the disk. */
 void cluster_slow_publish(struct cluster *cluster);

@@ -78,6 +78,17 @@ struct entry *driver_entry(struct driver *driver, uint64_t index)
     return entry;
 }
 
+uint64_t driver_term_at(const struct driver *driver, uint64_t index)
+{
+    const struct raft_trail *trail = &driver->raft.trail;
+    return index == trail->snapshot.index ? trail->snapshot.term : tail_term(&driver->tail, index);
+}
+
+bool driver_follows(const struct driver *driver, uint64_t leader)
+{
+    return driver->raft.state == RAFT_FOLLOWER && driver->raft.follower_state.current_leader.id == leader;
+}
+
 bool driver_is_sole_voter(const struct driver *driver)
 {
     const struct raft_server *self = configuration_find(&driver->raft.configuration, driver->raft.id);
@@ -136,14 +147,14 @@ static unsigned patience(const struct driver *driver)
 /*
  * When this node may stand for election at the earliest. Who is not to lead waits until the others have had time to
  * elect one of them; then it stands all the same, for it may be the only one that has all of the log. Who cannot write
- * its log asks again later.
+ * its log, or has lost a part of it, asks again later.
  */
 static uint64_t stands_from(const struct driver *driver)
 {
     uint64_t start = driver->raft.election_timer_start;
     uint64_t timeout = raft_timeout(&driver->raft) - start; /* drawn by lot, so that two do not stand in step */
     uint64_t late = patience(driver) > 0 ? start + patience(driver) * timeout : 0;
-    if (driver->log_stuck && driver->raft.state == RAFT_FOLLOWER)
+    if ((driver->log_stuck || driver->lost.index != 0) && driver->raft.state == RAFT_FOLLOWER)
         late = driver_now(driver) + driver->options.heartbeat_ms;
     return late > driver->rests_until ? late : driver->rests_until;
 }
@@ -196,6 +207,7 @@ void driver_timeout(struct driver *driver)
     if (driver->raft.state == RAFT_LEADER) {
         driver_lead_tick(driver);
         driver_promise_ask(driver);
+        driver_lost_remind(driver);
     }
     if (driver->leader_before == 0)
         driver_ask_members(driver); /* one that was taken out may stand, and be voted for by who does not know it */

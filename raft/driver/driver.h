@@ -59,6 +59,12 @@ enum frame_type {
     FRAME_WHO,         /* who are the members? (driver_known.c) */
     FRAME_MEMBERS,     /* these are */
     FRAME_NOTE,        /* cluster_note.c */
+    FRAME_CONFIRMED,   /* from the leader: you have confirmed this entry (driver_lost.c) */
+    FRAME_LOST,        /* I do not have it */
+    FRAME_COMPARE,     /* to the leader: are these entries yours too? (driver_history.c) */
+    FRAME_COMPARED,    /* whether they are */
+    FRAME_AHEAD, /* to a leader: I have entries of a later term than yours */
+    FRAME_STILL_LEADING, /* and yet a majority follows me */
 };
 
 /* A finished request, named by the token that it was begun with. why: a sentence that goes with the code, or NULL. */
@@ -104,6 +110,8 @@ struct driver_ops {
     void (*changed)(void *ctx); /* role, term, leader, members, or driver_is_slow() */
     /* What must never be has happened: the process ends before it does harm. */
     void (*fatal)(void *ctx, const char *why);
+    /* The same, because this node's history is not its leader's; it must not start again as it is. */
+    void (*diverged)(void *ctx, const char *why);
 };
 
 struct driver_options {

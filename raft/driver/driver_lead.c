@@ -44,7 +44,8 @@ static void begin_term(struct driver *driver)
     driver->led_by = driver->raft.id;
     for (unsigned i = 0; i < driver->n_peers; i++) {
         driver->peers[i].sent_at = 0;
-        driver->peers[i].stable_since = 0;
+        driver->peers[i].stable_since = driver->peers[i].ahead_since = 0;
+        driver->peers[i].confirmed = driver->peers[i].lost = (struct position){0};
     }
     /* The core writes one itself, but only if its log has entries that it does not know to be committed. */
     if (tail_term(&driver->tail, tail_last(&driver->tail)) != driver->raft.current_term) {

@@ -34,6 +34,15 @@
 #define RULE_R10      128u
 #define RULE_R11      256u
 #define RULE_SLOW     512u /* a slow disk is noticed */
+#define RULE_LOST 1024u /* a member that has lost entries is found out, */
+#define RULE_LOST_VOTE 2048u /* and votes as if it had them */
+#define RULE_HISTORY_TERMS 4096u /* two histories are found out by their terms, */
+#define RULE_HISTORY_CONTENT 8192u /* and by their entries */
+
+/* Of an entry in a log. */
+struct position {
+    uint64_t index, term;
+};
 
 struct peer {
     uint64_t id;
@@ -46,6 +55,10 @@ struct peer {
     bool snapshot_running;
     struct driver_traits traits;
     uint64_t stable_since; /* leader: it has been well since then; 0 when it is not */
+    uint64_t answered_for; /* leader: the time of the last question that it answered in this term */
+    uint64_t ahead_since; /* leader: when it first said that it has entries of a later term; or 0 */
+    struct position confirmed; /* leader: its match */
+    struct position lost;      /* leader: it had confirmed this, and has not got it back yet; index 0: nothing */
 };
 
 struct submission {
@@ -118,6 +131,14 @@ struct disk_watch {
     bool is_slow;
 };
 
+/* What a follower has its leader compare. */
+struct history {
+    uint64_t term;      /* of that leader; 0: this node has had none since it started */
+    uint64_t inherited; /* the entries up to here are not from it */
+    uint64_t compared;
+    uint64_t ask_from; /* the next question waits until then, or for the answer to the last */
+};
+
 struct driver {
     struct driver_options options;
     const struct driver_ops *ops;
@@ -163,6 +184,8 @@ struct driver {
     uint64_t vote_ms;   /* how long the last vote took to be written */
     unsigned timed_out; /* elections of this node that have timed out since it last knew a leader */
     struct disk_watch disk;
+    struct position lost; /* this node had confirmed it, and has not got it back yet; index 0: nothing */
+    struct history history;
     uint64_t refused;     /* when the log last said that a vote was refused */
     uint64_t handed_by;   /* leader: who handed over to it, or 0 */
     uint64_t handed_over; /* when a leader that should not lead last tried to hand over */
@@ -191,6 +214,10 @@ struct peer *driver_peer(struct driver *driver, uint64_t id);
 uint64_t driver_now(const struct driver *driver);
 /* The entry at an index of the log: a new reference. Fatal, and NULL, when it cannot be read. */
 struct entry *driver_entry(struct driver *driver, uint64_t index);
+/* Also of the last entry that the state holds, when the log lacks it; 0 when it is not known. */
+uint64_t driver_term_at(const struct driver *driver, uint64_t index);
+/* Whether that is this node's leader in the current term. */
+bool driver_follows(const struct driver *driver, uint64_t leader);
 bool driver_is_sole_voter(const struct driver *driver);
 bool driver_leads(const struct driver *driver);
 void driver_done(struct driver *driver, void *token, int rc, uint64_t index);
@@ -203,6 +230,8 @@ void driver_compact(struct driver *driver);
 void driver_send_message(struct driver *driver, const struct raft_message *message);
 
 /* ---- driver_tell.c ---- */
+/* A member's node id; ret keeps it. */
+const char *driver_name_of(struct driver *driver, uint64_t id, struct member *ret);
 /* Before the changes of state and leader that a step made are acted on. */
 void driver_tell_changes(struct driver *driver, uint64_t leader);
 void driver_tell_refusal(struct driver *driver, uint64_t candidate, const char *reason);
@@ -222,6 +251,32 @@ bool driver_is_online(const struct driver *driver, uint64_t id);
 void driver_slow_appended(struct driver *driver);
 /* After each step and each timeout. */
 void driver_slow_watch(struct driver *driver);
+
+/* ---- driver_lost.c ---- */
+/* Leader: after each answer to entries; for one that says less than was confirmed; for FRAME_LOST; with each tick. */
+void driver_lost_note_match(struct driver *driver, uint64_t from);
+void driver_lost_suspect(struct driver *driver, uint64_t from);
+void driver_lost_admitted(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_lost_remind(struct driver *driver);
+/* Follower: for FRAME_CONFIRMED; after each step. */
+void driver_lost_asked(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_lost_watch(struct driver *driver);
+/* False, and the log says why, for a candidate that lacks what this node has lost. */
+bool driver_lost_may_vote(struct driver *driver, const struct raft_request_vote *asked);
+
+/* ---- driver_history.c ---- */
+/* Before an AppendEntries is stepped. False: it is to be dropped, and ops.diverged may have been called. */
+bool driver_history_fits(struct driver *driver, uint64_t from, const struct message *message);
+/* Before one of this term is stepped, and after. */
+void driver_history_begin(struct driver *driver, uint64_t term);
+void driver_history_ask(struct driver *driver, uint64_t leader);
+/* The log has new entries from this index on. */
+void driver_history_appended(struct driver *driver, uint64_t first);
+/* For FRAME_AHEAD, FRAME_STILL_LEADING, FRAME_COMPARE and FRAME_COMPARED. */
+void driver_history_challenged(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_history_refuted(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_history_asked(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_history_answered(struct driver *driver, uint64_t from, const void *payload, size_t len);
 
 /* ---- driver_members.c ---- */
 void driver_members_progress(struct driver *driver);
@@ -255,6 +310,8 @@ bool driver_ballot_goes_first(const struct driver *driver, const struct raft_req
 void driver_ballot_asked(struct driver *driver, struct raft_message *message);
 
 /* ---- driver_receive.c ---- */
+/* Seldom enough that nobody can fill the server's log. */
+bool driver_may_complain(struct driver *driver);
 /* Any message but entries. */
 void driver_receive_raft(struct driver *driver, uint64_t from, struct raft_message *message);
 /* Whether the one who sent it may lead in its term; the log says so when it may not. */
@@ -281,6 +338,8 @@ void driver_promise_answered(struct driver *driver, uint64_t from, const void *p
 /* A leader begins with none; before it hands over it gives all back. */
 void driver_promise_begin(struct driver *driver);
 void driver_promise_release(struct driver *driver);
+/* Leader: whether a majority was still in its term after this time. */
+bool driver_promise_confirmed_after(struct driver *driver, uint64_t time);
 /* Whether this node has promised not to vote. */
 bool driver_promise_binds(const struct driver *driver);
 

@@ -47,9 +47,7 @@ static void be_free(struct driver *driver, uint64_t asked_at)
 
 static bool follows(const struct driver *driver, uint64_t leader, uint64_t term)
 {
-    const struct raft *raft = &driver->raft;
-    return raft->state == RAFT_FOLLOWER && raft->current_term == term &&
-           raft->follower_state.current_leader.id == leader;
+    return driver->raft.current_term == term && driver_follows(driver, leader);
 }
 
 void driver_promise_asked(struct driver *driver, uint64_t from, const void *payload, size_t len)
@@ -88,6 +86,8 @@ void driver_promise_answered(struct driver *driver, uint64_t from, const void *p
         return;
     struct peer *peer = driver_peer(driver, from);
     take_promise(driver, peer, asked_at, for_ms);
+    if (for_ms > 0)
+        peer->answered_for = asked_at;
     driver_read_answered(driver, peer, round);
 }
 
@@ -109,6 +109,18 @@ void driver_promise_release(struct driver *driver)
     forget(driver);
     driver->ops->changed(driver->ctx); /* this node stops answering before the others may elect */
     driver_promise_ask(driver);
+}
+
+bool driver_promise_confirmed_after(struct driver *driver, uint64_t time)
+{
+    const struct raft_configuration *members = &driver->raft.configuration;
+    unsigned n = 0;
+    for (unsigned i = 0; i < members->n; i++) {
+        uint64_t id = members->servers[i].id;
+        if (members->servers[i].role == RAFT_VOTER)
+            n += id == driver->raft.id || driver_peer(driver, id)->answered_for > time;
+    }
+    return n > configuration_voters(members) / 2;
 }
 
 bool driver_promise_binds(const struct driver *driver)

@@ -17,8 +17,7 @@ static bool is_overloaded(const struct driver *driver)
     return tail_last(&driver->tail) > driver->raft.last_stored + UNWRITTEN_MAX || driver->tail.kept_bytes > MEMORY_MAX;
 }
 
-/* Seldom enough that nobody can fill the server's log with it. */
-static bool may_complain(struct driver *driver)
+bool driver_may_complain(struct driver *driver)
 {
     uint64_t now = driver_now(driver);
     if (driver->complained != 0 && now < driver->complained + COMPLAIN_MS)
@@ -115,6 +114,7 @@ void driver_members_settle(struct driver *driver)
  */
 static void receive_append(struct driver *driver, struct message *message)
 {
+    driver_history_begin(driver, message->raft.append_entries.term);
     skip_compacted(driver, message);
     unsigned n = message->raft.append_entries.n_entries, from = 0;
     if (n > 0 && is_overloaded(driver))
@@ -128,16 +128,21 @@ static void receive_append(struct driver *driver, struct message *message)
     }
     step_append(driver, message, from, n - from);
     driver_members_settle(driver);
+    driver_history_ask(driver, message->raft.server_id);
 }
 
 /*
  * R7: a refusal that was overtaken, and says less of the peer's log than the peer has confirmed since. libraft would go
- * back behind what matches, and never send that peer an entry again.
+ * back behind what matches, and never send that peer an entry again. Or the peer has lost entries:
+ * driver_lost.c finds out.
  */
-static bool is_outdated(const struct driver *driver, uint64_t from, const struct raft_append_entries_result *result)
+static bool is_outdated(struct driver *driver, uint64_t from, const struct raft_append_entries_result *result)
 {
-    return driver->raft.state == RAFT_LEADER && result->term == driver->raft.current_term && result->rejected > 0 &&
-           result->last_log_index < driver_match(driver, from);
+    if (driver->raft.state != RAFT_LEADER || result->term != driver->raft.current_term || result->rejected == 0 ||
+        result->last_log_index >= driver_match(driver, from))
+        return false;
+    driver_lost_suspect(driver, from);
+    return true;
 }
 
 /*
@@ -161,7 +166,7 @@ bool driver_may_lead(struct driver *driver, uint64_t from, uint64_t term)
     }
     if (term < driver->led_term || driver->led_by == from)
         return true;
-    if (may_complain(driver))
+    if (driver_may_complain(driver))
         log_error("raft", "dropped a message from a second leader in term %llu", (unsigned long long)term);
     driver_ask_members(driver);
     return false;
@@ -180,6 +185,7 @@ static bool is_acceptable(struct driver *driver, uint64_t from, const struct raf
         return !is_outdated(driver, from, &message->append_entries_result);
     case RAFT_REQUEST_VOTE:
         return message->request_vote.candidate_id == from && driver_ballot_may_vote(driver, from) &&
+               driver_lost_may_vote(driver, &message->request_vote) &&
                !driver_ballot_goes_first(driver, &message->request_vote);
     case RAFT_REQUEST_VOTE_RESULT:
         return raft->state == RAFT_CANDIDATE; /* libraft reads a candidate's fields in any state */
@@ -208,13 +214,15 @@ void driver_receive_raft(struct driver *driver, uint64_t from, struct raft_messa
     if (message->type == RAFT_TIMEOUT_NOW)
         driver_lead_offered(driver, from);
     driver_step(driver, &event, NULL);
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+        driver_lost_note_match(driver, from);
 }
 
 static void receive_message(struct driver *driver, uint64_t from, const void *payload, size_t len)
 {
     struct message message;
     if (message_decode(payload, len, &message) != OK) {
-        if (may_complain(driver))
+        if (driver_may_complain(driver))
             log_warn("raft", "dropped a malformed message from a peer");
         return;
     }
@@ -223,7 +231,7 @@ static void receive_message(struct driver *driver, uint64_t from, const void *pa
     if (message.raft.type != RAFT_APPEND_ENTRIES) {
         if (!driver_ballot_keep(driver, from, &message.raft))
             driver_receive_raft(driver, from, &message.raft);
-    } else if (is_acceptable(driver, from, &message.raft)) {
+    } else if (is_acceptable(driver, from, &message.raft) && driver_history_fits(driver, from, &message)) {
         receive_append(driver, &message);
     }
     message_close(&message);
@@ -259,6 +267,45 @@ static void receive_alive(struct driver *driver, uint64_t from, const void *payl
     driver_step(driver, &event, NULL);
 }
 
+static void receive_leave(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    (void)payload;
+    (void)len;
+    driver_members_asked(driver, from);
+}
+
+static void receive_left(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    (void)payload;
+    (void)len;
+    if (from == driver->leader_before)
+        driver_members_left(driver);
+}
+
+static void receive_members(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    (void)from;
+    driver_tell_members(driver, payload, len);
+}
+
+/* Other types are dropped: they may be of a newer version. */
+static void (*const receivers[])(struct driver *driver, uint64_t from, const void *payload, size_t len) = {
+    [FRAME_RAFT] = receive_message,
+    [FRAME_READ] = driver_promise_asked,
+    [FRAME_READ_ANSWER] = driver_promise_answered,
+    [FRAME_LEAVE] = receive_leave,
+    [FRAME_LEFT] = receive_left,
+    [FRAME_ALIVE] = receive_alive,
+    [FRAME_WHO] = driver_known_asked,
+    [FRAME_MEMBERS] = receive_members,
+    [FRAME_CONFIRMED] = driver_lost_asked,
+    [FRAME_LOST] = driver_lost_admitted,
+    [FRAME_COMPARE] = driver_history_asked,
+    [FRAME_COMPARED] = driver_history_answered,
+    [FRAME_AHEAD] = driver_history_challenged,
+    [FRAME_STILL_LEADING] = driver_history_refuted,
+};
+
 void driver_receive(struct driver *driver, uint64_t from, uint8_t type, const void *payload, size_t len)
 {
     if (driver->broken || from == 0 || from == driver->raft.id)
@@ -271,33 +318,6 @@ void driver_receive(struct driver *driver, uint64_t from, uint8_t type, const vo
         return;
     }
     driver_peer(driver, from)->heard = driver_now(driver);
-    switch (type) {
-    case FRAME_RAFT:
-        receive_message(driver, from, payload, len);
-        break;
-    case FRAME_READ:
-        driver_promise_asked(driver, from, payload, len);
-        break;
-    case FRAME_READ_ANSWER:
-        driver_promise_answered(driver, from, payload, len);
-        break;
-    case FRAME_ALIVE:
-        receive_alive(driver, from, payload, len);
-        break;
-    case FRAME_LEAVE:
-        driver_members_asked(driver, from);
-        break;
-    case FRAME_LEFT:
-        if (from == driver->leader_before)
-            driver_members_left(driver);
-        break;
-    case FRAME_WHO:
-        driver_known_asked(driver, from, payload, len);
-        break;
-    case FRAME_MEMBERS:
-        driver_tell_members(driver, payload, len);
-        break;
-    default:
-        break;
-    }
+    if (type < sizeof receivers / sizeof receivers[0] && receivers[type] != NULL)
+        receivers[type](driver, from, payload, len);
 }

@@ -38,6 +38,7 @@ static void take_entries(struct driver *driver, const struct raft_update *update
     }
     driver->ops->log_append(driver->ctx, entries, n);
     driver_slow_appended(driver);
+    driver_history_appended(driver, update->entries.index);
     for (unsigned i = 0; i < n; i++)
         entry_unref(entries[i]);
     if (entries != few)
@@ -105,6 +106,7 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
     /* From here on other steps may come of it, which use the same memory for their messages. */
     note_changes(driver);
     driver_slow_watch(driver);
+    driver_lost_watch(driver);
     driver_advance(driver);
     return 0;
 }

@@ -10,8 +10,7 @@
 
 #define REFUSAL_MS 10000 /* at most one refusal is told in so many */
 
-/* A member's node id; ret keeps it. */
-static const char *name_of(struct driver *driver, uint64_t id, struct member *ret)
+const char *driver_name_of(struct driver *driver, uint64_t id, struct member *ret)
 {
     const struct raft_server *server = configuration_find(&driver->raft.configuration, id);
     return server != NULL && member_parse(server->address, ret) == OK ? ret->node_id
@@ -25,12 +24,12 @@ static void tell_candidate(struct driver *driver)
     unsigned long long term = driver->raft.current_term;
     if (driver->handed_by != 0)
         log_info("raft", "standing for election in term %llu: %s is handing leadership over", term,
-                 name_of(driver, driver->handed_by, &member));
+                 driver_name_of(driver, driver->handed_by, &member));
     else if (leader == 0 || heard == 0)
         log_info("raft", "standing for election in term %llu: there is no leader", term);
     else
         log_info("raft", "standing for election in term %llu: the leader, %s, has not been heard from for %llu ms",
-                 term, name_of(driver, leader, &member), (unsigned long long)(driver_now(driver) - heard));
+                 term, driver_name_of(driver, leader, &member), (unsigned long long)(driver_now(driver) - heard));
 }
 
 static void tell_lost(const struct driver *driver)
@@ -54,7 +53,7 @@ void driver_tell_changes(struct driver *driver, uint64_t leader)
     if (state == RAFT_LEADER && before != RAFT_LEADER)
         log_info("raft", "this node was elected leader of term %llu", (unsigned long long)driver->raft.current_term);
     if (leader != 0 && leader != driver->leader_before && leader != driver->raft.id)
-        log_info("raft", "following %s in term %llu", name_of(driver, leader, &member),
+        log_info("raft", "following %s in term %llu", driver_name_of(driver, leader, &member),
                  (unsigned long long)driver->raft.current_term);
 }
 
@@ -65,7 +64,7 @@ void driver_tell_refusal(struct driver *driver, uint64_t candidate, const char *
     if (driver->refused != 0 && now < driver->refused + REFUSAL_MS)
         return;
     driver->refused = now;
-    log_info("raft", "not voting for %s: %s", name_of(driver, candidate, &member), reason);
+    log_info("raft", "not voting for %s: %s", driver_name_of(driver, candidate, &member), reason);
 }
 
 /* Why libraft refused. It does not say; it looks at these in this order. */

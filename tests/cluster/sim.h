@@ -38,6 +38,10 @@ enum sim_bug {
     BUG_FIRST_OF_TRIALS, /* from here on: found by sim_trials.c */
     BUG_SLOW_UNNOTICED = BUG_FIRST_OF_TRIALS,
     BUG_NO_R11,
+    BUG_LOSS_UNNOTICED,
+    BUG_VOTES_AFTER_LOSS,
+    BUG_TERMS_NOT_COMPARED,
+    BUG_ENTRIES_NOT_COMPARED,
 };
 
 /* Faults; a run has a random choice of them. */
@@ -131,6 +135,9 @@ struct node {
     struct sim_state state;
     struct sim_queue log_jobs, state_jobs;
     bool sealed, full, non_leader;
+    bool went_back;  /* its disk was replaced by an older copy */
+    bool is_foreign; /* its disk is of another history than the canon */
+    bool has_diverged; /* and it has found out */
     uint64_t paused_until;    /* stopped by a signal: what comes meanwhile waits, and its clock goes on */
     uint64_t term_changed_at; /* the last term in which the operator had it change the members */
     uint64_t busy_until;      /* its thread waits for the disk: it is paused, and what it does next happens then */
@@ -293,6 +300,13 @@ bool sim_converged(struct world *world);
 
 /* ---- sim_trials.c ---- */
 void sim_trial(struct world *world);
+/* Lets so much time pass without new faults. */
+void sim_trial_run(struct world *world, uint64_t ms, bool has_clients);
+
+/* ---- sim_copies.c: trials with older copies of disks ---- */
+void sim_standby_goes_back(struct world *world, struct node *leader);
+void sim_leader_dies_after_loss(struct world *world, struct node *leader);
+void sim_two_histories(struct world *world, struct node *leader);
 
 /* ---- sim_run.c ---- */
 /* Clients read and write at whoever leads. */

@@ -102,6 +102,12 @@ void sim_check_apply(struct node *node, const struct entry *entry)
         sim_fail(world, "node %u applies %llu after %llu", node->number, index, (unsigned long long)node->state.index);
         return;
     }
+    if (node->is_foreign) {
+        node->state.index = entry->index;
+        node->state.term = entry->term;
+        node->state.hash = mix(node->state.hash, value_of(entry));
+        return;
+    }
     if (entry->index == world->canon_len + 1) {
         extend_canon(world, entry);
     } else if (entry->index > world->canon_len) {
@@ -158,6 +164,8 @@ void sim_check_serves(struct node *node)
     struct driver_standing standing;
     if (node->driver == NULL || sim_node_is_paused(node))
         return;
+    if (node->driver->lost.index != 0 && !node->went_back && world->bug == BUG_NONE)
+        sim_fail(world, "node %u believes that it has lost entries", node->number);
     driver_standing(node->driver, &standing);
     if (standing.lead_until <= world->now)
         return;

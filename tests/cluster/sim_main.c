@@ -32,6 +32,10 @@ static const struct {
     {"restore-any-epoch", BUG_RESTORE_ANY_EPOCH},
     {"slow-unnoticed", BUG_SLOW_UNNOTICED},
     {"no-r11", BUG_NO_R11},
+    {"loss-unnoticed", BUG_LOSS_UNNOTICED},
+    {"votes-after-loss", BUG_VOTES_AFTER_LOSS},
+    {"terms-not-compared", BUG_TERMS_NOT_COMPARED},
+    {"entries-not-compared", BUG_ENTRIES_NOT_COMPARED},
 };
 
 struct settings {

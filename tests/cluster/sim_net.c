@@ -124,7 +124,7 @@ void sim_deliver(struct world *world, struct sim_event *event)
         return;
     }
     /* Links break with a node: what was under way is gone. */
-    if (to->driver == NULL || to->life != event->to_life || from->life != event->from_life ||
+    if (to->driver == NULL || to->has_diverged || to->life != event->to_life || from->life != event->from_life ||
         world->cut[event->from][event->to] || (event->is_lie && !sim_is_out_for(to, from->id)))
         return;
     if (event->kind == EVENT_SNAPSHOT) {

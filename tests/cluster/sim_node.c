@@ -179,6 +179,14 @@ static void op_fatal(void *ctx, const char *why)
     sim_fail(node->world, "node %u: %s", node->number, why);
 }
 
+static void op_diverged(void *ctx, const char *why)
+{
+    struct node *node = ctx;
+    node->has_diverged = true;
+    if (!node->is_foreign)
+        op_fatal(ctx, why);
+}
+
 static const struct driver_ops ops = {
     .now = op_now,
     .log_read = op_log_read,
@@ -197,6 +205,7 @@ static const struct driver_ops ops = {
     .done = op_done,
     .changed = op_changed,
     .fatal = op_fatal,
+    .diverged = op_diverged,
 };
 
 /* ---- Its life ---- */
@@ -224,6 +233,14 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_SLOW;
     case BUG_NO_R11:
         return RULE_R11;
+    case BUG_LOSS_UNNOTICED:
+        return RULE_LOST;
+    case BUG_VOTES_AFTER_LOSS:
+        return RULE_LOST_VOTE;
+    case BUG_TERMS_NOT_COMPARED:
+        return RULE_HISTORY_TERMS;
+    case BUG_ENTRIES_NOT_COMPARED:
+        return RULE_HISTORY_CONTENT;
     default:
         return 0;
     }

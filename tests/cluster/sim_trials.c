@@ -22,6 +22,11 @@ static bool run_for(struct world *world, uint64_t ms, bool has_clients, bool unt
     return world->stats.acked > acked;
 }
 
+void sim_trial_run(struct world *world, uint64_t ms, bool has_clients)
+{
+    run_for(world, ms, has_clients, false);
+}
+
 static void rest(struct world *world, uint64_t ms)
 {
     run_for(world, ms, false, false);
@@ -94,7 +99,8 @@ static void leader_stands_still(struct world *world, struct node *leader)
 void sim_trial(struct world *world)
 {
     static void (*const trials[])(struct world *, struct node *) = {leader_hangs, election_on_slow_disks,
-                                                                    all_equally_slow, leader_stands_still};
+                                                                    all_equally_slow, leader_stands_still,
+ sim_standby_goes_back, sim_leader_dies_after_loss, sim_two_histories, sim_two_histories};
     world->faults = 0;
     rest(world, SETTLE_MS);
     struct node *leader = dispensable_leader(world);

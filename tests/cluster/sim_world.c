@@ -101,7 +101,7 @@ static struct due next_due(struct world *world, uint64_t until)
     struct due due = {.time = until};
     for (unsigned i = 0; i < world->n; i++) {
         struct node *node = &world->nodes[i];
-        if (node->driver == NULL)
+        if (node->driver == NULL || node->has_diverged)
             continue;
         if (node->log_jobs.front != NULL && !node->full)
             consider(&due, node->log_jobs.front->due, (struct due){.node = node, .queue = &node->log_jobs});

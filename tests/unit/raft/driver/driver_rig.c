@@ -165,6 +165,7 @@ static const struct driver_ops ops = {
     .done = op_done,
     .changed = op_changed,
     .fatal = op_fatal,
+    .diverged = op_fatal,
 };
 
 /* ---- Beginning and end ---- */

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A node whose history is not its leader's (driver_history.c) stays down until an operator has chosen one of them:
+ * started again by a service manager, it could win an election, or have mixed the two beyond recognition.
+ * <dir>/raft/diverged says so, and why.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "raft/cluster/cluster_private.h"
+
+#define PATH_SIZE 4200
+#define ADVICE                                                                                                         \
+    "Were nodes restored from copies of different ages? To keep the leader's history, empty this node's data "         \
+    "directory and let it join again. See docs/recovery.md"
+
+static void mark_path(const struct cluster *cluster, char ret[PATH_SIZE])
+{
+    snprintf(ret, PATH_SIZE, "%s/diverged", cluster->raft_dir);
+}
+
+void cluster_diverged(struct cluster *cluster, const char *why)
+{
+    char path[PATH_SIZE];
+    struct err err = {0};
+    mark_path(cluster, path);
+    if (file_replace(path, why, strlen(why), 0600, &err) != OK)
+        log_error("raft", "%s. Do not start this node again as it is", err_text(&err));
+    log_error("raft", "%s. " ADVICE, why);
+    cluster_die("the histories have diverged");
+}
+
+int cluster_check_diverged(const struct cluster *cluster, struct err *err)
+{
+    char path[PATH_SIZE];
+    mark_path(cluster, path);
+    if (!file_exists(path))
+        return OK;
+    return err_set(err, ERR_CORRUPT, "this node and its leader had different histories (%s). " ADVICE, path);
+}

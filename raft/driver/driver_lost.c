@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A member that lacks entries that it had confirmed: its disk was replaced by an older copy, or lied about a flush.
+ *
+ * Only its leader can notice, by a refusal that says less than was confirmed. Such a refusal may also be an old one
+ * that was overtaken (R7), so the leader asks, and the member looks at its log. If the entry is gone, the leader sends
+ * its log again. Until the member has caught up, it votes as it would have with the entries that it lost, and does not
+ * stand: a write that was acknowledged with its help may now be on a minority of the disks.
+ *
+ * FRAME_CONFIRMED: the leader's term u64 ‖ index u64 ‖ that entry's term u64, 0 if it is not known.
+ * FRAME_LOST: the same, sent back.
+ */
+#include "base/log.h"
+#include "raft/driver/driver_private.h"
+
+/*
+ * libraft's record of a follower (its progress.h), which has no way to lower a match. The version is fixed in
+ * driver_private.h.
+ */
+struct raft_progress {
+    unsigned short state, catch_up, features, capacity;
+    raft_index next_index, match_index;
+    raft_time last_send, last_recv;
+    raft_index snapshot_index;
+    raft_time snapshot_last_send;
+};
+#define PROGRESS_PROBE 0
+
+static void send_position(struct driver *driver, uint64_t to, uint8_t type, struct position position)
+{
+    struct buf frame = BUF_INIT;
+    buf_put_u64(&frame, driver->raft.current_term);
+    buf_put_u64(&frame, position.index);
+    buf_put_u64(&frame, position.term);
+    driver->ops->send(driver->ctx, to, type, frame.data, frame.len);
+    buf_close(&frame);
+}
+
+/* False if it is malformed, or of another term. */
+static bool read_position(const struct driver *driver, const void *payload, size_t len, struct position *ret)
+{
+    struct reader reader = reader_of(payload, len);
+    uint64_t term = reader_u64(&reader);
+    ret->index = reader_u64(&reader);
+    ret->term = reader_u64(&reader);
+    return reader_done(&reader) && term == driver->raft.current_term && ret->term <= term && ret->index > 0;
+}
+
+/* ---- The leader ---- */
+
+/* The entry may have left the log by the time its term is needed. */
+void driver_lost_note_match(struct driver *driver, uint64_t from)
+{
+    struct peer *peer = driver_peer(driver, from);
+    uint64_t match = driver_match(driver, from);
+    if (match != peer->confirmed.index)
+        peer->confirmed = (struct position){match, driver_term_at(driver, match)};
+}
+
+void driver_lost_suspect(struct driver *driver, uint64_t from)
+{
+    if (KEEPS_RULE(driver, RULE_LOST))
+        send_position(driver, from, FRAME_CONFIRMED, driver_peer(driver, from)->confirmed);
+}
+
+/* As at the start of a term: nothing is known of its log. */
+static void forget_match(struct driver *driver, const struct raft_server *server)
+{
+    struct raft *raft = &driver->raft;
+    struct raft_progress *progress = &raft->leader_state.progress[server - raft->configuration.servers];
+    if (progress->match_index != driver_match(driver, server->id)) {
+        driver_fatal(driver, "libraft is not the version that this program was built for");
+        return;
+    }
+    progress->state = PROGRESS_PROBE;
+    progress->match_index = progress->snapshot_index = 0;
+    progress->next_index = tail_last(&driver->tail) + 1;
+}
+
+void driver_lost_admitted(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    struct position lost;
+    struct member member;
+    const struct raft_server *server = configuration_find(&driver->raft.configuration, from);
+    struct peer *peer = driver_peer(driver, from);
+    if (!read_position(driver, payload, len, &lost) || server == NULL || lost.index != driver_match(driver, from))
+        return;
+    if (peer->lost.index == 0)
+        log_warn("raft",
+                 "node %s has lost entries that it had confirmed, up to entry %llu. Was its disk restored from an "
+                 "older copy? It gets them again",
+                 driver_name_of(driver, from, &member), (unsigned long long)lost.index);
+    if (lost.index > peer->lost.index)
+        peer->lost = peer->confirmed;
+    forget_match(driver, server);
+    driver_lost_note_match(driver, from);
+}
+
+/* A member forgets at a restart what it has lost: so it is told again and again. */
+void driver_lost_remind(struct driver *driver)
+{
+    for (unsigned i = 0; i < driver->n_peers; i++) {
+        struct peer *peer = &driver->peers[i];
+        if (peer->lost.index == 0)
+            continue;
+        if (driver_match(driver, peer->id) >= peer->lost.index || driver_member(driver, peer->id) == NULL)
+            peer->lost = (struct position){0};
+        else
+            send_position(driver, peer->id, FRAME_CONFIRMED, peer->lost);
+    }
+}
+
+/* ---- The member ---- */
+
+/* Within a term, a follower never gives up an entry that it has confirmed. */
+static bool lacks(const struct driver *driver, struct position confirmed)
+{
+    uint64_t term = driver_term_at(driver, confirmed.index);
+    return confirmed.index > tail_last(&driver->tail) || (term != 0 && confirmed.term != 0 && term != confirmed.term);
+}
+
+/* Raft's comparison of two logs, by their last entries. */
+static bool is_as_new(struct position last, struct position than)
+{
+    return than.term == 0 || last.term == than.term ? last.index >= than.index : last.term > than.term;
+}
+
+/* Its vote in this term may be lost too. */
+static void vote_for_leader(struct driver *driver, uint64_t leader)
+{
+    if (driver->raft.voted_for != 0)
+        return;
+    driver->raft.voted_for = leader;
+    driver_vote(driver);
+}
+
+void driver_lost_asked(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    struct position confirmed;
+    if (!read_position(driver, payload, len, &confirmed) || !driver_follows(driver, from) || !lacks(driver, confirmed))
+        return;
+    if (driver->lost.index == 0)
+        log_warn("raft",
+                 "this node had confirmed entry %llu, which its log lacks. Was its disk restored from an older copy? "
+                 "Until it has caught up, it votes only for nodes that have this entry",
+                 (unsigned long long)confirmed.index);
+    if (!is_as_new(driver->lost, confirmed))
+        driver->lost = confirmed;
+    vote_for_leader(driver, from);
+    send_position(driver, from, FRAME_LOST, confirmed);
+}
+
+void driver_lost_watch(struct driver *driver)
+{
+    uint64_t stored = driver->raft.last_stored;
+    if (driver->lost.index == 0 || !is_as_new((struct position){stored, driver_term_at(driver, stored)}, driver->lost))
+        return;
+    driver->lost = (struct position){0};
+    log_info("raft", "this node has caught up with the entries that it had lost");
+}
+
+bool driver_lost_may_vote(struct driver *driver, const struct raft_request_vote *asked)
+{
+    struct position last = {asked->last_log_index, asked->last_log_term};
+    if (is_as_new(last, driver->lost) || !KEEPS_RULE(driver, RULE_LOST_VOTE))
+        return true;
+    driver_tell_refusal(driver, asked->candidate_id,
+                        "it lacks entries that this node had confirmed and has lost. Start the former leader. If that "
+                        "is gone for good, restart this node to go on without them");
+    return false;
+}

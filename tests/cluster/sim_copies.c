@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Trials in which nodes come back with older copies of their disks, as from volume snapshots. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raft/driver/driver_private.h"
+#include "sim.h"
+
+struct disk_copy {
+    uint64_t term, vote;
+    struct sim_log log;
+    struct sim_state state;
+};
+
+/* Of a running node; its state's file is up to date or not. */
+static struct disk_copy copy_disk(const struct node *node)
+{
+    struct disk_copy copy = {.term = node->term, .vote = node->vote, .log.first = node->log.first};
+    copy.state = sim_random(node->world, 2) == 0 ? node->state : node->durable;
+    for (size_t i = 0; i < node->log.count; i++)
+        sim_log_push(&copy.log, node->log.entries[i]);
+    return copy;
+}
+
+/* The node is down afterwards, and the copy is used up. */
+static void restore_disk(struct node *node, const struct disk_copy *copy)
+{
+    if (node->driver != NULL)
+        sim_node_crash(node);
+    sim_log_reset(&node->log, 1);
+    free(node->log.entries);
+    node->term = copy->term;
+    node->vote = copy->vote;
+    node->log = copy->log;
+    node->durable = copy->state;
+    node->applied = copy->state.index;
+    node->went_back = true;
+}
+
+static bool is_voter(const struct node *leader, const struct node *node)
+{
+    const struct raft_server *server = configuration_find(driver_configuration(leader->driver), node->id);
+    return server != NULL && server->role == RAFT_VOTER;
+}
+
+static struct node *other_voter(struct world *world, const struct node *leader)
+{
+    for (;;) {
+        struct node *node = &world->nodes[sim_random(world, world->n)];
+        if (node != leader && is_voter(leader, node))
+            return node;
+    }
+}
+
+static void write_a_while(struct world *world)
+{
+    sim_trial_run(world, 200 + sim_random(world, 1500), true);
+}
+
+static void must_converge(struct world *world, const char *after)
+{
+    for (int i = 0; i < 100 && !world->failed && !sim_converged(world); i++)
+        sim_trial_run(world, 200, false);
+    if (!world->failed && !sim_converged(world))
+        sim_fail(world, "the nodes do not catch up after %s", after);
+}
+
+/* ---- One standby ---- */
+
+static void go_back(struct world *world, struct node *node)
+{
+    struct disk_copy copy = copy_disk(node);
+    write_a_while(world);
+    restore_disk(node, &copy);
+    sim_trial_run(world, sim_random(world, 1000), true);
+    sim_node_start(node);
+}
+
+void sim_standby_goes_back(struct world *world, struct node *leader)
+{
+    go_back(world, other_voter(world, leader));
+    write_a_while(world);
+    must_converge(world, "a standby came back with an older disk");
+}
+
+/* So many voters get nothing that each write needs this one. */
+static void leave_bare_majority(struct world *world, const struct node *leader, const struct node *needed)
+{
+    unsigned spare = (configuration_voters(driver_configuration(leader->driver)) - 1) / 2;
+    for (unsigned i = 0; i < world->n && spare > 0; i++) {
+        const struct node *node = &world->nodes[i];
+        if (node != leader && node != needed && is_voter(leader, node)) {
+            world->cut[leader->number][i] = true;
+            spare--;
+        }
+    }
+}
+
+/* The leader dies as soon as the standby knows of its loss. What was acknowledged must outlast the next election. */
+void sim_leader_dies_after_loss(struct world *world, struct node *leader)
+{
+    struct node *node = other_voter(world, leader);
+    struct disk_copy copy = copy_disk(node);
+    leave_bare_majority(world, leader, node);
+    write_a_while(world);
+    restore_disk(node, &copy);
+    sim_node_start(node);
+    for (int ms = 0; ms < 1000 && node->driver->lost.index == 0; ms++)
+        sim_run_until(world, world->now + 1);
+    sim_node_crash(leader);
+    memset(world->cut, 0, sizeof world->cut);
+    sim_trial_run(world, 3000, true);
+    sim_node_start(leader);
+    write_a_while(world);
+    must_converge(world, "a standby lost entries and the leader died");
+}
+
+/* ---- All of them ---- */
+
+static void elect_another(struct world *world)
+{
+    struct node *leader = sim_leader(world);
+    if (leader != NULL)
+        (void)driver_transfer(leader->driver, 0, 0, NULL, NULL);
+    write_a_while(world);
+}
+
+/* What came after this index and term has never happened. The members have not changed since. */
+static void rewind_canon(struct world *world, uint64_t index, uint64_t term)
+{
+    world->canon_len = world->acked_max = index;
+    for (size_t later = term + 1; later < world->leaders_len; later++)
+        world->leaders[later] = 0;
+}
+
+/* All but one are restored from copies of one moment and go on; that one has a later copy. */
+static void fork_history(struct world *world, struct node *leader, struct node *newer)
+{
+    struct disk_copy copies[SIM_NODES_MAX] = {0};
+    uint64_t index = world->canon_len, term = leader->term;
+    for (unsigned i = 0; i < world->n; i++)
+        if (i != newer->number)
+            copies[i] = copy_disk(&world->nodes[i]);
+    for (unsigned elections = sim_random(world, 3); elections > 0; elections--)
+        elect_another(world);
+    write_a_while(world);
+    copies[newer->number] = copy_disk(newer);
+    for (unsigned i = 0; i < world->n; i++)
+        restore_disk(&world->nodes[i], &copies[i]);
+    rewind_canon(world, index, term);
+    newer->is_foreign = true;
+    for (unsigned i = 0; i < world->n; i++)
+        if (i != newer->number)
+            sim_node_start(&world->nodes[i]);
+}
+
+/* The newer node stops, or has the others' state after all; they go on. */
+void sim_two_histories(struct world *world, struct node *leader)
+{
+    struct node *newer = other_voter(world, leader);
+    world->autopilot.cleanup_dead_servers = false;
+    fork_history(world, leader, newer);
+    for (int i = 0; i < 100 && sim_leader(world) == NULL; i++)
+        sim_trial_run(world, 100, false);
+    write_a_while(world);
+    sim_trial_run(world, 200, false);
+    sim_node_start(newer);
+    sim_trial_run(world, 1000, false);
+    sim_trial_run(world, 3000, true);
+    sim_trial_run(world, 8000, false);
+    const struct sim_state *state = &newer->state;
+    if (!newer->has_diverged && (state->index != world->canon_len || state->hash != world->canon[state->index].hash))
+        sim_fail(world, "node %u goes on with another history", newer->number);
+}
