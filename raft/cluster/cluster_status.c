@@ -149,6 +149,17 @@ static uint64_t epoch_of(const struct cluster *cluster, const struct driver_stan
     return restored > began ? restored : began;
 }
 
+/* A member that has not said what it reads may be old; but each has to read what the state has already. */
+static uint8_t format_to_write(struct cluster *cluster)
+{
+    struct store_position position;
+    uint8_t format = driver_format(cluster->driver);
+    if (format == format_newest())
+        return format;
+    store_position(cluster->options.store, &position, NULL);
+    return position.format > format ? position.format : format;
+}
+
 void cluster_publish(struct cluster *cluster)
 {
     struct driver_standing standing;
@@ -156,7 +167,7 @@ void cluster_publish(struct cluster *cluster)
     if (cluster->driver == NULL)
         return;
     driver_standing(cluster->driver, &standing);
-    atomic_store(&cluster->format, driver_format(cluster->driver));
+    atomic_store(&cluster->format, format_to_write(cluster));
     next.role = standing.role;
     next.term = standing.term;
     next.epoch = epoch_of(cluster, &standing);

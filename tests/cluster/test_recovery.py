@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from lib.cluster import Cluster
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -118,3 +119,10 @@ def test_a_list_that_cannot_be_right_changes_nothing(node, text, why):
     node.start()
     node.unseal()
     node.wait_active()
+
+
+def test_a_cluster_keeps_its_format_while_a_node_is_down_and_the_others_were_restarted(cluster: Cluster) -> None:
+    wait_for("there are namespaces", lambda: cluster.root.write("sys/namespaces/first").status == 200)
+    cluster.kill_all()
+    cluster.revive(*cluster.nodes[:2])
+    cluster.root.write("sys/namespaces/second").ok(200)
