@@ -166,6 +166,16 @@ static void report(struct cluster *cluster, const struct raft_configuration *mem
              (unsigned long long)next - 1);
 }
 
+/* If it stayed, or came back after a power failure, a later start would split this node off from those that joined. */
+static int remove_file(const struct cluster *cluster, const char *path, struct err *err)
+{
+    if (unlink(path) != 0)
+        return err_set(err, ERR_IO,
+                       "it cannot be deleted (%m), and would be applied again at every start. Make it an ordinary "
+                       "file, neither mounted nor immutable");
+    return file_sync_dir(cluster->raft_dir, err);
+}
+
 int cluster_recover(struct cluster *cluster, struct err *err)
 {
     char path[sizeof cluster->raft_dir + sizeof PEERS_FILE + 1];
@@ -179,10 +189,11 @@ int cluster_recover(struct cluster *cluster, struct err *err)
         rc = note_recovery(cluster, err);
     if (rc == OK)
         rc = replace_members(cluster, &members, err);
+    if (rc == OK)
+        rc = remove_file(cluster, path, err);
     if (rc == OK) {
         report(cluster, &members);
         cluster->is_recovered = true;
-        unlink(path);
     } else {
         err_wrap(err, "%s", path);
     }

@@ -2,11 +2,13 @@
 """What is left of a cluster whose majority is lost for good: raft/peers.json, as docs/recovery.md says."""
 import json
 import shutil
+import subprocess
 import time
 
 import pytest
 
 from lib.cluster import Cluster
+from lib.node import Node
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -126,3 +128,22 @@ def test_a_cluster_keeps_its_format_while_a_node_is_down_and_the_others_were_res
     cluster.kill_all()
     cluster.revive(*cluster.nodes[:2])
     cluster.root.write("sys/namespaces/second").ok(200)
+
+
+@pytest.mark.needs_root
+def test_a_node_does_not_start_with_a_list_that_it_cannot_delete(node: Node) -> None:
+    node.ready()
+    node.stop()
+    file = peers_file(node)
+    file.write_text(json.dumps([entry(node)]))
+    if subprocess.run(["mount", "--bind", file, file], check=False).returncode != 0:
+        pytest.skip("no file can be mounted here")
+    try:
+        node.launch()
+        assert node.process.wait(5) != 0 and "peers.json: it cannot be deleted" in node.process.text()
+    finally:
+        subprocess.run(["umount", "-l", file], check=True)
+    node.start()
+    node.unseal()
+    node.wait_active()
+    assert not file.exists()
