@@ -204,11 +204,12 @@ static int proven(struct link *link, struct err *err)
 
 static int take_hello(struct link *link, struct err *err)
 {
-    char api_addr[NET_ADDR_MAX];
     int rc = ERR_INVALID;
     if (link->reader.type != FRAME_HELLO)
         return err_set(err, rc, "it does not begin with a hello");
-    rc = hello_decode(link->reader.payload, link->reader.len, api_addr, err);
+    rc = hello_decode(link->reader.payload, link->reader.len, link->api_addr, err);
+    if (rc == OK && link->accepted)
+        rc = accept_check_clone(link, err);
     if (rc != OK)
         return rc;
     link->state = LINK_UP;
@@ -218,7 +219,7 @@ static int take_hello(struct link *link, struct err *err)
     if (link->accepted)
         accept_up(link);
     else
-        peer_up(link->peer, api_addr);
+        peer_up(link->peer, link->api_addr);
     return OK;
 }
 
@@ -229,6 +230,7 @@ static int take_frame(struct link *link, struct err *err)
         return take_hello(link, err);
     if (!link->accepted)
         return err_set(err, ERR_INVALID, "it sends a frame where none belongs");
+    link->heard = uv_now(net->loop);
     net->options.on_frame(net->options.ctx, link->node_id, link->reader.type, link->reader.payload, link->reader.len);
     frame_next(&link->reader);
     return OK;

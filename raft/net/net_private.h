@@ -73,6 +73,9 @@ struct link {
     char key[IDENTITY_KEY_SIZE];   /* and whose it is */
     bool is_signed;                /* by an authority that this node trusts */
     char remote[80];               /* its address, for the log */
+    char api_addr[NET_ADDR_MAX];   /* what its hello said */
+    uint64_t heard;                /* accepted: when a frame last came, in the loop's time; 0: never */
+    uint64_t contested;            /* when a link of a namesake was first refused for this one's sake; 0: never */
     uv_tcp_t tcp;
     uv_connect_t connect;
     struct tls tls;
@@ -123,6 +126,8 @@ int accept_start(struct net *net, int fd, struct err *err) MUST_CHECK;
 /* Accepts what had to wait. */
 void accept_tick(struct net *net, uint64_t now);
 uint64_t accept_due(const struct net *net);
+/* ERR_NOTFOUND while a node with the same key, but somewhere else, is speaking on another link. */
+int accept_check_clone(struct link *link, struct err *err) MUST_CHECK;
 /* The link's peer has said its hello: an older link of the same node ends. */
 void accept_up(struct link *link);
 void accept_over(struct link *link, enum link_state state, const struct err *why);

@@ -75,3 +75,19 @@ def test_a_node_with_a_newer_copy_than_the_others_stops_and_overwrites_nothing(n
     newer.start()
     cluster.join(newer, through=cluster.wait_leader())
     cluster.wait_level()
+
+
+def test_a_clone_is_refused_while_the_member_runs(nodes) -> None:
+    cluster = nodes.cluster(3).ready()
+    leader, member = cluster.wait_leader(), cluster.standbys()[0]
+    address = cluster.members()[member.name]["address"]
+    clone = cluster.add_node("clone", data_dir=snapshot_volume(member), start=False)
+    clone.name = member.name
+    write(cluster, "new", 1)
+    cluster.wait_level()
+    clone.start()
+    wait_for("it is noticed", lambda: f"two nodes have the key of {member.name}" in leader.process.text(), timeout=10)
+    assert cluster.members()[member.name]["address"] == address and "is now" not in leader.process.text()
+    clone.kill()
+    write(cluster, "newer", 1)
+    cluster.wait_level()
