@@ -116,19 +116,27 @@ void driver_applied(struct driver *driver, uint64_t index)
 
 /* ---- Compaction. The state is the snapshot, so it costs nothing but a sync and the removal of old entries. ---- */
 
-/* A snapshot on its way is of use only if the entries after it are still there when it has arrived. */
-static bool is_held(const struct driver *driver)
+/* Whether a peer that got a snapshot still needs entries before this one, and may yet ask for them. */
+static bool is_catching_up(struct driver *driver, struct peer *peer, uint64_t keep_from)
+{
+    uint64_t match = driver_match(driver, peer->id);
+    bool is_recent = driver_now(driver) < peer->snapshot_end + SNAPSHOT_REST_MS;
+    if (match >= keep_from && !is_recent)
+        peer->snapshot_end = 0; /* not sooner: a snapshot is close to the log's end, however slow its receiver is */
+    if (peer->snapshot_end == 0 || match >= keep_from)
+        return false;
+    return is_recent || (match >= driver->tail.first && driver_is_online(driver, peer->id));
+}
+
+/* A snapshot is of use only if the entries after it stay until its receiver has got them too. */
+static bool is_held(struct driver *driver, uint64_t keep_from)
 {
     const struct driver_options *options = &driver->options;
-    uint64_t now = driver_now(driver);
     if (driver->tail.count > 64 * options->keep_entries || driver->tail.bytes > 8 * options->keep_bytes)
         return false;
-    for (unsigned i = 0; i < driver->n_peers; i++) {
-        const struct peer *peer = &driver->peers[i];
-        if (peer->snapshot_running || (peer->snapshot_end != 0 && now < peer->snapshot_end + SNAPSHOT_REST_MS &&
-                                       driver_match(driver, peer->id) < driver->tail.first))
+    for (unsigned i = 0; i < driver->n_peers; i++)
+        if (driver->peers[i].snapshot_running || is_catching_up(driver, &driver->peers[i], keep_from))
             return true;
-    }
     return false;
 }
 
@@ -159,10 +167,10 @@ void driver_compact(struct driver *driver)
     uint64_t keep_bytes = options->keep_bytes / (driver->raft.configuration.n > 1 ? 1 : LONE_PART);
     bool is_long = driver->tail.count > options->keep_entries + options->keep_entries / 4 + 8;
     bool is_big = driver->tail.bytes > keep_bytes + keep_bytes / 4;
-    if ((!is_long && !is_big) || driver->sync_running || driver->installing || driver->broken || is_held(driver))
+    if ((!is_long && !is_big) || driver->sync_running || driver->installing || driver->broken)
         return;
     uint64_t keep_from = tail_keep_from(&driver->tail, tail_last(&driver->tail), options->keep_entries, keep_bytes);
-    if (keep_from <= driver->tail.first)
+    if (keep_from <= driver->tail.first || is_held(driver, keep_from))
         return;
     if (driver->durable < keep_from && driver->durable < driver->applied) {
         driver->sync_running = true;

@@ -132,3 +132,24 @@ def test_a_leader_is_elected_though_a_flush_takes_longer_than_an_election_timeou
     successor(cluster, old, timeout=10)
     for node in others:
         node.faults.clear()
+
+
+def test_a_slow_standby_gets_the_state_once_and_then_catches_up_from_the_log(nodes) -> None:
+    cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": "raft.keep_little=error"}).ready()
+    root, standby = cluster.root, cluster.standbys()[0]
+    standby.stop()
+    cluster.outrun_log()
+    earlier = len(standby.process.text())
+    standby.env["COFFER_FAILPOINTS"] = "raft.before_append=sleep:500"
+    standby.start()
+
+    def written() -> int:
+        root.write("cubbyhole/a", x="1").ok(204)
+        return root.read("sys/leader").json["raft_committed_index"]
+
+    def confirmed() -> int:
+        return root.read("sys/storage/raft/autopilot/state").ok(200).data["servers"][standby.name]["last_index"]
+    wait_for("it gets the state", lambda: "receiving the state" in standby.process.text()[earlier:])
+    goal = max(written() for _ in range(150))
+    wait_for("it catches up", lambda: written() and confirmed() >= goal)
+    assert standby.process.text()[earlier:].count("receiving the state") == 1
