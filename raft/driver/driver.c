@@ -209,6 +209,7 @@ void driver_timeout(struct driver *driver)
         driver_promise_ask(driver);
         driver_lost_remind(driver);
     }
+    driver_known_tick(driver);
     if (driver->leader_before == 0)
         driver_ask_members(driver); /* one that was taken out may stand, and be voted for by who does not know it */
     driver_members_tick(driver);

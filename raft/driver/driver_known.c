@@ -7,11 +7,16 @@
  * goes by the newest list that it is told of until its own log has come as far. A node that has no list at all joins:
  * it hears those of whom the cluster has told it when it let it in.
  *
+ * A peer's word never outranks the log, for its key may be stolen. A list is taken only as the answer to a question, and
+ * never by a leader. It is dropped when the log has caught up with a leader's, or when no leader is heard for long.
+ *
  * FRAME_WHO: the index of the asker's list u64. FRAME_MEMBERS: index u64 ‖ the list, as in an ENTRY_CONFIGURATION.
  */
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/driver/driver_private.h"
+
+#define TOLD_TIMEOUTS 10 /* election timeouts: so long a question stays open, and an answer holds without a leader */
 
 /* Whether what others told of is newer than what this node has in its log. */
 static bool lags(const struct driver *driver)
@@ -107,7 +112,7 @@ void driver_review_leader(struct driver *driver)
     driver->ops->changed(driver->ctx);
 }
 
-void driver_tell_members(struct driver *driver, const void *list, size_t len)
+static bool take_list(struct driver *driver, const void *list, size_t len)
 {
     struct reader reader = reader_of(list, len);
     struct raft_configuration members;
@@ -115,7 +120,7 @@ void driver_tell_members(struct driver *driver, const void *list, size_t len)
     uint64_t known = lags(driver) ? driver->told_index : driver->raft.configuration_committed_index;
     if (reader.failed || index <= known || index > MESSAGE_NUMBER_MAX ||
         configuration_decode(reader.at, (size_t)(reader.end - reader.at), &members) != OK)
-        return;
+        return false;
     raft_configuration_close(&driver->told);
     driver->told = members;
     driver->told_index = index;
@@ -123,4 +128,51 @@ void driver_tell_members(struct driver *driver, const void *list, size_t len)
              (unsigned long long)index);
     driver_review_leader(driver);
     driver->ops->changed(driver->ctx);
+    return true;
+}
+
+void driver_tell_members(struct driver *driver, const void *list, size_t len)
+{
+    if (take_list(driver, list, len))
+        driver->told_until = 0;
+}
+
+static uint64_t told_ms(const struct driver *driver)
+{
+    return TOLD_TIMEOUTS * (uint64_t)driver->options.election_ms;
+}
+
+void driver_known_answered(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    (void)from;
+    uint64_t now = driver_now(driver);
+    bool is_asked = driver->wondered != 0 && now < driver->wondered + told_ms(driver);
+    if (is_asked && driver->raft.state != RAFT_LEADER && take_list(driver, payload, len))
+        driver->told_until = now + told_ms(driver);
+}
+
+/* A node that is joining has no list of its own to go back to. */
+static void forget_told(struct driver *driver)
+{
+    if (driver->raft.configuration.n == 0)
+        return;
+    driver->told_index = 0;
+    driver_review_leader(driver);
+    driver->ops->changed(driver->ctx);
+}
+
+void driver_known_led(struct driver *driver, uint64_t leader, uint64_t leader_commit)
+{
+    uint64_t commit = driver->raft.commit_index;
+    if (!lags(driver) || driver->told_until == 0 || !driver_follows(driver, leader))
+        return;
+    driver->told_until = driver_now(driver) + told_ms(driver);
+    if (commit >= leader_commit && driver_term_at(driver, commit) == driver->raft.current_term)
+        forget_told(driver);
+}
+
+void driver_known_tick(struct driver *driver)
+{
+    if (lags(driver) && driver->told_until != 0 && (driver_leads(driver) || driver_now(driver) >= driver->told_until))
+        forget_told(driver);
 }

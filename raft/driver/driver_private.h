@@ -154,6 +154,7 @@ struct driver {
     uint64_t led_term, led_by;      /* the newest term of whose leader this node has heard, and who that is */
     struct raft_configuration told; /* a list of members that others know, and its index (driver_known.c) */
     uint64_t told_index;
+    uint64_t told_until; /* it is dropped then; 0 for that of the cluster that lets this node join */
     uint64_t wondered; /* when others were last asked for theirs */
     unsigned short state_before;
     uint64_t term_before, leader_before;
@@ -322,6 +323,10 @@ void driver_members_settle(struct driver *driver);
 /* ---- driver_known.c ---- */
 /* After the members have changed: whether who leads is one of them. */
 void driver_review_leader(struct driver *driver);
+void driver_known_answered(struct driver *driver, uint64_t from, const void *payload, size_t len);
+/* After an AppendEntries, and with each timeout: drops a peer's list that is not needed, or leads nowhere. */
+void driver_known_led(struct driver *driver, uint64_t leader, uint64_t leader_commit);
+void driver_known_tick(struct driver *driver);
 void driver_known_asked(struct driver *driver, uint64_t from, const void *payload, size_t len);
 
 /* ---- driver_read.c ---- */

@@ -128,6 +128,7 @@ static void receive_append(struct driver *driver, struct message *message)
     }
     step_append(driver, message, from, n - from);
     driver_members_settle(driver);
+    driver_known_led(driver, message->raft.server_id, message->raft.append_entries.leader_commit);
     driver_history_ask(driver, message->raft.server_id);
 }
 
@@ -282,12 +283,6 @@ static void receive_left(struct driver *driver, uint64_t from, const void *paylo
         driver_members_left(driver);
 }
 
-static void receive_members(struct driver *driver, uint64_t from, const void *payload, size_t len)
-{
-    (void)from;
-    driver_tell_members(driver, payload, len);
-}
-
 /* Other types are dropped: they may be of a newer version. */
 static void (*const receivers[])(struct driver *driver, uint64_t from, const void *payload, size_t len) = {
     [FRAME_RAFT] = receive_message,
@@ -297,7 +292,7 @@ static void (*const receivers[])(struct driver *driver, uint64_t from, const voi
     [FRAME_LEFT] = receive_left,
     [FRAME_ALIVE] = receive_alive,
     [FRAME_WHO] = driver_known_asked,
-    [FRAME_MEMBERS] = receive_members,
+    [FRAME_MEMBERS] = driver_known_answered,
     [FRAME_CONFIRMED] = driver_lost_asked,
     [FRAME_LOST] = driver_lost_admitted,
     [FRAME_COMPARE] = driver_history_asked,

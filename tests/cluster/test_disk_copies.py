@@ -81,10 +81,11 @@ def test_a_clone_is_refused_while_the_member_runs(nodes) -> None:
     cluster = nodes.cluster(3).ready()
     leader, member = cluster.wait_leader(), cluster.standbys()[0]
     address = cluster.members()[member.name]["address"]
-    clone = cluster.add_node("clone", data_dir=snapshot_volume(member), start=False)
-    clone.name = member.name
+    copy = snapshot_volume(member)
     write(cluster, "new", 1)
     cluster.wait_level()
+    clone = cluster.add_node("clone", data_dir=copy, start=False)
+    clone.name = member.name
     clone.start()
     wait_for("it is noticed", lambda: f"two nodes have the key of {member.name}" in leader.process.text(), timeout=10)
     assert cluster.members()[member.name]["address"] == address and "is now" not in leader.process.text()

@@ -105,3 +105,30 @@ def test_who_joined_anew_under_its_name_is_not_spoken_for_by_its_former_disk(clu
     [standby, *_] = [node for node in cluster.standbys() if node is not gone]
     lie(thief, standby, cluster)
     check_standby(cluster, standby)
+
+
+def is_refused(thief: Peer, to: Any) -> bool:
+    try:
+        with thief.link(to):
+            return False
+    except Refused:
+        return True
+
+
+@pytest.mark.parametrize("listed", ["all members", "the thief alone"])
+def test_a_list_of_members_from_a_stolen_node_does_not_outlast_its_removal(cluster: Any, listed: str) -> None:
+    stolen, standby = cluster.standbys()
+    leader, (term, _) = cluster.wait_leader(), standing(cluster)
+    stolen.stop()
+    thief = Peer(stolen)
+    for node in (leader, standby):
+        with contextlib.suppress(Refused), thief.link(node) as link:
+            link.lead(term)  # a second leader makes a standby ask for the members
+            link.members(1 << 50, cluster.nodes if listed == "all members" else [stolen])
+            wait_for("the list has arrived", lambda node=node: node is leader or str(1 << 50) in node.process.text())
+
+    def is_removed() -> bool:  # an attempt that got a 503 may take effect later
+        answer = cluster.root.write("sys/storage/raft/remove-peer", server_id=stolen.name)
+        return answer.status != 503 and stolen.name not in cluster.members()
+    wait_for("it is removed", is_removed)
+    wait_for("both refuse its key", lambda: is_refused(thief, leader) and is_refused(thief, standby), timeout=5)

@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Self
 
-RAFT, READ, READ_ANSWER, LEAVE, LEFT, ALIVE, STATUS = range(1, 8)
+RAFT, READ, READ_ANSWER, LEAVE, LEFT, ALIVE, STATUS, _PART, _WHO, MEMBERS = range(1, 11)
 APPEND, APPEND_RESULT, VOTE, VOTE_RESULT, _SNAPSHOT, TIMEOUT_NOW = range(1, 7)
 FORM = 1
 
@@ -96,6 +96,13 @@ class Link:
         """I lead in this term; and here is an entry."""
         entries = b"" if entry is None else struct.pack(">QB", term, 1) + _block(entry)
         self.raft(APPEND, term, *prev, commit, flags=struct.pack(">I", entry is not None) + entries)
+
+    def members(self, index: int, nodes: list[Any]) -> None:
+        """These are the members as of this entry, all of them voters."""
+        listed = struct.pack("<BQ", 1, len(nodes))
+        for node in nodes:
+            listed += struct.pack("<Q", self.peer.number_of(node)) + f"{node.name} {node.host}:{node.cluster_port}\0\1".encode()
+        self.say(MEMBERS, struct.pack(">Q", index) + listed + bytes(-len(listed) % 8))
 
     def every_lie(self, term: int, last: int) -> list[Callable[[], None]]:
         """All that a node can say to another."""

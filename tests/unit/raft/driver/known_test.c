@@ -171,6 +171,35 @@ static void who_was_away_leaves_a_leader_that_has_been_taken_out_meanwhile(void 
     assert_int_equal(standing().leader, 2);
 }
 
+static void a_list_that_was_not_asked_for_is_dropped(void **state)
+{
+    (void)state;
+    rig_voters(&rig, 3);
+    tell_members(2);
+    assert_false(driver_hears(rig.driver, 9));
+}
+
+static void a_leader_takes_no_list_from_a_peer(void **state)
+{
+    (void)state;
+    rig_voters(&rig, 3);
+    rig_lead(&rig); /* it has asked while it stood */
+    tell_members(2);
+    assert_false(driver_hears(rig.driver, 9));
+}
+
+static void a_list_is_dropped_when_the_log_has_caught_up_with_a_leader(void **state)
+{
+    (void)state;
+    rig_voters(&rig, 3);
+    driver_ask_members(rig.driver);
+    tell_members(3);
+    rig_append(&rig, 2, 7, 1, 1, 3, (struct entry *[]){rig_command(2, 7)}, 1);
+    assert_true(driver_hears(rig.driver, 9));
+    rig_append(&rig, 2, 7, 2, 7, 3, (struct entry *[]){rig_command(3, 7)}, 1);
+    assert_false(driver_hears(rig.driver, 9));
+}
+
 #define TEST(sentence, function)                                                                                       \
     {                                                                                                                  \
         sentence, function, set_up, tear_down, NULL                                                                    \
@@ -188,6 +217,10 @@ int main(void)
              who_was_away_asks_whom_it_knows_who_a_new_leader_is),
         TEST("who was away leaves a leader that has been taken out meanwhile",
              who_was_away_leaves_a_leader_that_has_been_taken_out_meanwhile),
+        TEST("a list that was not asked for is dropped", a_list_that_was_not_asked_for_is_dropped),
+        TEST("a leader takes no list from a peer", a_leader_takes_no_list_from_a_peer),
+        TEST("a list is dropped when the log has caught up with a leader",
+             a_list_is_dropped_when_the_log_has_caught_up_with_a_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
