@@ -50,20 +50,20 @@ enum frame_type {
     /* leader: term u64 ‖ round u64 ‖ its time u64 ‖ releases u64: are you still in my term, and for how long?
      * releases ≠ 0: you are free of what you promised until that time */
     FRAME_READ,
-    FRAME_READ_ANSWER, /* the answerer's term u64 ‖ round u64 ‖ the leader's time u64 ‖ promise in ms u64 */
-    FRAME_LEAVE,       /* to the leader: take me out of the cluster */
-    FRAME_LEFT,        /* from the leader: done */
-    FRAME_ALIVE,       /* to the leader of term u64: a long message of yours is still coming in */
-    FRAME_STATUS,      /* cluster_peers.c */
-    FRAME_PART,        /* cluster_frame.c */
-    FRAME_WHO,         /* who are the members? (driver_known.c) */
-    FRAME_MEMBERS,     /* these are */
-    FRAME_NOTE,        /* cluster_note.c */
-    FRAME_CONFIRMED,   /* from the leader: you have confirmed this entry (driver_lost.c) */
-    FRAME_LOST,        /* I do not have it */
-    FRAME_COMPARE,     /* to the leader: are these entries yours too? (driver_history.c) */
-    FRAME_COMPARED,    /* whether they are */
-    FRAME_AHEAD, /* to a leader: I have entries of a later term than yours */
+    FRAME_READ_ANSWER,   /* the answerer's term u64 ‖ round u64 ‖ the leader's time u64 ‖ promise in ms u64 */
+    FRAME_LEAVE,         /* to the leader: take me out of the cluster */
+    FRAME_LEFT,          /* from the leader: done */
+    FRAME_ALIVE,         /* to the leader of term u64: a long message of yours is still coming in */
+    FRAME_STATUS,        /* cluster_peers.c */
+    FRAME_PART,          /* cluster_frame.c */
+    FRAME_WHO,           /* who are the members? (driver_known.c) */
+    FRAME_MEMBERS,       /* these are */
+    FRAME_NOTE,          /* cluster_note.c */
+    FRAME_CONFIRMED,     /* from the leader: you have confirmed this entry (driver_lost.c) */
+    FRAME_LOST,          /* I do not have it */
+    FRAME_COMPARE,       /* to the leader: are these entries yours too? (driver_history.c) */
+    FRAME_COMPARED,      /* whether they are */
+    FRAME_AHEAD,         /* to a leader: I have entries of a later term than yours */
     FRAME_STILL_LEADING, /* and yet a majority follows me */
 };
 

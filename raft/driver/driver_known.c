@@ -7,8 +7,8 @@
  * goes by the newest list that it is told of until its own log has come as far. A node that has no list at all joins:
  * it hears those of whom the cluster has told it when it let it in.
  *
- * A peer's word never outranks the log, for its key may be stolen. A list is taken only as the answer to a question, and
- * never by a leader. It is dropped when the log has caught up with a leader's, or when no leader is heard for long.
+ * A peer's word never outranks the log, for its key may be stolen. A list is taken only as the answer to a question,
+ * and never by a leader. It is dropped when the log has caught up with a leader's, or when no leader is heard for long.
  *
  * FRAME_WHO: the index of the asker's list u64. FRAME_MEMBERS: index u64 ‖ the list, as in an ENTRY_CONFIGURATION.
  */

@@ -24,19 +24,19 @@
 #else
 #define KEEPS_RULE(driver, bit) true
 #endif
-#define RULE_R1A      1u
-#define RULE_R1B      2u
-#define RULE_R2       4u
-#define RULE_R3       8u
-#define RULE_PROMISE  32u
-#define RULE_R1B_VOTE 16u /* the part of R1b that lets a standby vote */
-#define RULE_MEMBERS  64u /* who is no member is not heard */
-#define RULE_R10      128u
-#define RULE_R11      256u
-#define RULE_SLOW     512u /* a slow disk is noticed */
-#define RULE_LOST 1024u /* a member that has lost entries is found out, */
-#define RULE_LOST_VOTE 2048u /* and votes as if it had them */
-#define RULE_HISTORY_TERMS 4096u /* two histories are found out by their terms, */
+#define RULE_R1A             1u
+#define RULE_R1B             2u
+#define RULE_R2              4u
+#define RULE_R3              8u
+#define RULE_PROMISE         32u
+#define RULE_R1B_VOTE        16u /* the part of R1b that lets a standby vote */
+#define RULE_MEMBERS         64u /* who is no member is not heard */
+#define RULE_R10             128u
+#define RULE_R11             256u
+#define RULE_SLOW            512u  /* a slow disk is noticed */
+#define RULE_LOST            1024u /* a member that has lost entries is found out, */
+#define RULE_LOST_VOTE       2048u /* and votes as if it had them */
+#define RULE_HISTORY_TERMS   4096u /* two histories are found out by their terms, */
 #define RULE_HISTORY_CONTENT 8192u /* and by their entries */
 
 /* Of an entry in a log. */
@@ -54,9 +54,9 @@ struct peer {
     uint64_t snapshot_end; /* when the last snapshot to it ended */
     bool snapshot_running;
     struct driver_traits traits;
-    uint64_t stable_since; /* leader: it has been well since then; 0 when it is not */
-    uint64_t answered_for; /* leader: the time of the last question that it answered in this term */
-    uint64_t ahead_since; /* leader: when it first said that it has entries of a later term; or 0 */
+    uint64_t stable_since;     /* leader: it has been well since then; 0 when it is not */
+    uint64_t answered_for;     /* leader: the time of the last question that it answered in this term */
+    uint64_t ahead_since;      /* leader: when it first said that it has entries of a later term; or 0 */
     struct position confirmed; /* leader: its match */
     struct position lost;      /* leader: it had confirmed this, and has not got it back yet; index 0: nothing */
 };
@@ -155,7 +155,7 @@ struct driver {
     struct raft_configuration told; /* a list of members that others know, and its index (driver_known.c) */
     uint64_t told_index;
     uint64_t told_until; /* it is dropped then; 0 for that of the cluster that lets this node join */
-    uint64_t wondered; /* when others were last asked for theirs */
+    uint64_t wondered;   /* when others were last asked for theirs */
     unsigned short state_before;
     uint64_t term_before, leader_before;
     uint64_t commit_before; /* the commit index when the last step began */

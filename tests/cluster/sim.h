@@ -135,9 +135,9 @@ struct node {
     struct sim_state state;
     struct sim_queue log_jobs, state_jobs;
     bool sealed, full, non_leader;
-    bool went_back;  /* its disk was replaced by an older copy */
-    bool is_foreign; /* its disk is of another history than the canon */
-    bool has_diverged; /* and it has found out */
+    bool went_back;           /* its disk was replaced by an older copy */
+    bool is_foreign;          /* its disk is of another history than the canon */
+    bool has_diverged;        /* and it has found out */
     uint64_t paused_until;    /* stopped by a signal: what comes meanwhile waits, and its clock goes on */
     uint64_t term_changed_at; /* the last term in which the operator had it change the members */
     uint64_t busy_until;      /* its thread waits for the disk: it is paused, and what it does next happens then */

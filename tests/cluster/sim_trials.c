@@ -98,9 +98,9 @@ static void leader_stands_still(struct world *world, struct node *leader)
 
 void sim_trial(struct world *world)
 {
-    static void (*const trials[])(struct world *, struct node *) = {leader_hangs, election_on_slow_disks,
-                                                                    all_equally_slow, leader_stands_still,
- sim_standby_goes_back, sim_leader_dies_after_loss, sim_two_histories, sim_two_histories};
+    static void (*const trials[])(struct world *, struct node *) = {
+        leader_hangs,          election_on_slow_disks,     all_equally_slow,  leader_stands_still,
+        sim_standby_goes_back, sim_leader_dies_after_loss, sim_two_histories, sim_two_histories};
     world->faults = 0;
     rest(world, SETTLE_MS);
     struct node *leader = dispensable_leader(world);
