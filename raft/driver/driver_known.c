@@ -147,7 +147,9 @@ void driver_known_answered(struct driver *driver, uint64_t from, const void *pay
     (void)from;
     uint64_t now = driver_now(driver);
     bool is_asked = driver->wondered != 0 && now < driver->wondered + told_ms(driver);
-    if (is_asked && driver->raft.state != RAFT_LEADER && take_list(driver, payload, len))
+    if (!KEEPS_RULE(driver, RULE_TOLD))
+        driver_tell_members(driver, payload, len);
+    else if (is_asked && driver->raft.state != RAFT_LEADER && take_list(driver, payload, len))
         driver->told_until = now + told_ms(driver);
 }
 

@@ -120,6 +120,8 @@ void driver_applied(struct driver *driver, uint64_t index)
 static bool is_catching_up(struct driver *driver, struct peer *peer, uint64_t keep_from)
 {
     uint64_t match = driver_match(driver, peer->id);
+    if (!KEEPS_RULE(driver, RULE_CATCH_UP))
+        keep_from = driver->tail.first;
     bool is_recent = driver_now(driver) < peer->snapshot_end + SNAPSHOT_REST_MS;
     if (match >= keep_from && !is_recent)
         peer->snapshot_end = 0; /* not sooner: a snapshot is close to the log's end, however slow its receiver is */

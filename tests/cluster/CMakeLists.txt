@@ -24,8 +24,8 @@ endif()
 # A short form of sim.sh. A run that looks for a planted bug ends with the first seed that shows it; where that is a late
 # one, it begins a little before.
 set(first_no-r1a 2070)
-set(first_no-r1b 720)
-set(first_no-r3 760)
+set(first_no-r1b 680)
+set(first_no-r3 90)
 foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise
         hears-removed restore-beside-log restore-no-pause restore-any-epoch
         slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared)

@@ -210,6 +210,10 @@ static const struct driver_ops ops = {
 
 /* ---- Its life ---- */
 
+/* One seed in thousands shows the lack of R1a. These rules cannot prevent its harm, but would make it another seed. */
+#define UNRELATED_RULES                                                                                                \
+    (RULE_R11 | RULE_SLOW | RULE_LOST | RULE_HISTORY_TERMS | RULE_HISTORY_CONTENT | RULE_TOLD | RULE_CATCH_UP)
+
 /*
  * R1b makes a change wait for the answers of all who will vote, and by then an entry of the new term is committed,
  * mostly: what the lack of R1a does can be seen only without that.
@@ -218,7 +222,7 @@ static unsigned rules_left_out(enum sim_bug bug)
 {
     switch (bug) {
     case BUG_NO_R1A:
-        return RULE_R1A | RULE_R1B;
+        return RULE_R1A | RULE_R1B | UNRELATED_RULES;
     case BUG_NO_R1B:
         return RULE_R1B | RULE_R1B_VOTE;
     case BUG_NO_R2:
