@@ -185,7 +185,7 @@ int sys_leases_revoke_prefix(struct request *req)
     size_t n;
     if (field_bool(req, "sync", true))
         return revoke_below(req, false);
-    int rc = lease_expire_prefix(req, prefix_of(req), &n);
+    int rc = lease_expire_prefix(req, capture(req, "prefix"), &n); /* a whole id is taken as one too */
     return rc == OK ? queued(req) : rc;
 }
 

@@ -12,6 +12,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.moto import Moto
 from lib.node import Node
+from lib.process import wait_for
 from lib.terminal import Terminal
 
 pytestmark = pytest.mark.coffer_only
@@ -124,6 +125,14 @@ def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, i
         iam.hold()
         status, text = terminal.finish()
     assert status == 0 and "reconnecting" in text and "3/3 ended" in text
+
+
+def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: Node, aws: Mount, iam: GatedAws) -> None:
+    lease_id = aws.creds().ok(200).lease_id
+    with Terminal(server, "lease", "revoke", "-prefix", lease_id) as terminal:
+        assert terminal.finish() == (0, QUEUED)
+    wait_for("its user is gone", lambda: len(iam.moto.users()) == 3 and not aws.is_leased(lease_id))
+    server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
 
 
 def test_without_a_terminal_the_command_only_queues(server: Node, aws: Mount, iam: GatedAws) -> None:

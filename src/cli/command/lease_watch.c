@@ -281,7 +281,10 @@ static int follow(struct watch *watch, const struct tally *first)
     return watch->tally.left == 0 ? report_success(watch) : report_stall(watch);
 }
 
-/* ERR_DENIED for a token with a limited number of uses, which polling would use up. */
+/*
+ * ERR_DENIED for a token with a limited number of uses, which polling would use up. ERR_NOTFOUND if nothing is seen of
+ * a revocation that was just queued: it may be done, or the prefix may be a whole ID, which is no directory to count.
+ */
 static int run(struct watch *watch, int *ret_code)
 {
     struct tally first;
@@ -292,6 +295,8 @@ static int run(struct watch *watch, int *ret_code)
         buf_puts(&watch->cli->failure, "the token has a limited number of uses, and watching would use them up");
         rc = ERR_DENIED;
     }
+    if (rc == OK && watch->has_revoked && first.left == 0)
+        rc = ERR_NOTFOUND;
     if (rc == OK)
         *ret_code = follow(watch, &first);
     signal(SIGINT, before);
