@@ -395,6 +395,23 @@ def test_a_user_whose_maker_died_is_dropped_by_the_next_leader(nodes):
         database.close()
 
 
+def test_a_password_is_good_as_long_as_its_lease_though_the_wall_clock_is_behind(nodes):
+    database = PostgreSQL()
+    try:
+        node = nodes.node(faults=True)
+        node.start()
+        configure(node.ready().root, "database", database)
+        node.root.write("database/roles/app", default_ttl="30m", creation_statements=database.creation).ok(204)
+        node.faults.shift_clock(-3600)
+        wait_for("it knows", lambda: node.root.read("sys/health").json["clock_skew_ms"] < -3_000_000)
+        answer = node.root.read("database/creds/app").ok(200)
+        assert database.may(answer.data["username"], answer.data["password"])
+        node.root.write("sys/leases/renew", lease_id=answer.lease_id).ok(200)
+        assert database.may(answer.data["username"], answer.data["password"])
+    finally:
+        database.close()
+
+
 def test_a_password_is_good_as_long_as_its_lease_though_cluster_time_is_behind(nodes):
     database = PostgreSQL()
     try:

@@ -2,6 +2,7 @@
 """What a request is told when its node is sealed while it runs."""
 import concurrent.futures
 import contextlib
+import json
 import subprocess
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from lib.databases import PASSWORD, PostgreSQL
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 
 
 def is_connected_to(port: int) -> bool:
@@ -29,4 +31,18 @@ def test_a_valid_token_is_not_denied_because_its_node_was_sealed_meanwhile(node:
         wait_for("the request waits for the database", lambda: is_connected_to(database.port))
         root.write("sys/seal").ok(204)
         database.process.resume()
+        asked.result().refused(503)
+
+
+@pytest.mark.coffer_only
+def test_a_request_that_waits_for_its_iam_user_to_become_visible_is_told_of_the_seal(node: Node) -> None:
+    with StrictIam(latency=0, visible_within=1e6) as iam, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        root = node.ready().root
+        root.write("sys/mounts/aws", type="aws").ok()
+        root.write("aws/config/root", **iam.root_config()).ok()
+        root.write("aws/roles/app", credential_type="iam_user", policy_document=json.dumps(
+            {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]})).ok()
+        asked = pool.submit(root.read, "aws/creds/app")
+        wait_for("the request waits for its user", lambda: any(call.error == "NoSuchEntity" for call in iam.calls()))
+        root.write("sys/seal").ok(204)
         asked.result().refused(503)

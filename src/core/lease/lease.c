@@ -14,6 +14,12 @@
 #include "core/token/ttl.h"
 #include "storage/txn/txn.h"
 
+int64_t lease_target_now_s(const struct request *req)
+{
+    int64_t clocks_s = request_clock_s(req), cluster_s = core_time_ms(req->core) / 1000;
+    return clocks_s > cluster_s ? clocks_s : cluster_s;
+}
+
 int64_t lease_now_s(const struct request *req)
 {
     return (core_time_ms(req->core) + 999) / 1000;
@@ -246,7 +252,7 @@ static int extend_at_target(struct request *req, const struct lease *lease, cons
         return OK;
     const struct mount *own = req->mount;
     req->mount = mount;
-    int rc = mount->engine->extend(req, lease->data, request_clock_s(req) + lease->ttl_s + LEASE_GRACE_S);
+    int rc = mount->engine->extend(req, lease->data, lease_target_now_s(req) + lease->ttl_s + LEASE_GRACE_S);
     req->mount = own;
     return rc;
 }

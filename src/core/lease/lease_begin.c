@@ -121,7 +121,7 @@ int64_t lease_fix_end(struct request *req)
     int64_t now_s = lease_now_s(req);
     int64_t left_s = cut(lease->ttl_s + LEASE_GRACE_S, now_s, lease->not_after_s);
     lease->not_after_s = now_s + left_s;
-    return request_clock_s(req) + 1 + left_s; /* that clock rounds down, and the lease's rounds up */
+    return lease_target_now_s(req) + 1 + left_s; /* that clock rounds down, and the lease's rounds up */
 }
 
 void lease_add_data(struct request *req, const char *name, json_t *value)

@@ -152,6 +152,12 @@ bool due_list_seek(struct due_list *list, const char *after);
  */
 int due_list_fill(struct request *req, void *arg) MUST_CHECK;
 
+/*
+ * The present for an end that a target is told: the later of the wall clocks and the cluster's time. Whichever of the
+ * two is behind, the credential then lasts as long as its lease. Rounded down.
+ */
+int64_t lease_target_now_s(const struct request *req);
+
 /* Where an entry stands in the order; of the request's arena. */
 const char *expiry_entry_path(struct request *req, int64_t when_s, char kind, const char *uid);
 /* What is filed anew during a quarantine is not in it: this time, or the first one after it. */

@@ -64,12 +64,17 @@ static int put_policy(struct aws_client *client, const char *user, const char *n
     aws_param(&params, "UserName", user);
     aws_param(&params, "PolicyName", name);
     aws_param(&params, "PolicyDocument", document);
-    do {
+    for (;;) {
         struct aws_answer answer;
         rc = aws_call(client, AWS_IAM, "PutUserPolicy", &params, 0, &answer, err);
         aws_answer_close(&answer);
-    } while (is_not_visible(rc, user, err) && clock_steady_ms() < until_ms &&
-             aws_client_sleep(client, VISIBLE_MS_STEP) == OK);
+        if (!is_not_visible(rc, user, err) || clock_steady_ms() >= until_ms)
+            break;
+        if ((rc = aws_client_sleep(client, VISIBLE_MS_STEP)) != OK) {
+            err_set(err, rc, "%s", err_default_text(rc));
+            break;
+        }
+    }
     aws_params_close(&params);
     return rc;
 }
