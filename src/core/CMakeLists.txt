@@ -4,14 +4,14 @@ coffer_layer(coffer_core SOURCES
     core.c data_dir.c lifecycle.c metrics.c metrics_routes.c usage.c version.c
     commit/commit.c commit/commit_flight.c commit/commit_pace.c commit/commit_queue.c
     request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_queue.c request/request_run.c request/request_finish.c
-    request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_rules.c namespace/namespace_size.c
+    request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_jobs.c namespace/namespace_rules.c namespace/namespace_size.c
     request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
     request/settings.c request/unsupported.c
     request/quota.c request/quota_leases.c request/quota_storage.c request/quota_table.c request/carried.c request/cors.c request/in_flight.c request/inline_login.c request/oauth.c request/tools.c request/ui_headers.c
     seal/seal.c seal/seal_auto.c seal/seal_copies.c seal/seal_monitor.c seal/seal_recovery.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_renew.c seal/seal_setting.c seal/seal_take_over.c seal/seal_wrap.c
     seal/seal_type.c seal/seal_awskms.c seal/seal_pkcs11.c seal/hsm.c seal/seal_static.c seal/seal_transit.c
     seal/shares.c seal/recipients.c seal/ceremony.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c
-    seal/rotate_root.c seal/rotator.c seal/realm.c seal/realm_make.c seal/realm_open.c seal/realm_order.c seal/realm_keeper.c seal/realm_wipe.c
+    seal/rotate_root.c seal/rotator.c seal/realm.c seal/realm_make.c seal/realm_open.c seal/realm_order.c seal/realm_keeper.c seal/realm_restore.c seal/realm_usage.c seal/realm_wipe.c
     cluster/authority.c cluster/discover.c cluster/join.c cluster/join_ask.c cluster/join_leader.c cluster/join_trust.c cluster/autopilot.c cluster/drain.c cluster/leadership.c
     mount/mount.c mount/mount_admin.c mount/mount_carry.c mount/mount_disable.c mount/mount_migrations.c mount/mount_move.c mount/mount_record.c mount/mount_settings.c
     mount/mount_cache.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c

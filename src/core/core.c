@@ -249,6 +249,7 @@ void core_close_files(struct core *core)
     seal_migrate_hold(core, NULL);
     json_decref(core->old_stored);
     json_decref(core->usage);
+    json_decref(core->deletions);
     ceremony_forget(core, NULL);
     realm_drop_shares(core, NULL);
     joining_free(core->joining);

@@ -96,6 +96,8 @@ struct core {
     struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
+    json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
+
     pthread_mutex_t realm_mutex; /* seal/realm.h: one change of who has a realm's keys at a time; guards what follows */
     struct realm_shares *realm_shares;
     struct realm_keeper *realm_keeper;

@@ -76,6 +76,7 @@ enum route_flag {
     ROUTE_OPEN_REKEY = 1 << 15,
     ROUTE_OPEN_ROOT = 1 << 16,
     ROUTE_TRIMS = 1 << 17, /* what its path ends in is the same with a slash behind it: so it is for policies, too */
+    ROUTE_NAMESPACED = 1 << 18, /* a route of sys/ that exists in all namespaces; without this, only in the root */
 };
 
 enum field_type {

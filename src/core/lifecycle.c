@@ -139,6 +139,8 @@ static void activate(struct core *core, uint64_t epoch)
     int rc = txn_follow_keyring(core->store, core->barrier, &err); /* the last leader may have rotated it */
     realm_check(core);
     if (rc == OK)
+        rc = request_run_internal(core, epoch, realm_settle_restore, NULL, &err);
+    if (rc == OK)
         rc = follow_audit(core, epoch, &err);
     if (rc == ERR_INVALID)
         core_note_audit(core, false); /* where one cannot be opened on this node, another may do better */

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "core/core_private.h"
+#include "core/namespace/namespace.h"
 #include "core/request/request_private.h"
 
 /* Mounts that come and go under ever new names do not use up the memory. */
@@ -38,7 +39,8 @@ static size_t place_of(const char *name)
 /* As Vault writes it, a mount's path is one word: no slashes, nor what else has a meaning in a name. */
 static const char *name_of(struct request *req)
 {
-    char *name = arena_printf(&req->arena, "%s.%s", operation_name(req->operation), req->mount->path);
+    char *name =
+        arena_printf(&req->arena, "%s.%s%s", operation_name(req->operation), req->namespace->path, req->mount->path);
     for (char *p = strchr(name, '.') + 1; *p != '\0'; p++)
         if (!isalnum((unsigned char)*p) && *p != '_')
             *p = '-';

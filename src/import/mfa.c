@@ -84,7 +84,7 @@ static int complete(struct request *req, json_t *enforcement, bool *ret_has_meth
     json_t *ids = json_array(), *id;
     const json_t *methods;
     size_t i;
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     json_array_foreach(json_list_at(enforcement, "mfa_method_ids"), i, id)
     {
         if (rc == OK && json_object_get(methods, json_string_value(id)) != NULL)
@@ -164,7 +164,7 @@ static int import_key(struct import *import, const char *name, json_t *value, vo
     const json_t *methods, *totp = json_map_at(json_map_at(json_map_at(import->enrollments, entity), id), "totp");
     json_t *keys;
     (void)arg;
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     if (rc == OK && (json_object_get(methods, id) == NULL || algorithm_of(totp) == NULL)) {
         import_leave_out(import, name, "The method or the entity of this TOTP key is gone, or is in another namespace.",
                          "If the person still needs a second factor, generate a new key.");

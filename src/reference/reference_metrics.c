@@ -9,7 +9,8 @@ static const char beginning[] =
     "A summary measures milliseconds: it has a sum, a count, and the quantiles 0.5, 0.9 and 0.99 of the last few "
     "seconds. A histogram measures seconds. `vault_route_…` stands for several metrics, each of which appears after "
     "its "
-    "first request: `vault_route_create_secret_`, for example, measures `create` requests to `secret/`.\n";
+    "first request: `vault_route_create_secret_`, for example, measures `create` requests to `secret/`, and "
+    "`vault_route_create_team_secret_` those to `secret/` in the namespace `team`.\n";
 
 static void put_metric(struct buf *page, const struct metric_def *metric)
 {

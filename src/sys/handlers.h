@@ -264,7 +264,7 @@ int sys_namespace_seal(struct request *req);
 int sys_namespace_unseal(struct request *req);
 int sys_namespace_delete_sealed(struct request *req);
 extern const struct field sys_namespace_fields[], sys_namespace_lock_fields[], sys_namespace_unseal_fields[],
-    sys_namespace_wipe_fields[];
+    sys_namespace_delete_fields[], sys_namespace_wipe_fields[];
 
 /* quarantine.c */
 int sys_quarantine_read(struct request *req);

@@ -70,7 +70,8 @@ static json_t *describe_lease(struct request *req, const struct lease *lease)
 {
     struct token *token;
     json_t *data = lease_describe(req, lease);
-    if (*lease->token != '\0' && token_lookup_hash(req, lease->token, &token) == OK)
+    if (*lease->token != '\0' && token_lookup_hash(req, lease->token, &token) == OK &&
+        namespace_is_within(token->namespace, req->token->namespace))
         add_holder(data, token);
     return data;
 }

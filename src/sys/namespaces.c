@@ -21,8 +21,14 @@ const struct field sys_namespace_fields[] = {
     {0},
 };
 
+const struct field sys_namespace_delete_fields[] = {
+    {"force", FIELD_BOOL, "Whether to drop the leases that cannot be revoked. Requires the sudo capability."},
+    {0},
+};
+
 const struct field sys_namespace_lock_fields[] = {
-    {"unlock_key", FIELD_SECRET, "The key that locking returned; not needed with the sudo capability."},
+    {"unlock_key", FIELD_SECRET,
+     "The key that locking returned; not needed by a token from a namespace above that has the sudo capability."},
     {0},
 };
 
@@ -222,8 +228,11 @@ int sys_namespaces_delete(struct request *req)
         reply_warn(req, "requested namespace does not exist");
         return OK;
     }
+    bool is_forced = field_bool(req, "force", false);
+    if (rc == OK && is_forced && !req->has_sudo)
+        rc = fail(req, ERR_DENIED, "force requires the sudo capability");
     if (rc == OK)
-        rc = namespace_delete(req, record);
+        rc = namespace_delete(req, record, is_forced);
     if (rc == OK)
         reply_data(req, json_pack("{s:s}", "status", "in-progress"));
     return rc;

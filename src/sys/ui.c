@@ -19,24 +19,40 @@ static bool has_token(const struct request *req)
     return req->client_token != NULL && req->client_token[0] != '\0';
 }
 
+/* NULL: there is none. */
+static int find_caller(struct request *req, struct token **ret_token)
+{
+    *ret_token = NULL;
+    int rc = has_token(req) ? token_lookup(req, req->client_token, ret_token) : OK;
+    return rc == OK && *ret_token != NULL ? token_check_address(req, *ret_token) : rc;
+}
+
+static bool is_valid_here(const struct request *req, const struct token *token)
+{
+    return token != NULL && namespace_is_within(req->namespace, token->namespace);
+}
+
+/* The paths of other policies begin with their namespace; the root policy has none that would confine it. */
+static int acl_of(struct request *req, struct token *token, struct acl **ret_acl)
+{
+    if (token != NULL && (!token->is_root || is_valid_here(req, token)))
+        return policy_acl(req, token, NULL, ret_acl);
+    *ret_acl = acl_new(NULL, 0, false);
+    return OK;
+}
+
 int sys_caller_acl(struct request *req, struct acl **ret_acl)
 {
     struct token *token;
-    if (!has_token(req)) {
-        *ret_acl = acl_new(NULL, 0, false);
-        return OK;
-    }
-    int rc = token_lookup(req, req->client_token, &token);
-    if (rc == OK)
-        rc = token_check_address(req, token);
-    return rc == OK ? policy_acl(req, token, NULL, ret_acl) : rc;
+    int rc = find_caller(req, &token);
+    return rc == OK ? acl_of(req, token, ret_acl) : rc;
 }
 
-/* Whoever has not logged in yet is told what a login form needs, and no more. */
-static json_t *info_for_caller(const struct request *req, const struct mount *mount)
+/* Whoever has not logged in here is told what a login form needs, and no more. */
+static json_t *info_for_caller(const struct request *req, const struct token *token, const struct mount *mount)
 {
     json_t *info = mount_info(mount);
-    if (has_token(req))
+    if (is_valid_here(req, token))
         return info;
     json_t *public = json_pack("{s:O, s:O, s:O}", "type", json_object_get(info, "type"), "description",
                                json_object_get(info, "description"), "options", json_object_get(info, "options"));
@@ -46,8 +62,11 @@ static json_t *info_for_caller(const struct request *req, const struct mount *mo
 
 int sys_ui_mounts_list(struct request *req)
 {
+    struct token *token;
     struct acl *acl;
-    int rc = sys_caller_acl(req, &acl);
+    int rc = find_caller(req, &token);
+    if (rc == OK)
+        rc = acl_of(req, token, &acl);
     if (rc != OK)
         return rc;
     json_t *secret = json_object(), *auth = json_object();
@@ -56,7 +75,7 @@ int sys_ui_mounts_list(struct request *req)
         const char *visibility = json_str(mount->config, "listing_visibility", "");
         if (strcmp(visibility, "unauth") == 0 || acl_touches(acl, request_whole_path(req, mount->path)))
             json_object_set_new(mount_is_auth(mount) ? auth : secret, mount_listed_path(mount),
-                                info_for_caller(req, mount));
+                                info_for_caller(req, token, mount));
     }
     acl_unref(acl);
     reply_data(req, json_pack("{s:o, s:o}", "secret", secret, "auth", auth));

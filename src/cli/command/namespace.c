@@ -152,8 +152,8 @@ static int say_deleted(struct cli *cli)
 
 static int namespace_delete(struct cli *cli)
 {
-    json_t *secret;
-    if (api_send(cli, "DELETE", namespace_path(cli), NULL, &secret))
+    json_t *query = option_flag(cli, "force") ? json_pack("{s:s}", "force", "true") : NULL, *secret;
+    if (api_call(cli, "DELETE", namespace_path(cli), query, NULL, &secret))
         return cli_fail(cli, "Error deleting namespace");
     if (is_being_deleted(secret))
         return say_deleted(cli);
@@ -232,6 +232,12 @@ static const struct option_def patch_options[] = {
     {0},
 };
 
+static const struct option_def delete_options[] = {
+    {"force", OPTION_FLAG, "Drop the leases that cannot be revoked. What they stand for stays. Requires sudo.", NULL,
+     NULL},
+    {0},
+};
+
 static const struct option_def delete_sealed_options[] = {
     {"force", OPTION_FLAG, "Also delete all namespaces below it.", NULL, NULL},
     {0},
@@ -276,7 +282,7 @@ const struct command namespace_commands[] = {
      "Revokes all leases of the namespace, then deletes its mounts, policies, tokens and identities. This happens in "
      "the background. A namespace that has others below it cannot be deleted.\n\n"
      "$ coffer namespace delete team\n",
-     NULL, 1, 1, 0},
+     delete_options, 1, 1, 0},
     {"namespace delete-sealed", namespace_delete_sealed, "Delete a namespace whose unseal keys are lost", "NAME",
      "Deletes the data of a sealed namespace. Its leases cannot be revoked: accounts that it created in databases and "
      "elsewhere stay. Requires the sudo capability.\n\n"

@@ -3,6 +3,7 @@
 #include "core/mfa/mfa.h"
 
 #include "core/core_private.h"
+#include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "storage/txn/txn.h"
 
@@ -27,6 +28,51 @@ int mfa_all(struct request *req, enum mfa_kind kind, const json_t **ret_all)
         return say(req, rc);
     request_own(req, all);
     *ret_all = all;
+    return OK;
+}
+
+static int add_level(struct request *req, enum mfa_kind kind, const struct namespace *namespace, json_t *levels)
+{
+    const json_t *all;
+    const struct namespace *was = namespace_visit(req, namespace);
+    int rc = mfa_all(req, kind, &all);
+    namespace_visit(req, was);
+    if (rc == OK && json_object_size(all) > 0)
+        json_array_append(levels, (json_t *)all);
+    return rc;
+}
+
+int mfa_inherited(struct request *req, enum mfa_kind kind, const json_t **ret_levels)
+{
+    const char *path = req->namespace->path;
+    json_t *levels = json_array();
+    request_own(req, levels);
+    int rc = add_level(req, kind, &namespace_top, levels);
+    for (size_t i = 0; rc == OK && path[i] != '\0'; i++) {
+        const struct namespace *level = req->namespace;
+        size_t len;
+        if (path[i] == '/' && path[i + 1] != '\0')
+            rc = namespace_resolve(req, arena_strndup(&req->arena, path, i + 1), &level, &len);
+        if (rc == OK && path[i] == '/')
+            rc = add_level(req, kind, level, levels);
+    }
+    if (rc == OK)
+        *ret_levels = levels;
+    return rc;
+}
+
+int mfa_usable_methods(struct request *req, const json_t **ret_methods)
+{
+    const json_t *levels;
+    json_t *level;
+    size_t i;
+    int rc = mfa_inherited(req, MFA_METHODS, &levels);
+    if (rc != OK)
+        return rc;
+    json_t *methods = json_object();
+    request_own(req, methods);
+    json_array_foreach(levels, i, level) json_object_update_missing(methods, level);
+    *ret_methods = methods;
     return OK;
 }
 

@@ -10,6 +10,8 @@
  *                              "auth_method_types", "identity_group_ids", "identity_entity_ids"}
  *   mfa/keys/<entity>  method's id → a key as in core/totp/totp.h, with "failed" and "last" (s): wrong codes in a row
  *
+ * Methods and enforcements hold in the namespaces below theirs, too. Keys are stored in the namespace of the entity.
+ *
  * Who brings the factor with the login gets his token at once. Who does not is told what to show. Meanwhile the login
  * waits as a token, whose text is the mfa_request_id: so it ends by itself, is there after a failover, and is good
  * once. Nobody can use it as one: token_lookup() does not find it. Its path is one of its own, where no token counts as
@@ -34,6 +36,11 @@ enum mfa_kind { MFA_METHODS, MFA_ENFORCEMENTS };
 
 /* All of them by their keys: shared, so it must not be changed; the request's. */
 int mfa_all(struct request *req, enum mfa_kind kind, const json_t **ret_all) MUST_CHECK;
+/* The same for the request's namespace and each one above it: an array of those that are not empty, the root
+ * namespace's first. */
+int mfa_inherited(struct request *req, enum mfa_kind kind, const json_t **ret_levels) MUST_CHECK;
+/* The methods of all these namespaces by their IDs; the request's. */
+int mfa_usable_methods(struct request *req, const json_t **ret_methods) MUST_CHECK;
 /* Sets one, or with NULL takes it away. Takes over the reference. */
 int mfa_set(struct request *req, enum mfa_kind kind, const char *key, json_t *record) MUST_CHECK;
 /* An entity's keys by their methods; the request's, to be changed at will. */

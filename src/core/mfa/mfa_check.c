@@ -67,24 +67,31 @@ static bool holds(const json_t *enforcement, const struct mount *mount, const st
            json_list_has(json_list_at(enforcement, "auth_method_types"), mount->type);
 }
 
-int mfa_due(struct request *req, const struct mount *mount, const char *entity_id, json_t **ret_due)
+static void add_due(json_t *enforcements, const struct mount *mount, const struct person *person, json_t *due)
 {
-    const json_t *all;
-    struct person person = {0};
     json_t *enforcement;
     const char *name;
+    json_object_foreach(enforcements, name, enforcement)
+    {
+        if (holds(enforcement, mount, person))
+            json_array_append(due, enforcement);
+    }
+}
+
+int mfa_due(struct request *req, const struct mount *mount, const char *entity_id, json_t **ret_due)
+{
+    const json_t *levels;
+    struct person person = {0};
+    json_t *level;
+    size_t i;
     *ret_due = json_array();
     request_own(req, *ret_due);
-    int rc = mfa_all(req, MFA_ENFORCEMENTS, &all);
-    if (rc == OK && json_object_size(all) > 0)
+    int rc = mfa_inherited(req, MFA_ENFORCEMENTS, &levels);
+    if (rc == OK && json_array_size(levels) > 0)
         rc = find_person(req, entity_id, &person);
     if (rc != OK)
         return rc;
-    json_object_foreach((json_t *)all, name, enforcement)
-    {
-        if (holds(enforcement, mount, &person))
-            json_array_append(*ret_due, enforcement);
-    }
+    json_array_foreach(levels, i, level) add_due(level, mount, &person, *ret_due);
     return OK;
 }
 
@@ -229,7 +236,7 @@ int mfa_check(struct request *req, const json_t *due, const char *entity_id, con
     const json_t *enforcement;
     size_t i;
     request_own(req, check.passed);
-    int rc = mfa_all(req, MFA_METHODS, &check.methods);
+    int rc = mfa_usable_methods(req, &check.methods);
     if (rc == OK)
         rc = mfa_keys(req, entity_id, &check.keys);
     json_array_foreach(due, i, enforcement)
@@ -257,7 +264,7 @@ int mfa_count(struct request *req)
     const json_t *methods, *id;
     json_t *keys;
     size_t i;
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     if (rc == OK)
         rc = mfa_keys(req, entity_id, &keys);
     json_array_foreach(req->login.wrong_factors, i, id)

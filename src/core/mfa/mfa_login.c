@@ -56,7 +56,7 @@ static int constraints(struct request *req, const json_t *due, json_t **ret_cons
 {
     const json_t *methods, *enforcement, *id;
     size_t i, j;
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     if (rc != OK)
         return rc;
     *ret_constraints = json_object();
@@ -66,10 +66,13 @@ static int constraints(struct request *req, const json_t *due, json_t **ret_cons
         json_array_foreach(json_list_at(enforcement, "mfa_method_ids"), j, id)
         {
             const json_t *method = json_object_get(methods, json_string_value(id));
-            json_array_append_new(any, json_pack("{s:O, s:O, s:b, s:s}", "type", json_object_get(method, "type"), "id",
+            json_array_append_new(any, json_pack("{s:s, s:O, s:b, s:s}", "type", json_str(method, "type", "totp"), "id",
                                                  id, "uses_passcode", true, "name", json_str(method, "name", "")));
         }
-        json_object_set_new(*ret_constraints, json_str(enforcement, "name", ""), json_pack("{s:o}", "any", any));
+        const char *name = json_str(enforcement, "name", "");
+        if (json_object_get(*ret_constraints, name) != NULL) /* by one of a namespace above */
+            name = arena_join(&req->arena, name, " ", json_str(enforcement, "id", ""), NULL);
+        json_object_set_new(*ret_constraints, name, json_pack("{s:o}", "any", any));
     }
     return OK;
 }

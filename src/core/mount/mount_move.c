@@ -146,7 +146,7 @@ static int begin(struct request *req, const struct place *from, const struct pla
     if (rc == OK && job->into != NULL)
         rc = mount_carry_begin(req, job, row);
     namespace_visit(req, was);
-    return rc == OK ? mount_note_move(req, job, "in-progress") : rc;
+    return rc == OK ? mount_note_move_begun(req, job) : rc;
 }
 
 /* ---- Going on, in a request or by a new leader ---- */

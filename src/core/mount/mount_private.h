@@ -69,6 +69,8 @@ struct mount_moving {
 int mount_finish_moving(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err) MUST_CHECK;
 /* mount_migrations.c: for mount_migration(). */
 int mount_note_move(struct request *req, const struct mount_moving *job, const char *status) MUST_CHECK;
+/* In the namespace that was asked; the function above is called in that of the source. */
+int mount_note_move_begun(struct request *req, const struct mount_moving *job) MUST_CHECK;
 
 /* ---- mount_carry.c: into another namespace; requests are in the one that it comes from, but for the first ---- */
 

@@ -16,6 +16,7 @@
 #include "core/policy/policy.h"
 #include "core/request/request.h"
 #include "core/seal/realm.h"
+#include "core/token/token.h"
 #include "storage/barrier/barrier.h"
 #include "storage/txn/names.h"
 #include "storage/txn/txn.h"
@@ -130,6 +131,9 @@ json_t *namespace_info(const struct request *req, const json_t *record)
                   is_locked(record), "custom_metadata", metadata != NULL ? json_incref(metadata) : json_object());
     if (namespace_has_seal(id))
         json_object_set_new(info, "sealed", json_boolean(namespace_is_closed(req, id)));
+    json_t *error = json_flag(record, "tainted", false) ? namespace_deletion_error(req, id) : NULL;
+    if (error != NULL)
+        json_object_set_new(info, "deletion_error", error);
     return info;
 }
 
@@ -409,6 +413,9 @@ int namespace_unlock(struct request *req, const char *path, const char *key)
         return rc;
     if (!is_locked(record))
         return fail(req, ERR_INVALID, "namespace \"%s\" is not locked", namespace->path);
+    if (key == NULL && namespace_is_within(req->token->namespace, namespace))
+        return fail(req, ERR_INVALID,
+                    "provided empty key: only a token from above the namespace unlocks it without one");
     if (strcmp(namespace->locked_at, namespace->path) != 0)
         return fail(req, ERR_INVALID, "cannot unlock \"%s\" with namespace \"%s\" being locked", namespace->path,
                     namespace->locked_at);

@@ -39,18 +39,22 @@ int namespace_set_metadata(struct request *req, const json_t *record, const json
 /* One of another server, empty: with its "id", "uuid", "path", "parent", "custom_metadata" and "unlock_key". */
 int namespace_take_over(struct request *req, const json_t *row) MUST_CHECK;
 
-/* Its API, and that of all below: nothing is answered before it is unlocked with the key, or (NULL) without. */
+/*
+ * Its API, and that of all below: nothing is answered before it is unlocked with the key, or (NULL) by a token from
+ * above it.
+ */
 int namespace_lock(struct request *req, const char *path, const char **ret_key) MUST_CHECK;
 int namespace_unlock(struct request *req, const char *path, const char *key) MUST_CHECK;
 
 /*
  * namespace_end.c. For ROUTE_BLOCKS: from now on it answers nothing; a thread of the pool revokes its leases and wipes
- * it, whoever leads meanwhile. ERR_INVALID, said, when it has children.
+ * it, whoever leads meanwhile. ERR_INVALID, said, when it has children. is_forced: leases that cannot be revoked
+ * are dropped.
  */
-int namespace_delete(struct request *req, const json_t *record) MUST_CHECK;
+int namespace_delete(struct request *req, const json_t *record, bool is_forced) MUST_CHECK;
 /* The same of one that is sealed: what it had is wiped, and nothing that its leases stand for is revoked. */
 int namespace_delete_sealed(struct request *req, const json_t *record, bool with_children) MUST_CHECK;
-/* For a thread of the pool, with the core: goes on with those whose deletion was cut short. */
+/* For a thread of the pool, with the core: starts a job for each one whose deletion was cut short. */
 void namespace_finish_deletions(void *core);
 
 #endif

@@ -7,8 +7,6 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
-#include "base/log.h"
-#include "base/pool.h"
 #include "core/core_private.h"
 #include "core/lease/lease.h"
 #include "core/mount/mount.h"
@@ -22,7 +20,6 @@
 #include "core/token/token.h"
 
 #define WIPE_RECORDS 500 /* in one transaction */
-#define ENDING_MAX   256 /* at once; more have their turn with the next leader, or after an hour */
 
 /* ---- Marking it ---- */
 
@@ -61,27 +58,45 @@ static int taint(struct request *req, const json_t *record, bool is_only_wiped)
     return rc == OK ? txn_put(req->txn, namespace_ending_path(req, id), mark) : rc;
 }
 
-static int begin_end(struct request *req, int rc)
+static int begin_end(struct request *req, const char *id, int rc)
 {
     if (rc == OK)
         rc = request_commit(req);
     if (rc == OK)
-        pool_run(req->core->pool, namespace_finish_deletions, req->core);
+        namespace_start_deletion(req, id);
     return rc;
 }
 
-int namespace_delete(struct request *req, const json_t *record)
+static int force_end(struct request *req, const char *id)
+{
+    json_t *mark;
+    int rc = txn_get(req->txn, namespace_ending_path(req, id), &mark);
+    if (rc != OK)
+        return rc;
+    request_own(req, mark);
+    json_object_set_new(mark, "forced", json_true());
+    return txn_put(req->txn, namespace_ending_path(req, id), mark);
+}
+
+static int mark_unless_tainted(struct request *req, const json_t *record)
+{
+    const char *id = json_str(record, "id", "");
+    if (json_flag(record, "tainted", false))
+        return OK;
+    int rc = check_children(req, id);
+    if (rc == OK)
+        rc = check_mounts(req, id);
+    return rc == OK ? taint(req, record, false) : rc;
+}
+
+int namespace_delete(struct request *req, const json_t *record, bool is_forced)
 {
     const char *id = json_str(record, "id", "");
     if (namespace_is_closed(req, id))
         return fail(req, ERR_INVALID,
                     "namespace is sealed: unseal it first, so that its leases can be revoked, or use delete-sealed");
-    int rc = json_flag(record, "tainted", false) ? OK : check_children(req, id);
-    if (rc == OK && !json_flag(record, "tainted", false))
-        rc = check_mounts(req, id);
-    if (rc == OK && !json_flag(record, "tainted", false))
-        rc = taint(req, record, false);
-    return begin_end(req, rc);
+    int rc = mark_unless_tainted(req, record);
+    return begin_end(req, id, rc == OK && is_forced ? force_end(req, id) : rc);
 }
 
 int namespace_delete_sealed(struct request *req, const json_t *record, bool with_children)
@@ -96,7 +111,7 @@ int namespace_delete_sealed(struct request *req, const json_t *record, bool with
             fail(req, ERR_INVALID,
                  "sealed namespace has leftover child namespaces; pass force=true to delete the entire tree, or unseal "
                  "the namespace and delete children individually");
-    return begin_end(req, rc == OK ? taint(req, record, true) : rc);
+    return begin_end(req, id, rc == OK ? taint(req, record, true) : rc);
 }
 
 /* ---- Wiping it ---- */
@@ -104,6 +119,7 @@ int namespace_delete_sealed(struct request *req, const json_t *record, bool with
 struct wiping {
     const char *id;
     bool is_sealed; /* it is only wiped */
+    bool is_forced; /* leases that cannot be revoked are dropped */
     bool more;
     bool has_uncounted; /* leases or tokens that are wiped without having been ended */
 };
@@ -185,6 +201,7 @@ static int look_at_mark(struct request *req, void *arg)
     if (rc != OK)
         return rc;
     job->is_sealed = json_flag(mark, "sealed", false);
+    job->is_forced = json_flag(mark, "forced", false);
     json_decref(mark);
     return OK;
 }
@@ -195,10 +212,10 @@ static int empty(struct core *core, uint64_t epoch, struct wiping *job, struct e
     const char *id = job->id;
     bool missed = false;
     bool leaves_leases = failpoint("namespace.leaves_leases"); /* what should not happen, for a test */
-    int rc = leaves_leases ? OK : lease_revoke_below(core, epoch, id, "", false, &missed, err);
+    int rc = leaves_leases ? OK : lease_revoke_below(core, epoch, id, "", job->is_forced, &missed, err);
     if (rc == ERR_NOTFOUND) /* another thread was faster */
         rc = OK;
-    if (rc == OK && missed)
+    if (rc == OK && missed && !job->is_forced)
         return err_set(err, ERR_UNAVAILABLE,
                        "credentials that were created for it recently may not be visible yet, and are looked for a few "
                        "minutes longer");
@@ -216,7 +233,7 @@ static int note_empty(struct request *req, void *arg)
     return txn_put(req->txn, namespace_ending_path(req, job->id), mark);
 }
 
-static int end_one(struct core *core, uint64_t epoch, const char *id, struct err *err)
+int namespace_end(struct core *core, uint64_t epoch, const char *id, struct err *err)
 {
     struct wiping job = {.id = id};
     int rc = request_run_internal(core, epoch, look_at_mark, &job, err);
@@ -231,30 +248,6 @@ static int end_one(struct core *core, uint64_t epoch, const char *id, struct err
     if (rc == OK)
         rc = request_run_internal(core, epoch, forget, &job, err);
     if (job.is_sealed || job.has_uncounted)
-        lease_quotas_recount(core->lease_quotas);
+        lease_quotas_refresh(core->lease_quotas);
     return rc == ERR_NOTFOUND ? OK : rc; /* another thread was faster */
-}
-
-static int list_ending(struct request *req, void *ret_ids)
-{
-    return txn_list_some(req->txn, namespace_ending_path(req, ""), ENDING_MAX, ret_ids);
-}
-
-void namespace_finish_deletions(void *arg)
-{
-    struct core *core = arg;
-    uint64_t epoch = core_epoch(core);
-    json_t *ids = NULL, *id;
-    size_t i;
-    if (epoch == 0 || request_run_internal(core, epoch, list_ending, &ids, NULL) != OK)
-        return;
-    json_array_foreach(ids, i, id)
-    {
-        struct err err = {0};
-        if (end_one(core, epoch, json_string_value(id), &err) != OK && core_epoch(core) == epoch)
-            log_warn("core", "a namespace could not be deleted yet: %s. Retrying within an hour", err_text(&err));
-    }
-    if (json_array_size(ids) > 0)
-        quotas_follow(core);
-    json_decref(ids);
 }

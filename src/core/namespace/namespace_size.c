@@ -2,8 +2,11 @@
 #include "core/namespace/namespace_size.h"
 
 #include "base/buf.h"
+#include "base/json_text.h"
 #include "core/namespace/namespace_admin.h"
+#include "core/namespace/namespace_private.h"
 #include "core/request/request.h"
+#include "core/seal/realm_usage.h"
 #include "storage/txn/txn.h"
 
 /* dir is as it was afterwards. The top of a realm has the directories of the other namespaces in its own. */
@@ -24,15 +27,64 @@ static int add_tree(struct txn *txn, struct buf *dir, bool is_root, int64_t *byt
     return rc;
 }
 
-static int add_namespace(struct request *req, const struct namespace *namespace, struct namespace_size *size)
+/* Adds the number of records in a directory and below it. */
+static int add_count(struct request *req, const char *dir, int64_t *n)
+{
+    struct names *dirs = names_new(NULL, 0);
+    size_t n_records = 0;
+    int rc = txn_dirs(req->txn, dir, dirs, &n_records);
+    *n += (int64_t)n_records;
+    for (size_t i = 0; i < names_count(dirs) && rc == OK; i++)
+        rc = add_count(req, arena_join(&req->arena, dir, names_at(dirs, i), NULL), n);
+    names_free(dirs);
+    return rc;
+}
+
+static int add_open(struct request *req, const struct namespace *namespace, struct namespace_size *size)
 {
     struct buf dir = BUF_INIT;
-    buf_put_u8(&dir, '/');
-    buf_put(&dir, namespace->root, strlen(namespace->root));
-    int rc = namespace->is_sealed ? ERR_SEALED : add_tree(req->txn, &dir, true, &size->bytes);
+    buf_printf(&dir, "/%s", namespace->root);
+    int rc = add_tree(req->txn, &dir, true, &size->bytes);
+    if (rc == OK)
+        rc = add_count(req, arena_join(&req->arena, buf_str(&dir), "lease/id/", NULL), &size->leases);
+    if (rc == OK)
+        rc = add_count(req, arena_join(&req->arena, buf_str(&dir), "token/path/", NULL), &size->leases);
     buf_close(&dir);
-    size->is_complete &= rc != ERR_SEALED;
-    return rc == ERR_SEALED ? OK : rc;
+    return rc;
+}
+
+static int add_namespace(struct request *req, const struct namespace *namespace, struct namespace_size *size)
+{
+    int rc = namespace->is_sealed ? ERR_SEALED : add_open(req, namespace, size);
+    if (rc != ERR_SEALED)
+        return rc;
+    struct realm_usage usage = namespace->is_sealed ? realm_usage_of(req->txn, namespace->id) : (struct realm_usage){0};
+    size->bytes += usage.bytes;
+    size->leases += usage.leases;
+    size->is_complete = false;
+    return OK;
+}
+
+/*
+ * The record of a namespace below, which has its metadata. One that is in the registry of a realm at or below the
+ * request's namespace was counted with that realm's other records.
+ */
+static int add_record(struct request *req, const struct namespace *namespace, struct namespace_size *size)
+{
+    const char *path,
+        *own_registry = arena_join(&req->arena, namespace_common_of(req, namespace_suffix(req)), REGISTRY, NULL);
+    struct buf text = BUF_INIT;
+    json_t *record;
+    int rc = namespace_record_path(req, namespace->id, &path);
+    if (rc != OK || namespace_has_seal(req->namespace->id) || strncmp(path, own_registry, strlen(own_registry)) != 0)
+        return rc;
+    if ((rc = txn_get(req->txn, path, &record)) != OK)
+        return rc;
+    json_put(&text, record);
+    size->bytes += (int64_t)text.len;
+    json_decref(record);
+    buf_close(&text);
+    return OK;
 }
 
 static int add_all_below(struct request *req, struct namespace_size *size)
@@ -45,6 +97,8 @@ static int add_all_below(struct request *req, struct namespace_size *size)
         rc = namespace_resolve(req, request_whole_path(req, names_at(below, i)), &namespace, &len);
         if (rc == OK)
             rc = add_namespace(req, namespace, size);
+        if (rc == OK)
+            rc = add_record(req, namespace, size);
     }
     names_free(below);
     return rc;

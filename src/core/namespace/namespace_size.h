@@ -7,7 +7,8 @@
 
 struct namespace_size {
     int64_t bytes;    /* of keys and values, as they are stored */
-    bool is_complete; /* nothing of it is sealed */
+    int64_t leases;   /* tokens among them, as lease quotas count */
+    bool is_complete; /* nothing of it is sealed; what is counts with its figures of then */
 };
 
 /* Of the one at a whole path ("team/"), with all below it. Looks at each record. ERR_NOTFOUND. */

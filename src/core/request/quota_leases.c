@@ -12,6 +12,7 @@
 #include "core/core_private.h"
 #include "core/namespace/namespace.h"
 #include "core/request/quota.h"
+#include "core/seal/realm_usage.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/batch.h"
 
@@ -35,6 +36,8 @@ struct lease_quotas {
     atomic_uint_least64_t generation;        /* another one with each set of rules; set after n_rules */
     atomic_int_least64_t n_leases, n_tokens; /* wherever they were made */
     bool is_known;                           /* both, and what the rules count */
+    uint64_t being_counted;                  /* the generation of which a count is under way; or 0 */
+    bool wants_refresh;                      /* after that one */
 };
 
 struct lease_quotas *lease_quotas_new(struct core *core)
@@ -193,7 +196,9 @@ struct counting {
     struct txn *txn;
     const char *above; /* the path of the namespace whose leases are counted */
     size_t root_len;
-    atomic_int_least64_t *total; /* of what lies below the root */
+    /* What the snapshot has, less what was known at its time: to be added to the counts in use. */
+    int64_t *by_rule, leases, tokens;
+    int64_t *total; /* leases or tokens */
     char dir[TXN_PATH_MAX + BARRIER_NAME_MAX + 2];
 };
 
@@ -203,19 +208,24 @@ static bool is_current(const struct counting *counting)
     return counting->quotas->generation == counting->generation;
 }
 
+static void add_to_rule(const struct counting *counting, const char *path, int64_t n)
+{
+    struct lease_quotas *quotas = counting->quotas;
+    pthread_rwlock_rdlock(&quotas->lock);
+    const struct lease_rule *rule = is_current(counting) ? find_rule(quotas, path, strlen(counting->above)) : NULL;
+    if (rule != NULL)
+        counting->by_rule[rule - quotas->rules] += n;
+    pthread_rwlock_unlock(&quotas->lock);
+}
+
 /* All leases in a directory were made at one path. */
 static void add_leases(const struct counting *counting, size_t len, size_t n)
 {
     char path[2 * sizeof counting->dir];
     snprintf(path, sizeof path, "%s%.*s", counting->above, (int)(len - counting->root_len) - 1,
              counting->dir + counting->root_len);
-    pthread_rwlock_rdlock(&counting->quotas->lock);
-    struct lease_rule *rule = is_current(counting) ? find_rule(counting->quotas, path, strlen(counting->above)) : NULL;
-    if (rule != NULL)
-        rule->n += (int64_t)n;
-    if (is_current(counting))
-        *counting->total += (int64_t)n;
-    pthread_rwlock_unlock(&counting->quotas->lock);
+    add_to_rule(counting, path, (int64_t)n);
+    *counting->total += (int64_t)n;
 }
 
 static int count_dir(struct counting *counting, size_t len)
@@ -238,7 +248,7 @@ static int count_dir(struct counting *counting, size_t len)
     return rc;
 }
 
-static int count_tree(struct counting *counting, const char *root, const char *tree, atomic_int_least64_t *total)
+static int count_tree(struct counting *counting, const char *root, const char *tree, int64_t *total)
 {
     counting->total = total;
     counting->root_len = (size_t)snprintf(counting->dir, sizeof counting->dir, "%s%s", root, tree);
@@ -249,8 +259,8 @@ static int count_tree(struct counting *counting, const char *root, const char *t
 static int count_both(struct counting *counting, const char *root, const char *above)
 {
     counting->above = above;
-    int rc = count_tree(counting, root, LEASES_DIR, &counting->quotas->n_leases);
-    return rc == OK ? count_tree(counting, root, TOKENS_DIR, &counting->quotas->n_tokens) : rc;
+    int rc = count_tree(counting, root, LEASES_DIR, &counting->leases);
+    return rc == OK ? count_tree(counting, root, TOKENS_DIR, &counting->tokens) : rc;
 }
 
 static int count_namespace(struct counting *counting, const char *registry, const char *id)
@@ -263,11 +273,13 @@ static int count_namespace(struct counting *counting, const char *registry, cons
     if (rc != OK)
         return rc;
     rc = count_both(counting, root, json_str(record, "path", ""));
+    if (rc == ERR_SEALED && namespace_has_seal(id))
+        add_to_rule(counting, counting->above, realm_usage_of(counting->txn, id).leases);
     json_decref(record);
     return rc;
 }
 
-/* What is sealed has no leases until it is counted anew. */
+/* One that is sealed counts with the leases that it had then. */
 static int count_namespaces(struct counting *counting, const char *registry)
 {
     struct names *ids = names_new(NULL, 0);
@@ -311,26 +323,45 @@ static int begin_counting(struct counting *counting)
     commit_pause(core->commit);
     int rc = txn_begin(core->store, core->barrier, &counting->txn, NULL);
     pthread_rwlock_wrlock(&quotas->lock);
-    for (size_t i = 0; i < quotas->n_rules && is_current(counting); i++)
-        quotas->rules[i].n = 0;
-    if (is_current(counting))
-        quotas->n_leases = quotas->n_tokens = 0;
+    counting->by_rule = must_have(calloc(quotas->n_rules + 1, sizeof *counting->by_rule));
+    for (size_t i = 0; i < quotas->n_rules; i++)
+        counting->by_rule[i] = -quotas->rules[i].n;
+    counting->leases = -quotas->n_leases;
+    counting->tokens = -quotas->n_tokens;
     pthread_rwlock_unlock(&quotas->lock);
     commit_go_on(core->commit);
     return rc;
+}
+
+/* With the lock held. */
+static void apply_counts(const struct counting *counting)
+{
+    struct lease_quotas *quotas = counting->quotas;
+    for (size_t i = 0; i < quotas->n_rules; i++)
+        quotas->rules[i].n += counting->by_rule[i];
+    quotas->n_leases += counting->leases;
+    quotas->n_tokens += counting->tokens;
+    quotas->is_known = true;
 }
 
 static void end_counting(struct counting *counting, int rc)
 {
     struct lease_quotas *quotas = counting->quotas;
     pthread_rwlock_wrlock(&quotas->lock);
-    if (is_current(counting))
-        quotas->is_known = rc == OK;
+    bool is_again = is_current(counting) && quotas->wants_refresh;
+    if (is_current(counting)) {
+        quotas->being_counted = 0;
+        if (rc == OK)
+            apply_counts(counting);
+    }
     pthread_rwlock_unlock(&quotas->lock);
     if (rc != OK && rc != ERR_SEALED)
         log_error("core", "cannot count the leases, so none can be created under a quota: %s", err_default_text(rc));
     txn_free(counting->txn);
+    free(counting->by_rule);
     free(counting);
+    if (is_again)
+        lease_quotas_refresh(quotas);
 }
 
 static void count_all(void *arg)
@@ -344,11 +375,15 @@ static void count_all(void *arg)
     end_counting(counting, rc);
 }
 
-static void start_counting(struct lease_quotas *quotas, uint64_t generation)
+/* With the lock held. Two counts of one generation would both apply their correction. */
+static void start_counting(struct lease_quotas *quotas)
 {
+    quotas->wants_refresh = quotas->being_counted == quotas->generation;
+    if (quotas->wants_refresh)
+        return;
     struct counting *counting = must_have(calloc(1, sizeof *counting));
     counting->quotas = quotas;
-    counting->generation = generation;
+    counting->generation = quotas->being_counted = quotas->generation;
     pool_run(quotas->core->pool, count_all, counting);
 }
 
@@ -382,18 +417,24 @@ void lease_quotas_sync(struct lease_quotas *quotas, const json_t *rows, bool is_
         return;
     pthread_rwlock_wrlock(&quotas->lock);
     set_rules(quotas, rows);
-    uint64_t generation = quotas->generation;
+    start_counting(quotas);
     pthread_rwlock_unlock(&quotas->lock);
-    start_counting(quotas, generation);
 }
 
 void lease_quotas_recount(struct lease_quotas *quotas)
 {
     pthread_rwlock_wrlock(&quotas->lock);
     quotas->is_known = false;
-    uint64_t generation = ++quotas->generation;
+    quotas->generation++;
+    start_counting(quotas);
     pthread_rwlock_unlock(&quotas->lock);
-    start_counting(quotas, generation);
+}
+
+void lease_quotas_refresh(struct lease_quotas *quotas)
+{
+    pthread_rwlock_wrlock(&quotas->lock);
+    start_counting(quotas);
+    pthread_rwlock_unlock(&quotas->lock);
 }
 
 bool lease_quotas_total(struct lease_quotas *quotas, int64_t *ret_leases, int64_t *ret_tokens)

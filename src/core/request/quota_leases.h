@@ -23,6 +23,10 @@ struct lease_quotas *lease_quotas_new(struct core *core);
 void lease_quotas_free(struct lease_quotas *quotas);
 /* Takes over the stored rules, {name: {"path", "max_leases"}}; counts anew if they are others, or is_new_leader. */
 void lease_quotas_sync(struct lease_quotas *quotas, const json_t *rows, bool is_new_leader);
+/* Counts anew, and keeps the present counts in use meanwhile: for what a tenant can cause, which must not hold up
+ * others. */
+void lease_quotas_refresh(struct lease_quotas *quotas);
+
 /* ---- For who makes and removes leases ---- */
 
 /* Before one is made at a path of the request's namespace. ERR_BUSY, ERR_UNAVAILABLE, said. */

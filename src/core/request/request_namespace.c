@@ -8,8 +8,10 @@
 #include "base/json.h"
 #include "base/url.h"
 #include "core/core_private.h"
+#include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "core/request/request_private.h"
+#include "core/request/router.h"
 #include "core/request/subject.h"
 #include "core/token/token.h"
 #include "storage/txn/txn.h"
@@ -19,7 +21,7 @@ const char *request_whole_path(struct request *req, const char *path)
     return namespace_is_top(req->namespace) ? path : arena_join(&req->arena, req->namespace->path, path, NULL);
 }
 
-/* What is about the server, or all of the cluster. */
+/* Below these, clients expect the same refusal for every path and method, whether there is a route or not. */
 static bool is_of_server(const char *path)
 {
     static const char *const paths[] = {"audit",
@@ -55,6 +57,18 @@ static bool is_of_server(const char *path)
     return strncmp(path, "sys/", 4) == 0 && url_is_among(path + 4, paths);
 }
 
+static bool is_for_root_only(const struct request *req, const char *path)
+{
+    const struct mount *sys = req->core->system_mount;
+    const struct route *route;
+    json_t *captures;
+    if (sys == NULL || strncmp(path, "sys/", 4) != 0 ||
+        router_match(sys->engine->routes, path + 4, req->operation, &route, &captures) != OK)
+        return false;
+    json_decref(captures);
+    return (route->flags & ROUTE_NAMESPACED) == 0;
+}
+
 /* What is about a seal: the cluster's, or that of a namespace that has one. */
 static bool is_about_seal(const char *path)
 {
@@ -70,7 +84,7 @@ static int check_entry(struct request *req, const struct namespace *namespace, c
             "API access to this namespace has been locked by an administrator - \"%s\" must be unlocked to gain "
             "access.",
             namespace->locked_at);
-    if (!namespace_is_top(namespace) && is_of_server(path))
+    if (!namespace_is_top(namespace) && (is_of_server(path) || is_for_root_only(req, path)))
         return fail(req, ERR_INVALID, "operation only available in root namespace");
     if (!namespace_is_top(namespace) && !namespace_has_seal(namespace->id) && is_about_seal(path))
         return fail(req, ERR_INVALID, "namespace is not sealable");

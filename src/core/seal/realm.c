@@ -52,9 +52,11 @@ int realm_read_record(struct request *req, const char *realm, const json_t **ret
     return OK;
 }
 
-int realm_put_record(struct request *req, const char *realm, const char *parent, bool is_sealed)
+int realm_put_record(struct request *req, const char *realm, const char *parent, bool is_sealed, json_t *usage)
 {
     json_t *record = json_pack("{s:s, s:b}", "in", parent, "sealed", is_sealed);
+    if (usage != NULL)
+        json_object_update(record, usage);
     int rc = txn_put(req->txn, record_path(req, realm), record);
     json_decref(record);
     return rc;
@@ -78,7 +80,7 @@ int realm_note_sealed(struct request *req, const char *realm)
 {
     const char *parent;
     int rc = realm_parent(req, realm, &parent);
-    return rc == OK ? realm_put_record(req, realm, parent, true) : rc;
+    return rc == OK ? realm_put_record(req, realm, parent, true, NULL) : rc;
 }
 
 int realm_list(struct request *req, json_t **ret_realms)

@@ -83,6 +83,13 @@ int realm_wipe(struct core *core, uint64_t epoch, const char *namespace_id, stru
 /* After that: as if it had never been. */
 int realm_forget(struct request *req, const char *realm) MUST_CHECK;
 
+/* ---- realm_restore.c: a restore leaves unsealed only those that are unsealed now ---- */
+
+/* Adds them to the record that the restore puts in place with the state (core/snapshot/quarantine.h). */
+void realm_note_unsealed(struct core *core, json_t *quarantine);
+/* For request_run_internal(), before a node becomes active: seals the others in their records, and removes the note. */
+int realm_settle_restore(struct request *req, void *arg) MUST_CHECK;
+
 /* ---- realm_keeper.c ---- */
 
 /* Brings the keys that this node has in line with its state. */

@@ -18,6 +18,7 @@
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -39,6 +40,7 @@ struct realm_keeper {
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     bool is_stopping;
+    size_t next; /* among the missing realms: the first to ask for next time */
 };
 
 /* ---- What the state says ---- */
@@ -54,7 +56,7 @@ static int read_wanted(struct txn *txn, const char *realm, enum wanted *ret)
     *ret = GONE;
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    *ret = json_flag(record, "sealed", true) ? SEALED : OPEN;
+    *ret = json_flag(record, "sealed", true) || realm_is_sealed_by_restore(txn, realm) ? SEALED : OPEN;
     json_decref(record);
     return OK;
 }
@@ -103,7 +105,7 @@ static int add_missing(struct core *core, struct txn *txn, struct buf *note)
         enum wanted wanted;
         const char *id = json_string_value(realm);
         if (strlen(id) == REALM_ID_SIZE && !barrier_realm_is_open(core->barrier, id) &&
-            read_wanted(txn, id, &wanted) == OK && wanted == OPEN && note->len < (size_t)ASKED_MAX * REALM_ID_SIZE)
+            read_wanted(txn, id, &wanted) == OK && wanted == OPEN)
             buf_put(note, id, REALM_ID_SIZE);
     }
     json_decref(realms);
@@ -143,13 +145,18 @@ static void drop_again(struct core *core)
         core_drop_caches(core);
 }
 
-static void ask(struct core *core)
+/* In turns: some may be missing for ever, when all nodes have lost their keys. */
+static void ask(struct realm_keeper *keeper)
 {
-    struct buf note = BUF_INIT;
+    struct buf missing = BUF_INIT, note = BUF_INIT;
+    look(keeper->core, &missing);
+    size_t n = missing.len / REALM_ID_SIZE, n_max = failpoint("realm.ask_for_one") ? 1 : ASKED_MAX;
     buf_put_u8(&note, NOTE_WHO_HAS);
-    look(core, &note);
-    if (note.len > 1)
-        cluster_send_note(core->cluster, NULL, note.data, note.len);
+    for (size_t i = 0; i < n && i < n_max; i++)
+        buf_put(&note, missing.data + keeper->next++ % n * REALM_ID_SIZE, REALM_ID_SIZE);
+    if (n > 0)
+        cluster_send_note(keeper->core->cluster, NULL, note.data, note.len);
+    buf_close(&missing);
     buf_close(&note);
 }
 
@@ -161,7 +168,7 @@ static void *keep(void *arg)
     while (!keeper->is_stopping) {
         struct timespec until = cond_deadline(LOOK_MS);
         pthread_mutex_unlock(&keeper->mutex);
-        ask(keeper->core);
+        ask(keeper);
         drop_again(keeper->core);
         pthread_mutex_lock(&keeper->mutex);
         if (!keeper->is_stopping)

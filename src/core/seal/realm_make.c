@@ -92,7 +92,7 @@ static int make_with(struct request *req, const struct realm_order *order, const
     if (rc == OK)
         rc = put_unseal_key(req, realm, order->shares, order->threshold, keys, root_key);
     if (rc == OK)
-        rc = realm_put_record(req, realm, realm_of(req), true);
+        rc = realm_put_record(req, realm, realm_of(req), true, NULL);
     buf_close(&keyring);
     return rc == OK ? tell_shares(req, order, keys, ret_shares) : rc;
 }

@@ -11,8 +11,9 @@
 #include "core/core_private.h"
 #include "core/namespace/namespace_admin.h"
 #include "core/request/quota_leases.h"
-#include "core/request/request.h"
+#include "core/request/request_private.h"
 #include "core/seal/realm_private.h"
+#include "core/seal/realm_usage.h"
 #include "core/seal/seal_private.h"
 #include "core/usage.h"
 #include "storage/barrier/realm.h"
@@ -86,7 +87,8 @@ int realm_status(struct request *req, const char *realm, json_t **ret_status)
 
 struct change {
     const char *realm;
-    json_t *changed; /* the ids of those that are sealed with it */
+    json_t *changed;     /* the ids of those that are sealed with it */
+    const json_t *usage; /* realm_usage_measure() */
 };
 
 static int write_unsealed(struct request *req, void *arg)
@@ -94,7 +96,7 @@ static int write_unsealed(struct request *req, void *arg)
     const struct change *change = arg;
     const char *parent;
     int rc = realm_parent(req, change->realm, &parent);
-    return rc == OK ? realm_put_record(req, change->realm, parent, false) : rc;
+    return rc == OK ? realm_put_record(req, change->realm, parent, false, NULL) : rc;
 }
 
 int realm_open(struct core *core, const char *realm, const unsigned char root_key[BARRIER_KEY_SIZE], struct err *err)
@@ -168,6 +170,14 @@ static int take_share(struct request *req, const char *realm, const json_t *conf
     return rc;
 }
 
+/* As work of the tenant, who can seal and unseal in a loop; once is enough for all that asked before it begins. */
+static void run_later(struct request *req, const char *name, void (*fn)(void *core))
+{
+    const char *whose = request_of_tenant(req, req->namespace, name);
+    if (pool_queued(req->core->pool, whose, name) == 0)
+        pool_run_in_turn(req->core->pool, whose, name, fn, req->core);
+}
+
 /* What was begun before it was sealed, as at the beginning of an epoch. */
 static void catch_up(void *arg)
 {
@@ -195,9 +205,9 @@ int realm_unseal(struct request *req, const char *realm, const char *share)
     if (!is_open)
         return rc;
     log_info("core", "a namespace was unsealed");
-    lease_quotas_recount(req->core->lease_quotas);
+    lease_quotas_refresh(req->core->lease_quotas);
     core_wake_expiry(req->core);
-    pool_run(req->core->pool, catch_up, req->core);
+    run_later(req, "after-unsealing", catch_up);
     return OK;
 }
 
@@ -224,7 +234,7 @@ static int write_sealed_one(struct request *req, const struct change *change, co
     if (rc != OK || !is_meant || json_flag(record, "sealed", false))
         return rc;
     json_array_append_new(change->changed, json_string(realm));
-    return realm_put_record(req, realm, json_str(record, "in", ""), true);
+    return realm_put_record(req, realm, json_str(record, "in", ""), true, json_object_get(change->usage, realm));
 }
 
 static int write_sealed(struct request *req, void *arg)
@@ -246,7 +256,8 @@ static int write_sealed(struct request *req, void *arg)
 
 int realm_seal(struct request *req, const char *realm)
 {
-    struct change change = {.realm = realm, .changed = json_array()};
+    json_t *usage = realm_usage_measure(req, realm);
+    struct change change = {.realm = realm, .changed = json_array(), .usage = usage};
     struct err err = {0};
     json_t *sealed;
     size_t i;
@@ -260,10 +271,11 @@ int realm_seal(struct request *req, const char *realm)
     realm_unlock(req->core);
     bool has_sealed = rc == OK && json_array_size(change.changed) > 0;
     json_decref(change.changed);
+    json_decref(usage);
     if (has_sealed) {
         log_info("core", "a namespace was sealed");
-        lease_quotas_recount(req->core->lease_quotas);
-        pool_run(req->core->pool, usage_count, req->core);
+        lease_quotas_refresh(req->core->lease_quotas);
+        run_later(req, "after-sealing", usage_count);
     }
     return rc == OK ? OK : fail_with(req, &err);
 }

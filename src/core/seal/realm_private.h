@@ -6,6 +6,8 @@
 #include "core/seal/realm.h"
 #include "core/seal/shares.h"
 
+struct txn;
+
 #define REALM_RECORDS "/core/realm/"
 
 /* What was given so far of a key that opens a realm; under realm_lock(). */
@@ -19,7 +21,9 @@ struct realm_shares {
 void realm_drop_shares(struct core *core, const char *realm);
 /* What the state says of a realm, which is the request's; NULL when there is none. */
 int realm_read_record(struct request *req, const char *realm, const json_t **ret_record) MUST_CHECK;
-int realm_put_record(struct request *req, const char *realm, const char *parent, bool is_sealed) MUST_CHECK;
+/* usage: its figures (realm_usage.h), or NULL. */
+int realm_put_record(struct request *req, const char *realm, const char *parent, bool is_sealed,
+                     json_t *usage) MUST_CHECK;
 /* The ids of the realms that there are, as an array that is the request's. */
 int realm_list(struct request *req, json_t **ret_realms) MUST_CHECK;
 /* For all nodes: nobody may have its keys any more. */
@@ -29,5 +33,8 @@ int realm_is_within(struct request *req, const char *realm, const char *above, b
 /* Takes over a realm's root key, and has this node use the keyring that is stored by now. Under realm_lock(). */
 int realm_open(struct core *core, const char *realm, const unsigned char root_key[BARRIER_KEY_SIZE],
                struct err *err) MUST_CHECK;
+
+/* realm_restore.c. Whether a restore has sealed it, whatever its record says; true also if that cannot be read. */
+bool realm_is_sealed_by_restore(struct txn *txn, const char *realm);
 
 #endif

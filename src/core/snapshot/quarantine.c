@@ -6,22 +6,28 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/json_text.h"
 #include "core/core_private.h"
 #include "core/lease/lease_private.h"
 #include "core/request/request.h"
+#include "core/seal/realm.h"
 #include "core/token/token.h"
 #include "storage/barrier/realm.h"
 #include "storage/snapshot/restore.h"
 
-static void put_record(struct core *core, struct buf *text)
+static void put_record(struct core *core, bool is_restore, struct buf *text)
 {
-    buf_printf(text, "{\"until\":%lld}", (long long)core_time_ms(core) / 1000);
+    json_t *record = json_pack("{s:I}", "until", (json_int_t)(core_time_ms(core) / 1000));
+    if (is_restore)
+        realm_note_unsealed(core, record);
+    json_put(text, record);
+    json_decref(record);
 }
 
 int quarantine_begin(struct request *req)
 {
     struct buf text = BUF_INIT;
-    put_record(req->core, &text);
+    put_record(req->core, false, &text);
     int rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text.data, text.len);
     buf_close(&text);
     return rc;
@@ -31,7 +37,7 @@ void quarantine_put_begin(struct core *core, struct buf *entry)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    put_record(core, &text);
+    put_record(core, true, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
     buf_close(&text);

@@ -8,7 +8,8 @@
  * token that has ended cannot be used all the same.
  *
  * The record is one in clear, and is put in place by the same entry of the log that ends the restore: so there is no
- * moment at which the restored state is without it. It holds times, nothing secret.
+ * moment at which the restored state is without it. It holds a time and IDs (core/seal/realm_restore.c),
+ * nothing secret.
  */
 #ifndef COFFER_CORE_QUARANTINE_H
 #define COFFER_CORE_QUARANTINE_H

@@ -107,10 +107,11 @@ static int put_index(struct request *req, const char *path, const char *hash)
     return rc;
 }
 
-/* A full quota keeps nobody from making a root token, who may be about to raise it. */
-static bool is_root(const json_t *policies)
+/* A full quota does not stop a root token of the cluster, which may be about to raise it. Those of namespaces cannot.
+ */
+static bool is_exempt(bool is_of_top, const json_t *policies)
 {
-    return json_list_has(policies, "root");
+    return is_of_top && json_list_has(policies, "root");
 }
 
 int token_write(struct request *req, const char *hash, const json_t *record)
@@ -126,8 +127,8 @@ int token_write(struct request *req, const char *hash, const json_t *record)
     const char *path = json_str(record, "path", "");
     if (rc == OK && token_has_lease(path)) {
         rc = put_index(req, token_path_in(req, "path", path, hash), NULL);
-        lease_quota_note(req, hash, path,
-                         LEASE_OF_TOKEN | (is_root(json_object_get(record, "policies")) ? LEASE_IS_FREE : 0));
+        bool is_free = is_exempt(namespace_has_name(&namespace_top, hash), json_object_get(record, "policies"));
+        lease_quota_note(req, hash, path, LEASE_OF_TOKEN | (is_free ? LEASE_IS_FREE : 0));
     }
     if (rc == OK && expires_s != 0)
         rc = expiry_file(req, expires_s, 't', hash, hash);
@@ -208,7 +209,8 @@ static const char *new_accessor(struct request *req)
 
 int token_create(struct request *req, const struct token_order *order, json_t **ret_auth)
 {
-    int rc = is_root(order->policies) || !token_has_lease(order->path) ? OK : lease_quota_check(req, order->path);
+    bool is_free = is_exempt(namespace_is_top(req->namespace), order->policies);
+    int rc = is_free || !token_has_lease(order->path) ? OK : lease_quota_check(req, order->path);
     if (rc == OK && order->parent != NULL)
         rc = token_check_parent(req, order->parent);
     if (rc != OK)

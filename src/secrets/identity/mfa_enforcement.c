@@ -28,7 +28,7 @@ int mfa_enforcement_delete(struct request *req)
 static int find_method(struct request *req, const char *id, bool *ret_is_there)
 {
     const json_t *methods;
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     *ret_is_there = rc == OK && json_object_get(methods, id) != NULL;
     return rc;
 }

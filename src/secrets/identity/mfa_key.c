@@ -16,11 +16,11 @@ static int find(struct request *req, const char *entity_id, const char **ret_ent
         return fail(req, ERR_INVALID, "missing method ID");
     if (entity_id[0] == '\0')
         return fail(req, ERR_INVALID, "missing entityID");
-    int rc = mfa_all(req, MFA_METHODS, &methods);
+    int rc = mfa_usable_methods(req, &methods);
     if (rc == OK && (*ret_method = json_object_get(methods, id)) == NULL)
         return fail(req, ERR_INVALID, "configuration for method ID \"%.64s\" does not exist", id);
     if (rc == OK)
-        rc = holder_find(req, entity_id, &entity);
+        rc = namespace_has_name(req->namespace, entity_id) ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "invalid entity ID");
     if (rc != OK)
