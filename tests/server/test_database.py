@@ -422,8 +422,7 @@ def test_a_password_is_good_as_long_as_its_lease_though_cluster_time_is_behind(n
         node.faults.shift_clock(0)
         node.root.write("database/roles/app", max_ttl="30m", default_ttl="30m", creation_statements=(
             "CREATE ROLE \"{{name}}\" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'")).ok(204)
-        username, password, _ = creds(node.root, "database")
-        assert database.may(username, password)
+        wait_for("the node has read its clock again, and a login works", lambda: database.may(*creds(node.root, "database")[:2]))
     finally:
         database.close()
 
