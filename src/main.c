@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * main.c — the program: a server, or a command line that speaks to one. The only file that knows every layer.
+ * main.c — the program: a server, or a command line that speaks to one.
  *
  * To follow a request from here: server/server.c opens the core and starts the listeners; api/gateway.c makes a request
  * of what a client sent; src/core/request/request.c is the table of what happens to it.
@@ -8,51 +8,14 @@
 #include <malloc.h>
 #include <string.h>
 
-#include "audit/file/file.h"
-#include "audit/socket/socket.h"
-#include "audit/syslog/syslog.h"
-#include "auth/approle/approle.h"
-#include "auth/aws/aws_auth.h"
-#include "auth/cert/cert_auth.h"
-#include "auth/github/github.h"
-#include "auth/jwt/jwt_auth.h"
-#include "auth/kubernetes/kubernetes.h"
-#include "auth/ldap/ldap_auth.h"
-#include "auth/token/token_auth.h"
-#include "auth/userpass/userpass.h"
 #include "base/json.h"
+#include "builtin.h"
 #include "cli/cli.h"
 #include "diagnose/diagnose.h"
 #include "diagnose/policy_fmt.h"
 #include "reference/reference.h"
-#include "secrets/aws/aws.h"
-#include "secrets/cubbyhole/cubbyhole.h"
-#include "secrets/database/database.h"
-#include "secrets/identity/identity.h"
-#include "secrets/kv/kv.h"
-#include "secrets/pki/pki.h"
-#include "secrets/ssh/ssh.h"
-#include "secrets/totp/totp.h"
-#include "secrets/transit/transit.h"
 #include "server/server.h"
 #include "server/server_options.h"
-#include "sys/sys.h"
-
-/* A new engine or auth method: its folder, and its line here. */
-static const struct engine *const engines[] = {
-    &sys_engine,  &token_engine,   &cubbyhole_engine,  &identity_engine, &kv_engine,
-    &aws_engine,  &approle_engine, &userpass_engine,   &cert_engine,     &jwt_engine,
-    &oidc_engine, &github_engine,  &kubernetes_engine, &transit_engine,  &database_engine,
-    &pki_engine,  &ssh_engine,     &totp_engine,       &ldap_engine,     &aws_auth_engine,
-    NULL,
-};
-
-static const struct audit_device *const audit_devices[] = {
-    &audit_file_device,
-    &audit_socket_device,
-    &audit_syslog_device,
-    NULL,
-};
 
 /*
  * Left to itself, malloc keeps ever larger pieces for later: the memory of a long answer would stay with the server.
@@ -65,7 +28,7 @@ static int run_server(int argc, char **argv)
 {
     mallopt(M_MMAP_THRESHOLD, GIVEN_BACK_AT_ONCE);
     mallopt(M_TRIM_THRESHOLD, 2 * GIVEN_BACK_AT_ONCE);
-    return server_main(argc, argv, engines, audit_devices);
+    return server_main(argc, argv, builtin_engines, builtin_audit_devices);
 }
 
 int main(int argc, char **argv)
@@ -81,6 +44,6 @@ int main(int argc, char **argv)
     static const char reference[] = "-write-reference=";
     json_setup();
     if (argc == 2 && strncmp(argv[1], reference, strlen(reference)) == 0)
-        return reference_write(argv[1] + strlen(reference), engines, foreign);
+        return reference_write(argv[1] + strlen(reference), builtin_engines, foreign);
     return cli_main(argc, argv, foreign);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "node.h"
 
+#include <assert.h>
 #include <net/if.h>
 #include <pthread.h>
 #include <sched.h>
@@ -8,45 +9,25 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "api/call_request.h"
-#include "audit/file/file.h"
-#include "audit/socket/socket.h"
-#include "audit/syslog/syslog.h"
-#include "auth/approle/approle.h"
-#include "auth/cert/cert_auth.h"
-#include "auth/token/token_auth.h"
-#include "auth/userpass/userpass.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "builtin.h"
 #include "core/core.h"
 #include "core/lease/lease.h"
 #include "core/seal/seal.h"
 #include "core/token/token.h"
 #include "node_aws.h"
-#include "secrets/aws/aws.h"
-#include "secrets/cubbyhole/cubbyhole.h"
-#include "secrets/kv/kv.h"
 #include "secrets/kv/kv_private.h"
-#include "secrets/pki/pki.h"
-#include "secrets/ssh/ssh.h"
-#include "secrets/totp/totp.h"
-#include "secrets/transit/transit.h"
-#include "sys/sys.h"
 
-#define ROUTES_MAX   512
+#define MOUNTS_MAX   64
+#define ROUTES_MAX   2048
 #define FAILURES_MAX 8 /* in one mending: more is a defect */
-
-static const struct engine *const engines[] = {
-    &sys_engine, &token_engine, &cubbyhole_engine, &kv_engine,      &aws_engine,      &transit_engine,
-    &pki_engine, &ssh_engine,   &totp_engine,      &approle_engine, &userpass_engine, &cert_engine,
-    NULL,
-};
-static const struct audit_device *const devices[] = {&audit_file_device, &audit_socket_device, &audit_syslog_device,
-                                                     NULL};
 
 static struct core *core;
 static char dir[64];
@@ -130,25 +111,41 @@ void node_ask(const struct http_call *call, struct node_answer *ret_answer)
 
 /* ---- What is there ---- */
 
-static const struct {
-    const char *path;
-    const struct engine *engine;
-    const struct route *routes; /* where the engine has several tables */
-} mounts[] = {
-    {"sys/", &sys_engine, NULL},
-    {"auth/token/", &token_engine, NULL},
-    {"cubbyhole/", &cubbyhole_engine, NULL},
-    {"kv/", &kv_engine, kv_v2_routes},
-    {"kv1/", &kv_engine, kv_v1_routes},
-    {"aws/", &aws_engine, NULL},
-    {"transit/", &transit_engine, NULL},
-    {"pki/", &pki_engine, NULL},
-    {"ssh/", &ssh_engine, NULL},
-    {"totp/", &totp_engine, NULL},
-    {"auth/approle/", &approle_engine, NULL},
-    {"auth/cert/", &cert_engine, NULL},
-    {"auth/userpass/", &userpass_engine, NULL},
-};
+/* Each engine of the program at the path of its type, and kv once more in version 1. */
+static struct node_mount {
+    char path[32];
+    const struct route *routes;
+    char enable_path[48], enable_body[80]; /* empty for what is always there */
+} mounts[MOUNTS_MAX];
+static size_t n_mounts;
+
+static void add_mount(const struct engine *engine, const char *name, const struct route *routes, const char *options)
+{
+    assert(n_mounts < MOUNTS_MAX && routes != NULL); /* an engine with routes_of needs a case below */
+    struct node_mount *own = &mounts[n_mounts++];
+    bool is_auth = engine->kind == ENGINE_AUTH;
+    own->routes = routes;
+    snprintf(own->path, sizeof own->path, "%s%s/", is_auth ? "auth/" : "", name);
+    if (engine->kind == ENGINE_SYSTEM || strcmp(engine->type, "token") == 0)
+        return;
+    snprintf(own->enable_path, sizeof own->enable_path, "sys/%s/%s", is_auth ? "auth" : "mounts", name);
+    snprintf(own->enable_body, sizeof own->enable_body, "{\"type\":\"%s\",\"options\":{%s}}", engine->type, options);
+}
+
+static void list_mounts(void)
+{
+    for (const struct engine *const *engine = builtin_engines; *engine != NULL; engine++) {
+        const char *type = (*engine)->type;
+        if (strcmp(type, "kv") != 0) {
+            add_mount(*engine, strcmp(type, "system") == 0 ? "sys" : type, (*engine)->routes, "");
+            continue;
+        }
+        add_mount(*engine, "kv", kv_v2_routes, "\"version\":\"2\"");
+        add_mount(*engine, "kv1", kv_v1_routes, "");
+    }
+}
+
+#define MOCK "http://127.0.0.1:4566" /* node_aws.c, which answers whatever it is asked */
 
 /* In this order; each is there if a GET of it is answered, or of `seen`. */
 static const struct {
@@ -156,28 +153,18 @@ static const struct {
 } things[] = {
     {"sys/policies/acl/" NODE_LIMITED,
      "{\"policy\":\"path \\\"+/a*\\\" { capabilities = [\\\"read\\\", \\\"update\\\"] }\"}", NULL},
-    {"sys/mounts/kv", "{\"type\":\"kv\",\"options\":{\"version\":\"2\"}}", NULL},
-    {"sys/mounts/kv1", "{\"type\":\"kv\"}", NULL},
-    {"sys/mounts/aws", "{\"type\":\"aws\"}", NULL},
-    {"sys/mounts/transit", "{\"type\":\"transit\"}", NULL},
     {"transit/keys/a", "{\"exportable\":true,\"allow_plaintext_backup\":true}", NULL},
     {"transit/keys/b", "{\"type\":\"ecdsa-p256\",\"exportable\":true,\"allow_plaintext_backup\":true}", NULL},
     {"transit/keys/d", "{\"type\":\"ed25519\",\"derived\":true}", NULL},
-    {"sys/mounts/pki", "{\"type\":\"pki\"}", NULL},
     {"pki/root/generate/internal",
      "{\"common_name\":\"a\",\"key_type\":\"ec\",\"issuer_name\":\"a\",\"key_name\":\"a\"}", "pki/issuer/a"},
-    {"sys/mounts/ssh", "{\"type\":\"ssh\"}", NULL},
     {"ssh/config/ca", "{\"key_type\":\"ed25519\"}", NULL},
     {"ssh/roles/a",
      "{\"key_type\":\"ca\",\"allow_user_certificates\":true,\"allowed_users\":\"*\",\"allowed_extensions\":\"*\"}",
      NULL},
     {"ssh/roles/b", "{\"key_type\":\"otp\",\"default_user\":\"a\",\"cidr_list\":\"0.0.0.0/0\"}", NULL},
-    {"sys/mounts/totp", "{\"type\":\"totp\"}", NULL},
     {"totp/keys/a", "{\"key\":\"JBSWY3DPEHPK3PXP\"}", NULL},
     {"pki/roles/a", "{\"allow_any_name\":true,\"key_type\":\"ec\",\"ttl\":60}", NULL},
-    {"sys/auth/cert", "{\"type\":\"cert\"}", NULL},
-    {"sys/auth/approle", "{\"type\":\"approle\"}", NULL},
-    {"sys/auth/userpass", "{\"type\":\"userpass\"}", NULL},
     {"aws/config/root",
      "{\"access_key\":\"AKIAFUZZFUZZFUZZFUZZ\",\"secret_key\":\"s\",\"region\":\"us-east-1\","
      "\"iam_endpoint\":\"http://127.0.0.1:4566\",\"sts_endpoint\":\"http://127.0.0.1:4566\","
@@ -186,6 +173,18 @@ static const struct {
     {"aws/roles/a", "{\"credential_type\":\"iam_user\",\"policy_arns\":\"arn:aws:iam::aws:policy/ReadOnlyAccess\"}",
      NULL},
     {"aws/roles/b", "{\"credential_type\":\"assumed_role\",\"role_arns\":\"arn:aws:iam::123456789012:role/a\"}", NULL},
+    {"auth/aws/config/client",
+     "{\"access_key\":\"AKIAFUZZFUZZFUZZFUZZ\",\"secret_key\":\"s\",\"iam_endpoint\":\"" MOCK
+     "\",\"sts_endpoint\":\"" MOCK "\"}",
+     NULL},
+    {"auth/aws/role/a", "{\"bound_iam_principal_arn\":\"arn:aws:iam::123456789012:*\"}", NULL},
+    {"auth/github/config", "{\"organization\":\"a\",\"organization_id\":1,\"base_url\":\"" MOCK "\"}", NULL},
+    {"auth/jwt/config", "{\"jwks_url\":\"" MOCK "\",\"skip_jwks_validation\":true}", NULL},
+    {"auth/jwt/role/a", "{\"role_type\":\"jwt\",\"user_claim\":\"sub\",\"bound_subject\":\"a\"}", NULL},
+    {"auth/oidc/role/a", "{\"user_claim\":\"sub\",\"allowed_redirect_uris\":\"" MOCK "\"}", NULL},
+    {"auth/kubernetes/config", "{\"kubernetes_host\":\"" MOCK "\"}", NULL},
+    {"auth/kubernetes/role/a", "{\"bound_service_account_names\":\"*\",\"bound_service_account_namespaces\":\"*\"}",
+     NULL},
     {"auth/userpass/users/a", "{\"password\":\"a\"}", NULL},
     {"auth/approle/role/a", "{\"bind_secret_id\":false,\"secret_id_bound_cidrs\":\"127.0.0.0/8\",\"token_ttl\":60}",
      NULL},
@@ -196,10 +195,11 @@ size_t node_routes(const struct node_route **ret_routes)
     static struct node_route all[ROUTES_MAX];
     static size_t n;
     *ret_routes = all;
-    for (size_t i = 0; i < sizeof mounts / sizeof mounts[0]; i++) {
-        const struct route *route = mounts[i].routes != NULL ? mounts[i].routes : mounts[i].engine->routes;
-        for (; route->path != NULL && n < ROUTES_MAX; route++)
+    for (size_t i = 0; i < n_mounts; i++) {
+        for (const struct route *route = mounts[i].routes; route->path != NULL; route++) {
+            assert(n < ROUTES_MAX);
             all[n++] = (struct node_route){mounts[i].path, route};
+        }
     }
     return n;
 }
@@ -261,15 +261,29 @@ static void unmount(const char *path)
     ask_as_root("DELETE", order, NULL);
 }
 
+static void ensure_mounts(void)
+{
+    for (size_t i = 0; i < n_mounts; i++) {
+        const struct node_mount *own = &mounts[i];
+        for (int n_failed = 0; own->enable_path[0] != '\0' && !ensure(own->enable_path, own->enable_body, NULL);) {
+            if (++n_failed > FAILURES_MAX)
+                abort();
+            unmount(own->path);
+        }
+    }
+}
+
 static void ensure_things(void)
 {
     int n_failed = 0;
+    ensure_mounts();
     for (size_t i = 0; i < sizeof things / sizeof things[0]; i++) {
         if (ensure(things[i].path, things[i].body, things[i].seen))
             continue;
         if (++n_failed > FAILURES_MAX)
             abort();
         unmount(things[i].path);
+        ensure_mounts();
         i = 0; /* policies are first, and need no mount */
     }
 }
@@ -320,6 +334,16 @@ static void leave_network(void)
     close(fd);
 }
 
+/* Nor is a database to be reached by its usual socket, the token of a pod to be read, or an instance's role asked for.
+ */
+static void leave_host(void)
+{
+    setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+        mount("none", "/run", "tmpfs", 0, NULL) != 0)
+        fprintf(stderr, "node: it may not hide /run, so it sees this machine's sockets\n");
+}
+
 /* Before the libraries clean up, which were begun with before this was registered. */
 static void stop(void)
 {
@@ -351,12 +375,17 @@ const char *node_dir(void)
 void node_start(void)
 {
     struct err err = {0};
-    struct core_options options = {
-        .data_dir = dir, .storage_type = "raft", .node_id = "fuzz", .engines = engines, .audit_devices = devices};
+    struct core_options options = {.data_dir = dir,
+                                   .storage_type = "raft",
+                                   .node_id = "fuzz",
+                                   .engines = builtin_engines,
+                                   .audit_devices = builtin_audit_devices};
     char address[32];
     json_setup();
     log_divert(ignore_log, NULL);
     leave_network();
+    leave_host();
+    list_mounts();
     node_aws_start();
     snprintf(dir, sizeof dir, "%s/coffer-fuzz-XXXXXX", access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
     snprintf(address, sizeof address, "127.0.0.1:%d", 10000 + getpid() % 20000);
