@@ -179,6 +179,8 @@ static void put_value(struct maker *maker, struct buf *body, enum field_type typ
 {
     switch (type) {
     case FIELD_STRING:
+    case FIELD_COMMAS:
+    case FIELD_DURATION_TEXT:
     case FIELD_SECRET:
     case FIELD_LINE:
     case FIELD_TIME:
