@@ -240,13 +240,13 @@ def child_with_lease(tenant: Client, faults: FaultyAws) -> None:
     faults.calls.clear()
 
 
-def test_a_namespace_that_is_deleted_many_times_has_one_job(a: Client, b: Client, faults: FaultyAws) -> None:
+def test_deleting_a_namespace_many_times_does_not_take_the_threads_of_others(a: Client, b: Client, faults: FaultyAws) -> None:
     child_with_lease(a, faults)
     faults.on("*", "hang", times=1000)
-    for _ in range(40):
-        a.delete("sys/namespaces/c").ok(200)
-    b.write("sys/namespaces/other").ok(200)
-    assert 0 < len(wait_for("it has begun", lambda: faults.calls)) <= 3
+    for _ in range(70):  # more than there are threads
+        a.request("DELETE", "sys/namespaces/c", timeout=5).ok(200)
+    b.request("POST", "sys/namespaces/other", timeout=5).ok(200)
+    assert wait_for("it has begun", lambda: faults.calls) and a.read("sys/namespaces/c").data["tainted"]
     faults.rules.clear()
     faults.release()
     wait_for("it is deleted", lambda: a.delete("sys/namespaces/c").warnings, timeout=30, every=0.3)
