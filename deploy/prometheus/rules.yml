@@ -46,6 +46,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.peer_id }} is {{ $value }} entries behind."
+      - alert: CofferDiskSlow
+        expr: max by (node_id) (coffer_raft_disk_slow) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.node_id }} is far slower than those of the other nodes, or hangs."
+      - alert: CofferSealUnavailable
+        expr: coffer_seal_healthy == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The seal {{ $labels.seal }} could not unseal {{ $labels.instance }} after a restart."
       - alert: CofferRevocationOverdue
         expr: coffer_revocation_overdue_seconds > 60
         for: 1m

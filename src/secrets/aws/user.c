@@ -42,41 +42,33 @@ static bool is_not_visible(int rc, const char *user, const struct err *err)
     return rc == ERR_NOTFOUND && strstr(err_text(err), user) != NULL;
 }
 
-static int call_when_visible(struct aws_client *client, const char *action, const char *user, const char *name,
-                             const char *value, struct err *err)
+/* Adds UserName to the params, and closes them. */
+static int call_when_visible(struct aws_client *client, const char *action, const char *user, struct aws_params *params,
+                             struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + VISIBLE_MS_MAX;
-    for (;;) {
-        int rc = aws_call_user(client, action, user, name, value, NULL, err);
+    int rc = OK;
+    aws_param(params, "UserName", user);
+    while (rc == OK) {
+        struct aws_answer answer;
+        rc = aws_call(client, AWS_IAM, action, params, 0, &answer, err);
+        aws_answer_close(&answer);
         if (!is_not_visible(rc, user, err) || clock_steady_ms() >= until_ms)
-            return rc;
+            break;
         if ((rc = aws_client_sleep(client, VISIBLE_MS_STEP)) != OK)
-            return err_set(err, rc, "%s", err_default_text(rc));
+            err_set(err, rc, "%s", err_default_text(rc));
     }
+    aws_params_close(params);
+    return rc;
 }
 
 static int put_policy(struct aws_client *client, const char *user, const char *name, const char *document,
                       struct err *err)
 {
-    int64_t until_ms = clock_steady_ms() + VISIBLE_MS_MAX;
     struct aws_params params = AWS_PARAMS_INIT;
-    int rc;
-    aws_param(&params, "UserName", user);
     aws_param(&params, "PolicyName", name);
     aws_param(&params, "PolicyDocument", document);
-    for (;;) {
-        struct aws_answer answer;
-        rc = aws_call(client, AWS_IAM, "PutUserPolicy", &params, 0, &answer, err);
-        aws_answer_close(&answer);
-        if (!is_not_visible(rc, user, err) || clock_steady_ms() >= until_ms)
-            break;
-        if ((rc = aws_client_sleep(client, VISIBLE_MS_STEP)) != OK) {
-            err_set(err, rc, "%s", err_default_text(rc));
-            break;
-        }
-    }
-    aws_params_close(&params);
-    return rc;
+    return call_when_visible(client, "PutUserPolicy", user, &params, err);
 }
 
 int aws_user_deny_after(struct aws_client *client, const char *user, int64_t until_s, struct err *err)
@@ -91,8 +83,11 @@ static int call_for_each(struct aws_client *client, const char *action, const ch
                          const json_t *values, struct err *err)
 {
     int rc = OK;
-    for (size_t i = 0; rc == OK && i < json_array_size(values); i++)
-        rc = call_when_visible(client, action, user, name, json_string_value(json_array_get(values, i)), err);
+    for (size_t i = 0; rc == OK && i < json_array_size(values); i++) {
+        struct aws_params params = AWS_PARAMS_INIT;
+        aws_param(&params, name, json_string_value(json_array_get(values, i)));
+        rc = call_when_visible(client, action, user, &params, err);
+    }
     return rc;
 }
 
