@@ -15,7 +15,7 @@ coffer_layer(coffer_core SOURCES
     cluster/authority.c cluster/discover.c cluster/join.c cluster/join_ask.c cluster/join_leader.c cluster/join_trust.c cluster/autopilot.c cluster/drain.c cluster/leadership.c
     mount/mount.c mount/mount_admin.c mount/mount_carry.c mount/mount_disable.c mount/mount_migrations.c mount/mount_move.c mount/mount_record.c mount/mount_settings.c
     mount/mount_cache.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
-    token/token.c token/token_create.c token/token_batch.c token/token_end.c token/token_name.c token/token_params.c token/ttl.c
+    token/token.c token/token_create.c token/token_batch.c token/token_batch_keys.c token/token_end.c token/token_name.c token/token_params.c token/ttl.c
     token/lockout.c token/cubbyhole.c token/held.c
     policy/policy.c policy/policy_acl.c policy/policy_match.c policy/policy_decide.c policy/policy_describe.c
     policy/policy_closure.c policy/policy_parameters.c policy/policy_values.c

@@ -19,6 +19,7 @@ extern const struct field sys_init_fields[], sys_unseal_fields[], sys_step_down_
 /* rotate.c */
 int sys_rotate(struct request *req);
 int sys_rotate_root(struct request *req);
+int sys_rotate_batch_tokens(struct request *req);
 int sys_key_status(struct request *req);
 int sys_rotate_config_read(struct request *req);
 int sys_rotate_config_write(struct request *req);

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rotate.c — sys/rotate, sys/rotate/root, sys/rotate/config, sys/key-status.
+ * rotate.c — sys/rotate, sys/rotate/root, sys/rotate/batch-tokens, sys/rotate/config, sys/key-status.
  */
 #include "core/seal/rotate.h"
 
 #include "base/clock.h"
 #include "base/duration.h"
 #include "core/request/request.h"
+#include "core/token/token_batch_keys.h"
 #include "sys/handlers.h"
 
 const struct field sys_rotate_config_fields[] = {
@@ -25,6 +26,11 @@ int sys_rotate(struct request *req)
 int sys_rotate_root(struct request *req)
 {
     return rotate_root_key(req);
+}
+
+int sys_rotate_batch_tokens(struct request *req)
+{
+    return batch_keys_revoke(req);
 }
 
 int sys_key_status(struct request *req)

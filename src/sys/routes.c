@@ -89,6 +89,8 @@ static const struct route routes[] = {
      "Rotate the encryption key.", NULL, NULL},
     {"rotate/root", OP_UPDATE, sys_rotate_root, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
      "Replace the root key that encrypts the keyring; the unseal keys stay the same.", NULL, NULL},
+    {"rotate/batch-tokens", OP_UPDATE, sys_rotate_batch_tokens, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
+     "Rotate the encryption key, and revoke all batch tokens that the keyring has encrypted.", NULL, NULL},
     {"rotate/config", OP_READ, sys_rotate_config_read, ROUTE_NAMESPACED,
      "Read when the encryption key is rotated automatically.", NULL, NULL},
     {"rotate/config", OP_UPDATE, sys_rotate_config_write, ROUTE_NAMESPACED,

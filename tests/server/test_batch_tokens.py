@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Batch tokens: stored nowhere; what is known of one is in its text."""
+import shutil
 import time
 
 import pytest
@@ -249,3 +250,35 @@ def test_a_lease_is_revoked_with_the_parent(root, moto, parent, batch, creds):
     assert len(moto.users()) == 1
     root.write("auth/token/revoke", token=parent.token).ok(204)
     wait_for("the user is gone", lambda: not moto.users(), timeout=20)
+
+
+@pytest.mark.coffer_only
+def test_tokens_of_a_restored_copy_are_refused_once_all_are_revoked(nodes, node):
+    node.ready()
+    node.root.write("sys/policies/acl/all", policy=ALL).ok(204)
+    node.root.write("sys/namespaces/team").ok(200)
+    node.stop()
+    copy = nodes.node()
+    shutil.copytree(node.data_dir, copy.data_dir, dirs_exist_ok=True)
+    copy.keys = node.keys
+    for each in node, copy:
+        each.start()
+        each.unseal()
+        each.wait_active()
+
+    def made_at(origin, namespace):
+        return node.client().within(namespace, make(origin.root.within(namespace), "create-orphan", policies=["default"])["client_token"])
+
+    node.root.write("sys/rotate").ok(204)
+    old = [made_at(origin, namespace) for origin in (node, copy) for namespace in ("", "team")]
+    assert all(map(is_alive, old))
+    node.root.within("team").write("sys/rotate/batch-tokens").refused(400)
+    node.root.write("sys/rotate/batch-tokens").ok(204)
+    for _ in range(2):  # up to the original's term
+        copy.root.write("sys/rotate").ok(204)
+        assert not is_alive(made_at(copy, ""))
+    new = made_at(node, "team")
+    node.restart()
+    node.unseal()
+    node.wait_active()
+    assert is_alive(new) and not any(map(is_alive, old))

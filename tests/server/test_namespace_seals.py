@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Namespaces with seals of their own: what the shares alone open, and what becomes of it meanwhile."""
+import base64
 import time
 from collections.abc import Iterator
 
@@ -263,3 +264,19 @@ def test_a_restored_snapshot_has_it_as_it_was_and_its_shares_of_then_open_it(nod
         if not is_open:
             team.unseal()
         assert team.root.read("kv/a").ok(200).data == {"b": "then"}
+
+
+def test_batch_tokens_are_encrypted_with_the_namespace_s_own_keys(root: Client, team: Sealable) -> None:
+    def batch() -> Client:
+        return team.root.within(team.name, team.root.write("auth/token/create-orphan", type="batch", policies=["default"]).ok(200).auth["client_token"])
+
+    first = batch()
+    assert base64.urlsafe_b64decode(first.token[4:12])[4] == 2  # the format of a realm's values
+    first.read("auth/token/lookup-self").ok(200)
+    team.root.write("sys/rotate/batch-tokens").ok(204)
+    first.read("auth/token/lookup-self").refused(403)
+    second = batch()
+    team.seal()
+    team.unseal()
+    second.read("auth/token/lookup-self").ok(200)
+    root.within("", second.token.replace(team.id, team.id[::-1])).read("auth/token/lookup-self").refused(403)

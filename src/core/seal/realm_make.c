@@ -10,6 +10,7 @@
 #include "core/seal/realm_private.h"
 #include "core/seal/recipients.h"
 #include "core/seal/seal_private.h"
+#include "core/token/token_batch_keys.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn_realm.h"
@@ -93,6 +94,8 @@ static int make_with(struct request *req, const struct realm_order *order, const
         rc = put_unseal_key(req, realm, order->shares, order->threshold, keys, root_key);
     if (rc == OK)
         rc = realm_put_record(req, realm, realm_of(req), true, NULL);
+    if (rc == OK)
+        rc = batch_keys_begin(req, realm);
     buf_close(&keyring);
     return rc == OK ? tell_shares(req, order, keys, ret_shares) : rc;
 }

@@ -18,6 +18,7 @@
 #include "core/mfa/mfa.h"
 #include "core/seal/realm.h"
 #include "core/token/token_batch.h"
+#include "core/token/token_batch_keys.h"
 #include "core/token/token_params.h"
 #include "core/token/token_private.h"
 
@@ -176,10 +177,13 @@ static int lookup_batch(struct request *req, const char *text, struct token **re
 {
     char hash[TOKEN_HASH_SIZE];
     struct token *token = NULL;
+    struct batch_keys keys;
     json_t *record;
     const char *namespace_id = namespace_id_in(text);
     size_t len = strlen(text) - (namespace_id[0] != '\0' ? strlen(namespace_id) + 1 : 0);
-    int rc = token_batch_open(req->core->barrier, arena_strndup(&req->arena, text, len), &record);
+    int rc = batch_keys_find(req, namespace_id, &keys);
+    if (rc == OK)
+        rc = token_batch_open(keys.barrier, keys.oldest_term, arena_strndup(&req->arena, text, len), &record);
     if (rc == OK) {
         request_own(req, record);
         rc = strcmp(json_str(record, "namespace", ""), namespace_id) == 0 ? token_hash(req, text, hash) : ERR_NOTFOUND;

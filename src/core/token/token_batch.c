@@ -46,7 +46,13 @@ static bool is_of_root(const json_t *record)
     return json_list_has(json_list_at(record, "policies"), "root");
 }
 
-int token_batch_open(struct barrier *barrier, const char *text, json_t **ret_record)
+static uint32_t term_of(const unsigned char *sealed, size_t size)
+{
+    struct reader reader = reader_of(sealed, size);
+    return reader_u32(&reader);
+}
+
+int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *text, json_t **ret_record)
 {
     unsigned char key[STORE_KEY_SIZE], sealed[TOKEN_BATCH_TEXT_MAX];
     struct buf plain = BUF_INIT;
@@ -56,7 +62,7 @@ int token_batch_open(struct barrier *barrier, const char *text, json_t **ret_rec
     if (rc == OK)
         rc = base64url_decode(text + strlen(PREFIX), sealed, &size);
     if (rc == OK)
-        rc = place(barrier, key);
+        rc = term_of(sealed, size) >= oldest_term ? place(barrier, key) : ERR_NOTFOUND;
     if (rc == OK)
         rc = barrier_decrypt(barrier, key, sealed, size, NULL, &plain);
     if (rc == OK)

@@ -25,9 +25,9 @@ bool token_text_is_batch(const char *text);
 /* Sets ret_text. ERR_TOO_LARGE for a record that makes too long a text; ERR_SEALED. */
 int token_batch_seal(struct barrier *barrier, const json_t *record, struct buf *ret_text) MUST_CHECK;
 /*
- * A new reference. ERR_NOTFOUND for a text that was not made with this barrier, whatever is wrong with it, and for a
- * token with the policy root, which there is not; ERR_SEALED.
+ * A new reference. ERR_NOTFOUND for a text that was not made with a key of this barrier from oldest_term on, whatever
+ * is wrong with it, and for a token with the policy root, which there is not; ERR_SEALED.
  */
-int token_batch_open(struct barrier *barrier, const char *text, json_t **ret_record) MUST_CHECK;
+int token_batch_open(struct barrier *barrier, uint32_t oldest_term, const char *text, json_t **ret_record) MUST_CHECK;
 
 #endif

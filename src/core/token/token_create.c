@@ -16,6 +16,7 @@
 #include "core/mfa/mfa.h"
 #include "core/request/quota_leases.h"
 #include "core/token/token_batch.h"
+#include "core/token/token_batch_keys.h"
 #include "core/token/token_private.h"
 #include "core/token/ttl.h"
 
@@ -183,12 +184,15 @@ static int create_batch(struct request *req, const struct token_order *order, js
 {
     struct buf text = BUF_INIT;
     int64_t now_s = lease_now_s(req), ttl_s;
+    struct batch_keys keys;
     int rc = grant_ttl(req, order, now_s, &ttl_s);
+    if (rc == OK)
+        rc = batch_keys_find(req, req->namespace->id, &keys);
     if (rc != OK)
         return rc;
     json_t *record = new_record(order, "", now_s, ttl_s);
     seal_namespace(req, record);
-    rc = token_batch_seal(req->core->barrier, record, &text);
+    rc = token_batch_seal(keys.barrier, record, &text);
     buf_puts(&text, rc == OK ? namespace_suffix(req) : "");
     if (rc == ERR_TOO_LARGE)
         rc = fail(req, ERR_INVALID,

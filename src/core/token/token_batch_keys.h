@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * token_batch_keys.h — which keys a namespace's batch tokens are encrypted with, and revoking all of them at once.
+ *
+ * Older keys stay in a keyring, so whoever once had it, such as a copy restored from a snapshot, could make batch
+ * tokens for ever. Only a key that they never had ends that.
+ *
+ *   core/batch-tokens  {"term"}: the oldest key whose tokens are accepted; one for the cluster, and one in each realm
+ *
+ * A realm of an earlier version has no such record, and uses the cluster's keys until its tokens are revoked once.
+ */
+#ifndef COFFER_CORE_TOKEN_BATCH_KEYS_H
+#define COFFER_CORE_TOKEN_BATCH_KEYS_H
+
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct barrier;
+struct request;
+
+struct batch_keys {
+    struct barrier *barrier;
+    uint32_t oldest_term;
+};
+
+/* The ID may be one that a client has made up. ERR_NOTFOUND: its realm does not exist. ERR_SEALED. */
+int batch_keys_find(struct request *req, const char *namespace_id, struct batch_keys *ret_keys) MUST_CHECK;
+/* Has a new realm use its own keys. */
+int batch_keys_begin(struct request *req, const char *realm) MUST_CHECK;
+/* Of a ROUTE_BLOCKS handler: rotates the key of the request's realm, and refuses the tokens of older ones. Commits. */
+int batch_keys_revoke(struct request *req) MUST_CHECK;
+
+#endif
