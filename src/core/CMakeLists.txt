@@ -4,7 +4,7 @@ coffer_layer(coffer_core SOURCES
     core.c data_dir.c lifecycle.c metrics.c metrics_routes.c usage.c version.c
     commit/commit.c commit/commit_flight.c commit/commit_pace.c commit/commit_queue.c
     request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_queue.c request/request_run.c request/request_finish.c
-    request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_jobs.c namespace/namespace_rules.c namespace/namespace_size.c
+    request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_former.c namespace/namespace_jobs.c namespace/namespace_rules.c namespace/namespace_size.c
     request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
     request/settings.c request/unsupported.c
     request/quota.c request/quota_leases.c request/quota_storage.c request/quota_table.c request/carried.c request/cors.c request/in_flight.c request/inline_login.c request/oauth.c request/tools.c request/ui_headers.c

@@ -14,6 +14,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "import/import_private.h"
+#include "core/namespace/namespace_former.h"
 
 /* ---- Messages. Their names here are those of the registry's records. ---- */
 
@@ -163,7 +164,7 @@ static void check_namespaces(struct import *import, const json_t *group, const j
 {
     struct request *req = import_request(import);
     for (size_t i = 0; i < json_array_size(ids); i++)
-        if (!namespace_has_name(req->namespace, json_string_value(json_array_get(ids, i))))
+        if (!namespace_owns_name(req, json_string_value(json_array_get(ids, i))))
             import_lose_restriction(
                 import, arena_join(&req->arena, "group/name/", json_str(group, "name", ""), NULL),
                 "The group has members or parent groups in another namespace. These memberships would end.",

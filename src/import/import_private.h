@@ -9,20 +9,23 @@
 #include "import/source.h"
 
 struct import {
+    struct core *core; /* the node's; a request's is that of the new state */
     struct import_source *source;
     struct beside *beside;
     struct import_report *report;
     json_t *mounts;     /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
     json_t *cubbyholes; /* of the tokens that came: their ids there → the tokens' hashes here */
     json_t *enrollments; /* entity id → method id → the parameters of its TOTP key; identity.c finds them for mfa.c */
-    json_t *token_config; /* of auth/token/ in the root namespace */
+    json_t *token_config;   /* of auth/token/ in the root namespace */
+    json_t *namespace_keys; /* path → key shares, of the namespaces with a seal that have not been found yet */
     /* The namespace that is being filled (namespaces.c), and where its records lie there; "" of the root's. */
     const char *namespace_id, *namespace_path, *root;
-    const char *base;  /* what paths are relative to there: "logical/<uuid>/", or "" for the core's */
-    const char *place; /* the mount's path, for the report; or "" */
-    const json_t *row; /* of the mount that is being filled; or NULL */
-    int depth;         /* of import_each() */
-    size_t n_read;     /* bytes since the last commit; what is written is about as much */
+    const char *old_id; /* its ID there; in a realm it gets another one here */
+    const char *base;   /* what paths are relative to there: "logical/<uuid>/", or "" for the core's */
+    const char *place;  /* the mount's path, for the report; or "" */
+    const json_t *row;  /* of the mount that is being filled; or NULL */
+    int depth;          /* of import_each() */
+    size_t n_read;      /* bytes since the last commit; what is written is about as much */
     struct err *err;
 };
 

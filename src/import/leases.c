@@ -10,6 +10,7 @@
 #include "core/lease/lease.h"
 #include "core/token/token.h"
 #include "import/import_private.h"
+#include "core/namespace/namespace_former.h"
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -59,9 +60,9 @@ static int import_lease(struct import *import, const char *id, json_t *lease, vo
         return OK;
     }
     import_check_members(import, "sys/leases", lease, IMPORT_LEASE_MEMBERS);
-    int rc = token[0] != '\0' ? token_hash(req, token, hash) : OK;
+    int rc = token[0] != '\0' ? token_hash(req, namespace_current_name(req, token), hash) : OK;
     if (rc == OK)
-        rc = lease_take_over(req, new_record(id, lease, mount, hash, place, data));
+        rc = lease_take_over(req, new_record(namespace_current_name(req, id), lease, mount, hash, place, data));
     import_count(import, "leases");
     return rc == OK ? OK : err_set(import->err, rc, "the lease %s cannot be written: %s", id, err_default_text(rc));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * namespaces.c — namespaces, which keep their ids: tokens, leases and identities end in them.
+ * namespaces.c — namespaces, which keep their ids: tokens, leases and identities end in them. Those with a seal, and
+ * those below them, get ids of a realm instead (core/namespace/namespace_former.h).
  *
  * "core/namespaces/<uuid>" of a namespace has its children; what is in each lies below "namespaces/<uuid>/", with the
  * paths of the root.
@@ -11,8 +12,11 @@
 #include "core/namespace/namespace_admin.h"
 #include "core/request/request.h"
 #include "import/import_private.h"
+#include "core/namespace/namespace_former.h"
+#include "core/seal/realm.h"
 
-#define DEPTH_MAX 64
+#define DEPTH_MAX   64 /* of what is listed below a namespace that is left out */
+#define NESTING_MAX 500
 
 /* One that is on the way here, and the id of the one above it. */
 struct found {
@@ -31,6 +35,8 @@ static int add_one(struct import *import, const char *uuid, json_t *row, void *a
     }
     import_check_members(import, "sys/namespaces", row, "id uuid path custom_metadata unlock_key");
     json_object_set_new(row, "parent", json_string(found->parent));
+    json_object_set(row, "old_id", json_object_get(row, "id"));
+    json_object_set_new(row, "root", json_sprintf("namespaces/%s/", json_str(row, "uuid", "")));
     json_array_append(found->rows, row);
     return OK;
 }
@@ -93,44 +99,127 @@ static int fill(struct import *import)
     return import_parts(import, parts);
 }
 
-static int import_one(struct import *import, const json_t *row, json_t *rows)
+static int import_children(struct import *import, const json_t *parent, int depth);
+
+/* After its next commit the import reads and writes in the namespace of this row; NULL: the root namespace. */
+static void point_at(struct import *import, const json_t *row)
 {
-    char root[128];
-    snprintf(root, sizeof root, "namespaces/%s/", json_str(row, "uuid", ""));
-    import->namespace_path = json_str(row, "path", "");
-    if (has_own_keys(import, root)) {
-        import_leave_out(import, import->namespace_path,
-                         "The namespace has unseal keys of its own, and the server's keys do not open it.",
-                         "Copy its data with a client, from the unsealed namespace to one here.");
-        leave_out_sealed(import, root, 0);
-        return OK;
-    }
-    int rc = namespace_take_over(import_request(import), row);
-    if (rc != OK)
-        return err_set(import->err, rc, "the namespace %s cannot be created: %s", import->namespace_path,
-                       err_text(&import_request(import)->err));
-    import_count(import, "namespaces");
-    import->root = root;
     import->namespace_id = json_str(row, "id", "");
+    import->namespace_path = json_str(row, "path", "");
+    import->old_id = json_str(row, "old_id", "");
+    import->root = json_str(row, "root", "");
+}
+
+static int say_not_created(struct import *import, const json_t *row, int rc)
+{
+    return err_set(import->err, rc, "the namespace %s cannot be created: %s", json_str(row, "path", ""),
+                   err_text(&import_request(import)->err));
+}
+
+/* With all that is in it and below it. id: the one that it has here. The import is in its parent. */
+static int import_as(struct import *import, json_t *row, const char *id, int depth)
+{
+    struct request *req = import_request(import);
+    const char *old_id = json_str(row, "old_id", "");
+    json_object_set_new(row, "id", json_string(id));
+    int rc = namespace_take_over(req, row);
+    if (rc == OK && strcmp(id, old_id) != 0)
+        rc = namespace_put_former(req, old_id, id);
+    if (rc != OK)
+        return say_not_created(import, row, rc);
+    import_count(import, "namespaces");
+    point_at(import, row);
     rc = fill(import);
-    if (rc == OK)
-        rc = find_children(import, import->namespace_id, rows);
-    import->root = import->namespace_id = "";
+    return rc == OK ? import_children(import, row, depth + 1) : rc;
+}
+
+/* It is sealed in the new state, and this node keeps none of its keys. */
+static int import_realm(struct import *import, json_t *row, const struct source_seal *seal, int depth)
+{
+    struct request *req = import_request(import);
+    struct realm_order order = {.shares = seal->shares, .threshold = seal->threshold, .unseal_key = seal->unseal_key};
+    char realm[NAMESPACE_ID_LENGTH + 1];
+    const char *made = "";
+    json_t *shares = NULL;
+    int rc = realm_make(req, &order, &made, &shares);
+    json_decref(shares); /* people keep those that they have */
+    snprintf(realm, sizeof realm, "%s", made);
+    rc = rc == OK ? import_as(import, row, namespace_id_of_realm(req, realm), depth) : say_not_created(import, row, rc);
+    if (rc == OK) /* while the keys are there */
+        rc = beside_commit(import->beside, import->err);
+    if (realm[0] != '\0')
+        (void)realm_close(import->core, realm);
+    return rc;
+}
+
+/* The lock keeps the node from wiping the keys of a realm that its present state does not have. */
+static int import_sealed(struct import *import, json_t *row, const json_t *shares, int depth)
+{
+    struct source_seal seal;
+    struct err why = {0};
+    bool is_outermost = realm_of(import_request(import))[0] == '\0';
+    int rc = source_enter_seal(import->source, json_str(row, "root", ""), shares, &seal, &why);
+    if (rc != OK)
+        return err_set(import->err, rc, "the namespace %s: %s", json_str(row, "path", ""), err_text(&why));
+    if (is_outermost)
+        realm_lock(import->core);
+    rc = import_realm(import, row, &seal, depth);
+    if (is_outermost)
+        realm_unlock(import->core);
+    source_leave_seal(import->source, &seal);
+    json_object_del(import->namespace_keys, json_str(row, "path", ""));
+    return rc;
+}
+
+static void lose_sealed(struct import *import, const json_t *row)
+{
+    static const char reason[] = "The namespace has unseal keys of its own, and none of them was given.",
+                      advice[] = "Give them with -unseal-namespace or -namespace-keys. Otherwise all its data is left "
+                                 "out, and its leases are never revoked.";
+    import->namespace_path = json_str(row, "path", "");
+    import_leave_out(import, import->namespace_path, reason, advice);
+    import_lose_restriction(import, "", reason, advice);
+    leave_out_sealed(import, json_str(row, "root", ""), 0);
+}
+
+static int import_one(struct import *import, json_t *row, int depth)
+{
+    struct request *req = import_request(import);
+    const json_t *shares = json_object_get(import->namespace_keys, json_str(row, "path", ""));
+    if (depth > NESTING_MAX)
+        return err_set(import->err, ERR_INVALID, "namespaces are nested more than %d deep", NESTING_MAX);
+    if (!has_own_keys(import, json_str(row, "root", "")))
+        return import_as(import, row, arena_join(&req->arena, realm_of(req), json_str(row, "old_id", ""), NULL), depth);
+    if (shares != NULL)
+        return import_sealed(import, row, shares, depth);
+    lose_sealed(import, row);
+    return OK;
+}
+
+/* The import is in the parent, NULL for the root namespace, before and afterwards. */
+static int import_children(struct import *import, const json_t *parent, int depth)
+{
+    json_t *rows = json_array();
+    int rc = find_children(import, json_str(parent, "id", NAMESPACE_TOP_ID), rows);
+    for (size_t i = 0; rc == OK && i < json_array_size(rows); i++) {
+        rc = import_one(import, json_array_get(rows, i), depth);
+        point_at(import, parent);
+        if (rc == OK)
+            rc = import_enter(import, "", NULL);
+    }
+    json_decref(rows);
     return rc;
 }
 
 int import_namespaces(struct import *import)
 {
-    json_t *rows = json_array();
     int rc = import_enter(import, "", NULL);
     if (rc == OK)
-        rc = find_children(import, NAMESPACE_TOP_ID, rows);
-    for (size_t i = 0; rc == OK && i < json_array_size(rows); i++) { /* it grows */
-        rc = import_one(import, json_array_get(rows, i), rows);
-        if (rc == OK)
-            rc = import_enter(import, "", NULL);
-    }
-    import->namespace_path = "";
-    json_decref(rows);
+        rc = import_children(import, NULL, 0);
+    if (rc == OK && json_object_size(import->namespace_keys) > 0)
+        return err_set(import->err, ERR_INVALID,
+                       "unseal keys were given for %.200s, but the snapshot has no such namespace with a seal, or it "
+                       "lies below one whose keys are missing",
+                       json_object_iter_key(json_object_iter(import->namespace_keys)));
     return rc;
 }

@@ -137,7 +137,14 @@ static int check_versions(struct core *core, struct err *err)
 int import_run(struct core *core, uint64_t epoch, const struct file_range *file, const struct import_wish *wish,
                json_t **ret_report, struct err *err)
 {
-    struct import import = {.err = err, .base = "", .place = "", .root = "", .namespace_id = "", .namespace_path = ""};
+    struct import import = {.core = core,
+                            .err = err,
+                            .old_id = "",
+                            .base = "",
+                            .place = "",
+                            .root = "",
+                            .namespace_id = "",
+                            .namespace_path = ""};
     int rc = check_versions(core, err);
     if (rc == OK && !wish->force && !wish->only_check)
         rc = request_run_internal(core, epoch, check_unused, NULL, err);
@@ -150,11 +157,13 @@ int import_run(struct core *core, uint64_t epoch, const struct file_range *file,
     import.report = import_report_new();
     import.cubbyholes = json_object();
     import.enrollments = json_object();
+    import.namespace_keys = json_copy((json_t *)wish->namespace_keys);
     rc = run(&import, core, epoch, wish);
     if (rc != OK && err->code == OK) /* nobody has said why; but it must not pass for done */
         rc = err_set(err, rc, "the data cannot be imported: %s", err_default_text(rc));
     if (rc == OK)
         *ret_report = finish(&import, wish);
+    json_decref(import.namespace_keys);
     json_decref(import.enrollments);
     json_decref(import.token_config);
     json_decref(import.cubbyholes);

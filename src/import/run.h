@@ -18,11 +18,12 @@
 struct core;
 
 struct import_wish {
-    const json_t *keys;     /* the other server's key shares: an array of texts */
-    const json_t *accepted; /* the names of restrictions that may be lost: an array of texts */
-    const char *token;      /* hash of the token that asks: a root token goes on working; or "" */
-    bool only_check;        /* does everything but the swap */
-    bool force;             /* also where there are mounts already: what is there is replaced */
+    const json_t *keys;           /* the other server's key shares: an array of texts */
+    const json_t *namespace_keys; /* those of its namespaces with a seal: path, "team/own/" → such an array */
+    const json_t *accepted;       /* the names of restrictions that may be lost: an array of texts */
+    const char *token;            /* hash of the token that asks: a root token goes on working; or "" */
+    bool only_check;              /* does everything but the swap */
+    bool force;                   /* also where there are mounts already: what is there is replaced */
 };
 
 /*

@@ -21,6 +21,7 @@
 #include "base/file.h"
 
 struct core;
+struct foreign_keys;
 struct import_source;
 
 /* Checks the file, and copies its records to the data directory. ERR_INVALID, saying what is wrong; ERR_NOSPACE;
@@ -41,6 +42,21 @@ int source_unlock(struct import_source *source, const json_t *shares, struct err
  * holds any. Both borrowed. */
 const unsigned char *source_people_key(const struct import_source *source);
 const json_t *source_people(const struct import_source *source);
+
+/* The seal of a namespace, while its records are read. */
+struct source_seal {
+    int shares, threshold;
+    unsigned char *unseal_key;  /* 32 bytes of secret memory */
+    struct foreign_keys *outer; /* the keys that were in use before */
+};
+/*
+ * Until source_leave_seal(), records are decrypted with the keys of the namespace whose records lie below root.
+ * ERR_INVALID: it does not open with these shares.
+ */
+int source_enter_seal(struct import_source *source, const char *root, const json_t *shares,
+                      struct source_seal *ret_seal, struct err *err) MUST_CHECK;
+/* Wipes its keys. */
+void source_leave_seal(struct import_source *source, struct source_seal *seal);
 
 /* When it rotated its encryption key: {"Disabled", "MaxOperations", "Interval"}; borrowed, or NULL. */
 const json_t *source_rotation(const struct import_source *source);

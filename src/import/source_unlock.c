@@ -11,9 +11,23 @@
 #include "import/source_private.h"
 #include "storage/barrier/crypto.h"
 
-static int combine(struct import_source *source, const json_t *texts, struct err *err)
+#define PATH_SIZE 192
+
+/* The seal of the server, or of a namespace. */
+struct seal_place {
+    const char *root; /* where its records lie: "", or "namespaces/<uuid>/" */
+    const json_t *config;
+    unsigned char *people_key;
+};
+
+static struct seal_place seal_of_server(const struct import_source *source)
 {
-    long long n = json_int(source->seal, "secret_shares", 0), threshold = json_int(source->seal, "secret_threshold", 0);
+    return (struct seal_place){.root = "", .config = source->seal, .people_key = source->people_key};
+}
+
+static int combine(struct seal_place seal, const json_t *texts, struct err *err)
+{
+    long long n = json_int(seal.config, "secret_shares", 0), threshold = json_int(seal.config, "secret_threshold", 0);
     struct shares *shares = shares_new("");
     json_t *text;
     bool is_new;
@@ -25,45 +39,49 @@ static int combine(struct import_source *source, const json_t *texts, struct err
             rc = shares_add(shares, json_string_value(text) != NULL ? json_string_value(text) : "", &is_new, err);
     }
     if (rc == OK && shares_count(shares) < threshold)
-        rc = err_set(err, ERR_INVALID, "decrypting the snapshot takes %lld of its %lld unseal keys (given: %d)",
-                     threshold, n, shares_count(shares));
+        rc = err_set(err, ERR_INVALID, "decrypting %s takes %lld of its %lld unseal keys (given: %d)",
+                     *seal.root != '\0' ? "it" : "the snapshot", threshold, n, shares_count(shares));
     if (rc == OK)
-        rc = shares_combine(shares, source->people_key, err);
+        rc = shares_combine(shares, seal.people_key, err);
     shares_free(shares);
     return rc;
 }
 
-static bool is_held_by_people(const struct import_source *source)
+static bool is_held_by_people(const json_t *config)
 {
-    return strcmp(json_str(source->seal, "type", "shamir"), "shamir") == 0;
+    return strcmp(json_str(config, "type", "shamir"), "shamir") == 0;
 }
 
 /* By people's key, or by the seal. Says why not only where that is the seal's matter. */
-static int open_blob(struct import_source *source, const void *data, size_t len, struct buf *ret, struct err *err)
+static int open_blob(struct import_source *source, struct seal_place seal, const void *data, size_t len,
+                     struct buf *ret, struct err *err)
 {
     struct foreign_blob blob;
     int rc = foreign_blob_read(data, len, &blob);
     if (rc != OK)
         return rc;
-    if (!is_held_by_people(source))
-        rc = seal_open_foreign(source->core, json_str(source->seal, "type", ""), blob.key_id, &blob.sealed, ret, err);
-    else if (!aead_open_with(source->people_key, &blob.sealed, ret))
+    if (!is_held_by_people(seal.config))
+        rc = seal_open_foreign(source->core, json_str(seal.config, "type", ""), blob.key_id, &blob.sealed, ret, err);
+    else if (!aead_open_with(seal.people_key, &blob.sealed, ret))
         rc = ERR_DENIED;
     buf_close(&blob.sealed);
     return rc;
 }
 
 /* Without such a record, of an old server, people's key is the root key itself. */
-static int open_root_key(struct import_source *source, unsigned char ret_key[FOREIGN_KEY_SIZE], struct err *err)
+static int open_root_key(struct import_source *source, struct seal_place seal, unsigned char ret_key[FOREIGN_KEY_SIZE],
+                         struct err *err)
 {
     struct foreign_record record;
     struct buf text = BUF_INIT;
     unsigned char bytes[2 * FOREIGN_KEY_SIZE];
     size_t size = 0;
-    memcpy(ret_key, source->people_key, FOREIGN_KEY_SIZE);
-    if (!source_find(source, "core/hsm/barrier-unseal-keys", &record))
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%score/hsm/barrier-unseal-keys", seal.root);
+    memcpy(ret_key, seal.people_key, FOREIGN_KEY_SIZE);
+    if (!source_find(source, path, &record))
         return OK;
-    int rc = open_blob(source, record.value, record.len, &text, err);
+    int rc = open_blob(source, seal, record.value, record.len, &text, err);
     json_t *keys = rc == OK ? json_read(text.data, text.len) : NULL;
     const char *key = json_string_value(json_array_get(keys, 0));
     if (rc == OK && (key == NULL || strlen(key) >= BASE64_SIZE(FOREIGN_KEY_SIZE) ||
@@ -77,22 +95,30 @@ static int open_root_key(struct import_source *source, unsigned char ret_key[FOR
     return rc;
 }
 
-static int open_keyring(struct import_source *source, struct err *err)
+static int read_keyring(struct import_source *source, struct seal_place seal, struct buf *ret_text, struct err *err)
 {
     struct foreign_record record;
-    struct buf text = BUF_INIT;
+    char path[PATH_SIZE];
     unsigned char *root_key = secret_alloc(FOREIGN_KEY_SIZE);
-    int rc = open_root_key(source, root_key, err);
-    if (rc == OK && !source_find(source, "core/keyring", &record))
+    snprintf(path, sizeof path, "%score/keyring", seal.root);
+    int rc = open_root_key(source, seal, root_key, err);
+    if (rc == OK && !source_find(source, path, &record))
         rc = ERR_NOTFOUND;
     if (rc == OK)
-        rc = foreign_value_open(root_key, "core/keyring", record.value, record.len, &text);
+        rc = foreign_value_open(root_key, path, record.value, record.len, ret_text);
+    secret_free(root_key);
+    return rc;
+}
+
+static int open_keyring(struct import_source *source, struct err *err)
+{
+    struct buf text = BUF_INIT;
+    int rc = read_keyring(source, seal_of_server(source), &text, err);
     if (rc == OK && (source->keys = foreign_keys_new(&text)) == NULL)
         rc = ERR_CORRUPT;
     json_t *keyring = rc == OK ? json_read(text.data, text.len) : NULL;
     source->rotation = json_incref(json_map_at(keyring, "RotationConfig"));
     json_decref(keyring);
-    secret_free(root_key);
     buf_close(&text);
     return rc;
 }
@@ -115,7 +141,7 @@ static int check_sums(struct import_source *source, struct err *err)
     struct buf sums = BUF_INIT;
     if (source->sums.len == 0) /* a server's own file has none */
         return OK;
-    int rc = open_blob(source, source->sealed.data, source->sealed.len, &sums, NULL);
+    int rc = open_blob(source, seal_of_server(source), source->sealed.data, source->sealed.len, &sums, NULL);
     if (rc != OK || sums.len != source->sums.len || !has_lines(&sums, &source->sums))
         rc = err_set(err, ERR_INVALID,
                      "the snapshot was changed after the server had saved it: its checksums are not "
@@ -134,7 +160,7 @@ static int read_recovery_key(struct import_source *source, struct err *err)
     struct buf key = BUF_INIT;
     if (!source_find(source, "core/recovery-config", &config) || !source_find(source, "core/recovery-key", &record))
         return OK;
-    int rc = open_blob(source, record.value, record.len, &key, err);
+    int rc = open_blob(source, seal_of_server(source), record.value, record.len, &key, err);
     if (rc == OK && key.len == FOREIGN_KEY_SIZE) {
         source->people = json_read(config.value, config.len);
         memcpy(source->people_key, key.data, FOREIGN_KEY_SIZE);
@@ -148,21 +174,22 @@ int source_unlock(struct import_source *source, const json_t *shares, struct err
     struct err why = {0};
     source->people_key = secret_alloc(FOREIGN_KEY_SIZE);
     int rc = OK;
-    if (is_held_by_people(source)) {
+    if (is_held_by_people(source->seal)) {
         source->people = json_incref(source->seal);
-        rc = combine(source, shares, err);
+        rc = combine(seal_of_server(source), shares, err);
     }
     if (rc == OK && open_keyring(source, &why) != OK)
-        rc = is_held_by_people(source) ? err_set(err, ERR_INVALID,
-                                                 "these unseal keys cannot decrypt the snapshot: one of them is "
-                                                 "mistyped, or belongs to another cluster, or is from before a rekey")
-                                       : err_set(err, ERR_INVALID,
-                                                 "the snapshot comes from a server that unsealed itself with the seal "
-                                                 "\"%.32s\", which cannot decrypt it here: %s",
-                                                 json_str(source->seal, "type", ""), err_text(&why));
+        rc = is_held_by_people(source->seal)
+                 ? err_set(err, ERR_INVALID,
+                           "these unseal keys cannot decrypt the snapshot: one of them is "
+                           "mistyped, or belongs to another cluster, or is from before a rekey")
+                 : err_set(err, ERR_INVALID,
+                           "the snapshot comes from a server that unsealed itself with the seal "
+                           "\"%.32s\", which cannot decrypt it here: %s",
+                           json_str(source->seal, "type", ""), err_text(&why));
     if (rc == OK)
         rc = check_sums(source, err);
-    return rc == OK && !is_held_by_people(source) ? read_recovery_key(source, err) : rc;
+    return rc == OK && !is_held_by_people(source->seal) ? read_recovery_key(source, err) : rc;
 }
 
 const json_t *source_people(const struct import_source *source)
@@ -178,4 +205,59 @@ const unsigned char *source_people_key(const struct import_source *source)
 const json_t *source_rotation(const struct import_source *source)
 {
     return source->rotation;
+}
+
+/* ---- Namespaces with a seal ---- */
+
+/* It is encrypted with the keys of the namespace above. */
+static json_t *read_seal_config(struct import_source *source, const char *root)
+{
+    struct buf text = BUF_INIT;
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%score/seal-config", root);
+    json_t *config = source_get(source, path, &text) == OK ? json_read(text.data, text.len) : NULL;
+    buf_close(&text);
+    return config;
+}
+
+static int open_namespace(struct import_source *source, struct seal_place seal, const json_t *shares,
+                          struct foreign_keys **ret_keys, struct err *err)
+{
+    struct buf text = BUF_INIT;
+    if (!json_is_object(seal.config) || !is_held_by_people(seal.config))
+        return err_set(err, ERR_INVALID, "the settings of its seal are damaged, or it does not use key shares");
+    int rc = combine(seal, shares, err);
+    if (rc == OK && (read_keyring(source, seal, &text, NULL) != OK || (*ret_keys = foreign_keys_new(&text)) == NULL))
+        rc = err_set(err, ERR_INVALID,
+                     "these unseal keys cannot decrypt it: one of them is mistyped, or belongs to another namespace, "
+                     "or is from before a rotation");
+    buf_close(&text);
+    return rc;
+}
+
+int source_enter_seal(struct import_source *source, const char *root, const json_t *shares,
+                      struct source_seal *ret_seal, struct err *err)
+{
+    json_t *config = read_seal_config(source, root);
+    struct seal_place seal = {.root = root, .config = config, .people_key = secret_alloc(FOREIGN_KEY_SIZE)};
+    struct foreign_keys *keys = NULL;
+    int rc = open_namespace(source, seal, shares, &keys, err);
+    if (rc == OK) {
+        *ret_seal = (struct source_seal){.shares = shares_number(json_int(config, "secret_shares", 1)),
+                                         .threshold = shares_number(json_int(config, "secret_threshold", 1)),
+                                         .unseal_key = seal.people_key,
+                                         .outer = source->keys};
+        source->keys = keys;
+    } else {
+        secret_free(seal.people_key);
+    }
+    json_decref(config);
+    return rc;
+}
+
+void source_leave_seal(struct import_source *source, struct source_seal *seal)
+{
+    foreign_keys_free(source->keys);
+    source->keys = seal->outer;
+    secret_free(seal->unseal_key);
 }

@@ -14,6 +14,7 @@
 #include "core/token/cubbyhole.h"
 #include "core/token/token.h"
 #include "import/import_private.h"
+#include "core/namespace/namespace_former.h"
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -69,12 +70,13 @@ static json_t *new_record(struct import *import, const json_t *token, const json
 {
     const json_t *auth = json_map_at(lease, "auth");
     int64_t renewed_s = import_time_ns(json_object_get(lease, "last_renewal_time")) / NS_PER_S;
+    const char *accessor = namespace_current_name(import_request(import), json_str(token, "accessor", ""));
     json_t *policies = json_list_sorted(json_list_at(token, "policies"));
-    json_t *own = json_pack("{s:s, s:s, s:o, s:I, s:I, s:I, s:b}", "accessor", json_str(token, "accessor", ""), "path",
-                            json_str(token, "path", ""), "policies", policies, "created",
-                            (json_int_t)json_int(token, "creation_time", 0), "expires",
-                            (json_int_t)time_s(lease, "expire_time"), "creation_ttl",
-                            (json_int_t)seconds_at(token, "ttl"), "renewable", json_flag(auth, "renewable", false));
+    json_t *own =
+        json_pack("{s:s, s:s, s:o, s:I, s:I, s:I, s:b}", "accessor", accessor, "path", json_str(token, "path", ""),
+                  "policies", policies, "created", (json_int_t)json_int(token, "creation_time", 0), "expires",
+                  (json_int_t)time_s(lease, "expire_time"), "creation_ttl", (json_int_t)seconds_at(token, "ttl"),
+                  "renewable", json_flag(auth, "renewable", false));
     set_text(own, "parent", parent);
     set_text(own, "display_name", json_str(token, "display_name", ""));
     set_text(own, "role", json_str(token, "role", ""));
@@ -193,9 +195,9 @@ static int write_token(struct import *import, const json_t *token, const json_t 
     struct request *req = import_request(import);
     const char *id = json_str(token, "id", ""), *parent = json_str(token, "parent", "");
     char hash[TOKEN_HASH_SIZE], parent_hash[TOKEN_HASH_SIZE] = "";
-    int rc = token_hash(req, id, hash);
+    int rc = token_hash(req, namespace_current_name(req, id), hash);
     if (rc == OK && parent[0] != '\0')
-        rc = token_hash(req, parent, parent_hash);
+        rc = token_hash(req, namespace_current_name(req, parent), parent_hash);
     if (rc == OK) {
         json_t *own = new_record(import, token, lease, parent_hash);
         rc = token_write(req, hash, own);
@@ -211,9 +213,9 @@ static int write_token(struct import *import, const json_t *token, const json_t 
 static int import_token(struct import *import, const char *name, json_t *token, void *arg)
 {
     struct arena *arena = &import_request(import)->arena;
-    const char *end = import->namespace_id[0] != '\0' ? "." : "";
+    const char *end = import->old_id[0] != '\0' ? "." : "";
     const char *at =
-        arena_join(arena, "sys/expire/id/", json_str(token, "path", ""), "/", name, end, import->namespace_id, NULL);
+        arena_join(arena, "sys/expire/id/", json_str(token, "path", ""), "/", name, end, import->old_id, NULL);
     json_t *lease = NULL;
     (void)arg;
     int rc = import_get_json(import, at, &lease);

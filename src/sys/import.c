@@ -4,6 +4,7 @@
  * it opens with comes in headers, as a token does.
  */
 #include <jansson.h>
+#include <string.h>
 
 #include "base/url.h"
 #include "core/core.h"
@@ -15,7 +16,7 @@
 #include "sys/handlers.h"
 
 /* Each has one value, or several with commas between them, and may be repeated. */
-#define KEY_HEADER    "x-coffer-import-key"    /* key shares */
+#define KEY_HEADER    "x-coffer-import-key"    /* key shares; a namespace's as "<percent-encoded path>:<share>" */
 #define ACCEPT_HEADER "x-coffer-import-accept" /* names of restrictions, percent-encoded */
 
 static json_t *header_list(struct request *req, const char *name)
@@ -48,17 +49,48 @@ static json_t *accepted_names(struct request *req)
     return names;
 }
 
+/* A path that cannot be decoded stays as it is: the import then says that there is no such namespace. */
+static const char *namespace_path(struct request *req, const char *encoded, size_t encoded_len)
+{
+    char name[TXN_PATH_MAX];
+    size_t len;
+    if (url_unescape(encoded, encoded_len, false, name, sizeof name, &len) != OK)
+        return arena_strndup(&req->arena, encoded, encoded_len);
+    return arena_join(&req->arena, name + strspn(name, "/"), len > 0 && name[len - 1] == '/' ? "" : "/", NULL);
+}
+
+/* Moves the shares of namespaces out of keys, into a new object: path → array. */
+static json_t *take_namespace_keys(struct request *req, json_t *keys)
+{
+    json_t *by_path = json_object();
+    for (size_t i = json_array_size(keys); i-- > 0;) {
+        const char *text = json_string_value(json_array_get(keys, i)),
+                   *colon = text != NULL ? strrchr(text, ':') : NULL;
+        if (colon == NULL)
+            continue;
+        const char *path = namespace_path(req, text, (size_t)(colon - text));
+        if (json_object_get(by_path, path) == NULL)
+            json_object_set_new_nocheck(by_path, path, json_array());
+        json_array_append_new(json_object_get(by_path, path), json_string(colon + 1));
+        json_array_remove(keys, i);
+    }
+    return by_path;
+}
+
 static int import_file(struct request *req, const struct file_range *file, struct import_wish wish)
 {
     struct err err = {0};
     json_t *report, *keys = header_list(req, KEY_HEADER), *accepted = accepted_names(req);
+    json_t *namespace_keys = take_namespace_keys(req, keys);
     wish.keys = keys;
+    wish.namespace_keys = namespace_keys;
     wish.accepted = accepted;
     wish.token = req->token != NULL ? arena_strdup(&req->arena, req->token->hash) : "";
     txn_free(req->txn); /* as for a restore */
     req->txn = NULL;
     int rc = import_run(req->core, req->epoch, file, &wish, &report, &err);
     json_decref(keys);
+    json_decref(namespace_keys);
     json_decref(accepted);
     if (rc != OK)
         return fail_with(req, &err);

@@ -13,6 +13,7 @@
 #include "core/token/token.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
+#include "core/namespace/namespace_former.h"
 
 const struct field sys_lease_fields[] = {
     {"lease_id", FIELD_STRING, "The ID of the lease."},
@@ -25,7 +26,7 @@ const struct field sys_lease_fields[] = {
 
 static int lease_id(struct request *req, const char **ret_id)
 {
-    *ret_id = request_lease_id(req);
+    *ret_id = namespace_current_name(req, request_lease_id(req));
     return (*ret_id)[0] != '\0' ? OK : fail(req, ERR_INVALID, "lease_id must be specified");
 }
 
@@ -186,7 +187,8 @@ int sys_leases_revoke_prefix(struct request *req)
     size_t n;
     if (field_bool(req, "sync", true))
         return revoke_below(req, false);
-    int rc = lease_expire_prefix(req, capture(req, "prefix"), &n); /* a whole id is taken as one too */
+    const char *prefix = namespace_current_name(req, capture(req, "prefix"));
+    int rc = lease_expire_prefix(req, prefix, &n); /* a whole id is taken as one too */
     return rc == OK ? queued(req) : rc;
 }
 

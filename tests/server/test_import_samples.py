@@ -34,7 +34,7 @@ class Moved:
         keys = [option for share in contents.get("unseal_keys", []) for option in ("-unseal-key", share)]
         node.start()
         node.ready()
-        done = node.cli("operator", "import", *keys, folder / name, token=node.keys.root_token)
+        done = node.cli("operator", "import", "-accept=sealedns/", *keys, folder / name, token=node.keys.root_token)
         print(done.stdout, done.stderr)
         assert done.returncode == 0
         self.node, self.said = node, done.stdout

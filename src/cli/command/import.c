@@ -14,10 +14,13 @@
 #include "cli/output/secret_reply.h"
 #include "cli/output/text.h"
 #include "cli/prompt.h"
+#include "base/file.h"
 
 #define KEY_HEADER     "X-Coffer-Import-Key"
 #define ACCEPT_HEADER  "X-Coffer-Import-Accept"
 #define EXAMPLES_SHOWN 20
+#define KEY_FILE_MAX   (1u << 20)
+#define BLANKS         " \t\r"
 
 /* ---- The keys ---- */
 
@@ -37,18 +40,78 @@ static int ask_for_keys(struct cli *cli, const json_t *seal, struct buf *ret_key
     return EXIT_OK;
 }
 
-static int give_keys(struct cli *cli)
+static int add_server_keys(struct cli *cli, struct buf *keys)
 {
     json_t *seal, *given = option_list(cli, "unseal-key"), *key;
-    struct buf keys = BUF_INIT;
     size_t i;
     int code = import_read_seal(cli, cli->argv[0], &seal);
-    if (!code && strcmp(json_str(seal, "type", "shamir"), "shamir") != 0) /* the server asks that seal */
-        return EXIT_OK;
-    json_array_foreach(given, i, key) buf_printf(&keys, "%s%s", i > 0 ? "," : "", cli_text(key));
-    if (!code && json_array_size(given) == 0)
-        code = ask_for_keys(cli, seal, &keys);
-    api_set_header(cli, KEY_HEADER, buf_str(&keys));
+    if (code || strcmp(json_str(seal, "type", "shamir"), "shamir") != 0) /* the server asks that seal */
+        return code;
+    json_array_foreach(given, i, key) buf_printf(keys, "%s%s", i > 0 ? "," : "", cli_text(key));
+    return json_array_size(given) == 0 ? ask_for_keys(cli, seal, keys) : EXIT_OK;
+}
+
+static void add_namespace_key(const char *path, const char *key, struct buf *keys)
+{
+    buf_puts(keys, keys->len > 0 ? "," : "");
+    url_put_escaped(keys, path, "/");
+    buf_printf(keys, ":%s", key);
+}
+
+/* How many it takes is encrypted in the snapshot, so only the server can tell. */
+static int ask_for_namespace_keys(struct cli *cli, const char *path, struct buf *keys)
+{
+    fprintf(stderr, "Enter the unseal keys of the namespace %s, and then an empty line.\n", path);
+    for (int i = 1;; i++) {
+        struct err err = {0};
+        const char *key;
+        if (prompt_secret(cli, cli_printf(cli, "Unseal Key %d of %s (will be hidden): ", i, path), &key, &err))
+            return cli_mistake("Cannot prompt for the unseal keys: %s.\n"
+                               "Run the command on a terminal, or give a file with -namespace-keys.",
+                               err_text(&err));
+        key = cli_trim(cli, key, "");
+        if (*key == '\0')
+            return EXIT_OK;
+        add_namespace_key(path, key, keys);
+    }
+}
+
+/* An error names the line by its number only: it may hold a key. */
+static int add_key_lines(const char *file, char *text, struct buf *keys)
+{
+    char *line, *rest;
+    for (int number = 1; (line = strsep(&text, "\n")) != NULL; number++) {
+        const char *path = strtok_r(line, BLANKS, &rest), *key = path != NULL ? strtok_r(NULL, BLANKS, &rest) : NULL;
+        if (path == NULL)
+            continue;
+        if (key == NULL || strtok_r(NULL, BLANKS, &rest) != NULL)
+            return cli_mistake("%s, line %d: expected the path of a namespace and one unseal key.", file, number);
+        add_namespace_key(path, key, keys);
+    }
+    return EXIT_OK;
+}
+
+static int add_key_file(const char *file, struct buf *keys)
+{
+    struct buf text = BUF_INIT;
+    struct err err = {0};
+    int code = file_read(file, KEY_FILE_MAX, &text, &err) == OK ? add_key_lines(file, buf_str(&text), keys)
+                                                                : cli_mistake("%s", err_text(&err));
+    buf_close(&text);
+    return code;
+}
+
+static int give_keys(struct cli *cli)
+{
+    const json_t *files = option_list(cli, "namespace-keys"), *paths = option_list(cli, "unseal-namespace");
+    struct buf keys = BUF_INIT;
+    int code = add_server_keys(cli, &keys);
+    for (size_t i = 0; !code && i < json_array_size(files); i++)
+        code = add_key_file(cli_text(json_array_get(files, i)), &keys);
+    for (size_t i = 0; !code && i < json_array_size(paths); i++)
+        code = ask_for_namespace_keys(cli, cli_text(json_array_get(paths, i)), &keys);
+    if (keys.len > 0)
+        api_set_header(cli, KEY_HEADER, buf_str(&keys));
     buf_close(&keys);
     return code;
 }
@@ -254,8 +317,14 @@ static const struct option_def import_options[] = {
      NULL, NULL},
     {"check", OPTION_FLAG, "Only show what would be imported and what would not. Changes nothing.", NULL, NULL},
     {"force", OPTION_FLAG, "Also import into a cluster that is in use. All of its data is replaced.", NULL, NULL},
+    {"namespace-keys", OPTION_LIST,
+     "A file with unseal keys of namespaces that have their own seal. Each line has a namespace's path, a space and "
+     "one key.",
+     NULL, NULL},
     {"unseal-key", OPTION_LIST,
      "An unseal key of the other server, instead of a prompt. Other users of this machine may see it.", NULL, NULL},
+    {"unseal-namespace", OPTION_LIST, "The path of a namespace that has its own seal. Prompts for its unseal keys.",
+     NULL, NULL},
     {0},
 };
 

@@ -10,6 +10,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "core/token/token.h"
+#include "core/namespace/namespace_former.h"
 
 static int find(struct request *req, const char *id, const json_t **ret_entity)
 {
@@ -24,7 +25,7 @@ static int find(struct request *req, const char *id, const json_t **ret_entity)
 
 int holder_find(struct request *req, const char *id, const json_t **ret_entity)
 {
-    const struct namespace *was = namespace_visit_of(req, id);
+    const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, id));
     int rc = find(req, id, ret_entity);
     namespace_visit(req, was);
     return rc;
@@ -118,7 +119,7 @@ static int add_groups(struct request *req, const json_t *ids, const json_t *othe
 int holder_groups(struct request *req, const json_t *entity, json_t **ret_direct, json_t **ret_inherited)
 {
     json_t *direct = json_object(), *inherited = json_object(), *parents = json_array();
-    const struct namespace *was = namespace_visit_of(req, json_str(entity, "id", ""));
+    const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, json_str(entity, "id", "")));
     int rc = add_groups(req, json_list_at(entity, "groups"), NULL, direct, parents);
     if (rc == OK)
         rc = add_groups(req, parents, direct, inherited, parents);
@@ -182,7 +183,7 @@ int holder_policies(struct request *req, const char *entity_id, json_t **ret_pol
 {
     const json_t *entity;
     *ret_policies = NULL;
-    bool may_have_any = entity_id[0] != '\0' && namespace_has_name(req->namespace, entity_id);
+    bool may_have_any = entity_id[0] != '\0' && namespace_owns_name(req, entity_id);
     int rc = may_have_any ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
     return rc == ERR_NOTFOUND ? OK : rc != OK ? rc : policies_of(req, entity, ret_policies);
 }
@@ -194,7 +195,7 @@ int holder_rights(struct request *req, const char *entity_id, json_t **ret_polic
     if (entity_id[0] == '\0')
         return OK;
     int rc = check(req, entity_id, &entity);
-    return rc == OK && namespace_has_name(req->namespace, entity_id) ? policies_of(req, entity, ret_policies) : rc;
+    return rc == OK && namespace_owns_name(req, entity_id) ? policies_of(req, entity, ret_policies) : rc;
 }
 
 /* ---- What templates stand for ---- */
@@ -226,7 +227,7 @@ static int alias_value(struct request *req, const json_t *entity, const char *na
 {
     const json_t *alias;
     size_t len = strcspn(name, ".");
-    const struct namespace *was = namespace_visit_of(req, json_str(entity, "id", ""));
+    const struct namespace *was = namespace_visit_of(req, namespace_current_name(req, json_str(entity, "id", "")));
     int rc = registry_alias_at(req, entity, arena_strndup(&req->arena, name, len), &alias);
     namespace_visit(req, was);
     if (rc == OK && alias != NULL && name[len] == '.')

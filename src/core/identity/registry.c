@@ -12,6 +12,7 @@
 #include "core/namespace/namespace.h"
 #include "core/request/request.h"
 #include "storage/txn/names.h"
+#include "core/namespace/namespace_former.h"
 
 static const char *const kind_names[] = {
     [ENTITY] = "entity",           [GROUP] = "group",   [ENTITY_ALIAS] = "entity-alias",
@@ -33,12 +34,12 @@ static int say(struct request *req, int rc)
 /* ---- Where things lie ---- */
 
 /* What clients give for an id may be anything. One of another namespace is as good as unknown. */
-static bool id_is_valid(const struct request *req, const char *id)
+static bool id_is_valid(struct request *req, const char *id)
 {
     size_t len = strspn(id, "0123456789abcdefABCDEF-");
     const char *rest = id + len;
     bool has_end = rest[0] == '\0' || namespace_id_in(id) == rest + 1;
-    return len > 0 && len <= 64 && has_end && namespace_has_name(req->namespace, id);
+    return len > 0 && len <= 64 && has_end && namespace_owns_name(req, id);
 }
 
 static const char *id_path(struct request *req, enum registry_kind kind, const char *id)

@@ -435,5 +435,6 @@ int namespace_take_over(struct request *req, const json_t *row)
     if (record == NULL || namespace_id_in(arena_join(&req->arena, "x.", json_str(row, "id", ""), NULL))[0] == '\0')
         return fail(req, ERR_INVALID, "its record has an unknown format");
     request_own(req, record);
-    return store_lock(req, record, key[0] != '\0' ? key : NULL);
+    int rc = note_below(req, json_str(row, "id", ""));
+    return rc == OK ? store_lock(req, record, key[0] != '\0' ? key : NULL) : rc;
 }

@@ -15,6 +15,7 @@
 #include "core/request/subject.h"
 #include "core/token/token.h"
 #include "storage/txn/txn.h"
+#include "core/namespace/namespace_former.h"
 
 const char *request_whole_path(struct request *req, const char *path)
 {
@@ -185,8 +186,10 @@ int request_follow_subject(struct request *req)
     for (size_t i = 0; i < sizeof followed / sizeof followed[0]; i++) {
         const char *const only[] = {followed[i].path, NULL};
         const char *name = url_is_among(req->path, only) ? subject_of(req, i) : NULL;
-        if (name != NULL)
-            return namespace_has_name(req->namespace, name) ? OK : move_to(req, namespace_id_in(name));
+        if (name == NULL)
+            continue;
+        name = namespace_current_name(req, name);
+        return namespace_has_name(req->namespace, name) ? OK : move_to(req, namespace_id_in(name));
     }
     return OK;
 }

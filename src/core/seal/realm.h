@@ -29,7 +29,8 @@ struct request;
 /* What a new seal is to be. */
 struct realm_order {
     int shares, threshold;
-    const json_t *pgp_keys; /* NULL: the shares are told in clear */
+    const json_t *pgp_keys;          /* NULL: the shares are told in clear */
+    const unsigned char *unseal_key; /* an imported one, whose shares people hold already; NULL: a new one */
 };
 
 /* A stanza, as HCL or JSON: seal "shamir" { shares = 5 threshold = 3 }. The keys are borrowed. ERR_INVALID, said. */

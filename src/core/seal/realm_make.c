@@ -109,6 +109,8 @@ int realm_make(struct request *req, const struct realm_order *order, const char 
     *ret_id = arena_strdup(&req->arena, id);
     unsigned char *keys = secret_alloc((size_t)2 * BARRIER_KEY_SIZE);
     random_bytes(keys, (size_t)2 * BARRIER_KEY_SIZE);
+    if (order->unseal_key != NULL)
+        memcpy(keys, order->unseal_key, BARRIER_KEY_SIZE);
     rc = make_with(req, order, *ret_id, keys, ret_shares);
     secret_free(keys);
     return rc;

@@ -21,6 +21,7 @@
 #include "core/token/token_batch_keys.h"
 #include "core/token/token_params.h"
 #include "core/token/token_private.h"
+#include "core/namespace/namespace_former.h"
 
 #define TOKEN_SIZE_MAX 512
 #define ANCESTORS_MAX  100
@@ -219,6 +220,9 @@ static int lookup_text(struct request *req, const char *text, struct token **ret
         rc = load(req, hash, &token);
     if (rc == ERR_NOTFOUND && (rc = token_hash(req, text, hash)) == OK)
         rc = load(req, hash, &token);
+    const char *current = rc == ERR_NOTFOUND ? namespace_current_name(req, text) : text;
+    if (current != text && (rc = token_hash(req, current, hash)) == OK)
+        rc = load(req, hash, &token);
     return check_alive(req, rc, token, ret_token);
 }
 
@@ -300,6 +304,7 @@ int token_visit_some(struct request *req, char after[TOKEN_HASH_SIZE], bool *ret
 int token_lookup_accessor(struct request *req, const char *accessor, struct token **ret_token)
 {
     json_t *record;
+    accessor = namespace_current_name(req, accessor);
     if (accessor[0] == '\0' || strlen(accessor) > TOKEN_SIZE_MAX || strchr(accessor, '/') != NULL ||
         !namespace_has_name(req->namespace, accessor))
         return no_accessor(req);

@@ -5,6 +5,7 @@
 #include "core/token/token.h"
 #include "core/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
+#include "core/namespace/namespace_former.h"
 
 /* ret_method, ret_keys: of the entity; both the request's. */
 static int find(struct request *req, const char *entity_id, const char **ret_entity_id, const json_t **ret_method,
@@ -20,7 +21,7 @@ static int find(struct request *req, const char *entity_id, const char **ret_ent
     if (rc == OK && (*ret_method = json_object_get(methods, id)) == NULL)
         return fail(req, ERR_INVALID, "configuration for method ID \"%.64s\" does not exist", id);
     if (rc == OK)
-        rc = namespace_has_name(req->namespace, entity_id) ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
+        rc = namespace_owns_name(req, entity_id) ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "invalid entity ID");
     if (rc != OK)

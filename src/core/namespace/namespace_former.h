@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * namespace_former.h — the IDs that imported namespaces had on the old server.
+ *
+ * A namespace in a realm needs an ID that begins with the realm's, so the import gives it a new one. The tokens, lease
+ * IDs and entity IDs that clients hold still end in the old one.
+ *
+ *   /core/namespace/former/<old id>  {"id"}
+ */
+#ifndef COFFER_CORE_NAMESPACE_FORMER_H
+#define COFFER_CORE_NAMESPACE_FORMER_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct request;
+
+int namespace_put_former(struct request *req, const char *old_id, const char *id) MUST_CHECK;
+/* A name that ends in a former ID, with the present one instead; owned by the arena. Any other: the same pointer. */
+const char *namespace_current_name(struct request *req, const char *name);
+/* Whether a name is of the request's namespace, by its present or its former ID. */
+bool namespace_owns_name(struct request *req, const char *name);
+
+#endif
