@@ -15,6 +15,7 @@
 #include "core/request/request.h"
 #include "import/import_private.h"
 #include "core/namespace/namespace_former.h"
+#include "import/fields.h"
 
 /* ---- Messages. Their names here are those of the registry's records. ---- */
 
@@ -56,6 +57,11 @@ static const struct protobuf_row group_rows[] = {
     {12, PROTOBUF_TEXT, "type", NULL},     {0}};
 
 static const struct protobuf_row local_rows[] = {{1, PROTOBUF_MESSAGES, "aliases", alias_rows}, {0}};
+
+/* Buckets, namespaces, and copies of what the mount or the MFA method has. */
+static const struct import_unused unused[] = {{alias_rows, {3, 5, 11, 14}}, {totp_rows, {6, 8}},
+                                              {enrollment_rows, {1}},       {entity_rows, {9, 12}},
+                                              {group_rows, {10, 13}},       {0}};
 
 /* ---- Entities ---- */
 
@@ -200,12 +206,13 @@ static int put_group(struct import *import, const char *id, json_t *group)
 /* ---- Buckets ---- */
 
 static const struct kind {
+    const char *name;
     const char *prefix; /* of their buckets, in this order */
     const struct protobuf_row *rows;
     int (*put)(struct import *import, const char *id, json_t *message);
-} kinds[] = {{"packer/buckets/", entity_rows, put_entity},
-             {"packer/local-aliases/buckets/", local_rows, put_local_aliases},
-             {"packer/group/buckets/", group_rows, put_group}};
+} kinds[] = {{"entity", "packer/buckets/", entity_rows, put_entity},
+             {"entity-alias", "packer/local-aliases/buckets/", local_rows, put_local_aliases},
+             {"group", "packer/group/buckets/", group_rows, put_group}};
 
 static int import_item(struct import *import, const struct protobuf_field *item, const struct kind *kind)
 {
@@ -215,6 +222,8 @@ static int import_item(struct import *import, const struct protobuf_field *item,
                 protobuf_find(any.data, any.len, 2, &message) && message.is_block;
     json_t *record = fits ? protobuf_json(message.data, message.len, kind->rows) : NULL;
     const char *name = arena_strndup(&import_request(import)->arena, (const char *)id.data, id.len);
+    if (record != NULL)
+        import_check_fields(import, kind->name, message.data, message.len, kind->rows, unused);
     int rc = record != NULL ? kind->put(import, name, record) : ERR_INVALID;
     json_decref(record);
     if (rc == ERR_INVALID)

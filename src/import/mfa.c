@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "core/request/request.h"
 #include "import/import_private.h"
+#include "import/fields.h"
 
 static const struct protobuf_row totp_rows[] = {{1, PROTOBUF_TEXT, "issuer", NULL},
                                                 {2, PROTOBUF_INT, "period", NULL},
@@ -34,6 +35,9 @@ static const struct protobuf_row enforcement_rows[] = {{1, PROTOBUF_TEXT, "name"
                                                        {7, PROTOBUF_TEXTS, "identity_entity_ids", NULL},
                                                        {8, PROTOBUF_TEXT, "id", NULL},
                                                        {0}};
+
+/* Namespaces, and how other types of methods find a person's account. */
+static const struct import_unused unused[] = {{method_rows, {4, 5, 10}}, {enforcement_rows, {2}}, {0}};
 
 static int say(struct import *import, int rc)
 {
@@ -72,6 +76,7 @@ static int import_method(struct import *import, const char *id, const struct buf
                          "Create a TOTP method before you let clients in.");
         return OK;
     }
+    import_check_fields(import, "identity/mfa/method", value->data, value->len, method_rows, unused);
     import_count(import, "second factors");
     return say(import, mfa_set(import_request(import), MFA_METHODS, id, own));
 }
@@ -142,6 +147,7 @@ static int import_enforcement(struct import *import, const char *name, const str
         json_decref(enforcement);
         return say(import, rc);
     }
+    import_check_fields(import, "identity/mfa/login-enforcement", value->data, value->len, enforcement_rows, unused);
     import_count(import, "rules for second factors");
     return say(import, mfa_set(import_request(import), MFA_ENFORCEMENTS, key, enforcement));
 }

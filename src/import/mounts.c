@@ -13,6 +13,7 @@
 #include "core/request/request.h"
 #include "core/token/lockout.h"
 #include "import/import_private.h"
+#include "core/identity/registry.h"
 
 /* ---- Rows, as they are there ---- */
 
@@ -101,6 +102,8 @@ static json_t *config_of(const json_t *row)
         json_object_set_new(own, "token_type", json_string(token_types[type]));
     if (json_flag(config, "force_no_cache", false))
         json_object_set_new(own, "force_no_cache", json_true());
+    if (json_flag(config, CASE_SENSITIVE_ALIAS, false))
+        json_object_set_new(own, CASE_SENSITIVE_ALIAS, json_true());
     return own;
 }
 
@@ -149,7 +152,9 @@ static void check_members(struct import *import, const json_t *row)
     import_check_members(import, kind, json_map_at(row, "config"),
                          "default_lease_ttl max_lease_ttl force_no_cache audit_non_hmac_request_keys "
                          "audit_non_hmac_response_keys listing_visibility passthrough_request_headers "
-                         "allowed_response_headers token_type user_lockout_config plugin_name");
+                         "allowed_response_headers token_type user_lockout_config plugin_name " CASE_SENSITIVE_ALIAS);
+    import_check_members(import, kind, json_map_at(json_map_at(row, "config"), "user_lockout_config"),
+                         "lockout_threshold lockout_duration lockout_counter_reset disable_lockout");
 }
 
 /* `type` and `local` are as they are known here. */

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import gzip
 import hashlib
 import io
 import json
@@ -108,3 +109,32 @@ def write_snapshot(snapshot: Snapshot, records: dict[str, bytes], file: pathlib.
             data.seek(0)
             archive.addfile(member, data)
     state_file.unlink()
+
+
+def unsnappy_block(block: bytes) -> bytes:
+    out, at = bytearray(), read_varint(block, 0)[1]
+    while at < len(block):
+        kind, upper = block[at] & 3, block[at] >> 2
+        size = [max(upper - 59, 0), 1, 2, 4][kind]
+        number, at = int.from_bytes(block[at + 1:at + 1 + size], "little"), at + 1 + size
+        if kind == 0:
+            length = (number if size else upper) + 1
+            out, at = out + block[at:at + length], at + length
+            continue
+        length, offset = ((upper & 7) + 4, upper >> 3 << 8 | number) if kind == 1 else (upper + 1, number)
+        for _ in range(length):
+            out.append(out[-offset])
+    return bytes(out)
+
+
+def uncompressed(value: bytes) -> bytes:
+    """A record's value: gzip follows a G, and Snappy's framing an S."""
+    if value.startswith(b"G\x1f\x8b"):
+        return gzip.decompress(value[1:])
+    if not value.startswith(b"S\xff\x06\0\0sNaPpY"):
+        return value
+    out, at = b"", 11
+    while at < len(value):
+        end = at + 4 + int.from_bytes(value[at + 1:at + 4], "little")
+        out, at = out + (value[at + 8:end] if value[at] else unsnappy_block(value[at + 8:end])), end
+    return out

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """operator import: nothing is allowed afterwards that OpenBao refused, and nothing is lost without a word."""
 import base64
-import gzip
 import json
 import pathlib
 import re
@@ -21,7 +20,7 @@ from lib.authenticator import App
 from lib.company import Signer
 from lib.databases import PASSWORD, PostgreSQL
 from lib.fake import Fake
-from lib.foreign import Snapshot, write_snapshot
+from lib.foreign import Snapshot, read_varint, uncompressed, varint, write_snapshot
 from lib.node import Bao, Keys, Node
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
@@ -345,27 +344,72 @@ MADE_ANEW = r"""core/(cluster|versions|raft|leader|wrapping|root-key|shamir-kek)
     [^/]+/(policy|archive)/metadata | oidc_tokens/public_keys/.* | oidc_provider/assignment/allow_all)"""
 
 
+# Records in protobuf, and the field numbers that lead to each message in them. A bucket's items have theirs at 2, 2.
+MESSAGES = {"packer/buckets/": [(2, 2, 2), (2, 2, 2, 1), (2, 2, 2, 10, 2), (2, 2, 2, 10, 2, 2)], "packer/group/buckets/": [(2, 2, 2)],
+            "login-mfa/method/": [(), (6,)], "login-mfa/enforcement/": [()],
+            "-[0-9a-f]{12}/metadata/": [(), (2, 2)], "-[0-9a-f]{12}/versions/": [()]}
+
+
+def with_field(message: bytes, route: tuple[int, ...], number: int) -> bytes:
+    """Adds a field to the nested messages at the end of the route."""
+    if not route:
+        return message + varint(number << 3) + b"\1"
+    changed, at = b"", 0
+    while at < len(message):
+        tag, at = read_varint(message, at)
+        value, at = read_varint(message, at)
+        block = b""
+        if tag & 7 == 2:
+            block, at = message[at:at + value], at + value
+            block = with_field(block, route[1:], number) if tag >> 3 == route[0] else block
+            value = len(block)
+        changed += varint(tag) + varint(value) + block
+    return changed
+
+
 def test_a_member_that_is_not_used_is_reported(nodes: Any, tmp_path: pathlib.Path) -> None:
-    """Each JSON record gets a member that no version has."""
+    """Each record gets a member, or a field, that no version has; and so do the objects and messages in it."""
     bao, coffer, planted = started(nodes.node(cls=Bao)), started(nodes.node()), {}
+    missing = {(kind, route) for kind, routes in MESSAGES.items() for route in routes}
     fill(bao)
     make_tokens(bao)
     fill_secrets(bao.root)
     fill_logins(bao.root, certs.Authority(tmp_path))
     bao.root.write("sys/namespaces/team").ok(200)
+    bao.root.write("sys/auth/locking", type="userpass").ok(204)
+    bao.root.write("sys/auth/locking/tune", user_lockout_config={"lockout_threshold": "3"}).ok(204)
     bao.enable_audit()
 
     def plant(records: dict[str, bytes]) -> None:
         for path, value in records.items():
-            text, inner = gzip.decompress(value[1:]) if value[:3] == b"G\x1f\x8b" else value, re.sub("^namespaces/[^/]+/", "", path)
+            text, inner = uncompressed(value), re.sub("^namespaces/[^/]+/", "", path)
             if text.startswith(b'{"') and not re.fullmatch(f"{COPIED}|{MADE_ANEW}", inner, re.VERBOSE):
                 record = json.loads(text)
                 for row in record.get("entries") or [] if "entries" in record else [record]:
-                    planted[member := f"unheard_of_{len(planted)}"] = path
-                    row[member] = 1
+                    config = row.get("config") if re.match("core/(local-)?(mounts|auth)", inner) else None
+                    for part in row, config, (config or {}).get("user_lockout_config"):
+                        if part is not None:
+                            planted[member := f"unheard_of_{len(planted)}"] = path
+                            part[member] = 1
                 records[path] = json.dumps(record).encode()
+            for kind, route in [(name, one) for name, routes in MESSAGES.items() if re.search(name, path) for one in routes]:
+                changed = with_field(text, route, number := 1000 + len(planted))
+                if changed != text:  # not every entity has an alias or a second factor
+                    planted[str(number)], records[path], text = path, changed, changed
+                    missing.discard((kind, route))
 
     assert report_of(run_import(coffer, bao, save(bao), "-check", "-format=json"))["lost_restrictions"] == []
     lost = report_of(run_import(coffer, bao, save(bao, plant), "-check", "-format=json"))["lost_restrictions"]
-    reported = {row["name"].partition("#")[2] for row in lost}
-    assert len(planted) > 60 and [path for member, path in planted.items() if member not in reported] == []
+    reported = {re.split("[#.]", row["name"])[-1] for row in lost}
+    assert len(planted) > 60 and not missing and [path for member, path in planted.items() if member not in reported] == []
+
+
+def test_a_mount_with_case_sensitive_aliases_keeps_them(nodes: Any) -> None:
+    bao, coffer = started(nodes.node(cls=Bao)), started(nodes.node())
+    for mount in "exact", "loose":
+        bao.root.write(f"sys/auth/{mount}", type="jwt").ok(204)
+    uuid = bao.root.read("sys/auth").ok(200).data["exact/"]["uuid"]
+    file = save(bao, lambda records: edit(records, f"core/auth/{uuid}", config={"case_sensitive_alias": True}))
+    assert report_of(run_import(coffer, bao, file, "-format=json"))["lost_restrictions"] == []
+    assert [bool(coffer.root.read(f"sys/auth/{mount}/tune").ok(200).data.get("case_sensitive_alias"))
+            for mount in ("exact", "loose")] == [True, False]

@@ -17,6 +17,7 @@
 #include "core/request/request.h"
 #include "import/import.h"
 #include "secrets/kv/kv_private.h"
+#include "import/fields.h"
 
 #define ODD_FORM   "The record has an unknown format."
 #define ODD_ADVICE "Read the secret on the old server, and write it here."
@@ -48,6 +49,10 @@ static const struct protobuf_row config_rows[] = {{1, PROTOBUF_INT, "max_version
                                                   {400, PROTOBUF_BOOL, "metadata_cas_required", NULL},
                                                   {0}};
 
+/* A version's data is read as bytes, and its times are in the key's record too. */
+static const struct protobuf_row data_rows[] = {{0}};
+static const struct import_unused data_fields[] = {{data_rows, {1, 2, 3}}, {0}};
+
 /* A mount of version 2, while it is gone through. */
 struct backend {
     char dir[64];
@@ -77,6 +82,8 @@ static int import_config(struct import *import, const struct backend *backend)
     json_t *config = rc == OK ? protobuf_json(value.data, value.len, config_rows) : NULL;
     if (rc == OK && config == NULL)
         import_leave_out(import, path, ODD_FORM, "Configure the mount again.");
+    if (config != NULL)
+        import_check_fields(import, "config", value.data, value.len, config_rows, NULL);
     buf_close(&value);
     if (config == NULL)
         return rc == ERR_NOTFOUND ? OK : rc;
@@ -115,6 +122,8 @@ static int import_version(struct import *import, const struct backend *backend, 
         return rc == ERR_NOTFOUND ? OK : rc;
     }
     json_t *secret = protobuf_find(value.data, value.len, 1, &data) ? json_read_exactly(data.data, data.len) : NULL;
+    if (secret != NULL)
+        import_check_fields(import, "data", value.data, value.len, data_rows, data_fields);
     buf_close(&value);
     if (secret == NULL) {
         import_leave_out(import, json_str(key, "path", ""), ODD_FORM, ODD_ADVICE);
@@ -172,6 +181,7 @@ static int import_key(struct import *import, const char *name, const struct buf 
         return OK;
     }
     json_t *own = new_key(key);
+    import_check_fields(import, "metadata", value->data, value->len, key_rows, NULL);
     import_count(import, "secrets");
     int rc = import_versions(import, arg, key, own);
     const char *own_path = arena_join(&import_request(import)->arena, "meta/", path, NULL);
