@@ -38,6 +38,7 @@ static const char *const sudo_paths[] = {
     "sys/revoke-force/*",
     "sys/revoke-prefix/*",
     "sys/rotate",
+    "sys/rotate/batch-tokens",
     "sys/rotate/keyring",
     "sys/rotate/root",
     "sys/rotate/*/backup",
