@@ -3,7 +3,7 @@
 import shutil
 
 from selenium import webdriver
-from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException, WebDriverException
 from selenium.webdriver.common.by import By
 
 from .process import wait_for
@@ -51,6 +51,10 @@ class Browser:
             return self.driver.find_element(By.TAG_NAME, "body").text
         except (NoSuchElementException, StaleElementReferenceException):
             return ""  # another page is on its way
+        except WebDriverException as error:
+            if "does not belong to the document" not in str(error):  # the same, when Chromium notices it first
+                raise
+            return ""
 
     def sees(self, text):
         wait_for(f"the page says {text!r}", lambda: text in self.text(), timeout=10)

@@ -321,3 +321,18 @@ def test_rotation_follows_a_mount_that_is_moved_and_does_not_hold_up_its_namespa
     log_in(node, "there", "team").ok(200)
     node.root.delete("sys/namespaces/team").ok(200, 204)
     wait_for("the namespace is gone", lambda: node.root.read("sys/namespaces/team").status == 404)
+
+
+def test_a_mount_can_be_disabled_before_its_new_timer_has_run_once(nodes, tmp_path) -> None:
+    hold = tmp_path / "hold"
+    hold.touch()
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"revoke.before=hold:{hold}@1"})
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/aws", type="aws").ok(204)
+    root.write("aws/config/root", access_key="AKIAX", secret_key="s", iam_endpoint="http://127.0.0.1:9", rotation_period="1h").ok(204)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        disabling = pool.submit(root.delete, "sys/mounts/aws")
+        wait_for("the mount serves no more", lambda: root.read("aws/config/root").status == 404)
+        hold.unlink()
+        disabling.result().ok(204)

@@ -73,7 +73,7 @@ def test_a_restore_brings_back_what_was_and_nothing_else(ready):
     assert ready.root.read("kv/c").ok(200).data == {"value": "later"}
 
 
-@pytest.mark.parametrize("point", ["revoke.before", "mount.amid_wipe"])
+@pytest.mark.parametrize("point", ["revoke.before_all", "mount.amid_wipe"])
 def test_a_mount_that_is_being_disabled_when_a_restore_brings_it_back_stays_as_it_was(nodes, point):
     node = nodes.node()
     gate = node.folder / "gate"

@@ -10,6 +10,7 @@
 #include "auth/ldap/ldap_private.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "core/namespace/namespace_rules.h"
 #include "core/policy/password_store.h"
 #include "core/rotation/root_rotation.h"
@@ -34,7 +35,7 @@ static int bind_with_either(struct directory *directory, const json_t *config, c
 
 static bool is_same(const json_t *one, const json_t *other, const char *name)
 {
-    return strcmp(json_str(one, name, ""), json_str(other, name, "")) == 0;
+    return secret_equal_str(json_str(one, name, ""), json_str(other, name, ""));
 }
 
 /* The configuration, if it has other passwords for the same account by now; else NULL. */
@@ -95,7 +96,7 @@ static int settle_refused(struct request *req, struct directory *directory, cons
     const char *password;
     int rc = OK;
     if (bind_with_either(directory, config, &password, NULL) == OK) {
-        bool is_set = strcmp(password, json_str(config, "next_bindpass", "")) == 0;
+        bool is_set = secret_equal_str(password, json_str(config, "next_bindpass", ""));
         rc = settle(req, config, is_set);
         if (is_set)
             return rc;
@@ -125,7 +126,7 @@ static int rotate_in(struct request *req, struct directory *directory, json_t *c
     int rc = bind_with_either(directory, config, &password, &err);
     if (rc != OK)
         return fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot log in as binddn: %s", err_text(&err));
-    if (strcmp(password, json_str(config, "next_bindpass", "")) == 0)
+    if (secret_equal_str(password, json_str(config, "next_bindpass", "")))
         return settle(req, config, true);
     if (json_object_get(config, "next_bindpass") == NULL)
         rc = store_next(req, config);

@@ -18,8 +18,10 @@ int lease_begin_rounds(struct request *req, const struct lease_terms *terms, jso
 static int replace(struct request *req, const struct lease_terms *terms, json_t *data, json_t *record)
 {
     int rc = lease_begin_rounds(req, terms, data, record);
-    if (rc == OK)
+    if (rc == OK) {
+        req->lease->deadline_s = 0; /* no call is under way for it, so it need not outlast its mount */
         rc = lease_expire_now(req, req->lease);
+    }
     req->lease = NULL; /* nobody else has to know of it */
     return rc;
 }

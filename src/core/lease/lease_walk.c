@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "core/core.h"
 #include "core/lease/lease_private.h"
 #include "core/mount/mount.h"
@@ -135,6 +136,7 @@ int lease_revoke_below(struct core *core, uint64_t epoch, const char *namespace_
     struct walk walk = {.namespace_id = namespace_id, .prefix = prefix};
     enum lease_outcome worst;
     size_t n;
+    (void)failpoint("revoke.before_all");
     int rc = force ? OK : lease_expire_below(core, epoch, namespace_id, prefix, err);
     if (rc != OK)
         return rc;

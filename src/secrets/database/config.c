@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "core/lease/lease.h"
 #include "core/request/request.h"
 #include "core/rotation/root_rotation.h"
@@ -208,7 +209,7 @@ static json_t *given(const struct request *req, const struct field *field)
 static json_t *merged(struct request *req, json_t *former)
 {
     const char *password = json_str(former, "password", "");
-    bool gives_other_password = strcmp(field_str(req, "password", password), password) != 0;
+    bool gives_other_password = !secret_equal_str(field_str(req, "password", password), password);
     json_t *config = former != NULL ? json_incref(former)
                                     : json_pack("{s:[], s:[], s:s}", "allowed_roles", "root_rotation_statements",
                                                 "password_policy", "");

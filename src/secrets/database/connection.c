@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "core/mount/mount.h"
 #include "core/namespace/namespace.h"
 #include "core/namespace/namespace_rules.h"
@@ -157,7 +158,7 @@ static int load_latest(struct request *own, void *arg)
 
 static bool is_same(const json_t *one, const json_t *other, const char *name)
 {
-    return strcmp(json_str(one, name, ""), json_str(other, name, "")) == 0;
+    return secret_equal_str(json_str(one, name, ""), json_str(other, name, ""));
 }
 
 /* The password may have been rotated while the request waited for its slot. ERR_DENIED, and err unchanged, if not. */
