@@ -3,6 +3,7 @@
 
 Names are few and alike, and the same in each namespace, so that rules overlap and a mix-up of namespaces shows."""
 import dataclasses
+import fnmatch
 import json
 import random
 import re
@@ -49,13 +50,13 @@ class Rule:
         return f'path "{self.path}" {{\n capabilities = {json.dumps(self.capabilities)}\n {self.constraint}\n}}\n'
 
     def denied_if_unfilled(self, values: dict[str, str], forbidden: tuple[str, ...]) -> str | None:
-        """The most that Coffer denies because a template's value is missing or forbidden (docs/identity.md)."""
+        """A glob of what Coffer denies because a template's value is missing or forbidden (docs/identity.md)."""
         used = [values.get(template) for template in TEMPLATE.findall(self.path)]
         if self.constraint == EXPIRED or all(value and value not in forbidden for value in used):
             return None
         if self.capabilities == ["deny"]:
-            return self.path.partition("{{")[0] + "*"
-        return TEMPLATE.sub(lambda found: values[found[0]], self.path) if all(used) else None
+            return TEMPLATE.sub("*", self.path).replace("+", "*")
+        return TEMPLATE.sub(lambda found: values[found[0]], self.path).replace("+", "*") if all(used) else None
 
 
 @dataclasses.dataclass
@@ -124,10 +125,15 @@ class Tenant:
     def has_forbidden_value(self, holder: Holder) -> bool:
         return holder.values.get(TEAM) in self.forbidden_teams and any(TEAM in rule.path for rule in self.rules_of(holder))
 
+    def has_deny_for(self, holder: Holder, path: str) -> bool:
+        denies = [rule.path for rule in self.rules_of(holder) if rule.capabilities == ["deny"] and rule.constraint != EXPIRED]
+        filled = [TEMPLATE.sub(lambda found: holder.values.get(found[0], found[0]), deny) for deny in denies]
+        return any(Pattern(self.path + deny).fits(path) for deny in filled)
+
     def denies_by_template(self, holder: Holder, path: str) -> bool:
         """Whether a rule whose template the holder cannot fill denies this path, which begins at the root namespace."""
-        patterns = [rule.denied_if_unfilled(holder.values, self.forbidden_teams) for rule in self.rules_of(holder)]
-        return any(Pattern(self.path + pattern).fits(path) for pattern in patterns if pattern)
+        globs = [rule.denied_if_unfilled(holder.values, self.forbidden_teams) for rule in self.rules_of(holder)]
+        return any(fnmatch.fnmatchcase(form, self.path + glob) for glob in globs if glob for form in (path, path.rstrip("/")))
 
     # ---- Mounts, identities and tokens ----
 

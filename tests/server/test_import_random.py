@@ -121,9 +121,12 @@ class Clients:
 
 def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str | None:
     """Why Coffer may grant less than OpenBao."""
+    path = request.namespace + request.path.partition("?")[0]
     if after and request.method == "LIST" and request.path.startswith("kv/"):
         return "OpenBao's kv version 1 ignores the limit of a list"
-    if tenant.denies_by_template(request.holder, request.namespace + request.path.partition("?")[0]):
+    if request.method == "LIST" and tenant.has_deny_for(request.holder, path.rstrip("/")):
+        return "a deny for a directory without its slash holds for its list too (lib/policy_model.py)"
+    if tenant.denies_by_template(request.holder, path):
         return "a rule whose template cannot be filled fails closed (docs/identity.md)"
     return None
 
