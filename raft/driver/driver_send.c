@@ -77,7 +77,6 @@ static void send_append(struct driver *driver, const struct raft_message *messag
         entry_unref(entries[i]);
 }
 
-/* When it refuses for its term, libraft leaves last_log_index as it found it. */
 static void send_append_result(struct driver *driver, const struct raft_message *message)
 {
     struct raft_message copy = *message;

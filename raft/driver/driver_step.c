@@ -77,6 +77,31 @@ static void note_changes(struct driver *driver)
     }
 }
 
+static bool is_from_former_leader(const struct driver *driver, const struct raft_event *event)
+{
+    const struct raft_message *message = event->type == RAFT_RECEIVE ? event->receive.message : NULL;
+    if (message == NULL || (message->type != RAFT_APPEND_ENTRIES && message->type != RAFT_INSTALL_SNAPSHOT))
+        return false;
+    raft_term term =
+        message->type == RAFT_APPEND_ENTRIES ? message->append_entries.term : message->install_snapshot.term;
+    return term < driver->raft.current_term;
+}
+
+/*
+ * R12: libraft's answer to a message of an earlier term has the present term, an uninitialised last_log_index, and for
+ * a snapshot or a heartbeat no sign of a refusal. If the sender leads again by now, it takes that for a confirmation of
+ * entries that this node does not have. So the answer carries the term and nothing else.
+ */
+static void send_messages(struct driver *driver, const struct raft_update *update, bool refuses_term)
+{
+    for (unsigned i = 0; i < update->messages.n && !driver->broken; i++) {
+        struct raft_message message = update->messages.batch[i];
+        if (refuses_term && message.type == RAFT_APPEND_ENTRIES_RESULT)
+            message.append_entries_result.rejected = message.append_entries_result.last_log_index = 0;
+        driver_send_message(driver, &message);
+    }
+}
+
 int driver_step(struct driver *driver, struct raft_event *event, const struct carried *carried)
 {
     if (driver->broken)
@@ -86,6 +111,7 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
     event->time = driver_now(driver);
     event->capacity = 0;
     driver->commit_before = driver->raft.commit_index;
+    bool refuses_term = is_from_former_leader(driver, event);
     int rv = raft_step(&driver->raft, event, &update);
     if (rv != 0) {
         if (!is_refusal(rv))
@@ -101,8 +127,7 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
     if (update.flags & RAFT_UPDATE_SNAPSHOT)
         take_snapshot(driver, &update);
     if (update.flags & RAFT_UPDATE_MESSAGES)
-        for (unsigned i = 0; i < update.messages.n && !driver->broken; i++)
-            driver_send_message(driver, &update.messages.batch[i]);
+        send_messages(driver, &update, refuses_term);
     /* From here on other steps may come of it, which use the same memory for their messages. */
     note_changes(driver);
     driver_slow_watch(driver);

@@ -70,6 +70,7 @@ def wait_health(node: Node, wanted: dict[str, bool]) -> None:
 
 def reconfigure(node: Node, config: str) -> None:
     """Until the unseal key is stored as the new configuration says."""
+    node.stop()  # or a replacement under the former configuration would count
     before = node.process.text().count(RENEWED)
     restart_with(node, config)
     wait_for(RENEWED, lambda: node.process.text().count(RENEWED) > before)

@@ -305,6 +305,23 @@ static void r6_entries_from_before_the_compacted_log_are_not_appended(void **sta
     assert_int_equal(answer->append_entries_result.last_log_index, 24);
 }
 
+static void r12_a_former_leader_is_told_the_term_and_nothing_of_the_log(void **state)
+{
+    (void)state;
+    rig_voters(&rig, 3);
+    struct entry *entries[] = {rig_command(2, 3)};
+    rig_append(&rig, 3, 3, 1, 1, 1, entries, 1);
+    rig_write(&rig);
+    for (uint64_t prev = 0; prev <= 2; prev++) {
+        rig_forget_sent(&rig);
+        rig_append(&rig, 2, 2, prev, prev > 0, 1, NULL, 0);
+        const struct raft_message *answer = rig_last(&rig, 2, RAFT_APPEND_ENTRIES_RESULT);
+        assert_int_equal(answer->append_entries_result.term, 3);
+        assert_int_equal(answer->append_entries_result.rejected, 0);
+        assert_int_equal(answer->append_entries_result.last_log_index, 0);
+    }
+}
+
 static void r7_an_overtaken_refusal_does_not_stop_replication(void **state)
 {
     (void)state;
@@ -462,6 +479,8 @@ int main(void)
              r8_a_successor_is_told_when_it_has_the_whole_log),
         TEST("R9: a change of members that is taken back leaves the former",
              r9_a_change_that_is_taken_back_leaves_the_former),
+        TEST("R12: a former leader is told the term, and nothing of the log",
+             r12_a_former_leader_is_told_the_term_and_nothing_of_the_log),
         TEST("N2: a peer is sent one snapshot at a time", n2_one_snapshot_to_a_peer_at_a_time),
         TEST("a large entry is sent once while a slow link carries it",
              a_large_entry_is_sent_once_while_a_slow_link_carries_it),
