@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Installs what is missing, builds, and runs all tests: about 20 minutes on two cores.
+# Installs what is missing, builds, and runs all tests: about 45 minutes on two cores.
 #
 #   sh tests/run.sh                               everything
 #   sh tests/run.sh unit server                   some of it: lint tour unit server cluster released asan tsan sim fuzz, and

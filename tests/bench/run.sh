@@ -4,7 +4,7 @@
 #
 #   sh tests/bench/run.sh                 everything; the figures go into docs/performance.md
 #   sh tests/bench/run.sh --help          less of it, or longer
-#   sh tests/bench/run.sh credentials     IAM and database users, all asked for and revoked at once; about twenty minutes
+#   sh tests/bench/run.sh credentials     IAM and database users, all asked for and revoked at once; about twelve minutes
 #   sh tests/bench/run.sh scale           what a million leases change; about half an hour
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
 #   sh tests/bench/run.sh writes          writes with distance between the nodes, and their bytes on the disk; ten minutes
