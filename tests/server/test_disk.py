@@ -471,6 +471,7 @@ def test_the_states_file_gets_smaller_when_most_was_deleted_and_nothing_is_lost(
         return file.stat().st_size < grown / 8
 
     wait_for("the file is smaller", has_shrunk, timeout=40)
+    wait_for("the log says so", lambda: "the state file was rewritten" in node.log_file.read_text())
     node.kill()
     node.start()
     node.unseal()
@@ -478,7 +479,6 @@ def test_the_states_file_gets_smaller_when_most_was_deleted_and_nothing_is_lost(
     assert node.root.read("kv/counter").ok().data == {"n": next(written) - 1}
     assert node.root.read("kv/large/39").ok().data == {"x": "x" * (1 << 20)}
     assert node.root.list("kv/large").ok().data["keys"] == ["39"]
-    assert "the state file was rewritten" in node.log_file.read_text()
 
 
 @pytest.mark.parametrize("point", ["store.before_compacted", "store.after_compacted"])

@@ -193,7 +193,7 @@ def test_somebody_logs_in_to_an_application_with_what_he_is_here(nodes, site, br
 def test_who_logs_in_after_the_server_was_updated_is_told_to_reload(site, browser):
     run = browser.driver.execute_cdp_cmd
     browser.open(f"{site.address}/ui/")
-    browser.fill(token=site.keys.root_token)
+    browser.fill(method="Tokens", token=site.keys.root_token)
     run("Network.enable", {})
     run("Network.setBlockedURLs", {"urls": ["*/frame.js"]})
     try:
