@@ -239,7 +239,14 @@ class Six(Elsewhere):
     host = cluster_host = "[::1]"
 
 
-def test_addresses_may_be_names_and_ipv6(nodes):
+def assert_redirects(standby, leader) -> None:
+    """The standby must not have led or restarted lately: such a node forwards instead."""
+    wait_for("it knows the leader", lambda: standby.client().read("sys/leader").json["leader_address"] == leader.address)
+    assert standby.root.read("sys/mounts").ok(307).headers["Location"] == f"{leader.address}/v1/sys/mounts"
+
+
+@pytest.mark.parametrize("order", [(2, 1), (1, 2)], ids=["ipv6 first", "name first"])
+def test_addresses_may_be_names_and_ipv6(nodes, order):
     cluster = nodes.cluster(0)
     for name, cls in (("node1", Coffer), ("node2", Named), ("node3", Six)):
         cluster.cls = cls
@@ -248,10 +255,13 @@ def test_addresses_may_be_names_and_ipv6(nodes):
     members = cluster.members()
     assert members["node2"]["address"].startswith("localhost:") and members["node3"]["address"].startswith("[::1]:")
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
-    for heir in (cluster.nodes[2], cluster.nodes[1]):
+    first, second = (cluster.nodes[n] for n in order)
+    for heir in (first, second):
         leader = cluster.wait_leader()
         cluster.step_down_to(heir)
         assert cluster.wait_leader(other_than=leader) is heir
+        if heir is first:
+            assert_redirects(second, heir)
         assert cluster.nodes[0].client().read("sys/leader").json["leader_address"] == heir.address
         cluster.nodes[0].root.read("sys/mounts").ok(200)  # it has led, so it forwards to the heir's cluster address
         heir.client(cluster.root_token).write("kv/a", x="1").ok(204)
@@ -259,7 +269,7 @@ def test_addresses_may_be_names_and_ipv6(nodes):
 
 def test_a_node_may_come_back_at_another_address(cluster):
     from lib import settings
-    moved = cluster.standbys()[0]
+    moved, other = cluster.standbys()
     moved.stop()
     moved.port, moved.cluster_port = settings.free_port(), settings.free_port()
     moved.cluster_addr_port = moved.cluster_port
@@ -271,6 +281,7 @@ def test_a_node_may_come_back_at_another_address(cluster):
     cluster.step_down_to(moved)
     assert cluster.wait_leader(other_than=leader) is moved
     assert leader.client().read("sys/leader").json["leader_address"] == moved.address
+    assert_redirects(other, moved)
 
 
 def test_a_leader_that_has_moved_puts_its_own_address_into_the_list(nodes):
