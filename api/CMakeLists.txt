@@ -1,9 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-coffer_layer(coffer_http SOURCES call_reply.c call_request.c forward_message.c forwarded_for.c http_body.c http_call.c http_gate.c http_head.c inline_auth.c http_linger.c http_listen.c http_proxy.c http_reply.c http_server.c http_socket_file.c
-    http_stream.c http_sweep.c http_tls.c http_turns.c http_worker.c params.c path.c
-    proxy_header.c redirect.c tls_watch.c LINK coffer_crypto h2o)
-coffer_layer(coffer_api SOURCES forward.c forward_channel.c forward_serve.c forward_stream.c gateway.c outcome.c second_stop.c upload.c probe.c cors.c ui.c
-    ${CMAKE_CURRENT_BINARY_DIR}/ui_files.c LINK coffer_core coffer_config coffer_http)
+# coffer_http is all that needs no node, so that unit tests and fuzz targets can link it alone.
+coffer_layer(coffer_http SOURCES
+    http/http_body.c http/http_call.c http/http_gate.c http/http_head.c http/http_linger.c http/http_listen.c http/http_proxy.c
+    http/http_reply.c http/http_server.c http/http_socket_file.c http/http_stream.c http/http_sweep.c http/http_tls.c
+    http/http_turns.c http/http_worker.c http/proxy_header.c http/tls_watch.c
+    gateway/call_reply.c gateway/call_request.c gateway/forwarded_for.c gateway/inline_auth.c gateway/params.c gateway/path.c
+    gateway/redirect.c
+    forward/forward_message.c
+    LINK coffer_crypto h2o)
+coffer_layer(coffer_api SOURCES
+    gateway/gateway.c gateway/cors.c gateway/outcome.c gateway/probe.c gateway/second_stop.c gateway/ui.c gateway/upload.c
+    forward/forward.c forward/forward_channel.c forward/forward_serve.c forward/forward_stream.c
+    ${CMAKE_CURRENT_BINARY_DIR}/ui_files.c
+    LINK coffer_core coffer_config coffer_http)
 # The pages of the user interface are part of the program.
 file(GLOB_RECURSE UI_FILES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/ui/*)
 add_custom_command(OUTPUT ui_files.c

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# cmake "-DFILES=a;b" -DFOLDER=x -DOUTPUT=x.c -P embed.cmake: writes the files of the user interface as C, for api/ui.h.
+# cmake "-DFILES=a;b" -DFOLDER=x -DOUTPUT=x.c -P embed.cmake: writes the files of the user interface as C, for api/gateway/ui.h.
 set(entries "")
 set(n 0)
 
@@ -24,7 +24,7 @@ endforeach()
 string(SHA256 BUILD "${sums}")
 string(SUBSTRING ${BUILD} 0 16 BUILD)
 
-file(WRITE ${OUTPUT} "#include \"api/ui.h\"\n\nconst char ui_build[] = \"${BUILD}\";\n\n")
+file(WRITE ${OUTPUT} "#include \"api/gateway/ui.h\"\n\nconst char ui_build[] = \"${BUILD}\";\n\n")
 foreach(file IN LISTS FILES)
     file(RELATIVE_PATH name ${FOLDER} ${file})
     file(READ ${file} hex HEX)

@@ -3,8 +3,9 @@
  * command.h — what a command is. Each file of commands ends in one table of these; commands.c lists the tables.
  *
  * Adding a command: 1. write `static int thing_do(struct cli *cli)`; 2. add its line to the table of its file, with an
- * example in the text; 3. add its line to a scene of tests/server/cli_lines.py, or a case to
- * tests/server/cli_compare.py if OpenBao has no such command. Help, completion and manual pages come from the tables.
+ * example in the text; 3. add its line to a scene of tests/server/cli/cli_lines.py, or a case to
+ * tests/server/cli/cli_compare.py if OpenBao has no such command. Help, completion and manual pages come from the
+ * tables.
  */
 #ifndef COFFER_CLI_COMMAND_H
 #define COFFER_CLI_COMMAND_H

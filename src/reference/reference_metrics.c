@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "reference/page.h"
-#include "sys/metrics_table.h"
+#include "telemetry/metrics_table.h"
 
 static const char beginning[] =
     "# Metrics\n\n"

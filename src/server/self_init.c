@@ -6,8 +6,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "api/path.h"
-#include "api/redirect.h"
+#include "api/gateway/path.h"
+#include "api/gateway/redirect.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/request/field.h"

@@ -9,7 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "api/gateway.h"
+#include "api/gateway/gateway.h"
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/json.h"
@@ -24,8 +24,8 @@
 #include "server/server_notify.h"
 #include "server/server_options.h"
 #include "server/server_watch.h"
-#include "sys/metrics_push.h"
-#include "sys/registration.h"
+#include "telemetry/metrics_push.h"
+#include "server/registration.h"
 
 #define DRAIN_MS        10000
 #define CLOSE_SEALED_MS 2000

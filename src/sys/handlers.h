@@ -59,7 +59,7 @@ int sys_config_reload(struct request *req);
 int sys_replication_status(struct request *req);
 extern const struct field sys_config_reload_fields[];
 
-/* host_info.c */
+/* host.c */
 int sys_host_info(struct request *req);
 
 /* mounts.c */

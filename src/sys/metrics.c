@@ -9,8 +9,8 @@
 #include "core/core.h"
 #include "core/request/request.h"
 #include "sys/handlers.h"
-#include "sys/metrics_format.h"
-#include "sys/metrics_gather.h"
+#include "telemetry/metrics_format.h"
+#include "telemetry/metrics_gather.h"
 
 /* These refusals are not JSON; clients know them so. */
 static int refuse(struct request *req, const char *text)

@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from server.aws_metadata import Metadata
+from lib.aws_metadata import Metadata
 
 from lib.auto_seal import initialise, says
 from lib.moto import REGION

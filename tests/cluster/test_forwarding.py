@@ -196,7 +196,7 @@ def test_a_standbys_listener_decides_what_needs_no_token(standby):
 
 
 class Member:
-    """What a standby says to the active node, said with a node's certificate: see api/forward_message.h."""
+    """What a standby says to the active node, said with a node's certificate: see api/forward/forward_message.h."""
 
     def __init__(self, node, leader):
         identity = node.data_dir / "raft"

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "api/forward_message.h"
+#include "api/forward/forward_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/forwarded_for.h"
+#include "api/gateway/forwarded_for.h"
 #include "base/cidr.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/path.h"
+#include "api/gateway/path.h"
 
 #define PATH_SIZE 256
 

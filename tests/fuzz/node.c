@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "api/call_request.h"
+#include "api/gateway/call_request.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/log.h"

@@ -10,7 +10,7 @@
 
 #include <jansson.h>
 
-#include "api/http.h"
+#include "api/http/http.h"
 #include "core/engine.h"
 
 #define NODE_ROOT    "root"    /* a token that may do everything, */
@@ -33,7 +33,7 @@ struct node_answer {
     int rc;     /* ERR_… */
     char *body; /* JSON or another text, or NULL: json_text_free() */
 };
-/* Sends it through the pipeline as api/gateway.c does, and waits. */
+/* Sends it through the pipeline as api/gateway/gateway.c does, and waits. */
 void node_ask(const struct http_call *call, struct node_answer *ret_answer);
 
 /* Puts back what requests may have taken away: the tokens above, the mounts of the routes, and a role "a" in each. */

@@ -22,7 +22,7 @@ import sys
 
 import pytest
 
-from cli_play import mask
+from server.cli.cli_play import mask
 from lib import addresses, settings
 from lib.databases import PASSWORD, PostgreSQL
 from lib.dns import NameServer

@@ -23,13 +23,14 @@ check() {
         may["aws_mount"] = "base core aws"
         may["import"] = "base archive storage core"
         may["audit"] = "base http storage raft core"
-        may["sys"] = may["audit"] " import target"
+        may["telemetry"] = "base storage raft core target"
+        may["sys"] = may["audit"] " import target telemetry"
         may["secrets"] = may["auth"] = "base crypto http archive storage raft core import aws aws_mount target"
         may["api"] = "base crypto storage raft core config"
         may["cli"] = "base crypto http archive config aws"
-        may["server"] = "base config storage raft core api sys"
+        may["server"] = "base http config storage raft core api telemetry"
         may["diagnose"] = "base http config storage raft core"
-        may["reference"] = "base config core sys cli"
+        may["reference"] = "base config core telemetry cli"
         may["main"] = "base config storage raft core sys secrets auth audit api cli server diagnose reference"
         # A library whose types must not leave the one layer that hides it.
         hidden["h2o.h"] = hidden["h2o/"] = "api"
@@ -98,7 +99,7 @@ self_test() {
     expect fails 'src/base/buf.c:1:#include "storage/state/store.h"'
     expect fails 'storage/state/store.c:3:#include "raft/cluster.h"'
     expect fails 'raft/driver/driver.c:3:#  include "core/core.h"'
-    expect fails 'src/core/request/request.c:9:#include "api/http.h"'
+    expect fails 'src/core/request/request.c:9:#include "api/http/http.h"'
     expect fails 'src/secrets/aws/aws.c:2:#include "secrets/kv/kv.h"'
     expect fails 'src/auth/approle/login.c:2:#include "secrets/kv/kv.h"'
     expect fails 'src/cli/read.c:2:#include "core/core.h"'
@@ -111,7 +112,7 @@ self_test() {
     expect passes 'src/secrets/aws/iam.c:1:#include "secrets/aws/aws.h"'
     expect passes 'src/secrets/aws/iam.c:1:#include "aws.h"'
     expect passes 'src/secrets/aws/iam.c:1:#include "core/engine.h"'
-    expect passes 'api/http.c:1:#include <h2o.h>'
+    expect passes 'api/http/http.c:1:#include <h2o.h>'
     expect passes 'src/base/json.c:1:#include <jansson.h>'
 }
 

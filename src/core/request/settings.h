@@ -4,7 +4,7 @@
  *
  * A handler that builds its record from the request's fields calls one of these first. The stored settings then count
  * as given, so one piece of code validates and stores both a new record and a change. An empty value is given, too,
- * and so clears its setting. tests/server/test_settings.py checks this on every route.
+ * and so clears its setting. tests/server/core/test_settings.py checks this on every route.
  */
 #ifndef COFFER_CORE_SETTINGS_H
 #define COFFER_CORE_SETTINGS_H

@@ -18,7 +18,7 @@ struct unsupported {
     const char *accepted; /* the default, unless that is empty, false or 0 */
 };
 
-/* docs/settings.md has the same list, and tests/server/test_unsupported.py tries each of its entries. */
+/* docs/settings.md has the same list, and tests/server/core/test_unsupported.py tries each of its entries. */
 
 static const struct unsupported auth_aws[] = {
     {"role/*",

@@ -130,7 +130,7 @@ static int reply_response(struct request *req, int status, OCSP_BASICRESP *basic
     return rc;
 }
 
-/* In the path a slash may have been written as in the alphabet for names: see api/path.c. */
+/* In the path a slash may have been written as in the alphabet for names: see api/gateway/path.c. */
 static const char *question_of(struct request *req)
 {
     char *text = arena_strdup(&req->arena, field_str(req, "request", ""));

@@ -2,7 +2,7 @@
 /* pki.c — the table of requests. */
 #include "secrets/pki/pki.h"
 
-#include "secrets/pki/acme.h"
+#include "secrets/pki/acme/acme.h"
 
 /* Certificates for who proves that a name is his (RFC 8555). Each of these directories has its own accounts. */
 #define ACME(above)                                                                                                    \

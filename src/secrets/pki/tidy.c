@@ -7,7 +7,7 @@
 
 #include "base/failpoint.h"
 #include "base/secret.h"
-#include "secrets/pki/acme.h"
+#include "secrets/pki/acme/acme.h"
 #include "storage/txn/names.h"
 
 #define AT_ONCE 500

@@ -12,7 +12,7 @@ target_compile_options(own_iv PRIVATE -fno-sanitize=all)
 target_link_options(own_iv PRIVATE -fno-sanitize=all)
 target_link_libraries(own_iv PRIVATE ${CMAKE_DL_LIBS})
 
-# libmariadb without TLS (tests/server/test_database_tls.py).
+# libmariadb without TLS (tests/server/secrets/test_database_tls.py).
 add_library(no_tls SHARED no_tls.c)
 target_include_directories(no_tls SYSTEM PRIVATE ${MARIADB_INCLUDE})
 target_compile_options(no_tls PRIVATE -fno-sanitize=all)

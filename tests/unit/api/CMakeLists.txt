@@ -13,6 +13,6 @@ coffer_unit_test(redirect ONE_THREAD SOURCES test_redirect.c LINK coffer_http)
 coffer_unit_test(params ONE_THREAD SOURCES test_params.c LINK coffer_http)
 coffer_unit_test(call_request ONE_THREAD SOURCES test_call_request.c LINK coffer_http)
 # Without the core: the test has a pipeline of its own.
-coffer_unit_test(gateway SOURCES test_gateway.c http_client.c ${CMAKE_SOURCE_DIR}/api/gateway.c ${CMAKE_SOURCE_DIR}/api/probe.c
-    ${CMAKE_SOURCE_DIR}/api/outcome.c ${CMAKE_SOURCE_DIR}/api/upload.c
+coffer_unit_test(gateway SOURCES test_gateway.c http_client.c ${CMAKE_SOURCE_DIR}/api/gateway/gateway.c ${CMAKE_SOURCE_DIR}/api/gateway/probe.c
+    ${CMAKE_SOURCE_DIR}/api/gateway/outcome.c ${CMAKE_SOURCE_DIR}/api/gateway/upload.c
     LINK coffer_http coffer_config)

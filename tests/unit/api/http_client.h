@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "api/http.h"
+#include "api/http/http.h"
 #include "base/pool.h"
 
 void test_handler(void *ctx, struct http_call *call);

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/call_request.h"
+#include "api/gateway/call_request.h"
 #include "base/json.h"
 
 #include <cmocka.h> /* last: it makes `fail` a macro, which is a function of ours */

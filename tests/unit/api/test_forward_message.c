@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/forward_message.h"
+#include "api/forward/forward_message.h"
 #include "core/engine.h"
 
 #include <cmocka.h>

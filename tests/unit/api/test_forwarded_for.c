@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/forwarded_for.h"
+#include "api/gateway/forwarded_for.h"
 
 #include <cmocka.h> /* last: it makes `fail` a macro, which is a function of ours */
 

@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/call_reply.h"
-#include "api/cors.h"
-#include "api/forward.h"
-#include "api/gateway.h"
-#include "api/second_stop.h"
-#include "api/ui.h"
+#include "api/gateway/call_reply.h"
+#include "api/gateway/cors.h"
+#include "api/forward/forward.h"
+#include "api/gateway/gateway.h"
+#include "api/gateway/second_stop.h"
+#include "api/gateway/ui.h"
 #include "base/json.h"
 #include "base/pool.h"
 #include "config/config.h"

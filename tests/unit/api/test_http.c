@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "api/http_private.h"
+#include "api/http/http_private.h"
 #include "base/buf.h"
 #include "http_client.h"
 #include "test_http.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "api/http_head.h"
+#include "api/http/http_head.h"
 
 static void assert_problem(const char *head, const char *word)
 {

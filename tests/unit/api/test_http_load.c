@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "api/http_private.h"
+#include "api/http/http_private.h"
 #include "http_client.h"
 #include "test_http.h"
 

@@ -7,7 +7,7 @@
 #include <time.h>
 #include <cmocka.h>
 
-#include "api/params.h"
+#include "api/gateway/params.h"
 #include "base/buf.h"
 #include "base/json.h"
 #include "base/url.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "api/path.h"
+#include "api/gateway/path.h"
 
 static void assert_path(const char *raw, const char *want)
 {

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/proxy_header.h"
+#include "api/http/proxy_header.h"
 
 #include <cmocka.h>
 
@@ -141,8 +141,8 @@ static void binary_headers_that_are_none_are_refused(void **state)
         unsigned command, family;
         size_t len;
     } headers[] = {
-        {0x11, 0x11, 12},   {0x22, 0x11, 12}, {0x21, 0x11, 11}, {0x21, 0x21, 35}, {0x21, 0x22, 35}, {0x21, 0x13, 12},
-        {0x21, 0x11, 4081},
+        {0x11, 0x11, 12}, {0x22, 0x11, 12}, {0x21, 0x11, 11},   {0x21, 0x21, 35},
+        {0x21, 0x22, 35}, {0x21, 0x13, 12}, {0x21, 0x11, 4081},
     };
     unsigned char header[5000];
     (void)state;

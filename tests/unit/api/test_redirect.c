@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "api/redirect.h"
+#include "api/gateway/redirect.h"
 
 #include <cmocka.h>
 

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* acme_dns.c — see acme_dns.h. */
+#include "secrets/pki/acme/acme_dns.h"
+
+#include <ares.h>
+#include <poll.h>
+#include <string.h>
+
+#define WAIT_MS     5000
+#define SOCKETS_MAX 16
+
+/* What c-ares waits for; there is nothing any more once all is answered. */
+struct sockets {
+    struct pollfd fds[SOCKETS_MAX];
+    nfds_t n;
+};
+
+static void on_socket(void *arg, ares_socket_t fd, int reads, int writes)
+{
+    struct sockets *sockets = arg;
+    nfds_t i = 0;
+    while (i < sockets->n && sockets->fds[i].fd != fd)
+        i++;
+    if (!reads && !writes) {
+        if (i < sockets->n)
+            sockets->fds[i] = sockets->fds[--sockets->n];
+    } else if (i < SOCKETS_MAX) {
+        sockets->fds[i] = (struct pollfd){.fd = fd, .events = (short)((reads ? POLLIN : 0) | (writes ? POLLOUT : 0))};
+        sockets->n += i == sockets->n;
+    }
+}
+
+static bool open_channel(const char *servers, struct sockets *sockets, ares_channel *ret_channel)
+{
+    struct ares_options options = {
+        .timeout = WAIT_MS / 2, .tries = 2, .sock_state_cb = on_socket, .sock_state_cb_data = sockets};
+    int mask = ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_SOCK_STATE_CB;
+    sockets->n = 0;
+    if (ares_init_options(ret_channel, &options, mask) != ARES_SUCCESS)
+        return false;
+    if (servers[0] == '\0' || ares_set_servers_ports_csv(*ret_channel, servers) == ARES_SUCCESS)
+        return true;
+    ares_destroy(*ret_channel);
+    return false;
+}
+
+bool acme_dns_is_server(const char *servers)
+{
+    struct sockets sockets;
+    ares_channel channel;
+    bool is_server = open_channel(servers, &sockets, &channel);
+    if (is_server)
+        ares_destroy(channel);
+    return is_server;
+}
+
+/* Processing changes the set: a copy is gone through. */
+static void process(ares_channel channel, const struct sockets *ready)
+{
+    for (nfds_t i = 0; i < ready->n; i++) {
+        const struct pollfd *fd = &ready->fds[i];
+        if (fd->revents != 0)
+            ares_process_fd(channel, (fd->revents & ~POLLOUT) != 0 ? fd->fd : ARES_SOCKET_BAD,
+                            (fd->revents & POLLOUT) != 0 ? fd->fd : ARES_SOCKET_BAD);
+    }
+}
+
+static void wait_for_answers(ares_channel channel, struct sockets *sockets)
+{
+    struct timeval most = {.tv_sec = WAIT_MS / 1000}, time;
+    while (sockets->n > 0) {
+        const struct timeval *left = ares_timeout(channel, &most, &time);
+        if (poll(sockets->fds, sockets->n, (int)(left->tv_sec * 1000 + left->tv_usec / 1000) + 1) <= 0)
+            ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD); /* something is too late */
+        struct sockets ready = *sockets;
+        process(channel, &ready);
+    }
+}
+
+/* ---- Addresses ---- */
+
+static void on_addresses(void *arg, int status, int timeouts, struct ares_addrinfo *result)
+{
+    struct acme_addresses *found = arg;
+    (void)timeouts;
+    if (status == ARES_SUCCESS)
+        for (const struct ares_addrinfo_node *node = result->nodes; node != NULL && found->n < ACME_ADDRESSES_MAX;
+             node = node->ai_next) {
+            struct acme_address *address = &found->list[found->n];
+            if (node->ai_addrlen > sizeof address->address)
+                continue;
+            memcpy(&address->address, node->ai_addr, node->ai_addrlen);
+            address->len = node->ai_addrlen;
+            found->n++;
+        }
+    if (result != NULL)
+        ares_freeaddrinfo(result);
+}
+
+bool acme_dns_addresses(const char *servers, const char *name, const char *port, struct acme_addresses *ret)
+{
+    const struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    struct sockets sockets;
+    ares_channel channel;
+    ret->n = 0;
+    if (!open_channel(servers, &sockets, &channel))
+        return false;
+    ares_getaddrinfo(channel, name, port, &hints, on_addresses, ret);
+    wait_for_answers(channel, &sockets);
+    ares_destroy(channel);
+    return true;
+}
+
+/* ---- TXT records ---- */
+
+struct search {
+    const char *text;
+    bool has;
+};
+
+static void compare(struct search *search, const unsigned char *text, size_t len)
+{
+    if (text != NULL && len == strlen(search->text) && memcmp(text, search->text, len) == 0)
+        search->has = true;
+}
+
+/* Debian 12's c-ares has only the calls that later ones advise against. */
+#if ARES_VERSION >= 0x011c00
+
+static void on_texts(void *arg, ares_status_t status, size_t timeouts, const ares_dns_record_t *answer)
+{
+    (void)timeouts;
+    for (size_t i = 0; status == ARES_SUCCESS && i < ares_dns_record_rr_cnt(answer, ARES_SECTION_ANSWER); i++) {
+        const ares_dns_rr_t *record = ares_dns_record_rr_get_const(answer, ARES_SECTION_ANSWER, i);
+        size_t len = 0;
+        if (ares_dns_rr_get_type(record) == ARES_REC_TYPE_TXT) {
+            const unsigned char *text = ares_dns_rr_get_bin(record, ARES_RR_TXT_DATA, &len);
+            compare(arg, text, len);
+        }
+    }
+}
+
+static void ask_for_texts(ares_channel channel, const char *name, struct search *search)
+{
+    ares_query_dnsrec(channel, name, ARES_CLASS_IN, ARES_REC_TYPE_TXT, on_texts, search, NULL);
+}
+
+#else
+
+#define CLASS_IN 1
+#define TYPE_TXT 16
+
+static void on_texts(void *arg, int status, int timeouts, unsigned char *answer, int len)
+{
+    struct ares_txt_reply *texts = NULL;
+    (void)timeouts;
+    if (status != ARES_SUCCESS || ares_parse_txt_reply(answer, len, &texts) != ARES_SUCCESS)
+        return;
+    for (const struct ares_txt_reply *text = texts; text != NULL; text = text->next)
+        compare(arg, text->txt, text->length);
+    ares_free_data(texts);
+}
+
+static void ask_for_texts(ares_channel channel, const char *name, struct search *search)
+{
+    ares_query(channel, name, CLASS_IN, TYPE_TXT, on_texts, search);
+}
+
+#endif
+
+bool acme_dns_has_text(const char *servers, const char *name, const char *text, bool *ret_has)
+{
+    struct search search = {.text = text};
+    struct sockets sockets;
+    ares_channel channel;
+    if (!open_channel(servers, &sockets, &channel))
+        return false;
+    ask_for_texts(channel, name, &search);
+    wait_for_answers(channel, &sockets);
+    ares_destroy(channel);
+    *ret_has = search.has;
+    return true;
+}

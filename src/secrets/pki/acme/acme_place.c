@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * acme_place.c — what strangers can have stored. Anybody may make an account, so one without a binding has one of a few
+ * places until it gets its first certificate. When none of those that are looked at is free, the oldest account there
+ * goes: whoever asks for a certificate takes less time than it takes others to fill all places.
+ */
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "base/secret.h"
+#include "secrets/pki/acme/acme.h"
+
+#define PLACES 4096
+#define TRIED  8
+
+static unsigned n_places(void)
+{
+    return failpoint("pki.few_places") ? 2 : PLACES;
+}
+
+struct place {
+    unsigned number;
+    int64_t since_ns;
+    const char *account; /* "" for none */
+};
+
+static const char *path_of(struct request *req, unsigned number)
+{
+    return arena_printf(&req->arena, "acme/places/%u", number);
+}
+
+static int look_at(struct request *req, unsigned number, struct place *ret)
+{
+    json_t *record;
+    int rc = mount_get(req, path_of(req, number), &record);
+    *ret = (struct place){.number = number, .account = ""};
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    request_own(req, record);
+    ret->since_ns = json_int(record, "since_ns", 0);
+    ret->account = json_str(record, "account", "");
+    return OK;
+}
+
+/* A free one, or that of the oldest among some. */
+static int choose(struct request *req, struct place *ret)
+{
+    uint16_t numbers[TRIED];
+    random_bytes(numbers, sizeof numbers);
+    int rc = look_at(req, numbers[0] % n_places(), ret);
+    for (size_t i = 1; rc == OK && ret->account[0] != '\0' && i < TRIED; i++) {
+        struct place other;
+        rc = look_at(req, numbers[i] % n_places(), &other);
+        if (rc == OK && other.since_ns < ret->since_ns)
+            *ret = other;
+    }
+    return rc;
+}
+
+int acme_place_take(struct request *req, const char *account_id, json_t *account)
+{
+    struct place place;
+    int rc = choose(req, &place);
+    if (rc == OK && place.account[0] != '\0')
+        rc = acme_forget_account(req, place.account);
+    if (rc != OK)
+        return rc;
+    json_object_set_new(account, "place", json_integer(place.number));
+    return mount_put_new(req, path_of(req, place.number),
+                         json_pack("{s:s, s:I}", "account", account_id, "since_ns", (json_int_t)request_time_ns(req)));
+}
+
+int acme_place_leave(struct request *req, const struct acme *acme)
+{
+    struct place place;
+    int64_t number = json_int(acme->account, "place", -1);
+    if (number < 0)
+        return OK;
+    int rc = look_at(req, (unsigned)number, &place);
+    if (rc == OK && strcmp(place.account, acme->account_id) == 0)
+        rc = mount_delete(req, path_of(req, place.number));
+    json_object_del(acme->account, "place");
+    return rc == OK ? acme_account_save(req, acme) : rc;
+}

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * registration.c — keeps the labels of the pod that this node runs in, by the API of Kubernetes: one PATCH whenever
+ * something has changed. https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/
+ */
+#include "server/registration.h"
+
+#include <jansson.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/env.h"
+#include "base/log.h"
+#include "core/core.h"
+#include "http/pod.h"
+
+#define LOOK_MS      250  /* how soon a change is noticed, and the pause after the first failure */
+#define PAUSE_MAX_MS 5000 /* the pause doubles with each failure, up to this */
+
+struct registration {
+    struct core *core;
+    char *path;         /* of the pod, in the API */
+    const char *prefix; /* of its labels */
+    json_t *told;       /* the labels as the API has taken them; or NULL */
+    bool has_failed;    /* and it was said */
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t wake;
+    bool is_stopping;
+};
+
+/* ---- Where ---- */
+
+/* NULL, and it is logged, when this is no pod. */
+static char *pod_path(const struct registration_options *options)
+{
+    const char *namespace = options->namespace, *pod = options->pod_name;
+    struct buf path = BUF_INIT;
+    if (namespace == NULL || *namespace == '\0')
+    namespace = env_get("K8S_NAMESPACE");
+    if (pod == NULL || *pod == '\0')
+        pod = env_get("K8S_POD_NAME");
+    if (!pod_is_here())
+        log_error("core", "service_registration: this node does not run in a Kubernetes pod: KUBERNETES_SERVICE_HOST "
+                          "and KUBERNETES_SERVICE_PORT are not set");
+    else if (!pod_is_name(namespace) || !pod_is_name(pod))
+        log_error("core", "service_registration: the pod is not known. Set VAULT_K8S_NAMESPACE and VAULT_K8S_POD_NAME, "
+                          "or \"namespace\" and \"pod_name\"");
+    else
+        buf_printf(&path, "/api/v1/namespaces/%s/pods/%s", namespace, pod);
+    return path.len > 0 ? buf_detach(&path) : NULL;
+}
+
+/* ---- What ---- */
+
+static void set_label(json_t *labels, const char *prefix, const char *name, const char *value)
+{
+    char full[64];
+    snprintf(full, sizeof full, "%s-%s", prefix, name);
+    json_object_set_new(labels, full, json_string(value));
+}
+
+static json_t *labels_of(const struct registration *registration, enum core_standing standing)
+{
+    json_t *labels = json_object();
+    const char *prefix = registration->prefix;
+    set_label(labels, prefix, "active", standing == CORE_ACTIVE ? "true" : "false");
+    set_label(labels, prefix, "sealed", standing < CORE_STANDBY ? "true" : "false");
+    set_label(labels, prefix, "initialized", standing != CORE_UNINITIALIZED ? "true" : "false");
+    set_label(labels, prefix, "perf-standby", "false");
+    set_label(labels, prefix, "version", COFFER_VERSION);
+    return labels;
+}
+
+/* ---- Telling ---- */
+
+/* False when the API did not take it. */
+static bool tell(struct registration *registration, enum core_standing standing)
+{
+    json_t *labels = labels_of(registration, standing), *patch = json_pack("{s:{s:O}}", "metadata", "labels", labels);
+    struct err err = {0};
+    bool is_told = registration->told != NULL && json_equal(labels, registration->told);
+    if (!is_told) {
+        is_told = pod_patch(registration->path, patch, &err) == OK;
+        if (!is_told && !registration->has_failed)
+            log_error("core", "cannot set the pod's labels: %s. Retrying", err_text(&err));
+        registration->has_failed = !is_told;
+        json_decref(registration->told);
+        registration->told = is_told ? json_incref(labels) : NULL;
+    }
+    json_decref(patch);
+    json_decref(labels);
+    return is_told;
+}
+
+/* ---- The thread ---- */
+
+/* False if it is to stop. */
+static bool wait_to_look(struct registration *registration)
+{
+    struct timespec until = cond_deadline(LOOK_MS);
+    pthread_mutex_lock(&registration->mutex);
+    while (!registration->is_stopping && pthread_cond_timedwait(&registration->wake, &registration->mutex, &until) == 0)
+        ;
+    bool goes_on = !registration->is_stopping;
+    pthread_mutex_unlock(&registration->mutex);
+    return goes_on;
+}
+
+/* A change does not wait for the pause after earlier failures: services find the active node by its label. */
+static void *work(void *arg)
+{
+    struct registration *registration = arg;
+    enum core_standing tried = CORE_UNINITIALIZED;
+    int64_t pause_ms = 0, retry_at_ms = 0;
+    pthread_setname_np(pthread_self(), "registration");
+    do {
+        enum core_standing standing = core_standing(registration->core);
+        if (standing != tried)
+            pause_ms = retry_at_ms = 0;
+        if (clock_steady_ms() < retry_at_ms)
+            continue;
+        tried = standing;
+        pause_ms = tell(registration, standing) ? 0 : pause_ms == 0 ? LOOK_MS : 2 * pause_ms;
+        if (pause_ms > PAUSE_MAX_MS)
+            pause_ms = PAUSE_MAX_MS;
+        retry_at_ms = clock_steady_ms() + pause_ms;
+    } while (wait_to_look(registration));
+    return NULL;
+}
+
+struct registration *registration_start(struct core *core, const struct registration_options *options)
+{
+    char *path = pod_path(options), name[64];
+    if (path == NULL)
+        return NULL;
+    struct registration *registration = must_have(calloc(1, sizeof *registration));
+    registration->core = core;
+    registration->path = path;
+    /* What OpenBao's chart selects by, where that has set the variables. */
+    bool is_bao = strncmp(env_name("K8S_POD_NAME", name, sizeof name), "BAO_", 4) == 0;
+    registration->prefix = is_bao ? "openbao" : "vault";
+    pthread_mutex_init(&registration->mutex, NULL);
+    cond_init(&registration->wake);
+    if (pthread_create(&registration->thread, NULL, work, registration) != 0)
+        abort();
+    return registration;
+}
+
+void registration_stop(struct registration *registration)
+{
+    if (registration == NULL)
+        return;
+    pthread_mutex_lock(&registration->mutex);
+    registration->is_stopping = true;
+    pthread_cond_signal(&registration->wake);
+    pthread_mutex_unlock(&registration->mutex);
+    pthread_join(registration->thread, NULL);
+    enum core_standing standing = core_standing(registration->core);
+    (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
+    json_decref(registration->told);
+    pthread_cond_destroy(&registration->wake);
+    pthread_mutex_destroy(&registration->mutex);
+    free(registration->path);
+    free(registration);
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * metrics_gather.c — what this node counts. Every number is there already: looking at a busy node does not make it
+ * busier. docs/metrics.md lists them.
+ */
+#include "telemetry/metrics_gather.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "core/cluster/autopilot.h"
+#include "core/core.h"
+#include "core/metrics.h"
+#include "core/request/request.h"
+#include "core/seal/seal.h"
+#include "core/usage.h"
+#include "storage/barrier/barrier.h"
+#include "telemetry/metrics_table.h"
+#include "target/target.h"
+
+static void add(json_t *list, enum metric_id id, double value)
+{
+    metrics_add(list, &metrics_table[id], value);
+}
+
+static void add_labelled(json_t *list, enum metric_id id, const char *label_value, double value)
+{
+    metrics_add_labelled(list, &metrics_table[id], label_value, value);
+}
+
+static void add_times(json_t *list, enum metric_id id, struct metric_times *times)
+{
+    metrics_add_times(list, &metrics_table[id], times);
+}
+
+/* ---- Standing ---- */
+
+static void add_seals(json_t *list, struct core *core)
+{
+    json_t *seals = seal_health(core);
+    for (size_t i = 0; i < json_array_size(seals); i++) {
+        const json_t *seal = json_array_get(seals, i);
+        add_labelled(list, M_SEAL_HEALTHY, json_str(seal, "name", ""), json_flag(seal, "healthy", false));
+    }
+    json_decref(seals);
+}
+
+static void add_standing(json_t *list, struct core *core)
+{
+    add(list, M_UNSEALED, !barrier_is_sealed(core_barrier(core)));
+    add_seals(list, core);
+    add(list, M_ACTIVE, core_standing(core) == CORE_ACTIVE);
+    add(list, M_IN_FLIGHT, core_in_flight(core));
+}
+
+/* ---- Raft ---- */
+
+static void add_raft(json_t *list, const struct cluster_status *status)
+{
+    static const char *const roles[] = {[CLUSTER_OUTSIDE] = "outside",
+                                        [CLUSTER_FOLLOWER] = "follower",
+                                        [CLUSTER_CANDIDATE] = "candidate",
+                                        [CLUSTER_LEADER] = "leader"};
+    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++)
+        add_labelled(list, M_RAFT_STATE, roles[i], (size_t)status->role == i);
+    add(list, M_TERM, (double)status->term);
+    add(list, M_COMMIT_INDEX, (double)status->commit_index);
+    add(list, M_APPLIED_INDEX, (double)status->applied_index);
+    add(list, M_PENDING, (double)(status->commit_index - status->applied_index));
+    add(list, M_FIRST_INDEX, (double)status->first_index);
+    add(list, M_LAST_INDEX, (double)status->last_index);
+}
+
+/* What only the leader knows of the members. */
+static void add_autopilot(json_t *list, const struct cluster_status *status, const struct cluster_member *members,
+                          int n)
+{
+    struct autopilot_health health = autopilot_judge(members, n);
+    if (status->role != CLUSTER_LEADER)
+        return;
+    add(list, M_HEALTHY, health.is_healthy);
+    add(list, M_TOLERANCE, health.failure_tolerance);
+    for (int i = 0; i < n; i++)
+        add_labelled(list, M_NODE_HEALTHY, members[i].node_id, members[i].stable_for_ms >= 0);
+}
+
+/* The same of its followers. */
+static void add_followers(json_t *list, const struct cluster_status *status, const struct cluster_member *members,
+                          int n)
+{
+    if (status->role != CLUSTER_LEADER)
+        return;
+    for (int i = 0; i < n; i++)
+        if (!members[i].self && members[i].match_index <= status->last_index)
+            add_labelled(list, M_FOLLOWER_DELTA, members[i].node_id,
+                         (double)(status->last_index - members[i].match_index));
+    for (int i = 0; i < n; i++)
+        if (!members[i].self && members[i].last_contact_ms >= 0)
+            add_labelled(list, M_FOLLOWER_HEARD, members[i].node_id, (double)members[i].last_contact_ms);
+}
+
+static void add_cluster(json_t *list, struct core *core)
+{
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
+    struct cluster_status status;
+    uint64_t index;
+    cluster_status(core_cluster(core), &status);
+    int n = cluster_members(core_cluster(core), members, &index);
+    add_raft(list, &status);
+    add(list, M_PEERS, n);
+    for (int i = 0; i < n; i++)
+        add_labelled(list, M_DISK_SLOW, members[i].node_id,
+                     members[i].self ? cluster_is_slow(core_cluster(core)) : members[i].slow);
+    add_autopilot(list, &status, members, n);
+    add_followers(list, &status, members, n);
+}
+
+/* ---- Commits, leases, requests; what Vault has, too, by its names ---- */
+
+static void add_commits(json_t *list, struct metrics *metrics)
+{
+    add(list, M_COMMIT_WAITING, atomic_load(&metrics->commit_waiting));
+    add(list, M_COMMIT_ENTRIES, (double)metric_read(&metrics->commit_entries));
+    add(list, M_COMMIT_WRITES, (double)metric_read(&metrics->commit_batches));
+    add(list, M_COMMIT_CONFLICTS, (double)metric_read(&metrics->commit_conflicts));
+    add_times(list, M_COMMIT_SECONDS, &metrics->commit);
+    add(list, M_RAFT_APPLY, (double)metric_read(&metrics->commit_entries));
+    add_times(list, M_COMMIT_TIME, &metrics->commit);
+}
+
+static void add_revocations(json_t *list, struct core *core)
+{
+    struct expiry_standing standing;
+    core_expiry_standing(core, &standing);
+    add(list, M_OVERDUE, (double)standing.overdue_s);
+    add(list, M_REVOCATIONS_WAITING, standing.waiting);
+    add(list, M_CLEANUPS_WAITING, standing.waiting_for_cleanup);
+    add(list, M_REVOCATIONS_RUNNING, standing.running);
+    add(list, M_REVOCATIONS_FAILING, standing.failing_targets);
+}
+
+struct target_metric {
+    json_t *list;
+    enum metric_id id;
+};
+
+static void add_target(void *arg, const struct target_stats *stats)
+{
+    const struct target_metric *metric = arg;
+    const double values[METRICS] = {[M_TARGET_WAITING] = (double)stats->waiting,
+                                    [M_TARGET_RUNNING] = stats->running,
+                                    [M_TARGET_PACE] = stats->pace,
+                                    [M_TARGET_CALLS] = (double)stats->calls,
+                                    [M_TARGET_THROTTLED] = (double)stats->throttled,
+                                    [M_TARGET_REFUSED] = (double)stats->refused};
+    add_labelled(metric->list, metric->id, stats->label, values[metric->id]);
+}
+
+static void add_targets(json_t *list)
+{
+    for (enum metric_id id = M_TARGET_WAITING; id <= M_TARGET_REFUSED; id++)
+        target_each(add_target, &(struct target_metric){list, id});
+}
+
+static void add_leases(json_t *list, struct core *core)
+{
+    int64_t n_leases, n_tokens;
+    if (!core_count_leases(core, &n_leases, &n_tokens))
+        return;
+    add(list, M_LEASES, (double)(n_leases + n_tokens));
+    add(list, M_TOKENS, (double)n_tokens);
+}
+
+static void add_by_name(json_t *list, enum metric_id id, const json_t *counts)
+{
+    const char *name;
+    json_t *n;
+    json_object_foreach((json_t *)counts, name, n) add_labelled(list, id, name, (double)json_integer_value(n));
+}
+
+static void add_usage(json_t *list, struct core *core)
+{
+    json_t *usage = core_usage(core);
+    if (usage == NULL)
+        return;
+    add_by_name(list, M_TOKENS_BY_POLICY, json_map_at(usage, "tokens_by_policy"));
+    add_by_name(list, M_TOKENS_BY_TTL, json_map_at(usage, "tokens_by_ttl"));
+    add_by_name(list, M_TOKENS_BY_AUTH, json_map_at(usage, "tokens_by_auth"));
+    add_by_name(list, M_KV_SECRETS, json_map_at(usage, "kv_secrets"));
+    add(list, M_ENTITIES, (double)json_int(usage, "entities", 0));
+    add(list, M_IRREVOCABLE, (double)json_int(usage, "irrevocable_leases", 0));
+    json_decref(usage);
+}
+
+static void add_audit(json_t *list, struct metrics *metrics)
+{
+    add_times(list, M_AUDIT_REQUEST, &metrics->audit_request);
+    add(list, M_AUDIT_REQUEST_FAILURE, (double)metric_read(&metrics->audit_request_failures));
+    add_times(list, M_AUDIT_RESPONSE, &metrics->audit_response);
+    add(list, M_AUDIT_RESPONSE_FAILURE, (double)metric_read(&metrics->audit_response_failures));
+    add(list, M_AUDIT_DEVICE_FAILURES, (double)metric_read(&metrics->audit_device_failures));
+}
+
+static void add_handled(json_t *list, struct metrics *metrics)
+{
+    add_times(list, M_REQUEST, &metrics->handled);
+    add_times(list, M_LOGIN, &metrics->logged_in);
+    for (size_t i = 0; i < METRICS_ROUTES; i++) {
+        for (struct metrics_route *route = metrics->routes[i]; route != NULL; route = route->next) {
+            struct metric_def times = metrics_table[M_ROUTE];
+            char name[sizeof "vault.route." + REQUEST_PATH_MAX + 20];
+            snprintf(name, sizeof name, "%s%s", times.name, route->name);
+            times.name = name;
+            metrics_add_times(list, &times, &route->times);
+        }
+    }
+}
+
+static void add_requests(json_t *list, struct core *core)
+{
+    struct metrics *metrics = core_metrics(core);
+    char code[12];
+    add(list, M_CONNECTIONS, (double)core_connections(core));
+    add_times(list, M_REQUEST_SECONDS, &metrics->request);
+    for (int status = 0; status < METRICS_STATUS_MAX; status++) {
+        uint64_t n = metric_read(&metrics->responses[status]);
+        snprintf(code, sizeof code, "%d", status);
+        if (n > 0)
+            add_labelled(list, M_RESPONSES, code, (double)n);
+    }
+}
+
+/* ---- The process, by the names that Prometheus' own libraries use ---- */
+
+static int count_files(void)
+{
+    DIR *dir = opendir("/proc/self/fd");
+    int n = 0;
+    if (dir == NULL)
+        return 0;
+    for (struct dirent *entry; (entry = readdir(dir)) != NULL;)
+        n += entry->d_name[0] != '.';
+    closedir(dir);
+    return n - 1; /* without the directory's own */
+}
+
+static double read_resident_bytes(void)
+{
+    long pages = 0, resident = 0;
+    FILE *file = fopen("/proc/self/statm", "r");
+    if (file == NULL)
+        return 0;
+    if (fscanf(file, "%ld %ld", &pages, &resident) != 2)
+        resident = 0;
+    fclose(file);
+    return (double)resident * (double)sysconf(_SC_PAGESIZE);
+}
+
+static double seconds_of(struct timeval time)
+{
+    return (double)time.tv_sec + (double)time.tv_usec / 1e6;
+}
+
+static void add_process(json_t *list)
+{
+    struct rusage usage;
+    struct rlimit limit;
+    add(list, M_MEMORY, read_resident_bytes());
+    add(list, M_FILES, count_files());
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
+        add(list, M_FILES_MAX, (double)limit.rlim_cur);
+    if (getrusage(RUSAGE_SELF, &usage) == 0)
+        add(list, M_CPU, seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime));
+}
+
+/* ---- All of it ---- */
+
+json_t *metrics_gather(struct core *core)
+{
+    json_t *list = json_array();
+    add_standing(list, core);
+    add_cluster(list, core);
+    add_commits(list, core_metrics(core));
+    add_leases(list, core);
+    add_revocations(list, core);
+    add_targets(list);
+    add_usage(list, core);
+    add_audit(list, core_metrics(core));
+    add_handled(list, core_metrics(core));
+    add_requests(list, core);
+    add_process(list);
+    return list;
+}

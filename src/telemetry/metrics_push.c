@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * metrics_push.c — the lines of https://github.com/statsd/statsd/blob/master/docs/metric_types.md, by UDP or, for
+ * statsite, TCP. Gauges are told as they stand, counters by what came since the last time, and of times their mean with
+ * the sample rate that says how many they were. What nobody takes is lost, as is usual there: the counters of the next
+ * second do not make up for it.
+ */
+#include "telemetry/metrics_push.h"
+
+#include <netdb.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "telemetry/metrics_format.h"
+#include "telemetry/metrics_gather.h"
+
+#define PERIOD_MS  1000
+#define PACKET_MAX 1400 /* bytes, that no network cuts up */
+#define SEND_S     2
+/* UDP reports an absent collector only at a later send, so one that succeeds does not prove that it is back. */
+#define RECOVERED_MS 60000
+
+enum dialect { STATSD, STATSITE, DOGSTATSD, DIALECTS };
+
+struct target {
+    const char *address; /* NULL: not told */
+    int fd;              /* -1: to be opened */
+    int64_t failed_ms;   /* steady clock: when sending last failed; 0: never */
+    struct buf packet;
+};
+
+struct metrics_push {
+    struct core *core;
+    struct metrics_push_options options;
+    struct target targets[DIALECTS];
+    json_t *told; /* by name: how far counters and times were, [count, sum] */
+    char host[256];
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t wake;
+    bool is_stopping;
+};
+
+/* ---- Sending ---- */
+
+static int open_socket(const char *address, int type)
+{
+    char host[256];
+    const char *colon = strrchr(address, ':'), *start = address + (*address == '[');
+    const struct addrinfo hints = {.ai_socktype = type};
+    const struct timeval most = {.tv_sec = SEND_S};
+    struct addrinfo *found;
+    int fd = -1;
+    if (colon == NULL)
+        return -1;
+    snprintf(host, sizeof host, "%.*s", (int)(colon - start - (start != address)), start);
+    if (getaddrinfo(*host != '\0' ? host : NULL, colon + 1, &hints, &found) != 0)
+        return -1;
+    for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
+        fd = socket(at->ai_family, at->ai_socktype | SOCK_CLOEXEC, at->ai_protocol);
+        if (fd < 0)
+            continue;
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &most, sizeof most); /* of connecting, too */
+        if (connect(fd, at->ai_addr, at->ai_addrlen) != 0) {
+            close(fd);
+            fd = -1;
+        }
+    }
+    freeaddrinfo(found);
+    return fd;
+}
+
+static bool send_all(int fd, const struct buf *packet)
+{
+    for (size_t sent = 0; sent < packet->len;) {
+        ssize_t n = send(fd, packet->data + sent, packet->len - sent, MSG_NOSIGNAL);
+        if (n <= 0)
+            return false;
+        sent += (size_t)n;
+    }
+    return true;
+}
+
+static void note_failure(struct target *target)
+{
+    int64_t now_ms = clock_steady_ms();
+    if (target->failed_ms == 0 || now_ms - target->failed_ms > RECOVERED_MS)
+        log_warn("core", "cannot send metrics to %s. Retrying", target->address);
+    target->failed_ms = now_ms;
+}
+
+/* Who does not answer is looked up anew: his name may stand for another address by now. */
+static void flush(struct metrics_push *push, enum dialect dialect)
+{
+    struct target *target = &push->targets[dialect];
+    if (target->packet.len == 0)
+        return;
+    if (target->fd < 0)
+        target->fd = open_socket(target->address, dialect == STATSITE ? SOCK_STREAM : SOCK_DGRAM);
+    bool is_sent = target->fd >= 0 && send_all(target->fd, &target->packet);
+    if (!is_sent && target->fd >= 0) {
+        close(target->fd);
+        target->fd = -1;
+    }
+    if (!is_sent)
+        note_failure(target);
+    target->packet.len = 0;
+}
+
+/* ---- Lines ---- */
+
+/* What has a meaning in a line does not stand in a name or a label. */
+static void put_word(struct buf *line, const char *word)
+{
+    for (; *word != '\0'; word++)
+        buf_put_u8(line, strchr(":|@#, \n", *word) != NULL ? '_' : (uint8_t)*word);
+}
+
+/* "vault.core.active", with the host as its second word, and labels' values as the last: they have no place else. */
+static void put_name(const struct metrics_push *push, enum dialect dialect, const json_t *row, struct buf *line)
+{
+    const char *name = json_str(row, "name", ""), *rest = strchr(name, '.'), *label;
+    json_t *value;
+    buf_printf(line, "%.*s", (int)(rest - name), name);
+    if (json_int(row, "kind", 0) == METRIC_GAUGE && !push->options.disable_hostname) {
+        buf_puts(line, ".");
+        put_word(line, push->host);
+    }
+    put_word(line, rest);
+    if (dialect == DOGSTATSD)
+        return;
+    json_object_foreach(json_object_get(row, "labels"), label, value)
+    {
+        buf_puts(line, ".");
+        put_word(line, json_string_value(value));
+    }
+}
+
+static void put_tags(const struct metrics_push *push, const json_t *row, struct buf *line)
+{
+    const char *before = "|#", *label;
+    json_t *value;
+    size_t i;
+    json_object_foreach(json_object_get(row, "labels"), label, value)
+    {
+        buf_printf(line, "%s%s:", before, label);
+        put_word(line, json_string_value(value));
+        before = ",";
+    }
+    json_array_foreach(push->options.dogstatsd_tags, i, value)
+    {
+        buf_printf(line, "%s%s", before, json_string_value(value));
+        before = ",";
+    }
+}
+
+static void put_line(struct metrics_push *push, enum dialect dialect, const json_t *row, const char *value)
+{
+    struct target *target = &push->targets[dialect];
+    struct buf line = BUF_INIT;
+    put_name(push, dialect, row, &line);
+    buf_printf(&line, ":%s", value);
+    if (dialect == DOGSTATSD)
+        put_tags(push, row, &line);
+    buf_puts(&line, "\n");
+    if (target->packet.len + line.len > PACKET_MAX)
+        flush(push, dialect);
+    buf_put(&target->packet, line.data, line.len);
+    buf_close(&line);
+}
+
+/* ---- What is new ---- */
+
+/* What came since the last time: how many, and what they add up to. */
+static json_int_t take_change(struct metrics_push *push, const json_t *row, double *ret_sum)
+{
+    struct buf key = BUF_INIT;
+    const json_t *buckets = json_object_get(row, "buckets");
+    bool is_times = buckets != NULL;
+    double sum = json_number_value(json_object_get(row, is_times ? "sum" : "value"));
+    json_int_t count = is_times ? json_integer_value(json_array_get(buckets, METRIC_BOUNDS)) : (json_int_t)sum;
+    put_name(push, STATSD, row, &key);
+    json_t *last = json_object_get(push->told, buf_str(&key));
+    *ret_sum = sum - json_number_value(json_array_get(last, 1));
+    json_int_t change = count - json_integer_value(json_array_get(last, 0));
+    json_object_set_new(push->told, buf_str(&key), json_pack("[I, f]", count, sum));
+    buf_close(&key);
+    return change;
+}
+
+/* The sample rate has no exponent: statsd would read "4.8e-05" as 4.8. */
+static void format_times(double mean, json_int_t n, char *ret, size_t size)
+{
+    snprintf(ret, size, "%.6f|ms|@%.15f", mean, 1.0 / (double)n);
+    size_t len = strlen(ret);
+    while (ret[len - 1] == '0')
+        len--;
+    ret[ret[len - 1] == '.' ? len - 1 : len] = '\0';
+}
+
+/* The value and its type; false when there is nothing to tell. */
+static bool value_of(struct metrics_push *push, const json_t *row, char *ret, size_t size)
+{
+    enum metric_kind kind = (enum metric_kind)json_int(row, "kind", 0);
+    double sum;
+    if (kind == METRIC_GAUGE) {
+        snprintf(ret, size, "%.15g|g", json_number_value(json_object_get(row, "value")));
+        return true;
+    }
+    json_int_t n = take_change(push, row, &sum);
+    if (kind == METRIC_COUNTER)
+        snprintf(ret, size, "%.15g|c", sum);
+    else if (n > 0)
+        format_times(sum * (kind == METRIC_TIMES ? 1000 : 1) / (double)n, n, ret, size);
+    return n > 0;
+}
+
+static void tell(struct metrics_push *push)
+{
+    json_t *list = metrics_gather(push->core), *row;
+    char value[80];
+    size_t i;
+    json_array_foreach(list, i, row)
+    {
+        /* The process's own are Prometheus' names; who runs an agent on the machine has them from there. */
+        if (strchr(json_str(row, "name", ""), '.') == NULL || !value_of(push, row, value, sizeof value))
+            continue;
+        for (int dialect = 0; dialect < DIALECTS; dialect++)
+            if (push->targets[dialect].address != NULL)
+                put_line(push, (enum dialect)dialect, row, value);
+    }
+    for (int dialect = 0; dialect < DIALECTS; dialect++)
+        flush(push, (enum dialect)dialect);
+    json_decref(list);
+}
+
+/* ---- The thread ---- */
+
+static void *work(void *arg)
+{
+    struct metrics_push *push = arg;
+    pthread_setname_np(pthread_self(), "metrics");
+    pthread_mutex_lock(&push->mutex);
+    while (!push->is_stopping) {
+        pthread_mutex_unlock(&push->mutex);
+        tell(push);
+        pthread_mutex_lock(&push->mutex);
+        struct timespec until = cond_deadline(PERIOD_MS);
+        while (!push->is_stopping && pthread_cond_timedwait(&push->wake, &push->mutex, &until) == 0)
+            ;
+    }
+    pthread_mutex_unlock(&push->mutex);
+    return NULL;
+}
+
+struct metrics_push *metrics_push_start(struct core *core, const struct metrics_push_options *options)
+{
+    if (options->statsd == NULL && options->statsite == NULL && options->dogstatsd == NULL)
+        return NULL;
+    struct metrics_push *push = must_have(calloc(1, sizeof *push));
+    push->core = core;
+    push->options = *options;
+    push->targets[STATSD] = (struct target){.address = options->statsd, .fd = -1};
+    push->targets[STATSITE] = (struct target){.address = options->statsite, .fd = -1};
+    push->targets[DOGSTATSD] = (struct target){.address = options->dogstatsd, .fd = -1};
+    push->told = json_object();
+    if (gethostname(push->host, sizeof push->host - 1) != 0)
+        push->options.disable_hostname = true;
+    pthread_mutex_init(&push->mutex, NULL);
+    cond_init(&push->wake);
+    if (pthread_create(&push->thread, NULL, work, push) != 0)
+        abort();
+    return push;
+}
+
+void metrics_push_stop(struct metrics_push *push)
+{
+    if (push == NULL)
+        return;
+    pthread_mutex_lock(&push->mutex);
+    push->is_stopping = true;
+    pthread_cond_signal(&push->wake);
+    pthread_mutex_unlock(&push->mutex);
+    pthread_join(push->thread, NULL);
+    for (int dialect = 0; dialect < DIALECTS; dialect++) {
+        if (push->targets[dialect].fd >= 0)
+            close(push->targets[dialect].fd);
+        buf_close(&push->targets[dialect].packet);
+    }
+    json_decref(push->told);
+    pthread_cond_destroy(&push->wake);
+    pthread_mutex_destroy(&push->mutex);
+    free(push);
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * metrics_table.h — every metric that a node has. metrics_gather.c finds the values, and src/reference makes
+ * docs/reference/metrics.md of it.
+ */
+#ifndef COFFER_SYS_METRICS_TABLE_H
+#define COFFER_SYS_METRICS_TABLE_H
+
+#include "telemetry/metrics_format.h"
+
+enum metric_id {
+    M_UNSEALED,
+    M_SEAL_HEALTHY,
+    M_ACTIVE,
+    M_IN_FLIGHT,
+    M_REQUEST,
+    M_LOGIN,
+    M_ROUTE,
+    M_CONNECTIONS,
+    M_REQUEST_SECONDS,
+    M_RESPONSES,
+    M_MEMORY,
+    M_FILES,
+    M_FILES_MAX,
+    M_CPU,
+    M_LEASES,
+    M_TOKENS,
+    M_TOKENS_BY_POLICY,
+    M_TOKENS_BY_TTL,
+    M_TOKENS_BY_AUTH,
+    M_IRREVOCABLE,
+    M_OVERDUE,
+    M_REVOCATIONS_WAITING,
+    M_CLEANUPS_WAITING,
+    M_REVOCATIONS_RUNNING,
+    M_REVOCATIONS_FAILING,
+    M_TARGET_WAITING,
+    M_TARGET_RUNNING,
+    M_TARGET_PACE,
+    M_TARGET_CALLS,
+    M_TARGET_THROTTLED,
+    M_TARGET_REFUSED,
+    M_KV_SECRETS,
+    M_ENTITIES,
+    M_AUDIT_REQUEST_FAILURE,
+    M_AUDIT_RESPONSE_FAILURE,
+    M_AUDIT_DEVICE_FAILURES,
+    M_AUDIT_REQUEST,
+    M_AUDIT_RESPONSE,
+    M_HEALTHY,
+    M_TOLERANCE,
+    M_NODE_HEALTHY,
+    M_DISK_SLOW,
+    M_RAFT_STATE,
+    M_PEERS,
+    M_TERM,
+    M_COMMIT_INDEX,
+    M_APPLIED_INDEX,
+    M_PENDING,
+    M_FIRST_INDEX,
+    M_LAST_INDEX,
+    M_FOLLOWER_DELTA,
+    M_FOLLOWER_HEARD,
+    M_COMMIT_SECONDS,
+    M_COMMIT_TIME,
+    M_COMMIT_WAITING,
+    M_COMMIT_ENTRIES,
+    M_RAFT_APPLY,
+    M_COMMIT_WRITES,
+    M_COMMIT_CONFLICTS,
+    METRICS
+};
+
+struct metric_section {
+    const char *title;
+    enum metric_id first;
+};
+
+/* By metric_id; in the order in which the manual shows them. */
+extern const struct metric_def metrics_table[METRICS];
+extern const struct metric_section metrics_sections[]; /* a NULL title ends it */
+
+#endif

@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Connections to other services stay open between calls: they are counted at a TLS server."""
+import concurrent.futures
+import http.server
+import json
+import pathlib
+import socket
+import ssl
+import threading
+from collections.abc import Iterator
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+from lib.aws_faults import FaultyAws
+from server.secrets.test_aws import Mount
+
+from lib.certs import Authority
+from lib.client import Answer, Client
+from lib.moto import Moto
+from lib.node import Node
+from lib.process import wait_for
+from lib.tenants import account_jwt
+
+pytestmark = pytest.mark.coffer_only
+
+IDLE_CACHES_MAX = 32
+SESSION = (b"<GetFederationTokenResponse><GetFederationTokenResult><Credentials><AccessKeyId>ASIA1</AccessKeyId>"
+           b"<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration>"
+           b"</Credentials></GetFederationTokenResult></GetFederationTokenResponse>")
+POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    server: "Target"
+
+    def do_GET(self) -> None:
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.calls.append((self.path, self.headers["Authorization"]))
+        body = self.server.bodies.get(self.path)
+        if body is None:
+            self.close_connection = True
+            return
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+class Target(http.server.ThreadingHTTPServer):
+    """Answers as GitHub, STS and an OIDC provider. It hangs up on other paths, the provider's /token among them."""
+
+    request_queue_size = 64
+
+    def __init__(self, authority: Authority) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(*authority.issue("target"))
+        self.url = f"https://127.0.0.1:{self.server_port}"
+        self.calls: list[tuple[str, str | None]] = []
+        self.accepted: list[socket.socket] = []
+        discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys", "authorization_endpoint": f"{self.url}/auth",
+                     "token_endpoint": f"{self.url}/token"}
+        self.bodies = {"/": SESSION, "/.well-known/openid-configuration": json.dumps(discovery).encode(),
+                       "/keys": b'{"keys": []}', "/apis/authentication.k8s.io/v1/tokenreviews": b'{"status": {}}'}
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def get_request(self) -> tuple[socket.socket, object]:
+        plain, address = super().get_request()
+        self.accepted.append(self.context.wrap_socket(plain, server_side=True, do_handshake_on_connect=False))
+        return self.accepted[-1], address
+
+    def handle_error(self, *_: object) -> None:
+        pass
+
+    def n_open(self) -> int:
+        return sum(connection.fileno() >= 0 for connection in self.accepted)
+
+
+@pytest.fixture
+def target(authority: Authority) -> Iterator[Target]:
+    with Target(authority) as made:
+        yield made
+        made.shutdown()
+
+
+class Kubernetes:
+    """A mount that makes one call to the target for each login."""
+
+    def __init__(self, root: Client, path: str, target: Target, ca_pem: str) -> None:
+        self.root, self.path, self.target = root, f"auth/{path}", target
+        root.write(f"sys/auth/{path}", type="kubernetes").ok(204)
+        root.write(f"{self.path}/role/r", bound_service_account_names="web", bound_service_account_namespaces="shop").ok(204)
+        self.configure(ca_pem)
+
+    def configure(self, ca_pem: str, reviewer: str = "reviewer") -> None:
+        self.root.write(f"{self.path}/config", kubernetes_host=self.target.url, kubernetes_ca_cert=ca_pem,
+                        token_reviewer_jwt=reviewer, disable_local_ca_jwt=True).ok(204)
+
+    def login(self) -> Answer:
+        return self.root.write(f"{self.path}/login", role="r", jwt=account_jwt())
+
+
+@pytest.fixture
+def ca_pem(authority: Authority) -> str:
+    return authority.ca_file.read_text()
+
+
+def test_logins_one_after_the_other_share_a_connection(root: Client, unique: str, target: Target, ca_pem: str) -> None:
+    mount = Kubernetes(root, unique, target, ca_pem)
+    for _ in range(10):
+        mount.login()
+    assert (len(target.calls), len(target.accepted)) == (10, 1)
+
+
+def test_clients_at_once_need_no_more_connections_than_they_are(root: Client, unique: str, target: Target, ca_pem: str) -> None:
+    mount = Kubernetes(root, unique, target, ca_pem)
+    with concurrent.futures.ThreadPoolExecutor(8) as clients:
+        statuses = set(clients.map(lambda _: mount.login().status, range(120)))
+    assert statuses == {403} and len(target.calls) == 120
+    assert len(target.accepted) <= 8
+
+
+def test_a_kept_connection_does_not_outlast_its_ca(root: Client, unique: str, target: Target, ca_pem: str,
+                                                  tmp_path: pathlib.Path) -> None:
+    mount = Kubernetes(root, unique, target, ca_pem)
+    mount.login()
+    mount.configure(Authority(tmp_path).ca_file.read_text())
+    mount.login()
+    assert (len(target.calls), len(target.accepted)) == (1, 2)
+
+
+def test_a_kept_connection_does_not_repeat_a_former_token(root: Client, unique: str, target: Target, ca_pem: str) -> None:
+    Kubernetes(root, unique, target, ca_pem).login()
+    root.write(f"sys/auth/{unique}-jwt", type="jwt").ok(204)
+    root.write(f"auth/{unique}-jwt/config", oidc_discovery_url=target.url, oidc_discovery_ca_pem=ca_pem).ok()
+    assert [token for _, token in target.calls[:2]] == ["Bearer reviewer", None]
+    assert len(target.accepted) == 1
+
+
+def test_an_authorization_code_is_sent_once_though_no_answer_comes(root: Client, unique: str, target: Target, ca_pem: str) -> None:
+    back = "http://localhost:8250/oidc/callback"
+    root.write(f"sys/auth/{unique}", type="oidc").ok(204)
+    root.write(f"auth/{unique}/config", oidc_discovery_url=target.url, oidc_discovery_ca_pem=ca_pem, oidc_client_id="c",
+               oidc_client_secret="s").ok()
+    root.write(f"auth/{unique}/role/r", user_claim="sub", allowed_redirect_uris=back).ok(204)
+    url = root.write(f"auth/{unique}/oidc/auth_url", role="r", redirect_uri=back).ok(200).data["auth_url"]
+    assert root.read(f"auth/{unique}/oidc/callback", state=parse_qs(urlsplit(url).query)["state"][0], code="c").status >= 400
+    assert [token for path, token in target.calls if path == "/token"] == ["Basic Yzpz"]
+
+
+def test_a_user_whose_creation_was_resent_on_a_kept_connection_is_ours(root: Client, unique: str, moto: Moto) -> None:
+    faults = FaultyAws(moto)
+    try:
+        mount = Mount(root, moto, unique, faults.url)
+        mount.role().ok()
+        mount.creds().ok(200)
+        faults.on("CreateUser", "lose")
+        mount.creds().ok(200)
+        assert len(moto.users()) == 2
+    finally:
+        faults.stop()
+
+
+def test_idle_connections_are_limited(root: Client, unique: str, target: Target, ca_pem: str) -> None:
+    mount = Kubernetes(root, unique, target, ca_pem)
+    for n in range(IDLE_CACHES_MAX + 8):
+        mount.configure(f"# {n}\n{ca_pem}")
+        mount.login()
+    assert len(target.accepted) == IDLE_CACHES_MAX + 8
+    wait_for("the oldest are closed", lambda: target.n_open() == IDLE_CACHES_MAX, timeout=5)
+
+
+def test_idle_connections_are_closed(node: Node, target: Target, ca_pem: str) -> None:
+    node.env["COFFER_FAILPOINTS"] = "keep_alive.short_idle=error"
+    node.restart()
+    Kubernetes(node.ready().root, "k", target, ca_pem).login()
+    assert len(target.accepted) == 1
+    wait_for("it is closed", lambda: target.n_open() == 0, timeout=5)
+
+
+def test_calls_to_aws_share_a_connection_until_the_node_is_sealed(node: Node, target: Target, authority: Authority) -> None:
+    node.env["SSL_CERT_FILE"] = str(authority.ca_file)
+    node.restart()
+    root = node.ready().root
+    root.write("sys/mounts/aws", type="aws").ok(204)
+    root.write("aws/config/root", access_key="AKIA1", secret_key="s", iam_endpoint=target.url, sts_endpoint=target.url).ok(204)
+    root.write("aws/roles/r", credential_type="federation_token", policy_document=json.dumps(POLICY)).ok()
+    for _ in range(5):
+        root.read("aws/creds/r").ok(200)
+    assert (len(target.accepted), target.n_open()) == (1, 1)
+    root.write("sys/seal").ok(204)
+    wait_for("it is closed", lambda: target.n_open() == 0, timeout=5)

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The progress bar of `coffer lease revoke -prefix`, and `coffer lease watch`."""
+import signal
+import threading
+from collections.abc import Callable, Iterator
+
+import pytest
+from lib.aws_faults import FaultyAws
+from server.secrets.test_aws import Mount
+
+from lib.client import Client
+from lib.cluster import Cluster
+from lib.moto import Moto
+from lib.node import Node
+from lib.process import wait_for
+from lib.terminal import Terminal
+
+pytestmark = pytest.mark.coffer_only
+QUEUED = "All revocation operations queued successfully!\n"
+REVOKE = 'path "sys/leases/revoke-prefix/*" { capabilities = ["update", "sudo"] }\n'
+LIST = 'path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }\n'
+
+
+class GatedAws(FaultyAws):
+    """Calls of the actions in `held` wait until the test removes them from it."""
+
+    def __init__(self, moto: Moto) -> None:
+        self.held: set[str] = set()
+        self.changed = threading.Condition()
+        super().__init__(moto)
+
+    def hold(self, *actions: str) -> None:
+        with self.changed:
+            self.held = set(actions)
+            self.changed.notify_all()
+
+    def _take(self, action: str) -> dict | None:
+        with self.changed:
+            self.changed.wait_for(lambda: action not in self.held)
+        return super()._take(action)
+
+
+@pytest.fixture
+def iam(moto: Moto) -> Iterator[GatedAws]:
+    made = GatedAws(moto)
+    yield made
+    made.hold()
+    made.stop()
+
+
+def three_users(root: Client, iam: GatedAws, path: str) -> Mount:
+    aws = Mount(root, iam.moto, path, iam.url)
+    aws.role().ok(204)
+    for _ in range(3):
+        aws.creds().ok(200)
+    return aws
+
+
+@pytest.fixture
+def aws(root: Client, iam: GatedAws, unique: str) -> Mount:
+    return three_users(root, iam, unique)
+
+
+def test_the_bar_runs_until_the_last_user_is_gone_and_waits_for_no_new_lease(server: Node, aws: Mount, iam: GatedAws) -> None:
+    iam.hold("DeleteAccessKey")
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
+        terminal.wait_for(r"\[\.+\] 0/3 ended, 0 cleaned up, 0 failing")
+        aws.creds().ok(200)
+        iam.hold("DeleteUser")
+        terminal.wait_for(r"\[=+\] 3/3 ended, 0 cleaned up")
+        iam.hold()
+        status, text = terminal.finish()
+    assert status == 0 and len(iam.moto.users()) == 1
+    assert text.endswith(f"#] 3/3 ended, 3 cleaned up, 0 failing\nSuccess! Revoked any leases with prefix: {aws.path}\n"
+                         "New leases with this prefix: 1\n")
+
+
+def test_the_bar_does_not_wait_for_a_lease_that_is_only_checked_again(server: Node, aws: Mount, iam: GatedAws) -> None:
+    """IAM does not show the users, which are new: so their leases stay for some minutes."""
+    iam.on("*", "not_yet", times=1000)
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
+        assert terminal.finish()[0] == 0
+    assert server.root.list(f"sys/leases/lookup/{aws.path}", summary="true").ok(200).data["counts"]["verifying"] == 3
+    server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
+
+
+@pytest.mark.parametrize("columns", [80, 52, 30, 8])
+def test_the_bar_fits_the_terminal(server: Node, aws: Mount, iam: GatedAws, columns: int) -> None:
+    iam.hold("DeleteAccessKey")
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path, columns=columns) as terminal:
+        terminal.wait_for("0/3")
+        iam.hold()
+        lines = [line for line in terminal.finish()[1].splitlines() if "/3" in line]
+    assert "3/3" in lines[-1] and max(map(len, lines)) < columns
+
+
+def test_after_an_interruption_the_server_goes_on_and_can_be_watched_again(server: Node, aws: Mount, iam: GatedAws) -> None:
+    iam.hold("DeleteAccessKey")
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
+        terminal.wait_for("0/3 ended")
+        terminal.interrupt()
+        status, text = terminal.finish()
+    assert status == -signal.SIGINT and "The server continues" in text
+    with Terminal(server, *text.splitlines()[-1].split()[1:]) as terminal:
+        terminal.wait_for("0/3 ended")
+        iam.hold()
+        assert terminal.finish()[0] == 0 and not iam.moto.users()
+
+
+def test_leases_that_keep_failing_end_the_command_with_their_error(server: Node, aws: Mount, iam: GatedAws) -> None:
+    iam.on("DeleteAccessKey", "AccessDenied", times=1000)
+    with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
+        status, text = terminal.finish()
+    assert status == 2 and "0/3 ended, 0 cleaned up, 3 failing" in text and "Success" not in text
+    assert "may still work: 3" in text and "AccessDenied" in text and f"coffer lease list -state=failing {aws.path}" in text
+    server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
+
+
+def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, iam: GatedAws) -> None:
+    three_users(cluster.root, iam, "aws")
+    iam.hold("DeleteAccessKey")
+    with Terminal(cluster.leader(), "lease", "revoke", "-prefix", "aws", token=cluster.root_token) as terminal:
+        terminal.wait_for("(?s)0/3 ended.*0/3 ended")
+        cluster.kill_leader()
+        iam.hold()
+        status, text = terminal.finish()
+    assert status == 0 and "reconnecting" in text and "3/3 ended" in text
+
+
+def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: Node, aws: Mount, iam: GatedAws) -> None:
+    lease_id = aws.creds().ok(200).lease_id
+    with Terminal(server, "lease", "revoke", "-prefix", lease_id) as terminal:
+        assert terminal.finish() == (0, QUEUED)
+    wait_for("its user is gone", lambda: len(iam.moto.users()) == 3 and not aws.is_leased(lease_id))
+    server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
+
+
+def test_without_a_terminal_the_command_only_queues(server: Node, aws: Mount, iam: GatedAws) -> None:
+    iam.hold("DeleteAccessKey")
+    done = server.cli("lease", "revoke", "-prefix", aws.path, token=server.keys.root_token)
+    assert (done.returncode, done.stdout, done.stderr) == (0, QUEUED, "")
+    iam.hold()
+    assert server.cli("lease", "watch", aws.path, token=server.keys.root_token).returncode == 0 and not iam.moto.users()
+
+
+@pytest.mark.parametrize("policy, uses, options", [(REVOKE, 0, []), (REVOKE + LIST, 1, []), (REVOKE + LIST, 5, []),
+                                                   (REVOKE + LIST, 0, ["-detach"])],
+                         ids=["may not list", "one use", "five uses", "detach"])
+def test_a_revocation_that_is_not_to_be_watched_is_only_queued(server: Node, aws: Mount, iam: GatedAws, policy_token: Callable[..., Client],
+                                                               policy: str, uses: int, options: list[str]) -> None:
+    iam.hold("DeleteAccessKey")
+    with Terminal(server, "lease", "revoke", "-prefix", *options, aws.path, token=policy_token(policy, num_uses=uses).token) as terminal:
+        assert terminal.finish() == (0, QUEUED)
+    iam.hold()
+    aws.wait_gone()
+
+
+@pytest.mark.parametrize("prefix", ["auth/token/create", "auth/token/c"])
+def test_against_openbao_the_command_only_queues(bao: Node, prefix: str) -> None:
+    bao.root.write("auth/token/create", ttl="1h").ok(200)
+    with Terminal(bao, "lease", "revoke", "-prefix", prefix) as terminal:
+        assert terminal.finish() == (0, QUEUED)

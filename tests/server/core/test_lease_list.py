@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`coffer lease list`, and the pages of sys/leases/lookup that it reads."""
+import json
+from collections.abc import Callable
+
+import pytest
+from lib.aws_faults import FaultyAws
+from server.secrets.test_aws import Mount
+
+from lib.client import Client
+from lib.moto import Moto
+from lib.node import Node
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+PolicyToken = Callable[..., Client]
+LOOK_UP = 'path "sys/leases/lookup" { capabilities = ["update"] }\n'
+
+
+def may_list(path: str, more: str = "") -> str:
+    return f'path "sys/leases/lookup/{path}" {{ capabilities = ["list", "sudo"]\n{more} }}\n'
+
+
+def issue(client: Client, mount: str, **counts: int) -> dict[str, set[str]]:
+    """Leased certificates; returns the lease IDs by role."""
+    client.write(f"sys/mounts/{mount}", type="pki").ok(204)
+    client.write(f"{mount}/root/generate/internal", common_name="ca", key_type="ec", ttl="24h").ok(200)
+    for role in counts:
+        client.write(f"{mount}/roles/{role}", allow_any_name=True, generate_lease=True, key_type="ec", ttl="1h").ok()
+    return {role: {client.write(f"{mount}/issue/{role}", common_name="a").ok(200).lease_id for _ in range(count)}
+            for role, count in counts.items()}
+
+
+def pages(client: Client, prefix: str, **query: object) -> list[dict]:
+    found = [client.list(f"sys/leases/lookup/{prefix}", detailed="true", **query).ok(200).data]
+    while cursor := found[-1]["next_cursor"]:
+        found.append(client.list(f"sys/leases/lookup/{prefix}", detailed="true", cursor=cursor, **query).ok(200).data)
+    return found
+
+
+def ids(client: Client, prefix: str, **query: object) -> list[str]:
+    return sorted(lease["lease_id"] for page in pages(client, prefix, **query) for lease in page["leases"])
+
+
+def listed(server: Node, *words: str) -> list[dict]:
+    done = server.cli("lease", "list", "-format=json", *words, token=server.keys.root_token)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)
+
+
+@pytest.mark.parametrize("limit", [1, 2, 5, 0])
+def test_pages_hold_each_lease_once(root: Client, unique: str, limit: int) -> None:
+    made = issue(root, unique, web=4, db=3, mail=1)
+    assert ids(root, unique, limit=limit) == sorted(set.union(*made.values()))
+    assert all(len(page["leases"]) <= (limit or 8) for page in pages(root, unique, limit=limit))
+
+
+def test_a_cursor_stays_valid_when_its_lease_is_gone(root: Client, unique: str) -> None:
+    left, cursor = set.union(*issue(root, unique, web=2, db=2).values()), ""
+    while left:
+        page = root.list(f"sys/leases/lookup/{unique}", detailed="true", limit=1, cursor=cursor).ok(200).data
+        cursor, lease_id = page["next_cursor"], page["leases"][0]["lease_id"]
+        left.remove(lease_id)
+        root.write("sys/leases/revoke", lease_id=lease_id).ok(204)
+    assert ids(root, unique) == []
+
+
+def test_the_command_filters_by_prefix_role_and_state(server: Node, moto: Moto, unique: str) -> None:
+    faults = FaultyAws(moto)
+    aws = Mount(server.root, moto, unique, faults.url)
+    for role in "web", "db":
+        aws.role(role).ok(204)
+    web, db, failing = (aws.creds(role).ok(200).lease_id for role in ("web", "db", "db"))
+    faults.on("DeleteAccessKey", "AccessDenied", times=1000)
+    server.root.write("sys/leases/revoke", lease_id=failing, sync=False).ok(202)
+    [lease] = wait_for("it fails", lambda: listed(server, "-state=failing", unique))
+    assert (lease["lease_id"], lease["role"], lease["locked_out"]) == (failing, "db", False)
+    assert "AccessDenied" in lease["revoke_error"]
+    for words, wanted in ([unique], [web, db, failing]), ([f"{unique}/creds/web"], [web]), (["-role=db", "-state=active", unique], [db]):
+        assert [lease["lease_id"] for lease in listed(server, *words)] == sorted(wanted)
+    table = server.cli("lease", "list", "-role=db", unique, token=server.keys.root_token).stdout.splitlines()
+    assert table[0].split() == ["Lease", "ID", "Role", "State", "Expires", "Error"]
+    assert sorted(line.split()[:3] for line in table[2:]) == sorted([[db, "db", "active"], [failing, "db", "failing"]])
+    server.root.write(f"sys/leases/revoke-force/{unique}").ok(204)
+    faults.stop()
+
+
+def test_tokens_are_listed_with_their_role(server: Node, root: Client, unique: str) -> None:
+    root.write(f"auth/token/roles/{unique}", token_period="1h").ok()
+    root.write(f"auth/token/create/{unique}", policies=["default"]).ok(200)
+    [lease] = listed(server, f"-role={unique}")
+    assert lease["state"] == "active"
+    assert root.write("sys/leases/lookup", lease_id=lease["lease_id"]).ok(200).data["path"] == f"auth/token/create/{unique}"
+
+
+def test_a_list_that_is_cut_says_so(server: Node, root: Client, unique: str) -> None:
+    issue(root, unique, web=3)
+    for limit, is_cut in (2, True), (3, False):
+        done = server.cli("lease", "list", "-format=json", f"-limit={limit}", unique, token=server.keys.root_token)
+        assert (len(json.loads(done.stdout)), "-limit=0" in done.stderr) == (limit, is_cut)
+
+
+def test_a_token_sees_only_the_directories_that_it_may_list(root: Client, unique: str, policy_token: PolicyToken) -> None:
+    made = issue(root, unique, web=2, db=2, mail=2)
+    narrow = policy_token(may_list(f"{unique}/*") + f'path "sys/leases/lookup/{unique}/issue/db/*" {{ capabilities = ["deny"] }}\n'
+                          + may_list(f"{unique}/issue/mail/*", 'list_scan_response_keys_filter_path = "x/{{ .key }}"'))
+    assert ids(narrow, unique, limit=1) == sorted(made["web"])
+    assert narrow.list(f"sys/leases/lookup/{unique}", summary="true").ok(200).data["counts"]["active"] == 2
+    for role in "db", "mail":
+        narrow.list(f"sys/leases/lookup/{unique}/issue/{role}", detailed="true").refused(403)
+    for hidden in made["db"]:
+        page = narrow.list(f"sys/leases/lookup/{unique}", detailed="true", cursor="lease:" + hidden.removeprefix(f"{unique}/"))
+        assert not any(lease_id in json.dumps(page.ok(200).data) for lease_id in made["db"])
+    assert ids(policy_token(may_list(f"{unique}/")), unique) == []
+    policy_token('path "sys/leases/*" { capabilities = ["list"] }').list(f"sys/leases/lookup/{unique}", summary="true").refused(403)
+
+
+def test_times_are_shown_only_to_a_token_that_may_look_a_lease_up(root: Client, unique: str, policy_token: PolicyToken) -> None:
+    issue(root, unique, web=1)
+    for more, shows in ("", False), (LOOK_UP, True):
+        [lease] = pages(policy_token(may_list("*") + more), unique)[0]["leases"]
+        assert ("expire_time" in lease) == shows
+
+
+def test_each_namespace_lists_its_own_leases(server: Node, root: Client, unique: str) -> None:
+    root.write(f"sys/namespaces/ns-{unique}").ok(200)
+    outer, inner = issue(root, unique, web=1), issue(root.within(f"ns-{unique}"), unique, web=2)
+    assert ids(root, unique) == sorted(outer["web"]) and not inner["web"] & set(ids(root, ""))
+    assert [lease["lease_id"] for lease in listed(server, f"-namespace=ns-{unique}")] == sorted(inner["web"])
+
+
+@pytest.mark.parametrize("query", [{"cursor": "x"}, {"cursor": "lease:/core/"}, {"cursor": "lease:a//b"}, {"cursor": "lease:" + "x" * 5000},
+                                   {"state": "gone"}, {"after": "x"}], ids=lambda query: str(query)[:30])
+def test_a_bad_parameter_is_refused(root: Client, query: dict[str, str]) -> None:
+    root.list("sys/leases/lookup/", detailed="true", **query).refused(400)
+
+
+def test_the_command_says_that_openbao_cannot_do_this(bao: Node, server: Node) -> None:
+    for prefix in "auth", "nothing":
+        done = bao.cli("lease", "list", prefix, token=bao.keys.root_token, binary=server.binary)
+        assert done.returncode == 2 and "this server cannot list leases" in done.stderr
