@@ -11,8 +11,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/pool.h"
-#include "core/core.h"
-#include "core/metrics.h"
+#include "core/context/core.h"
+#include "core/context/metrics.h"
 
 #define CALLS_MAX   1024
 #define PATIENCE_MS 10000 /* from a call's arrival, for an active node to take it */

@@ -16,8 +16,8 @@
 #include "api/gateway/outcome.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 
 #define IDLE_MS 300000
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "api/forward/forward_private.h"
-#include "core/snapshot/snapshot.h"
+#include "core/node/snapshot/snapshot.h"
 
 #define PIECE_SIZE (1u << 20)
 

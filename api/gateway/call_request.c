@@ -9,7 +9,7 @@
 #include "api/gateway/path.h"
 #include "base/duration.h"
 #include "base/url.h"
-#include "core/request/wrapping.h"
+#include "core/pipeline/wrapping.h"
 
 #define SECOND_NS 1000000000
 

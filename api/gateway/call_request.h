@@ -6,7 +6,7 @@
 #define COFFER_API_CALL_REQUEST_H
 
 #include "api/http/http.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 #define CALL_TOKEN_MAX 8192
 

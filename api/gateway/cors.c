@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "api/gateway/call_reply.h"
-#include "core/request/cors.h"
+#include "core/records/browser/cors.h"
 
 #define METHODS   "DELETE,GET,OPTIONS,POST,PUT,LIST,SCAN,PATCH"
 #define MAX_AGE_S "300"

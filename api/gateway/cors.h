@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cors.h — what a browser is told about pages of other origins (core/request/cors.h says who may).
+ * cors.h — what a browser is told about pages of other origins (core/records/browser/cors.h says who may).
  */
 #ifndef COFFER_API_CORS_H
 #define COFFER_API_CORS_H

@@ -22,9 +22,9 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "config/config.h"
-#include "core/core.h"
-#include "core/metrics.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/context/metrics.h"
+#include "core/engine/request.h"
 
 #define SNAPSHOT_SIZE_MAX ((size_t)64 << 30)
 

@@ -6,7 +6,7 @@
 #define COFFER_API_INLINE_AUTH_H
 
 #include "api/http/http.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* Sets req->inline_login, if there is one. After the token was read. Returns NULL, or what is wrong with it. */
 const char *inline_auth_read(const struct http_call *call, struct request *req);

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 static void add_headers(struct request *req, struct http_reply *reply)
 {

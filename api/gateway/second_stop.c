@@ -2,8 +2,8 @@
 #include "api/gateway/second_stop.h"
 
 #include "api/gateway/redirect.h"
-#include "core/cluster/leadership.h"
-#include "core/core.h"
+#include "core/node/cluster/leadership.h"
+#include "core/context/core.h"
 
 struct members {
     struct cluster_member all[CLUSTER_MEMBERS_MAX];

@@ -7,8 +7,8 @@
 #include "api/gateway/call_reply.h"
 #include "api/gateway/redirect.h"
 #include "base/arena.h"
-#include "core/core.h"
-#include "core/request/ui_headers.h"
+#include "core/context/core.h"
+#include "core/records/browser/ui_headers.h"
 
 #define FOLDER "/ui/"
 #define INDEX  "index.html" /* also of addresses that the pages make up, such as the one that a login comes back to */

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "api/gateway/call_request.h"
-#include "core/core.h"
-#include "core/request/request.h"
-#include "core/snapshot/snapshot.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
+#include "core/node/snapshot/snapshot.h"
 
 static enum operation operation_of(const struct http_call *head)
 {

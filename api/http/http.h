@@ -82,7 +82,7 @@ struct http_call {
     const char *path;                  /* as sent, up to '?' */
     const char *query;                 /* after '?', or NULL */
     const char *host;                  /* whom it was sent to, as the client said */
-    const struct http_header *headers; /* among them what no client can send: CLIENT_CERTS in core/request/request.h */
+    const struct http_header *headers; /* among them what no client can send: CLIENT_CERTS in core/engine/request.h */
     size_t n_headers;
     const char *body;
     size_t body_len;

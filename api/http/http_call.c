@@ -11,7 +11,7 @@
 #include "api/http/http_private.h"
 #include "base/clock.h"
 #include "base/secret.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 #define FAR_TOO_LONG (4 << 20) /* to send from far away with the usual window */
 

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "core/namespace/namespace_rules.h"
+#include "core/records/namespace/namespace_rules.h"
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"
 #include "http/trust.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 #define CONNECT_MS 5000L
 #define CALL_MS    10000L

@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 #include "base/buf.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 struct fetch {
     const char *url;

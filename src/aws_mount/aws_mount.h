@@ -7,12 +7,12 @@
 #define COFFER_AWS_MOUNT_AWS_MOUNT_H
 
 #include "aws/client.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* The list in the answer to ListAccessKeys. */
 #define AWS_KEYS_PATH "ListAccessKeysResult/AccessKeyMetadata"
 
-#define AWS_ROOT "access_key" /* its name for core/rotation/root_rotation.h */
+#define AWS_ROOT "access_key" /* its name for core/engine/root_rotation.h */
 
 #define WEB_IDENTITY_FIELDS                                                                                            \
     {"role_arn", FIELD_LINE,                                                                                           \

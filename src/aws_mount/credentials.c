@@ -4,8 +4,8 @@
 
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
-#include "core/oidc/mount_token.h"
-#include "core/rotation/root_rotation.h"
+#include "core/engine/mount_token.h"
+#include "core/engine/root_rotation.h"
 
 static bool has(const json_t *config, const char *name)
 {

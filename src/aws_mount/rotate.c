@@ -14,9 +14,9 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/root_rotation.h"
 
 #define USABLE_MS_MAX   30000 /* by when IAM must know a new key */
 #define USABLE_MS_STEP  500

@@ -12,9 +12,9 @@
 #include "aws/kept.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/oidc/mount_token.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/mount_token.h"
 
 #define TOKEN_TTL_S 3600
 #define USABLE_S    (REQUEST_MS_MAX / 1000) /* a session with this much left lasts for any request */

@@ -9,10 +9,10 @@
  *
  *   2  the list of members has their keys (raft/driver/member.h); what clients store may be any JSON (base/json.h);
  *      the older versions of a transit key have records of their own (secrets/transit/key_store.c)
- *   3  namespaces (core/namespace/namespace.h); tokens are stored by their accessor (core/token/token_name.c);
- *      a table of many mounts is stored in parts (core/mount/mount_record.c)
- *   4  namespaces with seals of their own (core/seal/realm.h); mounts on their way to another namespace
- *      (core/mount/mount_carry.c)
+ *   3  namespaces (core/records/namespace/namespace.h); tokens are stored by their accessor
+ * (core/records/token/token_name.c); a table of many mounts is stored in parts (core/records/mount/mount_record.c) 4
+ * namespaces with seals of their own (core/records/namespace/realm.h); mounts on their way to another namespace
+ *      (core/records/mount/mount_carry.c)
  */
 #ifndef COFFER_BASE_FORMAT_H
 #define COFFER_BASE_FORMAT_H

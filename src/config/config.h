@@ -102,8 +102,8 @@ struct config {
     int64_t election_ms, heartbeat_ms; /* Coffer's own, in the storage stanza; 0: not given */
     json_t *audit;                     /* by path ("file/"): what sys/audit is told of a device; or NULL */
     json_t *initialize; /* [{"name", "requests": [{"name", "operation", "path", …}]}]: server/self_init.h; or NULL */
-    json_t *user_lockout; /* by type: settings as of a mount (core/token/lockout.h); or NULL */
-    json_t *namespaces;   /* rules by path ("team/") or "*": core/namespace/namespace_rules.h; or NULL */
+    json_t *user_lockout; /* by type: settings as of a mount (core/records/token/lockout.h); or NULL */
+    json_t *namespaces;   /* rules by path ("team/") or "*": core/records/namespace/namespace_rules.h; or NULL */
 };
 
 /*

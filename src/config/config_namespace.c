@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * config_namespace.c — the blocks namespace "path" { … }: what a namespace may use of the server. They become the rules
- * that base/host_access.h and core/namespace/namespace_rules.h apply.
+ * that base/host_access.h and core/records/namespace/namespace_rules.h apply.
  */
 #include <string.h>
 

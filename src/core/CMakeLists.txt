@@ -1,35 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
-# request/request.c is where to begin to read.
+# pipeline/request.c is where to begin to read.
 coffer_layer(coffer_core SOURCES
-    core.c data_dir.c lifecycle.c metrics.c metrics_routes.c usage.c version.c
     commit/commit.c commit/commit_flight.c commit/commit_pace.c commit/commit_queue.c
-    request/request.c request/request_enter.c request/request_handle.c request/request_long.c request/request_queue.c request/request_run.c request/request_finish.c
-    request/request_namespace.c namespace/namespace.c namespace/namespace_admin.c namespace/namespace_cache.c namespace/namespace_end.c namespace/namespace_former.c namespace/namespace_jobs.c namespace/namespace_rules.c namespace/namespace_size.c
-    request/router.c request/field.c request/reply.c request/reply_list.c request/list_filter.c request/wrapping.c request/help.c request/openapi.c
-    request/settings.c request/unsupported.c
-    request/quota.c request/quota_leases.c request/quota_storage.c request/quota_table.c request/carried.c request/cors.c request/in_flight.c request/inline_login.c request/oauth.c request/tools.c request/ui_headers.c
-    seal/seal.c seal/seal_auto.c seal/seal_copies.c seal/seal_monitor.c seal/seal_recovery.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_renew.c seal/seal_setting.c seal/seal_take_over.c seal/seal_wrap.c
-    seal/seal_type.c seal/seal_awskms.c seal/seal_pkcs11.c seal/hsm.c seal/seal_static.c seal/seal_transit.c
-    seal/shares.c seal/recipients.c seal/ceremony.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c
-    seal/rotate_root.c seal/rotator.c seal/realm.c seal/realm_make.c seal/realm_open.c seal/realm_order.c seal/realm_keeper.c seal/realm_restore.c seal/realm_usage.c seal/realm_wipe.c
-    cluster/authority.c cluster/discover.c cluster/join.c cluster/join_ask.c cluster/join_leader.c cluster/join_trust.c cluster/autopilot.c cluster/drain.c cluster/leadership.c
-    mount/mount.c mount/mount_admin.c mount/mount_carry.c mount/mount_disable.c mount/mount_migrations.c mount/mount_move.c mount/mount_record.c mount/mount_settings.c
-    mount/mount_cache.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
-    token/token.c token/token_create.c token/token_batch.c token/token_batch_keys.c token/token_end.c token/token_name.c token/token_params.c token/ttl.c
-    token/lockout.c token/cubbyhole.c token/held.c
-    policy/policy.c policy/policy_acl.c policy/policy_match.c policy/policy_decide.c policy/policy_describe.c
-    policy/policy_closure.c policy/policy_parameters.c policy/policy_values.c
-    policy/policy_record.c policy/policy_store.c policy/policy_rights.c policy/password.c policy/password_store.c identity/holder.c identity/member.c identity/registry.c identity/template.c
-    lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_revoke.c lease/lease_revoke_request.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_wish.c
-    lease/lease_list.c lease/orphans.c lease/orphans_claims.c
-    lease/expiry.c lease/expiry_adopt.c lease/expiry_order.c lease/expiry_queue.c lease/expiry_tokens.c
-    snapshot/snapshot.c snapshot/beside.c snapshot/snapshot_auto.c snapshot/snapshot_auto_work.c snapshot/snapshot_local.c
-    snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c snapshot/restore.c snapshot/quarantine.c snapshot/quarantine_recovery.c
-    oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
-    rotation/root_rotation.c rotation/schedule.c
-    totp/totp.c totp/totp_oath.c totp/totp_barcode.c mfa/mfa.c mfa/mfa_check.c mfa/mfa_login.c
-    audit/audit.c audit/audit_entry.c audit/audit_hash.c audit/audit_data.c audit/audit_headers.c audit/audit_store.c
-    audit/audit_writer.c
+    engine/carried.c engine/field.c engine/oauth.c engine/reply.c engine/router.c engine/schedule.c engine/settings.c engine/template.c
+    engine/token_params.c engine/tools.c engine/ttl.c
+    engine/totp/totp.c engine/totp/totp_barcode.c engine/totp/totp_oath.c
+    records/request_run.c
+    records/audit/audit.c records/audit/audit_data.c records/audit/audit_entry.c records/audit/audit_hash.c records/audit/audit_headers.c
+    records/audit/audit_store.c records/audit/audit_writer.c
+    records/browser/cors.c records/browser/ui_headers.c
+    records/identity/holder.c records/identity/member.c records/identity/registry.c
+    records/lease/expiry_order.c records/lease/lease.c records/lease/lease_abandon.c records/lease/lease_begin.c records/lease/lease_failing.c
+    records/lease/lease_list.c records/lease/lease_revoke.c records/lease/lease_revoke_request.c records/lease/lease_rounds.c
+    records/lease/lease_sweep.c records/lease/lease_walk.c records/lease/lease_wish.c records/lease/orphans.c records/lease/orphans_claims.c
+    records/list/list_filter.c records/list/reply_list.c
+    records/mfa/mfa.c records/mfa/mfa_check.c records/mfa/mfa_login.c
+    records/mount/mount.c records/mount/mount_admin.c records/mount/mount_cache.c records/mount/mount_carry.c records/mount/mount_disable.c
+    records/mount/mount_migrations.c records/mount/mount_move.c records/mount/mount_record.c records/mount/mount_settings.c records/mount/mount_tidy.c
+    records/mount/mount_type.c records/mount/mount_upgrade.c
+    records/namespace/namespace.c records/namespace/namespace_cache.c records/namespace/namespace_former.c records/namespace/namespace_rules.c
+    records/namespace/namespace_size.c records/namespace/realm.c records/namespace/realm_usage.c
+    records/oidc/issuer.c records/oidc/mount_token.c records/oidc/signing_key.c
+    records/policy/password.c records/policy/password_store.c records/policy/policy.c records/policy/policy_acl.c records/policy/policy_closure.c
+    records/policy/policy_decide.c records/policy/policy_describe.c records/policy/policy_match.c records/policy/policy_parameters.c
+    records/policy/policy_record.c records/policy/policy_rights.c records/policy/policy_store.c records/policy/policy_values.c
+    records/quota/quota.c records/quota/quota_leases.c records/quota/quota_storage.c records/quota/quota_table.c
+    records/rotation/root_rotation.c
+    records/token/cubbyhole.c records/token/held.c records/token/lockout.c records/token/token.c records/token/token_batch.c
+    records/token/token_batch_keys.c records/token/token_create.c records/token/token_end.c records/token/token_name.c
+    pipeline/in_flight.c pipeline/inline_login.c pipeline/metrics_routes.c pipeline/request.c pipeline/request_enter.c pipeline/request_finish.c
+    pipeline/request_handle.c pipeline/request_long.c pipeline/request_namespace.c pipeline/request_queue.c pipeline/unsupported.c pipeline/wrapping.c
+    pipeline/help/help.c pipeline/help/openapi.c
+    node/core.c node/data_dir.c node/lifecycle.c node/metrics.c node/usage.c node/version.c
+    node/cluster/authority.c node/cluster/autopilot.c node/cluster/discover.c node/cluster/drain.c node/cluster/join.c node/cluster/join_ask.c
+    node/cluster/join_leader.c node/cluster/join_trust.c node/cluster/leadership.c
+    node/expiry/expiry.c node/expiry/expiry_adopt.c node/expiry/expiry_queue.c node/expiry/expiry_tokens.c
+    node/namespace/namespace_admin.c node/namespace/namespace_end.c node/namespace/namespace_jobs.c node/namespace/realm_keeper.c
+    node/namespace/realm_make.c node/namespace/realm_open.c node/namespace/realm_order.c node/namespace/realm_restore.c node/namespace/realm_wipe.c
+    node/seal/ceremony.c node/seal/hsm.c node/seal/recipients.c node/seal/rekey.c node/seal/rekey_verify.c node/seal/root_token.c node/seal/rotate.c
+    node/seal/rotate_root.c node/seal/rotator.c node/seal/seal.c node/seal/seal_auto.c node/seal/seal_awskms.c node/seal/seal_copies.c
+    node/seal/seal_init.c node/seal/seal_keep.c node/seal/seal_migrate.c node/seal/seal_monitor.c node/seal/seal_pkcs11.c node/seal/seal_recovery.c
+    node/seal/seal_renew.c node/seal/seal_setting.c node/seal/seal_static.c node/seal/seal_take_over.c node/seal/seal_transit.c node/seal/seal_type.c
+    node/seal/seal_wrap.c node/seal/shares.c
+    node/snapshot/beside.c node/snapshot/quarantine.c node/snapshot/quarantine_recovery.c node/snapshot/restore.c node/snapshot/snapshot.c
+    node/snapshot/snapshot_auto.c node/snapshot/snapshot_auto_work.c node/snapshot/snapshot_local.c node/snapshot/snapshot_s3.c
+    node/snapshot/snapshot_s3_call.c
     LINK coffer_raft coffer_storage coffer_config coffer_aws coffer_http_client coffer_archive)
 target_include_directories(coffer_core SYSTEM PRIVATE ${P11_INCLUDE} ${OATH_INCLUDE} ${QRENCODE_INCLUDE} ${PNG_INCLUDE})
 # The date of the last commit, not of the build: the same source gives the same program.
@@ -40,4 +55,4 @@ if(DEFINED ENV{SOURCE_DATE_EPOCH}) # the same, where the source lies without its
 elseif(NOT COFFER_BUILD_DATE)
     set(COFFER_BUILD_DATE "unknown")
 endif()
-set_source_files_properties(version.c PROPERTIES COMPILE_DEFINITIONS COFFER_BUILD_DATE="${COFFER_BUILD_DATE}")
+set_source_files_properties(node/version.c PROPERTIES COMPILE_DEFINITIONS COFFER_BUILD_DATE="${COFFER_BUILD_DATE}")

@@ -14,7 +14,7 @@
 #include "base/env.h"
 #include "http/http.h"
 #include "base/json.h"
-#include "core/cluster/discover.h"
+#include "core/node/cluster/discover.h"
 #include "diagnose/diagnose_private.h"
 #include "raft/cluster.h"
 

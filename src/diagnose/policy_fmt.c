@@ -8,7 +8,7 @@
 #include "base/file.h"
 #include "config/hcl.h"
 #include "config/hcl_format.h"
-#include "core/policy/policy.h"
+#include "core/records/policy/policy.h"
 
 const char policy_fmt_usage[] =
     "Usage: coffer policy fmt FILE\n\n"

@@ -4,7 +4,7 @@
 
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 
 #define USUAL_MAX_OPERATIONS INT64_C(3865470566)

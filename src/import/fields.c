@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "import/fields.h"
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 
 #define MAP_VALUE 2 /* the field of a map's entry */

@@ -9,12 +9,12 @@
 
 #include "archive/protobuf.h"
 #include "base/json.h"
-#include "core/identity/member.h"
-#include "core/identity/registry.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
+#include "core/records/identity/member.h"
+#include "core/records/identity/registry.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
-#include "core/namespace/namespace_former.h"
+#include "core/records/namespace/namespace_former.h"
 #include "import/fields.h"
 
 /* ---- Messages. Their names here are those of the registry's records. ---- */

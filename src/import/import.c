@@ -7,9 +7,9 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 #include "storage/txn/txn.h"
 

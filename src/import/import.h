@@ -7,10 +7,11 @@
  * transaction is of the new state, and whose mount is the one that is being filled. Nobody sees that state until all of
  * it is there, and nothing in it ends meanwhile.
  *
- * A secrets engine or auth method names its struct importer in its struct engine (core/engine.h), and has it in a file
- * of its own. Of what it cannot take over it says why, and what people can do about it: import_leave_out(). Records
- * that it never asks for are listed as left out by themselves, and so are mounts of types without an importer. Where
- * more would be allowed without it, it says import_lose_restriction() instead, and the operator has to accept that.
+ * A secrets engine or auth method names its struct importer in its struct engine (core/engine/engine.h), and has it in
+ * a file of its own. Of what it cannot take over it says why, and what people can do about it: import_leave_out().
+ * Records that it never asks for are listed as left out by themselves, and so are mounts of types without an importer.
+ * Where more would be allowed without it, it says import_lose_restriction() instead, and the operator has to accept
+ * that.
  *
  * Paths are relative to the mount, there and here. Other codes than OK end the import: return them only for what is
  * wrong with this server or with the file, not for one record. Threads: one.

@@ -3,7 +3,7 @@
 #ifndef COFFER_IMPORT_IMPORT_PRIVATE_H
 #define COFFER_IMPORT_IMPORT_PRIVATE_H
 
-#include "core/snapshot/beside.h"
+#include "core/node/snapshot/beside.h"
 #include "import/import.h"
 #include "import/report.h"
 #include "import/source.h"

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/lease/lease.h"
-#include "core/token/token.h"
+#include "core/records/lease/lease.h"
+#include "core/records/token/token.h"
 #include "import/import_private.h"
-#include "core/namespace/namespace_former.h"
+#include "core/records/namespace/namespace_former.h"
 
 #define NS_PER_S INT64_C(1000000000)
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 
 /* Keys, indexes, members and histories of that cluster. This one has its own, or made them anew of other records. */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 
 #define GO_ZERO_TIME "0001-01-01T00:00:00Z"

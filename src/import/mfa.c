@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mfa.c — second factors: methods, at which logins they are asked for, and people's keys. They are protobuf, but the
  * keys. */
-#include "core/mfa/mfa.h"
+#include "core/records/mfa/mfa.h"
 
 #include <string.h>
 
 #include "archive/protobuf.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 #include "import/fields.h"
 

@@ -8,12 +8,12 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/core.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
-#include "core/token/lockout.h"
+#include "core/context/core.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
+#include "core/records/token/lockout.h"
 #include "import/import_private.h"
-#include "core/identity/registry.h"
+#include "core/records/identity/registry.h"
 
 /* ---- Rows, as they are there ---- */
 

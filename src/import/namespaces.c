@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * namespaces.c — namespaces, which keep their ids: tokens, leases and identities end in them. Those with a seal, and
- * those below them, get ids of a realm instead (core/namespace/namespace_former.h).
+ * those below them, get ids of a realm instead (core/records/namespace/namespace_former.h).
  *
  * "core/namespaces/<uuid>" of a namespace has its children; what is in each lies below "namespaces/<uuid>/", with the
  * paths of the root.
@@ -9,11 +9,11 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/namespace/namespace_admin.h"
-#include "core/request/request.h"
+#include "core/node/namespace/namespace_admin.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
-#include "core/namespace/namespace_former.h"
-#include "core/seal/realm.h"
+#include "core/records/namespace/namespace_former.h"
+#include "core/records/namespace/realm.h"
 
 #define DEPTH_MAX   64 /* of what is listed below a namespace that is left out */
 #define NESTING_MAX 500

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/policy/password_store.h"
-#include "core/policy/policy.h"
-#include "core/request/request.h"
+#include "core/engine/password_store.h"
+#include "core/records/policy/policy.h"
+#include "core/engine/request.h"
 #include "import/import_private.h"
 
 #define POLICY_MEMBERS                                                                                                 \

@@ -6,12 +6,12 @@
 #include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/core.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
-#include "core/snapshot/snapshot.h"
-#include "core/token/token.h"
+#include "core/context/core.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
+#include "core/node/snapshot/snapshot.h"
+#include "core/records/token/token.h"
 #include "import/import_private.h"
 
 /* ---- Whether this cluster is new ---- */

@@ -2,8 +2,8 @@
 /*
  * run.h — a running OpenBao or Vault moves in, from its Raft snapshot and its unseal keys.
  *
- * The new state is put together beside the present one (core/snapshot/beside.h) and takes its place with one entry of
- * the log, so that it has either happened or not. People's key shares then open this cluster.
+ * The new state is put together beside the present one (core/node/snapshot/beside.h) and takes its place with one entry
+ * of the log, so that it has either happened or not. People's key shares then open this cluster.
  */
 #ifndef COFFER_IMPORT_RUN_H
 #define COFFER_IMPORT_RUN_H

@@ -10,7 +10,7 @@
 #include "archive/compressed.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/core.h"
+#include "core/context/core.h"
 #include "import/keys.h"
 #include "import/source_private.h"
 

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/audit/audit.h"
-#include "core/request/quota.h"
-#include "core/request/request.h"
-#include "core/request/ui_headers.h"
+#include "core/records/audit/audit.h"
+#include "core/records/quota/quota.h"
+#include "core/engine/request.h"
+#include "core/records/browser/ui_headers.h"
 #include "import/import_private.h"
 #include "import/params.h"
 

@@ -10,11 +10,11 @@
 
 #include "base/encoding.h"
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/token/cubbyhole.h"
-#include "core/token/token.h"
+#include "core/engine/request.h"
+#include "core/records/token/cubbyhole.h"
+#include "core/records/token/token.h"
 #include "import/import_private.h"
-#include "core/namespace/namespace_former.h"
+#include "core/records/namespace/namespace_former.h"
 
 #define NS_PER_S INT64_C(1000000000)
 

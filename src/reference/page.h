@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 #include "cli/cli.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /* Plain text, in which no character means anything to Markdown; on one line. */
 void page_put_plain(struct buf *page, const char *text);

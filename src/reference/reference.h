@@ -7,7 +7,7 @@
 #define COFFER_REFERENCE_REFERENCE_H
 
 #include "cli/cli.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /* Writes them into the directory, which is there, and its folder "api". Returns the exit code. */
 int reference_write(const char *dir, const struct engine *const *engines, const struct cli_foreign *foreign);

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/request/field.h"
-#include "core/request/openapi.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/field.h"
+#include "core/pipeline/help/openapi.h"
+#include "core/engine/request.h"
 #include "reference/page.h"
 
 static const char *method_of(enum operation operation)

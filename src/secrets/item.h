@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 struct item_kind {
     const char *noun;   /* "issuer" */

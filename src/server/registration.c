@@ -15,7 +15,7 @@
 #include "base/cond.h"
 #include "base/env.h"
 #include "base/log.h"
-#include "core/core.h"
+#include "core/context/core.h"
 #include "http/pod.h"
 
 #define LOOK_MS      250  /* how soon a change is noticed, and the pause after the first failure */

@@ -10,9 +10,9 @@
 #include "api/gateway/redirect.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/request/field.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
+#include "core/engine/field.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
 #include "server/self_init_value.h"
 
 #define ADDRESS "127.0.0.1" /* where they come from: audit entries and quotas have it */

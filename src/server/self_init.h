@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 #include "base/err.h"
-#include "core/core.h"
+#include "core/context/core.h"
 
 /*
  * Unless there is a cluster already, here or at a node of retry_join: makes one, runs the requests, and revokes the

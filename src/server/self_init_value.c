@@ -9,7 +9,7 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/template.h"
-#include "core/request/field.h"
+#include "core/engine/field.h"
 
 #define FILE_MAX   ((size_t)16 << 20)
 #define FIELDS_MAX 32 /* of a template */

@@ -5,8 +5,8 @@
 #ifndef COFFER_SERVER_H
 #define COFFER_SERVER_H
 
-#include "core/audit/audit.h"
-#include "core/engine.h"
+#include "core/records/audit/audit.h"
+#include "core/engine/engine.h"
 
 /* Runs until SIGTERM or SIGINT; returns the exit code. argv[0] is "server". */
 int server_main(int argc, char **argv, const struct engine *const *engines,

@@ -13,9 +13,9 @@
 
 #include "base/json.h"
 #include "base/log.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
 #include "server/server_dev_tls.h"
 
 static char *copy(const char *text)

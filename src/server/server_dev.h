@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "config/config.h"
-#include "core/core.h"
+#include "core/context/core.h"
 #include "server/server_options.h"
 
 /* -config counts, too, but for where data is kept. */

@@ -2,15 +2,15 @@
 /*
  * autopilot.c — sys/storage/raft/autopilot: how well the members are, and what the cluster may do with them by itself.
  */
-#include "core/cluster/autopilot.h"
+#include "core/node/cluster/autopilot.h"
 
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/failpoint.h"
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 #define MIN_QUORUM     3

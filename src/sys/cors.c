@@ -2,8 +2,8 @@
 /*
  * cors.c — sys/config/cors.
  */
-#include "core/request/cors.h"
-#include "core/request/settings.h"
+#include "core/records/browser/cors.h"
+#include "core/engine/settings.h"
 #include "sys/handlers.h"
 
 const struct field sys_cors_fields[] = {

@@ -2,9 +2,9 @@
 /*
  * counters.c — sys/internal/counters: how much of something there is.
  */
-#include "core/identity/registry.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/records/identity/registry.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 #include "sys/handlers.h"
 
 int sys_counters_tokens(struct request *req)

@@ -5,7 +5,7 @@
 #ifndef COFFER_SYS_HANDLERS_H
 #define COFFER_SYS_HANDLERS_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /* lifecycle.c */
 int sys_init_read(struct request *req);

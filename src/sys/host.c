@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* host.c — sys/host-info. */
 #include "base/clock.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 #include "telemetry/host_info.h"
 

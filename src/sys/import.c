@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "base/url.h"
-#include "core/core.h"
-#include "core/request/field.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/context/core.h"
+#include "core/engine/field.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 #include "import/run.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"

@@ -5,15 +5,15 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/core.h"
-#include "core/lease/lease.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
-#include "core/request/subject.h"
-#include "core/token/token.h"
+#include "core/context/core.h"
+#include "core/records/lease/lease.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
+#include "core/pipeline/subject.h"
+#include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
-#include "core/namespace/namespace_former.h"
+#include "core/records/namespace/namespace_former.h"
 
 const struct field sys_lease_fields[] = {
     {"lease_id", FIELD_STRING, "The ID of the lease."},

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 #define SHOWN_MAX 10000 /* unless all are asked for */

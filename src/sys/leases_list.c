@@ -9,9 +9,9 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "core/lease/lease_list.h"
-#include "core/policy/policy.h"
-#include "core/token/token.h"
+#include "core/records/lease/lease_list.h"
+#include "core/records/policy/policy.h"
+#include "core/records/token/token.h"
 #include "sys/handlers.h"
 
 #define DETAILED_MAX 1000

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "core/core.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
-#include "core/seal/shares.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
+#include "core/node/seal/shares.h"
 #include "sys/handlers.h"
 
 const struct field sys_init_fields[] = {

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/namespace/namespace_admin.h"
-#include "core/request/request.h"
-#include "core/token/lockout.h"
+#include "core/node/namespace/namespace_admin.h"
+#include "core/engine/request.h"
+#include "core/records/token/lockout.h"
 #include "storage/txn/names.h"
 #include "sys/handlers.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/json.h"
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 #include "telemetry/metrics_format.h"
 #include "telemetry/metrics_gather.h"

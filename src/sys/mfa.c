@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mfa.c — sys/mfa/validate: the second step of a login. */
-#include "core/mfa/mfa.h"
+#include "core/records/mfa/mfa.h"
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 const struct field sys_mfa_fields[] = {

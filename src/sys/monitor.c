@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "base/log_watch.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 const struct field sys_monitor_fields[] = {

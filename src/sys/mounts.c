@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 const struct field sys_mount_fields[] = {

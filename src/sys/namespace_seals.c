@@ -3,9 +3,9 @@
  * namespace_seals.c — sys/namespaces/<name>/seal and so on: those of the namespaces right below the one that is asked.
  */
 #include "base/json.h"
-#include "core/namespace/namespace_admin.h"
-#include "core/request/request.h"
-#include "core/seal/realm.h"
+#include "core/node/namespace/namespace_admin.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/realm.h"
 #include "sys/handlers.h"
 
 const struct field sys_namespace_unseal_fields[] = {

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/namespace/namespace_admin.h"
-#include "core/policy/policy.h"
-#include "core/request/request.h"
-#include "core/seal/realm.h"
+#include "core/node/namespace/namespace_admin.h"
+#include "core/records/policy/policy.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/realm.h"
 #include "storage/txn/names.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"

@@ -2,14 +2,14 @@
 /*
  * password.c — sys/policies/password: policies by which passwords are made.
  */
-#include "core/policy/password_store.h"
+#include "core/engine/password_store.h"
 
 #include <string.h>
 
 #include "base/encoding.h"
 #include "base/json.h"
-#include "core/policy/password.h"
-#include "core/request/request.h"
+#include "core/records/policy/password.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 #define POLICY_DIR PASSWORD_POLICY_DIR

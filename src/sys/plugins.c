@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/core.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 const struct field sys_plugin_fields[] = {

@@ -10,9 +10,9 @@
 #include "base/duration.h"
 #include "base/encoding.h"
 #include "base/json.h"
-#include "core/policy/policy.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/records/policy/policy.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 #include "sys/handlers.h"
 
 #define OPTION_FIELDS                                                                                                  \

@@ -2,10 +2,10 @@
 /*
  * quarantine.c — sys/storage/raft/quarantine: what a restore holds back, and the operator's choice.
  */
-#include "core/snapshot/quarantine.h"
+#include "core/node/snapshot/quarantine.h"
 
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 #define LIMIT     1000

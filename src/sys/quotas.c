@@ -3,19 +3,19 @@
  * quotas.c — sys/quotas: how many requests an address may make, how many leases there may be, and how much a namespace
  * may store.
  */
-#include "core/request/quota.h"
+#include "core/records/quota/quota.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/request/quota_leases.h"
-#include "core/request/quota_storage.h"
-#include "core/request/request.h"
-#include "core/request/settings.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/quota/quota_leases.h"
+#include "core/records/quota/quota_storage.h"
+#include "core/engine/request.h"
+#include "core/engine/settings.h"
 #include "sys/handlers.h"
 
 #define RATE_MAX  1e9

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "core/core.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
 #include "sys/handlers.h"
 
 const struct field sys_raft_join_fields[] = {

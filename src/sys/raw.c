@@ -9,8 +9,8 @@
 
 #include "base/encoding.h"
 #include "base/json.h"
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 

@@ -3,13 +3,13 @@
  * rekey.c — sys/rekey, sys/rekey-recovery-key, sys/generate-root, and what OpenBao calls them where a token is needed:
  * sys/rotate/root, sys/rotate/recovery, sys/generate-root-token.
  */
-#include "core/seal/rekey.h"
+#include "core/node/seal/rekey.h"
 
 #include <string.h>
 
-#include "core/request/request.h"
-#include "core/seal/root_token.h"
-#include "core/seal/seal.h"
+#include "core/engine/request.h"
+#include "core/node/seal/root_token.h"
+#include "core/node/seal/seal.h"
 #include "sys/handlers.h"
 
 const struct field sys_rekey_fields[] = {

@@ -2,12 +2,12 @@
 /*
  * rotate.c — sys/rotate, sys/rotate/root, sys/rotate/batch-tokens, sys/rotate/config, sys/key-status.
  */
-#include "core/seal/rotate.h"
+#include "core/node/seal/rotate.h"
 
 #include "base/clock.h"
 #include "base/duration.h"
-#include "core/request/request.h"
-#include "core/token/token_batch_keys.h"
+#include "core/engine/request.h"
+#include "core/records/token/token_batch_keys.h"
 #include "sys/handlers.h"
 
 const struct field sys_rotate_config_fields[] = {

@@ -2,7 +2,7 @@
 /*
  * routes.c — the map of sys/: every path, what guards it, and who answers.
  */
-#include "core/request/tools.h"
+#include "core/engine/tools.h"
 #include "sys/handlers.h"
 #include "sys/sys.h"
 

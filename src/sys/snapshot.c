@@ -2,12 +2,12 @@
 /*
  * snapshot.c — sys/storage/raft/snapshot…: saving, checking and restoring.
  */
-#include "core/snapshot/snapshot.h"
+#include "core/node/snapshot/snapshot.h"
 
 #include <unistd.h>
 
-#include "core/core.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/engine/request.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 

@@ -2,9 +2,9 @@
 /*
  * state.c — what this node is working on, how it is configured, and whether other clusters have a copy.
  */
-#include "core/core.h"
-#include "core/request/in_flight.h"
-#include "core/request/request.h"
+#include "core/context/core.h"
+#include "core/pipeline/in_flight.h"
+#include "core/engine/request.h"
 #include "sys/handlers.h"
 
 int sys_in_flight(struct request *req)

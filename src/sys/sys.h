@@ -5,7 +5,7 @@
 #ifndef COFFER_SYS_SYS_H
 #define COFFER_SYS_SYS_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine sys_engine;
 

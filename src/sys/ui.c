@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/policy/policy.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/policy/policy.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 #include "sys/handlers.h"
 
 /* ---- Mounts, asked for before a mount's version is known. A token is not needed, but counts. ---- */

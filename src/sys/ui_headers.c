@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/request/ui_headers.h"
+#include "core/engine/request.h"
+#include "core/records/browser/ui_headers.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/clock.h"
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/version.h"
+#include "core/engine/request.h"
+#include "core/node/version.h"
 #include "sys/handlers.h"
 
 #define SECOND_NS 1000000000

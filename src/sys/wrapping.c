@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/request/wrapping.h"
+#include "core/engine/request.h"
+#include "core/pipeline/wrapping.h"
 #include "sys/handlers.h"
 
 const struct field sys_wrapping_fields[] = {

@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "core/cluster/autopilot.h"
-#include "core/core.h"
-#include "core/metrics.h"
-#include "core/request/request.h"
-#include "core/seal/seal.h"
-#include "core/usage.h"
+#include "core/node/cluster/autopilot.h"
+#include "core/context/core.h"
+#include "core/context/metrics.h"
+#include "core/engine/request.h"
+#include "core/node/seal/seal.h"
+#include "core/node/usage.h"
 #include "storage/barrier/barrier.h"
 #include "telemetry/metrics_table.h"
 #include "target/target.h"

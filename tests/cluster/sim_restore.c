@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Restoring a snapshot through the log (docs/decisions/0013): what its entries do to the state, as
- * storage/snapshot/restore.c has it, and how a leader goes about it, as src/core/snapshot/restore.c has it.
+ * storage/snapshot/restore.c has it, and how a leader goes about it, as src/core/node/snapshot/restore.c has it.
  */
 #include <string.h>
 

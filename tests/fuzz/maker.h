@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 #define PICK(list, at) ((list)[(at) % (sizeof(list) / sizeof((list)[0]))])
 

@@ -11,7 +11,7 @@
 #include <jansson.h>
 
 #include "api/http/http.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 #define NODE_ROOT    "root"    /* a token that may do everything, */
 #define NODE_LIMITED "limited" /* and one whose policy of that name allows little */

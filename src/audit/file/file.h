@@ -8,7 +8,7 @@
 #ifndef COFFER_AUDIT_FILE_FILE_H
 #define COFFER_AUDIT_FILE_FILE_H
 
-#include "core/audit/audit.h"
+#include "core/records/audit/audit.h"
 
 extern const struct audit_device audit_file_device;
 

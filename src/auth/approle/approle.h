@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_APPROLE_APPROLE_H
 #define COFFER_AUTH_APPROLE_APPROLE_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine approle_engine;
 

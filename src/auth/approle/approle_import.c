@@ -10,7 +10,7 @@
 #include "auth/approle/approle_private.h"
 #include "base/json.h"
 #include "import/import.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 
 /* They lie in directories that are called by MACs of their roles' names. owners: {MAC: {"uid"}} */

@@ -16,8 +16,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "core/engine.h"
-#include "core/token/token_params.h"
+#include "core/engine/engine.h"
+#include "core/engine/token_params.h"
 
 #define APPROLE_TEXT_MAX 4096 /* of a role_id or secret_id */
 

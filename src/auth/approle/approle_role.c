@@ -9,9 +9,9 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/core.h"
-#include "core/mount/mount.h"
-#include "core/token/ttl.h"
+#include "core/context/core.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/ttl.h"
 #include "storage/barrier/barrier.h"
 
 /* ---- Records ---- */

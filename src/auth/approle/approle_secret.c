@@ -9,9 +9,9 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
 #include "storage/txn/names.h"
 
 #define TIDY_AT_ONCE 500

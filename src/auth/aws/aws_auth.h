@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_AWS_AWS_AUTH_H
 #define COFFER_AUTH_AWS_AWS_AUTH_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine aws_auth_engine;
 

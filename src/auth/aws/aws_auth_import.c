@@ -3,7 +3,7 @@
 #include "auth/aws/aws_auth_private.h"
 #include "base/json.h"
 #include "import/import.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 
 static const struct import_param role_params[] = {

@@ -14,7 +14,7 @@
 #define COFFER_AUTH_AWS_PRIVATE_H
 
 #include "aws/client.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* ---- principal.c: whom AWS knows ---- */
 

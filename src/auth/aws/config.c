@@ -7,10 +7,10 @@
 #include "aws/partition.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace_rules.h"
-#include "core/request/settings.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/settings.h"
+#include "core/engine/root_rotation.h"
 
 const struct field aws_auth_client_fields[] = {
     {"access_key", FIELD_LINE, "The ID of the access key that IAM users and roles are looked up with."},

@@ -5,7 +5,7 @@
 #include "auth/aws/aws_auth_private.h"
 #include "base/cidr.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 const struct field aws_auth_login_fields[] = {
     {"role", FIELD_LINE, "The role to log in with. Default: the role named like the caller's IAM user or role."},

@@ -13,8 +13,8 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/token/token_params.h"
-#include "core/token/ttl.h"
+#include "core/engine/token_params.h"
+#include "core/engine/ttl.h"
 
 static const struct token_alias old_names[] = {{"policies", "token_policies"},
                                                {"ttl", "token_ttl"},

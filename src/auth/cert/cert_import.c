@@ -4,8 +4,8 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "import/import.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 
 static const struct import_param entry_params[] = {

@@ -13,8 +13,8 @@
 #include <openssl/x509.h>
 
 #include "base/json.h"
-#include "core/engine.h"
-#include "core/request/request.h"
+#include "core/engine/engine.h"
+#include "core/engine/request.h"
 
 /* ---- client.c: what a client has shown, and who vouches for it ---- */
 

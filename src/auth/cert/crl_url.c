@@ -15,8 +15,8 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "crypto/x509_text.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
 
 #define LIST_BYTES_MAX (8u << 20)
 #define AGAIN_S        3600

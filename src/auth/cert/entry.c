@@ -6,7 +6,7 @@
 #include "auth/cert/cert_private.h"
 #include "base/text.h"
 #include "crypto/x509_text.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static const char usual[] =
     "{\"certificate\": \"\", \"display_name\": \"\", \"allowed_names\": null, \"allowed_common_names\": null,"

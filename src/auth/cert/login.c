@@ -9,7 +9,7 @@
 #include "base/cidr.h"
 #include "base/encoding.h"
 #include "crypto/x509_text.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 enum fit { FIT_STRANGER, FIT_NOT_ALLOWED, FIT_GOOD };
 

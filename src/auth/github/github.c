@@ -5,7 +5,7 @@
 
 #include "auth/github/github_private.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static const struct token_alias aliases[] = {{"ttl", "token_ttl"}, {"max_ttl", "token_max_ttl"}, {0}};
 

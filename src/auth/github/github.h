@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_GITHUB_GITHUB_H
 #define COFFER_AUTH_GITHUB_GITHUB_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine github_engine;
 

@@ -9,7 +9,7 @@
 #ifndef COFFER_AUTH_GITHUB_GITHUB_PRIVATE_H
 #define COFFER_AUTH_GITHUB_GITHUB_PRIVATE_H
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* ---- member.c: what GitHub says. https://docs.github.com/en/rest ---- */
 

@@ -3,7 +3,7 @@
 #include "auth/github/github_private.h"
 #include "base/cidr.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 /* The request's. ERR_INVALID, said, when there is none. */
 static int load_config(struct request *req, json_t **ret_config)

@@ -6,8 +6,8 @@
 #include "base/json.h"
 #include "crypto/jwt.h"
 #include "crypto/x509_text.h"
-#include "core/request/carried.h"
-#include "core/request/settings.h"
+#include "core/engine/carried.h"
+#include "core/engine/settings.h"
 #include "import/import.h"
 
 /* What is kept as it was given, and shown again. The secret is not. */

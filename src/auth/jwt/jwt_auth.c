@@ -2,7 +2,7 @@
 #include "auth/jwt/jwt_auth.h"
 
 #include "auth/jwt/jwt_private.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static const struct field config_fields[] = {
     {"jwt_validation_pubkeys", FIELD_LIST, "The public keys to verify tokens with, in PEM."},

@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_JWT_JWT_AUTH_H
 #define COFFER_AUTH_JWT_JWT_AUTH_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine jwt_engine, oidc_engine;
 

@@ -3,7 +3,7 @@
 #include "auth/jwt/jwt_private.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 
 static const struct import_param config_params[] = {

@@ -8,7 +8,7 @@
 #ifndef COFFER_AUTH_JWT_JWT_PRIVATE_H
 #define COFFER_AUTH_JWT_JWT_PRIVATE_H
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* ---- config.c ---- */
 

@@ -6,7 +6,7 @@
 #include "base/cidr.h"
 #include "base/json.h"
 #include "crypto/jwt.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 int jwt_find_role(struct request *req, const json_t *config, const char **ret_name, json_t **ret_role)
 {

@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "base/url.h"
-#include "core/request/carried.h"
-#include "core/request/oauth.h"
+#include "core/engine/carried.h"
+#include "core/engine/oauth.h"
 
 #define GOOD_FOR_S 600 /* what the browser carries meanwhile */
 

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "base/url.h"
-#include "core/request/carried.h"
+#include "core/engine/carried.h"
 
 #define SKEW_S 60 /* between the provider's clock and ours */
 

@@ -4,9 +4,9 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/token/token_params.h"
-#include "core/token/ttl.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/token_params.h"
+#include "core/engine/ttl.h"
 
 /* What is kept as it was given; what never was is shown as the value of its kind. */
 static const struct {

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "crypto/jwt.h"
-#include "core/mount/mount.h"
+#include "core/records/mount/mount.h"
 
 #define KEPT_MAX 1000
 #define KEYS_MAX 100

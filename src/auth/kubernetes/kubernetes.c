@@ -2,7 +2,7 @@
 #include "auth/kubernetes/kubernetes.h"
 
 #include "auth/kubernetes/kubernetes_private.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static const struct field config_fields[] = {
     {"kubernetes_host", FIELD_LINE, "The address of the Kubernetes API, such as https://10.0.0.1:6443."},

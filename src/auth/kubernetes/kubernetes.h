@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_KUBERNETES_KUBERNETES_H
 #define COFFER_AUTH_KUBERNETES_KUBERNETES_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine kubernetes_engine;
 

@@ -8,7 +8,7 @@
 #ifndef COFFER_AUTH_KUBERNETES_KUBERNETES_PRIVATE_H
 #define COFFER_AUTH_KUBERNETES_KUBERNETES_PRIVATE_H
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* ---- config.c ---- */
 

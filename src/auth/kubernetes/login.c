@@ -12,7 +12,7 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "crypto/jwt.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 #define REVIEWS "/apis/authentication.k8s.io/v1/tokenreviews"
 

@@ -4,9 +4,9 @@
 
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/json.h"
-#include "core/request/settings.h"
-#include "core/token/token_params.h"
-#include "core/token/ttl.h"
+#include "core/engine/settings.h"
+#include "core/engine/token_params.h"
+#include "core/engine/ttl.h"
 
 static const char *const lists[] = {"bound_service_account_names", "bound_service_account_namespaces"};
 

@@ -7,8 +7,8 @@
 #include "crypto/key_parts.h"
 #include "base/template.h"
 #include "crypto/x509_text.h"
-#include "core/rotation/root_rotation.h"
-#include "core/token/token_params.h"
+#include "core/engine/root_rotation.h"
+#include "core/engine/token_params.h"
 
 #define ACCOUNT_NAMES "enable_samaccountname_login"
 

@@ -3,7 +3,7 @@
 #ifndef COFFER_AUTH_LDAP_LDAP_AUTH_H
 #define COFFER_AUTH_LDAP_LDAP_AUTH_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine ldap_engine;
 

@@ -13,7 +13,7 @@
 #define COFFER_AUTH_LDAP_LDAP_PRIVATE_H
 
 #include "auth/ldap/directory.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 /* ---- config.c ---- */
 
@@ -34,7 +34,7 @@ extern const struct field ldap_config_fields[];
 
 /* ---- rotate.c ---- */
 
-#define LDAP_ROOT "bindpass" /* its name for core/rotation/root_rotation.h */
+#define LDAP_ROOT "bindpass" /* its name for core/engine/root_rotation.h */
 
 /* Binds as binddn, also while its password is being rotated. ERR_INVALID if the directory refuses; ERR_UPSTREAM. */
 int ldap_bind_as_service(struct request *req, struct directory *directory, const json_t *config,

@@ -5,7 +5,7 @@
 #include "auth/ldap/ldap_private.h"
 #include "base/cidr.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 #include "storage/txn/path.h"
 
 static const char refused[] = "ldap operation failed: failed to bind as user";

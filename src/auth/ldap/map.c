@@ -4,7 +4,7 @@
 
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static bool is_about_groups(const struct request *req)
 {

@@ -5,9 +5,9 @@
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
 #include "base/template.h"
-#include "core/identity/registry.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace_rules.h"
+#include "core/records/identity/registry.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace_rules.h"
 
 /* ---- What somebody typed, where other characters would mean something ---- */
 

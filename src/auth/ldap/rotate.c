@@ -11,9 +11,9 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/namespace/namespace_rules.h"
-#include "core/policy/password_store.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/password_store.h"
+#include "core/engine/root_rotation.h"
 
 /* ---- Binding with either password ---- */
 

@@ -12,12 +12,12 @@
 #include "base/duration.h"
 #include "base/glob.h"
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/policy/policy.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/records/identity/holder.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/policy/policy.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 
 const struct field token_create_fields[] = {
     {"id", FIELD_STRING, "The ID to give the token; requires root or sudo. Default: a generated one."},

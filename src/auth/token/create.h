@@ -5,7 +5,7 @@
 #ifndef COFFER_AUTH_TOKEN_CREATE_H
 #define COFFER_AUTH_TOKEN_CREATE_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct field token_create_fields[];
 int token_create_child(struct request *req);

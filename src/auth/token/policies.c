@@ -6,10 +6,10 @@
 #include "base/buf.h"
 #include "base/glob.h"
 #include "base/json.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
-#include "core/token/token_params.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
+#include "core/engine/token_params.h"
 
 static bool is_privileged(const struct request *req)
 {

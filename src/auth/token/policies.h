@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /*
  * By the request's fields policies and no_default_policy, its token, and the role, if any (else NULL). Sorted, lower

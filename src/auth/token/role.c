@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/token/token_params.h"
-#include "core/token/ttl.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/token_params.h"
+#include "core/engine/ttl.h"
 
 /* No token_ttl, no token_policies: whoever makes a token says these. */
 const struct field token_role_fields[] = {

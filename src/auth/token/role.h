@@ -12,7 +12,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /* The record belongs to the request. ERR_NOTFOUND without a sentence. */
 int token_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;

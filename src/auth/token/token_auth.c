@@ -8,9 +8,9 @@
 
 #include "auth/token/create.h"
 #include "auth/token/role.h"
-#include "core/identity/holder.h"
-#include "core/request/request.h"
-#include "core/token/token.h"
+#include "core/records/identity/holder.h"
+#include "core/engine/request.h"
+#include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 
 static const struct field token_fields[] = {

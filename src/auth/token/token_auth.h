@@ -5,7 +5,7 @@
 #ifndef COFFER_AUTH_TOKEN_TOKEN_AUTH_H
 #define COFFER_AUTH_TOKEN_TOKEN_AUTH_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine token_engine;
 

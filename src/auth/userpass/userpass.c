@@ -9,7 +9,7 @@
 #include "auth/userpass/bcrypt.h"
 #include "base/cidr.h"
 #include "base/json.h"
-#include "core/token/token_params.h"
+#include "core/engine/token_params.h"
 
 static const struct token_alias aliases[] = {
     {"policies", "token_policies"},

@@ -6,7 +6,7 @@
 #ifndef COFFER_AUTH_USERPASS_USERPASS_H
 #define COFFER_AUTH_USERPASS_USERPASS_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine userpass_engine;
 

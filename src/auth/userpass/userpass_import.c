@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 
 static int import_user(struct import *import, const char *name, json_t *value, void *arg)

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "core/commit/commit_private.h"
-#include "core/metrics.h"
+#include "core/context/metrics.h"
 #include "storage/txn/batch.h"
 
 #define GROUP_BATCHES_MAX 512

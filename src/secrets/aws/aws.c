@@ -5,7 +5,7 @@
 
 #include "aws/kept.h"
 #include "base/json.h"
-#include "core/lease/lease.h"
+#include "core/records/lease/lease.h"
 #include "secrets/aws/aws_private.h"
 
 static int rotate_root(struct request *req)

@@ -7,7 +7,7 @@
 #ifndef COFFER_SECRETS_AWS_AWS_H
 #define COFFER_SECRETS_AWS_AWS_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine aws_engine;
 

@@ -2,7 +2,7 @@
 /* aws_import.c — settings and roles of Vault, and of OpenBao with the plugin for AWS. */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/aws/aws_private.h"
 

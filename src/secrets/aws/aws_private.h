@@ -16,8 +16,8 @@
 
 #include "aws/client.h"
 #include "aws_mount/aws_mount.h"
-#include "core/engine.h"
-#include "core/request/request.h"
+#include "core/engine/engine.h"
+#include "core/engine/request.h"
 
 /* ---- config.c ---- */
 

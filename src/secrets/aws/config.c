@@ -3,10 +3,10 @@
 
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/lease/lease.h"
-#include "core/namespace/namespace_rules.h"
-#include "core/request/settings.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/lease/lease.h"
+#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/settings.h"
+#include "core/engine/root_rotation.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
 

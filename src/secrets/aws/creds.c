@@ -15,9 +15,9 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
-#include "core/token/token.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/records/token/token.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
 

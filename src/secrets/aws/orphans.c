@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* orphans.c — IAM users that look like this mount's and have no lease; see core/lease/orphans.h. */
-#include "core/lease/orphans.h"
+/* orphans.c — IAM users that look like this mount's and have no lease; see core/engine/orphans.h. */
+#include "core/engine/orphans.h"
 
 #include <string.h>
 

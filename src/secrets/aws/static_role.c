@@ -12,8 +12,8 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
 #include "secrets/aws/aws_private.h"
 
 #define PERIOD_S_MIN 60

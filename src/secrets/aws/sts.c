@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/template.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
 #include "secrets/aws/aws_private.h"
 
 #define TTL_DEFAULT_S       3600

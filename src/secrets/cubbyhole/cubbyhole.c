@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/token/cubbyhole.h"
-#include "core/token/token.h"
+#include "core/engine/request.h"
+#include "core/records/token/cubbyhole.h"
+#include "core/records/token/token.h"
 
 static const char *path_of(struct request *req)
 {

@@ -5,7 +5,7 @@
 #ifndef COFFER_SECRETS_CUBBYHOLE_CUBBYHOLE_H
 #define COFFER_SECRETS_CUBBYHOLE_CUBBYHOLE_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine cubbyhole_engine;
 

@@ -5,9 +5,9 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/lease/lease.h"
-#include "core/request/request.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/lease/lease.h"
+#include "core/engine/request.h"
+#include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 #define CONNECTION_FIELDS                                                                                              \

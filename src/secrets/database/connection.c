@@ -8,10 +8,10 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/namespace/namespace_rules.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
 #define OPEN_DEFAULT 4

@@ -9,9 +9,9 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/lease/lease.h"
-#include "core/policy/password_store.h"
-#include "core/token/token.h"
+#include "core/records/lease/lease.h"
+#include "core/engine/password_store.h"
+#include "core/records/token/token.h"
 #include "secrets/database/database_private.h"
 #include "base/template.h"
 

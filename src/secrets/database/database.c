@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "secrets/database/database.h"
 
-#include "core/rotation/root_rotation.h"
+#include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 static const struct field name_fields[] = {{"name", FIELD_STRING, "Name of the connection or role."}, {0}};

@@ -3,7 +3,7 @@
 #ifndef COFFER_SECRETS_DATABASE_H
 #define COFFER_SECRETS_DATABASE_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine database_engine;
 

@@ -5,8 +5,8 @@
  */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/request/request.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/database/database_private.h"
 

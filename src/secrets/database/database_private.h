@@ -10,7 +10,7 @@
 #ifndef COFFER_SECRETS_DATABASE_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_PRIVATE_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 #include "secrets/database/sql.h"
 #include "target/target.h"
 

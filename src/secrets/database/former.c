@@ -5,11 +5,11 @@
  */
 #include "base/json.h"
 #include "base/log.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
-#include "core/request/request.h"
-#include "core/rotation/root_rotation.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
+#include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 #define COUNT_MAX 10000

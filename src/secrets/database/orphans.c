@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* orphans.c — database users that look like those of a connection and have no lease; see core/lease/orphans.h. */
-#include "core/lease/orphans.h"
+/* orphans.c — database users that look like those of a connection and have no lease; see core/engine/orphans.h. */
+#include "core/engine/orphans.h"
 
 #include <string.h>
 
 #include "base/json.h"
 #include "base/template_pattern.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
 #define CONNECTION_FIELD                                                                                               \

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
 bool database_is_login(const json_t *config, const char *username, const char *login)

@@ -8,9 +8,9 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
-#include "core/policy/password_store.h"
-#include "core/request/request.h"
-#include "core/rotation/root_rotation.h"
+#include "core/engine/password_store.h"
+#include "core/engine/request.h"
+#include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
 int database_set_password(struct request *req, const struct database *database, const json_t *given,

@@ -12,9 +12,9 @@
 #include "base/failpoint.h"
 #include "base/glob.h"
 #include "base/json.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
-#include "core/rotation/schedule.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/engine/schedule.h"
 #include "secrets/database/database_private.h"
 
 #define SETTLED_S (2 * SQL_TIMEOUT_S) /* so long a request may be at work on a change that it has begun */

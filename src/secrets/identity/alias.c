@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
-#include "core/policy/policy.h"
+#include "core/records/mount/mount.h"
+#include "core/records/policy/policy.h"
 #include "secrets/identity/identity_private.h"
 
 #define CUSTOM_MAX       64

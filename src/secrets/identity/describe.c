@@ -6,9 +6,9 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/mount/mount.h"
-#include "core/namespace/namespace.h"
+#include "core/records/identity/holder.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
 #include "secrets/identity/identity_private.h"
 
 void describe_mount(const struct request *req, const json_t *alias, json_t *data)

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mfa/mfa.h"
-#include "core/token/token_params.h"
+#include "core/records/mfa/mfa.h"
+#include "core/engine/token_params.h"
 #include "secrets/identity/identity_private.h"
 
 #define METADATA_MAX       64

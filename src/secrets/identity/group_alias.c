@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/mount/mount.h"
+#include "core/records/mount/mount.h"
 #include "secrets/identity/identity_private.h"
 
 /* The group that is to have the alias: as asked for, or where it is, or a new one. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "crypto/jwt.h"
 #include "import/import.h"
 #include "secrets/identity/identity_private.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * identity_private.h — between the files of identity/. Records are as core/identity/registry.h has them.
+ * identity_private.h — between the files of identity/. Records are as core/records/identity/registry.h has them.
  */
 #ifndef COFFER_SECRETS_IDENTITY_IDENTITY_PRIVATE_H
 #define COFFER_SECRETS_IDENTITY_IDENTITY_PRIVATE_H
 
-#include "core/identity/registry.h"
-#include "core/request/request.h"
+#include "core/records/identity/registry.h"
+#include "core/engine/request.h"
 
 /* The form that clients know of what went wrong further inside. */
 #define INSIDE(sentence) "1 error occurred:\n\t* " sentence "\n\n"

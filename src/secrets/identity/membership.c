@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/identity/member.h"
+#include "core/records/identity/holder.h"
+#include "core/records/identity/member.h"
 #include "secrets/identity/identity_private.h"
 
 #define CLEAR_AT_ONCE 200

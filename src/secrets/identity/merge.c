@@ -7,8 +7,8 @@
 
 #include "base/buf.h"
 #include "base/json.h"
-#include "core/mfa/mfa.h"
-#include "core/mount/mount.h"
+#include "core/records/mfa/mfa.h"
+#include "core/records/mount/mount.h"
 #include "secrets/identity/identity_private.h"
 
 /* ---- When nobody has said whose alias stays ---- */

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/mount/mount.h"
+#include "core/records/mount/mount.h"
 #include "secrets/identity/identity_private.h"
 #include "secrets/identity/mfa_private.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mfa_key.c — what an entity's app computes its codes with: shown once, to himself or to who sets it up for him. */
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/token/token.h"
-#include "core/totp/totp.h"
+#include "core/records/identity/holder.h"
+#include "core/records/token/token.h"
+#include "core/engine/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
-#include "core/namespace/namespace_former.h"
+#include "core/records/namespace/namespace_former.h"
 
 /* ret_method, ret_keys: of the entity; both the request's. */
 static int find(struct request *req, const char *entity_id, const char **ret_entity_id, const json_t **ret_method,

@@ -4,8 +4,8 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/request/settings.h"
-#include "core/totp/totp.h"
+#include "core/engine/settings.h"
+#include "core/engine/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
 
 static const char usual[] = "{\"type\": \"totp\", \"name\": \"\", \"issuer\": \"\", \"period\": 30, \"key_size\": 20,"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * mfa_private.h — second factors at logins: setting them up. What is stored, and the logins themselves, are
- * core/mfa/mfa.h's.
+ * core/records/mfa/mfa.h's.
  */
 #ifndef COFFER_SECRETS_IDENTITY_MFA_PRIVATE_H
 #define COFFER_SECRETS_IDENTITY_MFA_PRIVATE_H
 
-#include "core/mfa/mfa.h"
-#include "core/request/request.h"
+#include "core/records/mfa/mfa.h"
+#include "core/engine/request.h"
 
 /* Answers with all records, or with one. ERR_NOTFOUND. */
 int mfa_show_all(struct request *req, enum mfa_kind kind) MUST_CHECK;

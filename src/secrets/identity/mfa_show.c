@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mfa_show.c — methods and enforcements as clients see them. */
-#include "core/namespace/namespace.h"
+#include "core/records/namespace/namespace.h"
 #include "secrets/identity/mfa_private.h"
 
 static json_t *describe(const struct request *req, const json_t *record)

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/namespace/namespace.h"
-#include "core/oidc/mount_token.h"
-#include "core/token/token.h"
+#include "core/records/identity/holder.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/mount_token.h"
+#include "core/records/token/token.h"
 #include "crypto/jwt.h"
 #include "secrets/identity/oidc_private.h"
 

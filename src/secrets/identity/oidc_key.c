@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* oidc_key.c — the API of the keys that sign identity tokens; core/oidc/issuer.h has the keys themselves. */
+/* oidc_key.c — the API of the keys that sign identity tokens; core/records/oidc/issuer.h has the keys themselves. */
 #include <string.h>
 
 #include "base/json.h"

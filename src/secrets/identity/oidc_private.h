@@ -4,15 +4,15 @@
  *
  *   oidc/role/<name>  {"key", "template", "ttl" (s), "client_id"}
  *
- * in the mount's storage, beside the issuer and its keys (core/oidc/issuer.h).
+ * in the mount's storage, beside the issuer and its keys (core/records/oidc/issuer.h).
  */
 #ifndef COFFER_SECRETS_IDENTITY_OIDC_PRIVATE_H
 #define COFFER_SECRETS_IDENTITY_OIDC_PRIVATE_H
 
 #include <jansson.h>
 
-#include "core/oidc/issuer.h"
-#include "core/request/request.h"
+#include "core/records/oidc/issuer.h"
+#include "core/engine/request.h"
 #include "secrets/identity/record.h"
 
 /* ---- oidc_template.c ---- */

@@ -6,8 +6,8 @@
 
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/identity/holder.h"
-#include "core/identity/template.h"
+#include "core/records/identity/holder.h"
+#include "core/engine/template.h"
 #include "secrets/identity/oidc_private.h"
 
 struct who {

@@ -4,9 +4,9 @@
 
 #include "base/json.h"
 #include "crypto/jwt.h"
-#include "core/core.h"
-#include "core/namespace/namespace.h"
-#include "core/request/carried.h"
+#include "core/context/core.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/carried.h"
 #include "secrets/identity/oidc_private.h"
 #include "secrets/identity/provider_private.h"
 #include "storage/txn/names.h"

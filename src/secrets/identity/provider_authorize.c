@@ -9,9 +9,9 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/request/carried.h"
-#include "core/request/oauth.h"
-#include "core/token/token.h"
+#include "core/engine/carried.h"
+#include "core/engine/oauth.h"
+#include "core/records/token/token.h"
 #include "secrets/identity/provider_private.h"
 
 #define GOOD_FOR_S    300

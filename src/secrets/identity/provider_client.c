@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/identity/holder.h"
+#include "core/records/identity/holder.h"
 #include "secrets/identity/oidc_private.h"
 #include "secrets/identity/provider_private.h"
 

@@ -12,7 +12,7 @@
  *   oidc/client/<name>      as a client is shown, with its secret
  *   oidc/client-id/<id>     {"name"}: which client that is
  *   oidc/provider/<name>    {"issuer" (an origin, or ""), "allowed_client_ids", "scopes_supported"}
- *   oidc/carried-key        {"key"}: what codes and access tokens are sealed by: core/request/carried.h
+ *   oidc/carried-key        {"key"}: what codes and access tokens are sealed by: core/engine/carried.h
  *   oidc/exchanged/<id>     of a client: {a code's number: until when it would be good (s)}
  *
  * in the mount's storage.
@@ -23,7 +23,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/identity/record.h"
 
 extern const struct record_kind oidc_assignments, oidc_scopes, oidc_clients, oidc_providers;

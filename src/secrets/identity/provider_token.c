@@ -11,9 +11,9 @@
 #include "crypto/jwt.h"
 #include "base/secret.h"
 #include "base/url.h"
-#include "core/namespace/namespace.h"
-#include "core/request/carried.h"
-#include "core/request/oauth.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/carried.h"
+#include "core/engine/oauth.h"
 #include "secrets/identity/oidc_private.h"
 #include "secrets/identity/provider_private.h"
 

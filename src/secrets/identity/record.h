@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "core/request/request.h"
+#include "core/engine/request.h"
 
 struct record_kind {
     const char *dir;     /* "oidc/scope/" */

@@ -6,7 +6,7 @@
 #ifndef COFFER_SECRETS_KV_KV_H
 #define COFFER_SECRETS_KV_KV_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine kv_engine;
 

@@ -8,7 +8,7 @@
 
 #include "base/json.h"
 #include "base/json_text.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
 /* ---- Reading ---- */

@@ -14,7 +14,7 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/import.h"
 #include "secrets/kv/kv_private.h"
 #include "import/fields.h"

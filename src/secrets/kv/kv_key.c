@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/secret.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
 static const char *key_path(struct request *req)

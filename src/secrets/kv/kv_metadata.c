@@ -6,8 +6,8 @@
 
 #include "base/buf.h"
 #include "base/json.h"
-#include "core/request/field.h"
-#include "core/request/request.h"
+#include "core/engine/field.h"
+#include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
 /* Of each there may be some kilobytes. */

@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 #include "secrets/kv/kv_record.h"
 
 #define KV_VERSIONS_DEFAULT 10

@@ -6,7 +6,7 @@
 
 #include "base/failpoint.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 #include "storage/txn/names.h"
 

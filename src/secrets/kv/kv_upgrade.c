@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
 #define STEP_RECORDS 200

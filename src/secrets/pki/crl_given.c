@@ -10,7 +10,7 @@
 #include "base/duration.h"
 #include "base/encoding.h"
 #include "crypto/x509_text.h"
-#include "core/request/field.h"
+#include "core/engine/field.h"
 #include "secrets/pki/pki_private.h"
 
 /* ---- For both ---- */

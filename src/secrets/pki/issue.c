@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "crypto/pem.h"
-#include "core/lease/lease.h"
+#include "core/records/lease/lease.h"
 #include "secrets/pki/pki_private.h"
 
 /*

@@ -3,7 +3,7 @@
 #ifndef COFFER_SECRETS_PKI_H
 #define COFFER_SECRETS_PKI_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine pki_engine;
 

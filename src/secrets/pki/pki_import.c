@@ -10,7 +10,7 @@
 #include "base/secret.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "crypto/pem.h"
 #include "import/params.h"
 #include "secrets/pki/pki_private.h"

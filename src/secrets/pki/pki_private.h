@@ -32,8 +32,8 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "crypto/x509_text.h"
-#include "core/engine.h"
-#include "core/request/request.h"
+#include "core/engine/engine.h"
+#include "core/engine/request.h"
 #include "secrets/item.h"
 
 #define LONG_PEM 65536 /* what is longer takes a while to read */

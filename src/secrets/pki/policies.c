@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/request/field.h"
+#include "core/engine/field.h"
 #include "secrets/pki/extensions.h"
 
 /* A new reference to an object; NULL when the text is neither. */

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "core/lease/lease.h"
-#include "core/mount/mount.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
 #include "secrets/pki/pki_private.h"
 #include "storage/txn/names.h"
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "core/identity/holder.h"
-#include "core/identity/template.h"
-#include "core/mount/mount.h"
-#include "core/token/token.h"
+#include "core/records/identity/holder.h"
+#include "core/engine/template.h"
+#include "core/records/mount/mount.h"
+#include "core/records/token/token.h"
 #include "secrets/ssh/ssh_private.h"
 
 /* ---- The key ---- */

@@ -2,8 +2,8 @@
 /* role.c — who may have what signed, or a password for which hosts. A role is stored as it is shown. */
 #include <string.h>
 
-#include "core/request/field.h"
-#include "core/request/settings.h"
+#include "core/engine/field.h"
+#include "core/engine/settings.h"
 #include "secrets/ssh/ssh_private.h"
 #include "storage/txn/names.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/cidr.h"
-#include "core/request/field.h"
+#include "core/engine/field.h"
 #include "secrets/ssh/ssh_private.h"
 
 static int check_key_types(struct request *req, const json_t *lengths)

@@ -5,7 +5,7 @@
  */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/ssh/ssh_private.h"
 

@@ -18,8 +18,8 @@
 #include <openssl/evp.h>
 
 #include "base/json.h"
-#include "core/engine.h"
-#include "core/request/request.h"
+#include "core/engine/engine.h"
+#include "core/engine/request.h"
 #include "secrets/item.h"
 
 /* ---- key.c: public keys (RFC 4253, 6.6; RFC 5656, 3.1; RFC 8709, 4; in hardware: OpenSSH's PROTOCOL.u2f) ---- */

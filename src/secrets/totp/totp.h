@@ -5,7 +5,7 @@
 #ifndef COFFER_SECRETS_TOTP_TOTP_H
 #define COFFER_SECRETS_TOTP_TOTP_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine totp_engine;
 

@@ -2,7 +2,7 @@
 /* totp_import.c — keys of OpenBao and Vault. */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/totp/totp_private.h"
 

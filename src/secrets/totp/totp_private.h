@@ -3,14 +3,14 @@
  * totp_private.h — one-time passwords by the clock (RFC 6238).
  *
  * totp.c has the routes. key.c answers for keys, code.c for codes; url.c reads what a QR code for apps says. What they
- * share with second factors at logins, and what is stored at keys/<name>, stands in core/totp/totp.h.
+ * share with second factors at logins, and what is stored at keys/<name>, stands in core/engine/totp/totp.h.
  */
 #ifndef COFFER_SECRETS_TOTP_PRIVATE_H
 #define COFFER_SECRETS_TOTP_PRIVATE_H
 
 #include "base/json.h"
-#include "core/engine.h"
-#include "core/totp/totp.h"
+#include "core/engine/engine.h"
+#include "core/engine/totp/totp.h"
 
 /* ---- key.c ---- */
 

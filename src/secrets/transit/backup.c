@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/backup_json.h"
 #include "secrets/transit/backup_private.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/field.h"
+#include "core/engine/field.h"
 #include "secrets/transit/transit_private.h"
 
 #define MANY 64 /* short texts, which AES or an HMAC does in a millisecond */

@@ -9,7 +9,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 #define AES_SIZE 32

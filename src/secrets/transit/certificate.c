@@ -6,7 +6,7 @@
 
 #include "base/json.h"
 #include "crypto/pem.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 static char no_password[] = ""; /* OpenSSL would ask for one at the terminal */

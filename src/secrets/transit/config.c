@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config.c — the mount's settings. */
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 #define CACHE_SIZE_MIN 10

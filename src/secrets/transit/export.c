@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 enum format { FORMAT_DEFAULT, FORMAT_RAW, FORMAT_DER, FORMAT_PEM };

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 #include "storage/barrier/crypto.h"
 

@@ -13,7 +13,7 @@
 #include "base/json.h"
 #include "crypto/key_parts.h"
 #include "crypto/pem.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 #define WRAPPING_PATH "import/wrapping-key"

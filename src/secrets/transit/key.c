@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 #define VERSIONS_FEW 100 /* whose keys OpenSSL reads in some milliseconds */

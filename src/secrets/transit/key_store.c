@@ -10,7 +10,7 @@
 
 #include "base/format.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "secrets/transit/transit_private.h"
 
 #define ALL_APART "config/versions-apart" /* there is no key any more that has them all in its record */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/request/request.h"
-#include "core/request/tools.h"
+#include "core/engine/request.h"
+#include "core/engine/tools.h"
 #include "secrets/transit/transit_private.h"
 
 /* ---- Options ---- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "secrets/transit/transit.h"
 
-#include "core/request/tools.h"
+#include "core/engine/tools.h"
 #include "secrets/transit/transit_private.h"
 
 #define KEY_FIELD                                                                                                      \

@@ -3,7 +3,7 @@
 #ifndef COFFER_SECRETS_TRANSIT_H
 #define COFFER_SECRETS_TRANSIT_H
 
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 extern const struct engine transit_engine;
 

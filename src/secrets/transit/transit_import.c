@@ -8,7 +8,7 @@
 #include "base/encoding.h"
 #include "import/import.h"
 #include "base/json.h"
-#include "core/request/request.h"
+#include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/transit/backup_json.h"
 #include "secrets/transit/backup_private.h"

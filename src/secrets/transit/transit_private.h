@@ -16,7 +16,7 @@
 
 #include "base/buf.h"
 #include "base/text.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 /* ---- key.c: a key is a record ----
  *

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "api/forward/forward_message.h"
-#include "core/engine.h"
+#include "core/engine/engine.h"
 
 #include <cmocka.h>
 

@@ -19,10 +19,10 @@
 #include "base/json.h"
 #include "base/pool.h"
 #include "config/config.h"
-#include "core/core.h"
-#include "core/metrics.h"
-#include "core/request/request.h"
-#include "core/snapshot/snapshot.h"
+#include "core/context/core.h"
+#include "core/context/metrics.h"
+#include "core/engine/request.h"
+#include "core/node/snapshot/snapshot.h"
 #include "http_client.h"
 
 #include <cmocka.h> /* last: it makes `fail` a macro, which is a function of ours */

@@ -7,8 +7,8 @@
 #include "base/cidr.h"
 #include "base/encoding.h"
 #include "base/secret.h"
-#include "core/request/carried.h"
-#include "core/request/router.h"
+#include "core/engine/carried.h"
+#include "core/engine/router.h"
 #include "secrets/pki/acme/acme_dns.h"
 
 static const char usual[] = "{\"enabled\": false, \"allowed_issuers\": [\"*\"], \"allowed_roles\": [\"*\"],"

@@ -7,7 +7,7 @@
  * whether it is his, acme_certificate.c what he gets, and acme_clear.c how all of it ends.
  *
  *   config/acme                        as it is shown
- *   acme/key                           {"key"}: of nonces, see core/request/carried.h
+ *   acme/key                           {"key"}: of nonces, see core/engine/carried.h
  *   acme/spent/<minute>/<number>       a nonce of that minute that was used
  *   acme/accounts/<id>                 {"jwk", "contact", "status", "directory", "binding", "created_s"}
  *                                      and "place", as long as it has one

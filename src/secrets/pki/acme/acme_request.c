@@ -5,8 +5,8 @@
 #include "base/encoding.h"
 #include "crypto/jwt.h"
 #include "base/secret.h"
-#include "core/request/carried.h"
-#include "core/request/oauth.h"
+#include "core/engine/carried.h"
+#include "core/engine/oauth.h"
 #include "secrets/pki/acme/acme.h"
 
 #define NONCE_GOOD_FOR_S  900

@@ -7,8 +7,8 @@
 
 #include "base/format.h"
 #include "core/commit/commit_private.h"
-#include "core/metrics.h"
-#include "core/request/quota_leases.h"
+#include "core/context/metrics.h"
+#include "core/records/quota/quota_leases.h"
 #include "raft/cluster.h"
 #include "storage/txn/batch_private.h"
 

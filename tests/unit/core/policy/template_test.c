@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/identity/template.h"
-#include "core/policy/policy.h"
+#include "core/engine/template.h"
+#include "core/records/policy/policy.h"
 
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
 

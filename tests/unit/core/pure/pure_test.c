@@ -8,10 +8,10 @@
 
 #include "base/cidr.h"
 #include "base/json.h"
-#include "core/request/field.h"
-#include "core/request/router.h"
-#include "core/seal/rotate.h"
-#include "core/seal/seal_type.h"
+#include "core/engine/field.h"
+#include "core/engine/router.h"
+#include "core/node/seal/rotate.h"
+#include "core/node/seal/seal_type.h"
 
 #include <cmocka.h> /* last: its macro fail() would hide ours */
 
@@ -151,7 +151,7 @@ static void parameters_of_a_wrong_type_are_refused(void **state)
     static const struct {
         const char *name, *json;
     } rows[] = {{"s", "{}"},       {"s", "[1]"},         {"b", "\"perhaps\""}, {"b", "2"},
-                {"i", "\"five\""}, {"i", "3.9"},         {"d", "1e300"},         {"i", "\"99999999999999999999\""},
+                {"i", "\"five\""}, {"i", "3.9"},         {"d", "1e300"},       {"i", "\"99999999999999999999\""},
                 {"d", "-5"},       {"d", "\"soon\""},    {"d", "\"-5s\""},     {"l", "{}"},
                 {"l", "[{}]"},     {"m", "\"text\""},    {"m", "\"{}\""},      {"m", "[1]"},
                 {"c", "{}"},       {"k", "\"no pair\""}, {"k", "{\"a\":{}}"},  {"n", "\"1,x\""}};

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "core/request/quota.h"
+#include "core/records/quota/quota.h"
 
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tokens that are stored nowhere: what their texts say. */
 #include "base/json.h"
-#include "core/token/token_batch.h"
+#include "core/records/token/token_batch.h"
 #include "../../storage/fixture.h"
 
 /* What comes of a token with such policies. */

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * orphans.h — users at a target that look like a mount's and have no lease, such as those created after the snapshot
+ * that was restored. The handlers of an engine's two routes, which are ROUTE_BLOCKS, describe the target and call
+ * these.
+ */
+#ifndef COFFER_CORE_ORPHANS_H
+#define COFFER_CORE_ORPHANS_H
+
+#include "core/engine/engine.h"
+
+#define ORPHANS_LIST_FIELDS                                                                                            \
+    {                                                                                                                  \
+        "ignore_sealed_namespaces", FIELD_BOOL,                                                                        \
+            "Go on although a namespace is sealed; users that it has leased then count as orphans."                    \
+    }
+#define ORPHANS_DELETE_FIELDS                                                                                          \
+    ORPHANS_LIST_FIELDS,                                                                                               \
+    {                                                                                                                  \
+        "usernames", FIELD_STRINGS, "The orphaned users to delete; at most 100."                                       \
+    }
+
+struct orphan_claims;
+
+/* Errors of the functions are said on the request that they are given. */
+struct orphan_target {
+    const json_t *patterns;   /* of the names that the mount makes: base/template_pattern.h */
+    const char *lease_member; /* the member of a lease's data that names its user */
+    /* Adds all users at the target to an object: for each name, an object of what else is known about the user. */
+    int (*list_users)(struct request *req, void *arg, json_t *users);
+    int (*delete_user)(struct request *req, void *arg, const char *name);
+    /*
+     * Calls orphan_claim() for each user that a mount needs without a lease. It is called for every mount of the
+     * engine, in all namespaces, with a request to that mount. It must not block.
+     */
+    int (*claim_users)(struct request *req, void *arg, struct orphan_claims *claims);
+    void *arg;
+};
+
+enum orphan_claim { CLAIM_LEASE, CLAIM_STATIC_ROLE, CLAIM_OWN_LOGIN };
+void orphan_claim(struct orphan_claims *claims, const char *name, enum orphan_claim why);
+/* Claims the "username" of each record in the mount's static-roles/. */
+int orphan_claim_static_roles(struct request *req, struct orphan_claims *claims) MUST_CHECK;
+
+int orphans_list(struct request *req, const struct orphan_target *target) MUST_CHECK;
+/* Deletes nothing unless each of `usernames` is an orphan, or is not at the target. */
+int orphans_delete(struct request *req, const struct orphan_target *target) MUST_CHECK;
+
+#endif

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * root_rotation.h — automatic rotation of the credential with which a mount logs in to another service.
+ *
+ *   root-rotation/<name>   in the mount's storage: the fields below, "rotated" (schedule.h) and "lease"
+ *
+ * The name tells a mount's credentials apart. The timer is a lease that comes round (core/records/lease/lease.h), so
+ * whichever node leads runs it, a failure is retried, and it follows the mount when that is moved. The rotation itself
+ * is the engine's, and must be safe to interrupt at any point.
+ */
+#ifndef COFFER_CORE_ROTATION_ROOT_ROTATION_H
+#define COFFER_CORE_ROTATION_ROOT_ROTATION_H
+
+#include "core/engine/engine.h"
+
+#define ROOT_ROTATION_FIELDS                                                                                           \
+    {"rotation_period", FIELD_DURATION,                                                                                \
+     "Time between automatic rotations of the server's own credential, at least 5s; default 0: none."},                \
+        {"rotation_schedule", FIELD_STRING,                                                                            \
+         "Times of automatic rotations in crontab format, in UTC, instead of rotation_period: \"0 4 * * SAT\"."},      \
+        {"rotation_window", FIELD_DURATION,                                                                            \
+         "How late a scheduled rotation may still be made, at least 1h; default 0: without limit."},                   \
+    {                                                                                                                  \
+        "disable_automated_rotation", FIELD_BOOL, "Suspend automatic rotations, but keep their period or schedule."    \
+    }
+
+/* Whether a field is one of these, which are not stored with the engine's configuration. */
+bool root_rotation_has_field(const char *field);
+
+/*
+ * For every write of the configuration: stores the fields that the request gives, and starts or stops the timer.
+ * obstacle: why the credential cannot be rotated with the new configuration, or NULL. ERR_INVALID, with a message.
+ */
+int root_rotation_configure(struct request *req, const char *name, const char *obstacle) MUST_CHECK;
+/* Adds those fields to a response that are set. */
+int root_rotation_show(struct request *req, const char *name, json_t *data) MUST_CHECK;
+/* The configuration is deleted. */
+int root_rotation_delete(struct request *req, const char *name) MUST_CHECK;
+/* In the transaction that stores a new credential, whoever asked for it: the period begins again. */
+int root_rotation_done(struct request *req, const char *name) MUST_CHECK;
+
+/* For the engine's revoke(): whether the data is that of a timer. */
+bool root_rotation_is_timer(const json_t *data);
+/*
+ * For revoke() then: calls rotate if a rotation is due. If that returns OK without root_rotation_done(), it is called
+ * again soon.
+ */
+typedef int root_rotator(struct request *req, const char *name, const void *arg);
+int root_rotation_run(struct request *req, const json_t *data, root_rotator *rotate, const void *arg) MUST_CHECK;
+
+#endif

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/node/cluster/autopilot.h"
+
+#include "base/json.h"
+#include "core/context/core_private.h"
+#include "core/engine/request.h"
+
+#define RECORD "core/autopilot"
+
+static void from_json(const json_t *record, struct cluster_autopilot *ret)
+{
+    cluster_autopilot_default(ret);
+    ret->cleanup_dead_servers = json_flag(record, "cleanup_dead_servers", false);
+    ret->min_quorum = (uint64_t)json_int(record, "min_quorum", 0);
+    ret->dead_after_ms = (uint64_t)json_int(record, "dead_after_ms", (json_int_t)ret->dead_after_ms);
+    ret->last_contact_ms = (uint64_t)json_int(record, "last_contact_ms", (json_int_t)ret->last_contact_ms);
+    ret->max_trailing_logs = (uint64_t)json_int(record, "max_trailing_logs", (json_int_t)ret->max_trailing_logs);
+    ret->stabilization_ms = (uint64_t)json_int(record, "stabilization_ms", (json_int_t)ret->stabilization_ms);
+}
+
+static json_t *to_json(const struct cluster_autopilot *autopilot)
+{
+    return json_pack("{s:b, s:I, s:I, s:I, s:I, s:I}", "cleanup_dead_servers", autopilot->cleanup_dead_servers,
+                     "min_quorum", (json_int_t)autopilot->min_quorum, "dead_after_ms",
+                     (json_int_t)autopilot->dead_after_ms, "last_contact_ms", (json_int_t)autopilot->last_contact_ms,
+                     "max_trailing_logs", (json_int_t)autopilot->max_trailing_logs, "stabilization_ms",
+                     (json_int_t)autopilot->stabilization_ms);
+}
+
+int autopilot_get(struct request *req, struct cluster_autopilot *ret)
+{
+    json_t *record = NULL;
+    int rc = txn_get(req->txn, RECORD, &record);
+    if (rc != OK && rc != ERR_NOTFOUND)
+        return rc;
+    from_json(record, ret);
+    json_decref(record);
+    return OK;
+}
+
+int autopilot_set(struct request *req, const struct cluster_autopilot *autopilot)
+{
+    json_t *record = to_json(autopilot);
+    int rc = txn_put(req->txn, RECORD, record);
+    json_decref(record);
+    if (rc != OK)
+        return rc;
+    rc = request_commit(req);
+    if (rc == OK)
+        cluster_set_autopilot(req->core->cluster, autopilot);
+    return rc;
+}
+
+static int tell(struct request *req, void *arg)
+{
+    struct cluster_autopilot autopilot;
+    (void)arg;
+    int rc = autopilot_get(req, &autopilot);
+    if (rc == OK)
+        cluster_set_autopilot(req->core->cluster, &autopilot);
+    return rc;
+}
+
+int autopilot_load(struct core *core, uint64_t epoch, struct err *err)
+{
+    return request_run_internal(core, epoch, tell, NULL, err);
+}
+
+struct autopilot_health autopilot_judge(const struct cluster_member *members, int n)
+{
+    int n_voters = 0, n_healthy_voters = 0, n_healthy = 0;
+    for (int i = 0; i < n; i++) {
+        bool is_well = members[i].stable_for_ms >= 0;
+        n_healthy += is_well;
+        n_voters += members[i].voter;
+        n_healthy_voters += members[i].voter && is_well;
+    }
+    int tolerance = n_healthy_voters - (n_voters / 2 + 1);
+    return (struct autopilot_health){n_healthy == n, tolerance > 0 ? tolerance : 0};
+}

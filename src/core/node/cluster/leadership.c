@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/node/cluster/leadership.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/failpoint.h"
+#include "core/context/core_private.h"
+
+/* Vault's Go client retries at the target of a redirect until its timeout, which is 60 s by default. */
+#define RECENT_MS 90000
+#define LEADS_NOW INT64_MAX
+
+static int64_t recent_until_ms(void)
+{
+    return clock_steady_ms() + (failpoint("leadership.forget_soon") ? 1000 : RECENT_MS);
+}
+
+void leadership_note_start(struct core *core)
+{
+    if (core_check_initialized(core))
+        atomic_store(&core->led_recently_until_ms, recent_until_ms());
+}
+
+/* Standbys redirect to a node from its election on, which is before it has the role CLUSTER_LEADER. */
+void leadership_note(struct core *core, const struct cluster_status *status)
+{
+    if (status->role == CLUSTER_LEADER || strcmp(status->leader_id, core->options.node_id) == 0)
+        atomic_store(&core->led_recently_until_ms, LEADS_NOW);
+    else if (atomic_load(&core->led_recently_until_ms) == LEADS_NOW)
+        atomic_store(&core->led_recently_until_ms, recent_until_ms());
+}
+
+bool leadership_is_recent(const struct core *core)
+{
+    return clock_steady_ms() < atomic_load(&core->led_recently_until_ms);
+}

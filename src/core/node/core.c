@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* core.c — opening and closing, and what others may ask about the core. Who is active is decided in lifecycle.c. */
+#include "core/context/core.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/file.h"
+#include "base/format.h"
+#include "base/log.h"
+#include "base/pool.h"
+#include "core/node/closing.h"
+#include "core/node/cluster/leadership.h"
+#include "core/context/core_private.h"
+#include "core/node/data_dir.h"
+#include "core/records/mount/mount_cache.h"
+#include "core/records/quota/quota.h"
+#include "core/records/quota/quota_leases.h"
+#include "core/records/quota/quota_storage.h"
+#include "core/records/namespace/realm_private.h"
+#include "core/node/seal/seal.h"
+#include "core/node/seal/seal_private.h"
+#include "core/node/seal/shares.h"
+#include "core/node/snapshot/beside.h"
+
+#define BLOCKING_THREADS 64
+#define LONG_THREADS     4 /* so many long answers are made at once, in memory and in time; half of them for one client */
+#define WORK_CORES_MIN   2
+#define RESCUE_THREADS   8
+#define DEFAULT_TTL_S    (768 * 3600)
+#define STATE_DIR        "state"
+#define INIT_MARK        "init-unfinished"
+
+/* ---- Standing ---- */
+
+bool core_check_initialized(struct core *core)
+{
+    if (atomic_load(&core->is_initialized))
+        return true;
+    struct txn *txn;
+    struct buf seal = BUF_INIT;
+    if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)
+        return false;
+    bool found = txn_get_clear(txn, TXN_CLEAR_KEYRING, &seal) == OK;
+    buf_close(&seal);
+    txn_free(txn);
+    if (found)
+        atomic_store(&core->is_initialized, true);
+    return found;
+}
+
+enum core_standing core_standing(struct core *core)
+{
+    if (atomic_load(&core->epoch) != 0)
+        return CORE_ACTIVE;
+    if (!barrier_is_sealed(core->barrier))
+        return CORE_STANDBY;
+    return core_check_initialized(core) || atomic_load(&core->is_joining) ? CORE_SEALED : CORE_UNINITIALIZED;
+}
+
+uint64_t core_epoch(struct core *core)
+{
+    return atomic_load(&core->epoch);
+}
+
+int64_t core_active_since_ns(struct core *core)
+{
+    return atomic_load(&core->active_since_ns);
+}
+
+int64_t core_time_ns(struct core *core)
+{
+    return cluster_time_ns(core->cluster);
+}
+
+int64_t core_time_ms(struct core *core)
+{
+    return core_time_ns(core) / 1000000;
+}
+
+struct cluster *core_cluster(struct core *core)
+{
+    return core->cluster;
+}
+
+struct barrier *core_barrier(struct core *core)
+{
+    return core->barrier;
+}
+
+const struct core_options *core_options(const struct core *core)
+{
+    return &core->options;
+}
+
+const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type)
+{
+    for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
+        if ((*engine)->kind == kind && strcmp((*engine)->type, type) == 0)
+            return *engine;
+    return NULL;
+}
+
+void core_reload(struct core *core)
+{
+    audit_reopen(core->audit);
+}
+
+/* ---- Opening and closing ---- */
+
+/* sys/ as ROUTE_LOCAL needs it, when there is no table to read because the node is sealed or new. */
+static const struct mount *bare_system_mount(const struct core *core)
+{
+    struct mount *mount = must_have(calloc(1, sizeof *mount));
+    *mount = (struct mount){.path = "sys/", .type = "system", .uuid = "", .accessor = "", .description = ""};
+    mount->engine = core_engine(core, ENGINE_SYSTEM, "system");
+    return mount;
+}
+
+static struct core *core_new(const struct core_options *options)
+{
+    struct core *core = must_have(calloc(1, sizeof *core));
+    long n_cores = sysconf(_SC_NPROCESSORS_ONLN);
+    int n_threads = 2 * (n_cores > WORK_CORES_MIN ? (int)n_cores : WORK_CORES_MIN); /* one client gets half of them */
+    core->options = *options;
+    json_incref(core->options.audit);
+    core->lock_fd = -1;
+    if (core->options.default_lease_ttl_s == 0)
+        core->options.default_lease_ttl_s = DEFAULT_TTL_S;
+    if (core->options.max_lease_ttl_s == 0)
+        core->options.max_lease_ttl_s = DEFAULT_TTL_S;
+    pthread_mutex_init(&core->mutex, NULL);
+    pthread_mutex_init(&core->seal_mutex, NULL);
+    core->mount_cache = mount_cache_new();
+    pthread_mutex_init(&core->ceremony_mutex, NULL);
+    pthread_mutex_init(&core->realm_mutex, NULL);
+    cond_init(&core->changed);
+    core->barrier = barrier_new();
+    core->pool = pool_new("blocking", BLOCKING_THREADS);
+    core->login_pool = pool_new("login", BLOCKING_THREADS);
+    core->long_pool = pool_new_behind("long", LONG_THREADS);
+    core->work_pool = pool_new_behind("work", n_threads);
+    core->strangers_pool = pool_new_behind("strangers", n_threads);
+    core->rescue_pool = pool_new("rescue", RESCUE_THREADS);
+    core->audit = audit_new(core);
+    core->quotas = quotas_new();
+    core->lease_quotas = lease_quotas_new(core);
+    core->storage_quotas = storage_quotas_new(core);
+    in_flight_init(&core->in_flight);
+    core->system_mount = bare_system_mount(core);
+    return core;
+}
+
+static void data_path(const struct core *core, const char *name, char *ret, size_t size)
+{
+    snprintf(ret, size, "%s/%s", core->options.data_dir, name);
+}
+
+int core_mark_init(struct core *core, bool is_running, struct err *err)
+{
+    char mark[4096];
+    data_path(core, INIT_MARK, mark, sizeof mark);
+    if (is_running)
+        return file_replace(mark, "", 0, 0600, err);
+    if (unlink(mark) != 0)
+        return err_set(err, ERR_IO, "%s cannot be removed: %s", mark, strerror(errno));
+    return file_sync_dir(core->options.data_dir, err); /* were it back after a power loss, all would be cleared away */
+}
+
+int core_forget_init(struct core *core, struct err *err)
+{
+    char mark[4096];
+    data_path(core, INIT_MARK, mark, sizeof mark);
+    return file_exists(mark) ? core_mark_init(core, false, err) : OK;
+}
+
+/* An init that a crash cut short has told nobody any key: what it left is of no use to anyone. */
+static int clear_unfinished_init(struct core *core, struct err *err)
+{
+    char mark[4096], state[4096], raft[4096];
+    data_path(core, INIT_MARK, mark, sizeof mark);
+    if (!file_exists(mark))
+        return OK;
+    log_warn("core", "the last initialization did not finish. Starting over");
+    data_path(core, STATE_DIR, state, sizeof state);
+    data_path(core, "raft", raft, sizeof raft);
+    int rc = file_remove_tree(state, err);
+    if (rc == OK)
+        rc = file_remove_tree(raft, err);
+    return rc == OK ? core_mark_init(core, false, err) : rc;
+}
+
+static int open_cluster(struct core *core, struct err *err)
+{
+    const struct cluster_options options = {
+        .dir = core->options.data_dir,
+        .node_id = core->options.node_id,
+        .listen_addr = core->options.listen_addr,
+        .cluster_addr = core->options.cluster_addr,
+        .api_addr = core->options.api_addr,
+        .non_leader = core->options.non_leader,
+        .election_ms = core->options.election_ms,
+        .heartbeat_ms = core->options.heartbeat_ms,
+        .store = core->store,
+        .on_change = lifecycle_on_cluster_change,
+        .on_replaced = lifecycle_on_state_replaced,
+        .on_note = realm_on_note,
+        .ctx = core,
+    };
+    return cluster_open(&options, &core->cluster, err);
+}
+
+static void end_pools(struct core *core)
+{
+    pthread_mutex_lock(&core->mutex);
+    core->is_stopping = true; /* already so, unless it could not be opened */
+    pthread_mutex_unlock(&core->mutex);
+    commit_halt(core->commit);
+    pool_free(core->pool);
+    pool_free(core->login_pool);
+    pool_free(core->long_pool);
+    pool_free(core->work_pool);
+    pool_free(core->strangers_pool);
+    pool_free(core->rescue_pool);
+}
+
+void core_close_files(struct core *core)
+{
+    if (core->cluster != NULL)
+        cluster_close(core->cluster);
+    commit_stop(core->commit);
+    audit_free(core->audit);
+    json_decref(core->options.audit);
+    quotas_free(core->quotas);
+    lease_quotas_free(core->lease_quotas);
+    storage_quotas_free(core->storage_quotas);
+    metrics_free_routes(&core->metrics);
+    in_flight_close(&core->in_flight);
+    barrier_free(core->barrier);
+    if (core->store != NULL)
+        store_close(core->store);
+    mount_cache_free(core->mount_cache);
+    seal_monitor_free(core->seal_monitor);
+    shares_free(core->unsealing);
+    seal_migrate_hold(core, NULL);
+    json_decref(core->old_stored);
+    json_decref(core->usage);
+    json_decref(core->deletions);
+    ceremony_forget(core, NULL);
+    realm_drop_shares(core, NULL);
+    joining_free(core->joining);
+    if (core->lock_fd >= 0)
+        close(core->lock_fd);
+    pthread_mutex_destroy(&core->mutex);
+    pthread_mutex_destroy(&core->seal_mutex);
+    pthread_mutex_destroy(&core->ceremony_mutex);
+    pthread_mutex_destroy(&core->realm_mutex);
+    pthread_cond_destroy(&core->changed);
+    free((struct mount *)core->system_mount);
+    free(core);
+}
+
+static void warn_of_network(const char *dir)
+{
+    const char *name = data_dir_network(dir);
+    if (name != NULL)
+        log_warn("core", "%s is on %s, where data may be damaged or lost. Use a local disk", dir, name);
+}
+
+int core_open(const struct core_options *options, struct core **ret_core, struct err *err)
+{
+    struct core *core = core_new(options);
+    char state[4096];
+    int rc = seal_configure(core, err);
+    if (rc == OK)
+        rc = data_dir_check(options->data_dir, err);
+    if (rc == OK)
+        rc = file_make_dir(options->data_dir, 0700, err);
+    if (rc == OK)
+        warn_of_network(options->data_dir);
+    if (rc == OK)
+        rc = file_lock_dir(options->data_dir, &core->lock_fd, err);
+    if (rc == OK)
+        rc = clear_unfinished_init(core, err);
+    if (rc == OK)
+        rc = beside_remove_left(options->data_dir, err);
+    data_path(core, STATE_DIR, state, sizeof state);
+    if (rc == OK)
+        rc = file_make_dir(state, 0700, err);
+    if (rc == OK)
+        rc = store_open(state, &core->store, err);
+    if (rc == OK)
+        leadership_note_start(core);
+    if (rc == OK)
+        rc = open_cluster(core, err);
+    if (rc == OK)
+        rc = seal_check_stored(core, err);
+    if (rc != OK) {
+        end_pools(core);
+        core_close_files(core);
+        return rc;
+    }
+    cluster_set_sealed(core->cluster, true);
+    core->commit = commit_start(core->cluster, core->store, &core->metrics, core->lease_quotas);
+    lifecycle_start(core);
+    core->realm_keeper = realm_keeper_start(core);
+    join_retry_start(core);
+    seal_auto_start(core);
+    *ret_core = core;
+    return OK;
+}
+
+bool core_must_close_files(struct core *core)
+{
+    struct store_position position;
+    store_position(core->store, &position, NULL);
+    return position.index > 0 && position.format <= FORMAT_FIRST;
+}
+
+void core_end_work(struct core *core, int drain_ms)
+{
+    join_retry_stop(core);
+    seal_auto_stop(core);
+    core_await_requests(core, drain_ms);
+    realm_keeper_stop(core->realm_keeper);
+    lifecycle_stop(core);
+    end_pools(core);
+}
+
+void core_close(struct core *core, int drain_ms)
+{
+    if (core == NULL)
+        return;
+    core_end_work(core, drain_ms);
+    core_close_files(core);
+}

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * expiry_queue.c — the leases that are due, by where they are to be revoked, and the threads that do it. Each mount has
+ * a queue, or one for each place that it reaches (lease_terms). Directories of which all is to end have one of their
+ * own.
+ *
+ * A queue has two lanes. Leases whose credentials still work come first; those that only need cleaning up get the
+ * threads that are left. The lanes are short, so that memory stays bounded. A queue has at most LEASE_REVOKING_MAX
+ * threads, and only one while its target fails, so that a dead AWS account takes one thread from the others and not
+ * all.
+ */
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/pool.h"
+#include "core/context/core.h"
+#include "core/node/expiry/expiry_private.h"
+#include "core/records/lease/lease_private.h"
+#include "core/context/metrics.h"
+
+#define QUEUE_MAX      512
+#define OVERDUE_MS_MAX 660000 /* a failed revocation is tried again within half of that: lease_revoke.c */
+
+struct job {
+    struct job *next;
+    struct due due;
+};
+
+struct lane {
+    struct job *waiting, **last;
+    int n_waiting;
+    bool is_starved; /* a walk met more than it takes */
+};
+
+/* The oldest lease of a target whose revocation failed, as long as it is tried again and again. */
+struct overdue {
+    char *id; /* or NULL */
+    int64_t due_s;
+    int64_t tried_ms;
+};
+
+/* Where leases are being revoked. Under the worker's mutex. */
+struct expiry_queue {
+    struct expiry_queue *next;
+    struct expiry *expiry;
+    char *name;
+    struct lane to_revoke, to_clean;
+    struct job *running;
+    int n_running;   /* threads */
+    int n_busy;      /* threads that have a job */
+    bool is_failing; /* the last attempt failed */
+    struct overdue overdue;
+};
+
+static void job_free(struct job *job)
+{
+    due_close(&job->due);
+    free(job);
+}
+
+static struct job *lane_take(struct lane *lane)
+{
+    struct job *job = lane->waiting;
+    if ((lane->waiting = job->next) == NULL)
+        lane->last = &lane->waiting;
+    lane->n_waiting--;
+    return job;
+}
+
+/* Takes over what is due, unless there is no room: then it stays on disk, for a later walk. */
+static void lane_add(struct lane *lane, struct due *due)
+{
+    if (lane->n_waiting >= QUEUE_MAX) {
+        lane->is_starved = true;
+        return;
+    }
+    struct job *job = must_have(calloc(1, sizeof *job));
+    job->due = due_move(due);
+    *lane->last = job;
+    lane->last = &job->next;
+    lane->n_waiting++;
+}
+
+static bool lane_wants_more(const struct lane *lane)
+{
+    return lane->is_starved && lane->n_waiting <= QUEUE_MAX / 2;
+}
+
+static int n_waiting(const struct expiry_queue *target)
+{
+    return target->to_revoke.n_waiting + target->to_clean.n_waiting;
+}
+
+static struct expiry_queue *target_of(struct expiry *expiry, const char *name)
+{
+    struct expiry_queue *target = expiry->targets;
+    while (target != NULL && strcmp(target->name, name) != 0)
+        target = target->next;
+    if (target != NULL)
+        return target;
+    if ((target = calloc(1, sizeof *target)) == NULL)
+        abort();
+    *target = (struct expiry_queue){.next = expiry->targets, .expiry = expiry, .name = must_have(strdup(name))};
+    target->to_revoke.last = &target->to_revoke.waiting;
+    target->to_clean.last = &target->to_clean.waiting;
+    expiry->targets = target;
+    return target;
+}
+
+/* Somebody else may have ended it: what is not tried any more is forgotten. */
+static bool is_overdue(const struct overdue *overdue, int64_t now_ms)
+{
+    return overdue->id != NULL && now_ms - overdue->tried_ms < OVERDUE_MS_MAX;
+}
+
+static void note_overdue(struct overdue *overdue, const char *id, int64_t due_s)
+{
+    int64_t now_ms = clock_steady_ms();
+    bool is_same = overdue->id != NULL && strcmp(overdue->id, id) == 0;
+    if (due_s != 0 && (is_same || !is_overdue(overdue, now_ms) || due_s < overdue->due_s)) {
+        char *kept = is_same ? overdue->id : must_have(strdup(id));
+        if (!is_same)
+            free(overdue->id);
+        *overdue = (struct overdue){.id = kept, .due_s = due_s, .tried_ms = now_ms};
+    } else if (due_s == 0 && is_same) {
+        free(overdue->id);
+        overdue->id = NULL;
+    }
+}
+
+static void drop_idle_targets(struct expiry *expiry)
+{
+    for (struct expiry_queue **link = &expiry->targets; *link != NULL;) {
+        struct expiry_queue *target = *link;
+        if (target->n_running > 0 || n_waiting(target) > 0 || target->is_failing ||
+            is_overdue(&target->overdue, clock_steady_ms())) {
+            link = &target->next;
+            continue;
+        }
+        *link = target->next;
+        free(target->name);
+        free(target->overdue.id);
+        free(target);
+    }
+}
+
+static bool holds(const struct job *list, const char *id)
+{
+    while (list != NULL && strcmp(list->due.target, id) != 0)
+        list = list->next;
+    return list != NULL;
+}
+
+static int in_flight_max(const struct expiry_queue *target)
+{
+    return target->is_failing ? 1 : LEASE_REVOKING_MAX;
+}
+
+/* Takes the next job of a target, or retires this thread from it. Under the mutex. */
+static struct job *next_job(struct expiry_queue *target)
+{
+    if (n_waiting(target) == 0 || target->n_running > in_flight_max(target) || target->expiry->is_stopping)
+        return NULL;
+    struct job *job = lane_take(target->to_revoke.n_waiting > 0 ? &target->to_revoke : &target->to_clean);
+    job->next = target->running;
+    target->running = job;
+    target->n_busy++;
+    return job;
+}
+
+static void end_job(struct expiry_queue *target, struct job *job, bool failed, const struct lease_progress *progress)
+{
+    note_overdue(&target->overdue, job->due.target, failed ? progress->due_s : 0);
+    struct job **link = &target->running;
+    while (*link != job)
+        link = &(*link)->next;
+    *link = job->next;
+    target->n_busy--;
+    target->is_failing = failed;
+    job->due.is_cleanup = true;
+    if (progress->needs_cleanup)
+        lane_add(&target->to_clean, &job->due);
+    job_free(job);
+}
+
+static void run_target(void *arg);
+
+/* Has a thread for each job that no idle one takes, if the target may have so many. Under the mutex. */
+static void staff(struct expiry_queue *target)
+{
+    struct expiry *expiry = target->expiry;
+    struct pool *pool = *target->name != '\0' ? expiry->pool : expiry->clearing_pool;
+    while (target->n_running < in_flight_max(target) && target->n_running - target->n_busy < n_waiting(target)) {
+        target->n_running++;
+        pool_run_for(pool, *target->name != '\0' ? target->name : NULL, run_target, target);
+    }
+}
+
+static void run_target(void *arg)
+{
+    struct expiry_queue *target = arg;
+    struct expiry *expiry = target->expiry;
+    struct job *job;
+    pthread_mutex_lock(&expiry->mutex);
+    while ((job = next_job(target)) != NULL) {
+        pthread_mutex_unlock(&expiry->mutex);
+        struct lease_progress progress = {0};
+        int rc = job->due.kind == 'd' ? lease_sweep(expiry->core, expiry->epoch, &job->due, NULL)
+                                      : lease_attempt(expiry->core, expiry->epoch, &job->due, &progress);
+        pthread_mutex_lock(&expiry->mutex);
+        end_job(target, job, rc != OK, &progress);
+        staff(target);
+        if (lane_wants_more(&target->to_revoke) || lane_wants_more(&target->to_clean))
+            expiry_wake_locked(expiry);
+    }
+    target->n_running--;
+    pthread_mutex_unlock(&expiry->mutex);
+}
+
+static bool is_queued(const struct expiry_queue *target, const char *id)
+{
+    return holds(target->running, id) || holds(target->to_revoke.waiting, id) || holds(target->to_clean.waiting, id);
+}
+
+void expiry_offer(struct expiry *expiry, struct due *due)
+{
+    pthread_mutex_lock(&expiry->mutex);
+    struct expiry_queue *target = target_of(expiry, due->queue);
+    struct lane *lane = due->is_cleanup ? &target->to_clean : &target->to_revoke;
+    if (lane->n_waiting >= QUEUE_MAX || !is_queued(target, due->target))
+        lane_add(lane, due);
+    staff(target);
+    pthread_mutex_unlock(&expiry->mutex);
+}
+
+void expiry_queues_tidy(struct expiry *expiry)
+{
+    drop_idle_targets(expiry);
+    for (struct expiry_queue *target = expiry->targets; target != NULL; target = target->next)
+        target->to_revoke.is_starved = target->to_clean.is_starved = false;
+}
+
+void expiry_queues_close(struct expiry *expiry)
+{
+    for (struct expiry_queue *target = expiry->targets; target != NULL; target = target->next) {
+        while (target->to_revoke.n_waiting > 0)
+            job_free(lane_take(&target->to_revoke));
+        while (target->to_clean.n_waiting > 0)
+            job_free(lane_take(&target->to_clean));
+        target->is_failing = false;
+        note_overdue(&target->overdue, target->overdue.id != NULL ? target->overdue.id : "", 0);
+    }
+    drop_idle_targets(expiry);
+}
+
+/* ---- What it is at ---- */
+
+/* Of the credentials that still work. */
+static int64_t oldest_job_s(const struct job *job, int64_t now_s, int64_t oldest_s)
+{
+    for (; job != NULL; job = job->next)
+        if (!job->due.is_cleanup && now_s - job->due.when_s > oldest_s)
+            oldest_s = now_s - job->due.when_s;
+    return oldest_s;
+}
+
+void expiry_standing(struct expiry *expiry, struct expiry_standing *ret)
+{
+    int64_t now_ms = clock_steady_ms(), now_s = (core_time_ms(expiry->core) + 999) / 1000;
+    *ret = (struct expiry_standing){.waiting = 0};
+    pthread_mutex_lock(&expiry->mutex);
+    for (const struct expiry_queue *target = expiry->targets; target != NULL; target = target->next) {
+        ret->waiting += target->to_revoke.n_waiting;
+        ret->waiting_for_cleanup += target->to_clean.n_waiting;
+        ret->running += target->n_running;
+        ret->failing_targets += target->is_failing;
+        ret->overdue_s = oldest_job_s(target->running, now_s, ret->overdue_s);
+        ret->overdue_s = oldest_job_s(target->to_revoke.waiting, now_s, ret->overdue_s);
+        if (is_overdue(&target->overdue, now_ms) && now_s - target->overdue.due_s > ret->overdue_s)
+            ret->overdue_s = now_s - target->overdue.due_s;
+    }
+    pthread_mutex_unlock(&expiry->mutex);
+}

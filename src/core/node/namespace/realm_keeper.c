@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * realm_keeper.c — which nodes have a realm's root key: all that are unsealed, from when somebody unsealed it until
+ * somebody seals it, or no node is left.
+ *
+ * Once a second each looks at the state's records of realms. It wipes the keys that nobody may have any more, and asks
+ * the others for those that it lacks:
+ *
+ *     1 ‖ realm ‖ realm …              who has the keys of these?
+ *     2 ‖ realm ‖ its root key, encrypted by the cluster's barrier
+ *
+ * Notes travel between members alone, by TLS. A sealed node is a member too, and whoever has copied its disk can pass
+ * for it: so the answer is of use only to who has the cluster's keys in memory. It is stored nowhere.
+ */
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/pool.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/realm_private.h"
+#include "storage/barrier/realm.h"
+#include "storage/txn/path.h"
+
+#define LOOK_MS   1000
+#define ASKED_MAX 1000 /* realms, in one note */
+
+enum { NOTE_WHO_HAS = 1, NOTE_HERE = 2 };
+
+struct realm_keeper {
+    struct core *core;
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t wake;
+    bool is_stopping;
+    size_t next; /* among the missing realms: the first to ask for next time */
+};
+
+/* ---- What the state says ---- */
+
+enum wanted { GONE, SEALED, OPEN };
+
+static int read_wanted(struct txn *txn, const char *realm, enum wanted *ret)
+{
+    char path[sizeof REALM_RECORDS + REALM_ID_SIZE];
+    json_t *record;
+    snprintf(path, sizeof path, REALM_RECORDS "%.*s", REALM_ID_SIZE, realm);
+    int rc = txn_get_shared(txn, path, &record);
+    *ret = GONE;
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    *ret = json_flag(record, "sealed", true) || realm_is_sealed_by_restore(txn, realm) ? SEALED : OPEN;
+    json_decref(record);
+    return OK;
+}
+
+static void add_name(void *arg, struct barrier *realm)
+{
+    json_array_append_new(arg, json_string(barrier_realm_id(realm)));
+}
+
+/* Also when the stored keyring is another one by now, that its root key does not open. */
+static bool may_stay(struct core *core, struct txn *txn, const char *realm)
+{
+    enum wanted wanted;
+    if (read_wanted(txn, realm, &wanted) != OK)
+        return true; /* nobody knows: the next look tells */
+    int rc = wanted == OPEN ? txn_follow_keyring(core->store, barrier_realm(core->barrier, realm), NULL) : ERR_DENIED;
+    return rc != ERR_DENIED && rc != ERR_CORRUPT && rc != ERR_NOTFOUND;
+}
+
+static void close_others(struct core *core, struct txn *txn)
+{
+    json_t *open = json_array(), *realm;
+    size_t i;
+    barrier_each_realm(core->barrier, add_name, open);
+    json_array_foreach(open, i, realm)
+    {
+        if (!may_stay(core, txn, json_string_value(realm)) && realm_close(core, json_string_value(realm)))
+            log_info("core", "a namespace is sealed on this node, too");
+    }
+    json_decref(open);
+}
+
+/* Appends the ids of those whose keys this node should have. */
+static int add_missing(struct core *core, struct txn *txn, struct buf *note)
+{
+    json_t *realms, *realm;
+    size_t i;
+    bool has_any;
+    int rc = txn_has_dir(txn, REALM_RECORDS, &has_any);
+    if (rc != OK || !has_any)
+        return rc;
+    if ((rc = txn_list(txn, REALM_RECORDS, NULL, 0, &realms)) != OK)
+        return rc;
+    json_array_foreach(realms, i, realm)
+    {
+        enum wanted wanted;
+        const char *id = json_string_value(realm);
+        if (strlen(id) == REALM_ID_SIZE && !barrier_realm_is_open(core->barrier, id) &&
+            read_wanted(txn, id, &wanted) == OK && wanted == OPEN)
+            buf_put(note, id, REALM_ID_SIZE);
+    }
+    json_decref(realms);
+    return OK;
+}
+
+/* note: NULL, or gets what to ask others. */
+static void look(struct core *core, struct buf *note)
+{
+    struct txn *txn;
+    if (barrier_is_sealed(core->barrier))
+        return;
+    realm_lock(core);
+    if (txn_begin(core->store, core->barrier, &txn, NULL) == OK) {
+        close_others(core, txn);
+        if (note != NULL)
+            (void)!add_missing(core, txn, note);
+        txn_free(txn);
+    }
+    realm_unlock(core);
+}
+
+void realm_check(struct core *core)
+{
+    look(core, NULL);
+}
+
+/* ---- The thread ---- */
+
+/* Requests that ran when a namespace was sealed may have kept something of it since. */
+static void drop_again(struct core *core)
+{
+    long long due_ms = atomic_load(&core->drop_again_ms);
+    if (due_ms == 0 || clock_steady_ms() < due_ms)
+        return;
+    if (atomic_compare_exchange_strong(&core->drop_again_ms, &due_ms, 0))
+        core_drop_caches(core);
+}
+
+/* In turns: some may be missing for ever, when all nodes have lost their keys. */
+static void ask(struct realm_keeper *keeper)
+{
+    struct buf missing = BUF_INIT, note = BUF_INIT;
+    look(keeper->core, &missing);
+    size_t n = missing.len / REALM_ID_SIZE, n_max = failpoint("realm.ask_for_one") ? 1 : ASKED_MAX;
+    buf_put_u8(&note, NOTE_WHO_HAS);
+    for (size_t i = 0; i < n && i < n_max; i++)
+        buf_put(&note, missing.data + keeper->next++ % n * REALM_ID_SIZE, REALM_ID_SIZE);
+    if (n > 0)
+        cluster_send_note(keeper->core->cluster, NULL, note.data, note.len);
+    buf_close(&missing);
+    buf_close(&note);
+}
+
+static void *keep(void *arg)
+{
+    struct realm_keeper *keeper = arg;
+    pthread_setname_np(pthread_self(), "realms");
+    pthread_mutex_lock(&keeper->mutex);
+    while (!keeper->is_stopping) {
+        struct timespec until = cond_deadline(LOOK_MS);
+        pthread_mutex_unlock(&keeper->mutex);
+        ask(keeper);
+        drop_again(keeper->core);
+        pthread_mutex_lock(&keeper->mutex);
+        if (!keeper->is_stopping)
+            pthread_cond_timedwait(&keeper->wake, &keeper->mutex, &until);
+    }
+    pthread_mutex_unlock(&keeper->mutex);
+    return NULL;
+}
+
+struct realm_keeper *realm_keeper_start(struct core *core)
+{
+    struct realm_keeper *keeper = must_have(calloc(1, sizeof *keeper));
+    keeper->core = core;
+    pthread_mutex_init(&keeper->mutex, NULL);
+    cond_init(&keeper->wake);
+    if (pthread_create(&keeper->thread, NULL, keep, keeper) != 0)
+        abort();
+    return keeper;
+}
+
+void realm_keeper_stop(struct realm_keeper *keeper)
+{
+    if (keeper == NULL)
+        return;
+    pthread_mutex_lock(&keeper->mutex);
+    keeper->is_stopping = true;
+    pthread_cond_signal(&keeper->wake);
+    pthread_mutex_unlock(&keeper->mutex);
+    pthread_join(keeper->thread, NULL);
+    pthread_mutex_destroy(&keeper->mutex);
+    pthread_cond_destroy(&keeper->wake);
+    free(keeper);
+}
+
+/* ---- Notes of others ---- */
+
+/* What a root key is bound to on its way. */
+static void key_of_answer(const char *realm, unsigned char ret_key[STORE_KEY_SIZE])
+{
+    memset(ret_key, 0xff, STORE_KEY_SIZE);
+    memcpy(ret_key, realm, REALM_ID_SIZE);
+}
+
+static void answer_one(struct core *core, const char *node_id, const char *realm)
+{
+    unsigned char key[STORE_KEY_SIZE], *root_key = secret_alloc(BARRIER_KEY_SIZE);
+    struct barrier *barrier = barrier_realm(core->barrier, realm);
+    struct buf note = BUF_INIT;
+    buf_put_u8(&note, NOTE_HERE);
+    buf_put(&note, realm, REALM_ID_SIZE);
+    key_of_answer(realm, key);
+    if (barrier != NULL && barrier_root_key(barrier, root_key) == OK &&
+        barrier_encrypt(core->barrier, key, "", root_key, BARRIER_KEY_SIZE, &note) == OK)
+        cluster_send_note(core->cluster, node_id, note.data, note.len);
+    secret_free(root_key);
+    buf_close(&note);
+}
+
+/* Under the lock: the state must not say otherwise meanwhile. */
+static void open_one(struct core *core, const char *realm, const void *sealed, size_t len)
+{
+    unsigned char key[STORE_KEY_SIZE];
+    enum wanted wanted = GONE;
+    struct txn *txn;
+    struct buf root_key = BUF_INIT;
+    struct err err = {0};
+    if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)
+        return;
+    int rc = read_wanted(txn, realm, &wanted);
+    txn_free(txn);
+    if (rc != OK || wanted != OPEN || barrier_realm_is_open(core->barrier, realm))
+        return;
+    key_of_answer(realm, key);
+    rc = barrier_decrypt(core->barrier, key, sealed, len, NULL, &root_key);
+    if (rc == OK && root_key.len == BARRIER_KEY_SIZE)
+        rc = realm_open(core, realm, root_key.data, &err);
+    buf_close(&root_key);
+    if (rc == OK)
+        log_info("core", "a namespace was unsealed on another node, and is now unsealed on this node, too");
+    else
+        log_debug("core", "the keys of a namespace that another node has sent are of no use: %s", err_text(&err));
+}
+
+struct note {
+    struct core *core;
+    char node_id[CLUSTER_NODE_ID_MAX];
+    size_t len;
+    unsigned char bytes[];
+};
+
+static void take_note(void *arg)
+{
+    struct note *note = arg;
+    struct core *core = note->core;
+    const char *realm = (const char *)note->bytes + 1;
+    size_t left = note->len - 1;
+    if (barrier_is_sealed(core->barrier) || left < REALM_ID_SIZE) {
+        free(note);
+        return;
+    }
+    char id[REALM_ID_SIZE + 1] = "";
+    realm_lock(core);
+    if (note->bytes[0] == NOTE_HERE) {
+        memcpy(id, realm, REALM_ID_SIZE);
+        open_one(core, id, realm + REALM_ID_SIZE, left - REALM_ID_SIZE);
+    }
+    for (; note->bytes[0] == NOTE_WHO_HAS && left >= REALM_ID_SIZE; left -= REALM_ID_SIZE, realm += REALM_ID_SIZE)
+        answer_one(core, note->node_id, realm);
+    realm_unlock(core);
+    free(note);
+}
+
+/* On the cluster's loop, which must not wait, and which outlives the pool. */
+void realm_on_note(void *ctx, const char *node_id, const void *bytes, size_t len)
+{
+    struct core *core = ctx;
+    if (len == 0)
+        return;
+    struct note *note = must_have(calloc(1, sizeof *note + len));
+    note->core = core;
+    note->len = len;
+    memcpy(note->bytes, bytes, len);
+    snprintf(note->node_id, sizeof note->node_id, "%s", node_id);
+    pthread_mutex_lock(&core->mutex);
+    bool is_stopping = core->is_stopping;
+    if (!is_stopping)
+        pool_run(core->rescue_pool, take_note, note);
+    pthread_mutex_unlock(&core->mutex);
+    if (is_stopping)
+        free(note);
+}

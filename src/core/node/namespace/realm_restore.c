@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * realm_restore.c — a snapshot must not undo the sealing of a namespace: a node that has not heard of the seal yet
+ * would find the old record, keep the keys and pass them on.
+ *
+ * The realms' records cannot be carried over, since the restored keyring may lack the present key. So the realms that
+ * are unsealed are listed in the quarantine record, which is in clear and arrives in the same entry as the restored
+ * state. While the list is there, all other realms count as sealed.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "core/context/core_private.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/realm_private.h"
+#include "storage/barrier/realm.h"
+#include "storage/txn/path.h"
+#include "storage/txn/txn.h"
+
+#define UNSEALED "unsealed_realms"
+
+static void add_if_unsealed(struct txn *txn, const char *realm, json_t *unsealed)
+{
+    char path[sizeof REALM_RECORDS + REALM_ID_SIZE];
+    json_t *record;
+    snprintf(path, sizeof path, REALM_RECORDS "%s", realm);
+    if (txn_get_shared(txn, path, &record) != OK)
+        return;
+    if (!json_flag(record, "sealed", true))
+        json_object_set_new(unsealed, realm, json_true());
+    json_decref(record);
+}
+
+/* One that cannot be read is left out, and so is sealed. */
+void realm_note_unsealed(struct core *core, json_t *quarantine)
+{
+    json_t *unsealed = json_object(), *realms = NULL, *realm;
+    struct txn *txn;
+    size_t i;
+    json_object_set_new(quarantine, UNSEALED, unsealed);
+    if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)
+        return;
+    (void)!txn_list(txn, REALM_RECORDS, NULL, 0, &realms);
+    json_array_foreach(realms, i, realm) add_if_unsealed(txn, json_string_value(realm), unsealed);
+    json_decref(realms);
+    txn_free(txn);
+}
+
+/* A new reference; NULL if there is none. */
+static int read_quarantine(struct txn *txn, json_t **ret_record)
+{
+    struct buf text = BUF_INIT;
+    *ret_record = NULL;
+    int rc = txn_get_clear(txn, TXN_CLEAR_QUARANTINE, &text);
+    if (rc == OK)
+        rc = json_parse((char *)text.data, text.len, ret_record, NULL);
+    buf_close(&text);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static bool seals(const json_t *quarantine, const char *realm)
+{
+    const json_t *unsealed = json_object_get(quarantine, UNSEALED);
+    return unsealed != NULL && json_object_get(unsealed, realm) == NULL;
+}
+
+bool realm_is_sealed_by_restore(struct txn *txn, const char *realm)
+{
+    json_t *quarantine;
+    bool is_sealed = read_quarantine(txn, &quarantine) != OK || seals(quarantine, realm);
+    json_decref(quarantine);
+    return is_sealed;
+}
+
+static int seal_unlisted(struct request *req, const json_t *quarantine)
+{
+    json_t *realms = NULL;
+    int rc = realm_list(req, &realms);
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++) {
+        const char *realm = json_string_value(json_array_get(realms, i));
+        const json_t *record;
+        rc = realm_read_record(req, realm, &record);
+        if (rc == OK && !json_flag(record, "sealed", true) && seals(quarantine, realm))
+            rc = realm_note_sealed(req, realm);
+    }
+    return rc;
+}
+
+int realm_settle_restore(struct request *req, void *arg)
+{
+    json_t *quarantine;
+    (void)arg;
+    int rc = read_quarantine(req->txn, &quarantine);
+    request_own(req, quarantine);
+    if (rc != OK || json_object_get(quarantine, UNSEALED) == NULL)
+        return rc;
+    rc = seal_unlisted(req, quarantine);
+    json_object_del(quarantine, UNSEALED);
+    char *text = json_format(quarantine);
+    if (rc == OK)
+        rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text, strlen(text));
+    json_text_free(text);
+    return rc;
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* realm_wipe.c — the end of a realm, whoever could read it. */
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "core/context/core_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
+#include "core/records/namespace/realm_private.h"
+#include "storage/txn/txn_realm.h"
+
+#define WIPE_RECORDS 500 /* in one transaction */
+
+struct wiping {
+    const char *namespace_id;
+    json_t *realms; /* with those within */
+    const char *realm;
+    bool more;
+};
+
+static int find_within(struct request *req, void *arg)
+{
+    struct wiping *wiping = arg;
+    json_t *realms, *realm;
+    size_t i;
+    json_array_clear(wiping->realms);
+    int rc = realm_list(req, &realms);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(realms, i, realm)
+    {
+        bool is_meant = false;
+        rc = realm_is_within(req, json_string_value(realm), namespace_realm(req, wiping->namespace_id), &is_meant);
+        if (rc != OK)
+            break;
+        if (is_meant) {
+            json_array_append(wiping->realms, realm);
+            rc = realm_note_sealed(req, json_string_value(realm)); /* no node is to have its keys */
+        }
+        if (rc != OK)
+            break;
+    }
+    return rc;
+}
+
+static int wipe_some(struct request *req, void *arg)
+{
+    struct wiping *wiping = arg;
+    (void)failpoint("realm.amid_wipe");
+    return txn_wipe_realm(req->txn, wiping->realm, WIPE_RECORDS, &wiping->more);
+}
+
+static int wipe_one(struct core *core, uint64_t epoch, struct wiping *wiping, struct err *err)
+{
+    int rc = OK;
+    realm_lock(core);
+    (void)realm_close(core, wiping->realm); /* nobody writes there any more */
+    realm_drop_shares(core, wiping->realm);
+    realm_unlock(core);
+    for (wiping->more = true; rc == OK && wiping->more;)
+        rc = request_run_internal(core, epoch, wipe_some, wiping, err);
+    return rc;
+}
+
+/* The record of the uppermost goes with its namespace: until then the work can be begun anew. */
+static int forget_within(struct request *req, void *arg)
+{
+    const struct wiping *wiping = arg;
+    json_t *realm;
+    size_t i;
+    int rc = OK;
+    json_array_foreach(wiping->realms, i, realm)
+    {
+        const char *id = json_string_value(realm);
+        if (rc == OK && strcmp(id, namespace_realm(req, wiping->namespace_id)) != 0)
+            rc = realm_forget(req, id);
+    }
+    return rc;
+}
+
+int realm_wipe(struct core *core, uint64_t epoch, const char *namespace_id, struct err *err)
+{
+    struct wiping wiping = {.namespace_id = namespace_id, .realms = json_array()};
+    json_t *realm;
+    size_t i;
+    int rc = request_run_internal(core, epoch, find_within, &wiping, err);
+    json_array_foreach(wiping.realms, i, realm)
+    {
+        wiping.realm = json_string_value(realm);
+        if (rc == OK)
+            rc = wipe_one(core, epoch, &wiping, err);
+    }
+    if (rc == OK)
+        rc = request_run_internal(core, epoch, forget_within, &wiping, err);
+    json_decref(wiping.realms);
+    return rc;
+}
+
+int realm_forget(struct request *req, const char *realm)
+{
+    bool more;
+    const char *below = arena_join(&req->arena, "/core/namespace/below/", realm, "/", NULL);
+    int rc = txn_delete_tree(req->txn, below, SIZE_MAX - 1, &more);
+    return rc == OK ? txn_delete(req->txn, arena_join(&req->arena, REALM_RECORDS, realm, NULL)) : rc;
+}

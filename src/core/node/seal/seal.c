@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * seal.c — unsealing by people and sealing; seal_auto.c unseals without them, seal_init.c creates what is sealed.
+ */
+#include "core/node/seal/seal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/node/seal/seal_copies.h"
+#include "core/node/seal/seal_private.h"
+#include "core/node/version.h"
+#include "core/node/seal/shares.h"
+#include "core/node/snapshot/quarantine.h"
+
+/* ---- The stored, or the fetched, configuration of the seal ---- */
+
+bool seal_is_auto(const struct core *core)
+{
+    return core->seal->decrypt != NULL;
+}
+
+const char *seal_name(const struct core *core)
+{
+    return core->seal->name;
+}
+
+json_t *seal_config(struct core *core)
+{
+    struct txn *txn;
+    struct buf text = BUF_INIT;
+    json_t *config = NULL;
+    if (txn_begin(core->store, core->barrier, &txn, NULL) == OK) {
+        if (txn_get_clear(txn, TXN_CLEAR_SEAL, &text) == OK)
+            (void)!json_parse((char *)text.data, text.len, &config, NULL);
+        txn_free(txn);
+    }
+    buf_close(&text);
+    if (config == NULL && core->joining != NULL)
+        config = joining_seal_config(core->joining);
+    return config;
+}
+
+/* A seal whose key is gone must not keep the node from starting while there is another way to unseal it. */
+static int check_settings(const struct core *core, struct err *err)
+{
+    const struct seals seals = seals_configured(core);
+    size_t n_ways = seals.n + core->options.unseal_with_recovery_keys;
+    for (size_t i = 0; i < seals.n; i++) {
+        const struct seal *seal = &seals.all[i];
+        int rc = seal->type->check(seal->settings, err);
+        if (rc != OK && (!seal->type->check_reads_key || --n_ways == 0))
+            return rc;
+        if (rc != OK)
+            log_warn("seal", "seal \"%s\" cannot be used: %s", seal->name, err_text(err));
+    }
+    return OK;
+}
+
+int seal_configure(struct core *core, struct err *err)
+{
+    const char *type = json_str(json_array_get(core->options.seals, 0), "type", "shamir");
+    core->seal = seal_type_find(type);
+    /* Its settings are not looked at: when it is not needed any more, its key may be gone. */
+    core->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
+    if (core->seal == NULL)
+        return err_set(err, ERR_INVALID, "there is no seal of type \"%.64s\"", type);
+    return check_settings(core, err);
+}
+
+static int read_clear(struct core *core, enum txn_clear record, struct buf *ret, struct err *err)
+{
+    struct txn *txn;
+    int rc = txn_begin(core->store, core->barrier, &txn, err);
+    if (rc != OK)
+        return rc;
+    rc = txn_get_clear(txn, record, ret);
+    txn_free(txn);
+    return rc == OK ? OK : err_set(err, rc, "the stored keys cannot be read: %s", err_default_text(rc));
+}
+
+/* ---- Unsealing ---- */
+
+static int open_barrier(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err)
+{
+    struct buf wrapped = BUF_INIT, keyring = BUF_INIT;
+    unsigned char *root_key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = read_clear(core, TXN_CLEAR_ROOT_KEY, &wrapped, err);
+    if (rc == OK)
+        rc = read_clear(core, TXN_CLEAR_KEYRING, &keyring, err);
+    if (rc == OK && seal_unwrap_root_key(unseal_key, &wrapped, root_key) != OK)
+        rc = err_set(err, ERR_INVALID,
+                     "failed to decrypt keys from storage: these unseal keys do not belong to this cluster; start "
+                     "again with the right ones");
+    if (rc == OK)
+        rc = barrier_unseal(core->barrier, root_key, keyring.data, keyring.len, err);
+    if (rc == OK && txn_follow_keyring(core->store, core->barrier, NULL) != OK) {
+        barrier_seal(core->barrier);
+        rc = err_set(err, ERR_UNAVAILABLE, "the data was replaced in the meantime, and has other keys; unseal again");
+    }
+    secret_free(root_key);
+    buf_close(&keyring);
+    buf_close(&wrapped);
+    if (rc == OK) {
+        core->was_opened = true;
+        join_trust_stored(core);
+        log_info("core", "unsealed");
+        cluster_set_sealed(core->cluster, false);
+        core_wake(core);
+    }
+    return rc;
+}
+
+static void forget_shares(struct core *core)
+{
+    shares_free(core->unsealing);
+    core->unsealing = NULL;
+}
+
+int seal_open(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err)
+{
+    int rc = OK;
+    if (core->joining != NULL && !core_check_initialized(core))
+        rc = joining_finish(core, core->joining, unseal_key, err);
+    if (rc == OK)
+        rc = open_barrier(core, unseal_key, err);
+    if (rc == OK) {
+        core_set_joining(core, NULL);
+        forget_shares(core); /* whoever gave them: they must not count when it is sealed again */
+    }
+    return rc;
+}
+
+static int check_recovery(const json_t *config, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
+{
+    char mark[65];
+    recovery_mark(key, mark);
+    if (secret_equal_str(mark, json_str(config, "recovery", "")))
+        return OK;
+    return err_set(err, ERR_INVALID, "recovery key verification failed: the recovery keys are not this cluster's");
+}
+
+int seal_check_unseal_key(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
+{
+    struct buf wrapped = BUF_INIT;
+    unsigned char *root_key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = read_clear(core, TXN_CLEAR_ROOT_KEY, &wrapped, err);
+    if (rc == OK && seal_unwrap_root_key(key, &wrapped, root_key) != OK)
+        rc = err_set(err, ERR_INVALID, "unseal key verification failed: the unseal keys are not this cluster's");
+    secret_free(root_key);
+    buf_close(&wrapped);
+    return rc;
+}
+
+/* See seal_vouch(). What was initialized before there was that says nothing, until this version leads. */
+static int check_vouched(struct core *core, const json_t *config, struct err *err)
+{
+    json_t *join;
+    int rc = join_read(core, &join, err);
+    if (rc != OK)
+        return rc;
+    const char *mark = json_str(config, "recovery", "");
+    if (strcmp(json_str(join, "recovery", mark), mark) != 0)
+        rc = err_set(err, ERR_CORRUPT,
+                     "the stored data of the recovery key was not written by this cluster: somebody has changed it");
+    json_decref(join);
+    return rc;
+}
+
+int seal_check_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE], struct err *err)
+{
+    if (!seal_opens_itself(config))
+        return seal_check_unseal_key(core, key, err);
+    int rc = check_recovery(config, key, err);
+    return rc == OK ? check_vouched(core, config, err) : rc;
+}
+
+static int open_by_recovery_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE],
+                                struct err *err)
+{
+    unsigned char *unseal_key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = seal_recovery_decrypt(config, key, unseal_key, err);
+    if (rc == OK)
+        rc = seal_open(core, unseal_key, err);
+    if (rc == OK)
+        log_warn("seal", "unsealed with the recovery keys alone, as unseal_with_recovery_keys allows");
+    secret_free(unseal_key);
+    return rc;
+}
+
+/* All shares are there: a wrong one among them starts the count again. */
+static int finish_unsealing(struct core *core, const json_t *config, struct err *err)
+{
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = shares_combine(core->unsealing, key, err);
+    if (rc == OK && seal_opens_itself(config)) {
+        rc = check_recovery(config, key, err);
+        if (rc == OK)
+            rc = seal_recovery_opens(core, config) ? open_by_recovery_key(core, config, key, err)
+                                                   : seal_auto_open(core, err);
+    } else if (rc == OK) {
+        rc = seal_open(core, key, err);
+    }
+    if (rc == OK && seal_needs_people(core, config))
+        seal_migrate_hold(core, key);
+    secret_free(key);
+    forget_shares(core);
+    return rc;
+}
+
+static int take_share(struct core *core, const json_t *config, const char *text, bool *ret_is_open, struct err *err)
+{
+    bool is_new;
+    if (core->unsealing == NULL)
+        core->unsealing = shares_new("invalid key: ");
+    int rc = shares_add(core->unsealing, text, &is_new, err);
+    if (rc != OK && shares_count(core->unsealing) == 0)
+        forget_shares(core);
+    if (rc == OK && shares_count(core->unsealing) >= json_int(config, "threshold", 1)) {
+        rc = finish_unsealing(core, config, err);
+        *ret_is_open = rc == OK;
+    }
+    return rc;
+}
+
+int seal_unseal(struct core *core, const char *text, bool migrates, struct err *err)
+{
+    bool is_open = false;
+    pthread_mutex_lock(&core->seal_mutex);
+    json_t *config = seal_config(core);
+    int rc = config == NULL ? err_set(err, ERR_INVALID, "Vault is not initialized") : OK;
+    if (rc == OK)
+        rc = joining_check(core, err);
+    if (rc == OK && barrier_is_sealed(core->barrier)) {
+        rc = seal_check_migrate(core, config, migrates, err);
+        if (rc == OK)
+            rc = take_share(core, config, text, &is_open, err);
+    }
+    json_decref(config);
+    pthread_mutex_unlock(&core->seal_mutex);
+    if (is_open)
+        core_wait_settled(core, SETTLE_MS);
+    return rc;
+}
+
+int seal_reset(struct core *core, struct err *err)
+{
+    pthread_mutex_lock(&core->seal_mutex);
+    int rc =
+        barrier_is_sealed(core->barrier) ? joining_check(core, err) : err_set(err, ERR_INVALID, "vault is unsealed");
+    if (rc == OK)
+        forget_shares(core);
+    pthread_mutex_unlock(&core->seal_mutex);
+    return rc;
+}
+
+int seal_seal(struct core *core, struct err *err)
+{
+    (void)err;
+    pthread_mutex_lock(&core->seal_mutex);
+    if (!barrier_is_sealed(core->barrier))
+        core_seal_now(core);
+    seal_migrate_hold(core, NULL);
+    pthread_mutex_unlock(&core->seal_mutex);
+    return OK;
+}
+
+/* ---- Status ---- */
+
+json_t *seal_cluster(struct core *core)
+{
+    struct buf text = BUF_INIT;
+    json_t *cluster = NULL, *data = json_object();
+    if (read_clear(core, TXN_CLEAR_CLUSTER, &text, NULL) == OK &&
+        json_parse((char *)text.data, text.len, &cluster, NULL) == OK) {
+        json_object_set(data, "cluster_name", json_object_get(cluster, "name"));
+        json_object_set(data, "cluster_id", json_object_get(cluster, "id"));
+    }
+    json_decref(cluster);
+    buf_close(&text);
+    return data;
+}
+
+json_t *seal_status(struct core *core)
+{
+    struct buf joining = BUF_INIT;
+    pthread_mutex_lock(&core->seal_mutex);
+    json_t *config = seal_config(core);
+    const struct shares *given = core->unsealing;
+    bool is_sealed = barrier_is_sealed(core->barrier), is_auto = seal_is_auto(core);
+    json_t *status = json_pack(
+        "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->seal->name, "initialized",
+        config != NULL, "sealed", is_sealed, "t", (json_int_t)json_int(config, "threshold", 0), "n",
+        (json_int_t)json_int(config, "shares", 0), "progress", given != NULL ? shares_count(given) : 0, "nonce",
+        given != NULL ? shares_nonce(given) : "", "version", COFFER_VERSION, "build_date", version_date(), "migration",
+        seal_is_behind(core, config), "recovery_seal", is_auto, "storage_type", core->options.storage_type);
+    if (is_auto)
+        json_object_set_new(status, "recovery_seal_type", json_string("shamir"));
+    if (joining_tell(core, &joining))
+        json_object_set_new(status, "joining", json_string(buf_str(&joining)));
+    pthread_mutex_unlock(&core->seal_mutex);
+    buf_close(&joining);
+    json_t *health = seal_health(core);
+    if (json_array_size(health) > 0)
+        json_object_set(status, "seals", health);
+    json_decref(health);
+    if (config != NULL && quarantine_of_state(core) != 0)
+        json_object_set_new(status, "quarantine", json_true());
+    if (cluster_is_slow(core->cluster))
+        json_object_set_new(status, "disk_slow", json_true());
+    json_decref(config);
+    if (!is_sealed) {
+        json_t *cluster = seal_cluster(core);
+        json_object_update(status, cluster);
+        json_decref(cluster);
+    }
+    return status;
+}

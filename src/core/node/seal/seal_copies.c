@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/node/seal/seal_copies.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/context/core.h"
+
+struct seals seals_configured(const struct core *core)
+{
+    const json_t *stanzas = core_options(core)->seals;
+    struct seals seals = {0};
+    assert(json_array_size(stanzas) <= SEALS_MAX);
+    for (size_t i = 0; i < json_array_size(stanzas); i++) {
+        const json_t *stanza = json_array_get(stanzas, i);
+        const struct seal_type *type = seal_type_find(json_str(stanza, "type", ""));
+        if (type != NULL && type->decrypt != NULL)
+            seals.all[seals.n++] =
+                (struct seal){json_str(stanza, "name", ""), type, json_object_get(stanza, "settings")};
+    }
+    return seals;
+}
+
+/* ---- The record ---- */
+
+json_t *seal_copies_of(const json_t *config)
+{
+    json_t *copies = json_object_get(config, "copies");
+    return json_equal(json_object_get(copies, "of"), json_object_get(config, "stored")) ? copies : NULL;
+}
+
+json_t *seal_copies_make(json_t *config)
+{
+    if (seal_copies_of(config) == NULL)
+        json_object_set_new(config, "copies", json_pack("{s:O}", "of", json_object_get(config, "stored")));
+    return json_object_get(config, "copies");
+}
+
+void seal_copies_put(json_t *config, json_t *copies)
+{
+    const json_t *first = json_array_get(copies, 0);
+    json_object_set(config, "type", json_object_get(first, "type"));
+    json_object_set(config, "stored", json_object_get(first, "stored"));
+    json_object_del(config, "copies");
+    if (json_array_size(copies) > 1)
+        json_object_set(seal_copies_make(config), "seals", copies);
+}
+
+/* The copy at an index, with "type" and "stored"; NULL after the last. A single one is the record itself, unnamed. */
+static const json_t *copy_at(const json_t *config, size_t i)
+{
+    const json_t *several = json_object_get(seal_copies_of(config), "seals");
+    if (json_array_size(several) > 0)
+        return json_array_get(several, i);
+    return i == 0 && json_object_get(config, "stored") != NULL ? config : NULL;
+}
+
+static bool has_type(const json_t *copy, const struct seal_type *type)
+{
+    return strcmp(json_str(copy, "type", ""), type->name) == 0;
+}
+
+bool seal_copies_have_type(const json_t *config, const struct seal_type *type)
+{
+    for (size_t i = 0; copy_at(config, i) != NULL; i++)
+        if (has_type(copy_at(config, i), type))
+            return true;
+    return false;
+}
+
+static const json_t *named_copy(const json_t *config, const struct seal *seal)
+{
+    const json_t *copy;
+    for (size_t i = 0; (copy = copy_at(config, i)) != NULL; i++)
+        if (has_type(copy, seal->type) && strcmp(json_str(copy, "name", ""), seal->name) == 0)
+            return copy;
+    return NULL;
+}
+
+bool seal_copies_match(const json_t *config, const struct seals *seals)
+{
+    if (copy_at(config, seals->n) != NULL)
+        return false;
+    if (seals->n == 1)
+        return seal_copies_have_type(config, seals->all[0].type);
+    for (size_t i = 0; i < seals->n; i++)
+        if (named_copy(config, &seals->all[i]) == NULL)
+            return false;
+    return true;
+}
+
+/* ---- One seal ---- */
+
+/* A seal that may only encrypt, or has a fault, would keep the cluster sealed for ever. */
+static int try_stored(const struct seal *seal, const json_t *stored, const unsigned char key[BARRIER_KEY_SIZE],
+                      struct err *err)
+{
+    unsigned char *opened = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = seal->type->decrypt(seal->settings, stored, opened, NULL, err);
+    if (rc != OK)
+        err_wrap(err, "the seal cannot decrypt what it has encrypted");
+    else if (!secret_equal(opened, key, BARRIER_KEY_SIZE))
+        rc = err_set(err, ERR_UPSTREAM, "the seal does not decrypt to what was encrypted");
+    secret_free(opened);
+    return rc;
+}
+
+int seal_copy_encrypt(const struct seal *seal, const unsigned char key[BARRIER_KEY_SIZE], json_t **ret_copy,
+                      struct err *err)
+{
+    json_t *stored;
+    int rc = seal->type->encrypt(seal->settings, key, &stored, err);
+    if (rc != OK)
+        return rc;
+    rc = try_stored(seal, stored, key, err);
+    if (rc == OK)
+        *ret_copy = json_pack("{s:s, s:s, s:O}", "name", seal->name, "type", seal->type->name, "stored", stored);
+    json_decref(stored);
+    return rc;
+}
+
+int seal_copy_decrypt(const struct seal *seal, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
+                      bool *ret_is_old, struct err *err)
+{
+    const json_t *own = named_copy(config, seal), *copy;
+    if (!seal_copies_have_type(config, seal->type))
+        return err_set(err, ERR_INVALID, "the cluster's seal is \"%.32s\", and this node is configured for \"%s\"",
+                       json_str(config, "type", ""), seal->type->name);
+    int rc = ERR_INVALID;
+    for (size_t i = 0; rc != OK && (copy = copy_at(config, i)) != NULL; i++)
+        if (own != NULL ? copy == own : has_type(copy, seal->type))
+            rc = seal->type->decrypt(seal->settings, json_object_get(copy, "stored"), ret_key, ret_is_old, err);
+    return rc;
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * seal_keep.c — keeps up what an automatic seal is asked with: a token that ended while the node served would be missed
+ * at its next start only.
+ *
+ * Every node does so from its start on, sealed or not, for its token may be its own; and of a seal that is being
+ * replaced too, for that may open the cluster for long still.
+ */
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cond.h"
+#include "base/duration.h"
+#include "base/log.h"
+#include "core/node/seal/seal_private.h"
+
+#define PAUSE_MAX_S   86400 /* so that nearly all of its time is left when the node stops for long */
+#define UNREACHABLE_S 60
+#define REFUSED_S     3600
+
+struct seal_keeper {
+    const struct seal_type *seal;
+    const json_t *settings;
+    pthread_t thread;
+    pthread_mutex_t mutex;
+    pthread_cond_t wake;
+    bool is_stopping;
+    int64_t left_s;    /* what the last renewal gave */
+    char problem[256]; /* what was said last, to say it once */
+};
+
+static int64_t note_problem(struct seal_keeper *keeper, const struct err *err)
+{
+    char problem[sizeof keeper->problem];
+    snprintf(problem, sizeof problem, "%s", err_text(err));
+    if (strcmp(problem, keeper->problem) != 0)
+        log_warn("seal",
+                 "the token of seal \"%s\" cannot be renewed. Once it expires, it can no longer unseal this node: %s",
+                 keeper->seal->name, problem);
+    memcpy(keeper->problem, problem, sizeof problem);
+    return err->code == ERR_UPSTREAM ? UNREACHABLE_S : REFUSED_S;
+}
+
+/* Some tokens have a last day, whatever is asked for. */
+static void note_time(struct seal_keeper *keeper, int64_t left_s)
+{
+    char text[40];
+    duration_format_short(left_s, text, sizeof text);
+    if (left_s + 1 < keeper->left_s)
+        log_warn("seal",
+                 "the token of seal \"%s\" expires in %s and cannot be renewed beyond that. Configure another token "
+                 "for the seal",
+                 keeper->seal->name, text);
+    keeper->left_s = left_s;
+    keeper->problem[0] = '\0';
+}
+
+/* Returns for how long to wait then; 0: for ever. */
+static int64_t renew(struct seal_keeper *keeper)
+{
+    struct err err = {0};
+    int64_t left_s;
+    if (keeper->seal->renew(keeper->settings, &left_s, &err) != OK)
+        return note_problem(keeper, &err);
+    if (left_s <= 0)
+        return 0;
+    note_time(keeper, left_s);
+    int64_t pause_s = left_s / 3;
+    return pause_s < 1 ? 1 : pause_s > PAUSE_MAX_S ? PAUSE_MAX_S : pause_s;
+}
+
+static void *work(void *arg)
+{
+    struct seal_keeper *keeper = arg;
+    int64_t pause_s;
+    pthread_setname_np(pthread_self(), "seal_keeper");
+    while ((pause_s = renew(keeper)) > 0) {
+        struct timespec until = cond_deadline(pause_s * 1000);
+        pthread_mutex_lock(&keeper->mutex);
+        while (!keeper->is_stopping && pthread_cond_timedwait(&keeper->wake, &keeper->mutex, &until) != ETIMEDOUT)
+            ;
+        bool is_stopping = keeper->is_stopping;
+        pthread_mutex_unlock(&keeper->mutex);
+        if (is_stopping)
+            break;
+    }
+    return NULL;
+}
+
+struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t *settings)
+{
+    if (seal == NULL || seal->renew == NULL)
+        return NULL;
+    struct seal_keeper *keeper = must_have(calloc(1, sizeof *keeper));
+    keeper->seal = seal;
+    keeper->settings = settings;
+    pthread_mutex_init(&keeper->mutex, NULL);
+    cond_init(&keeper->wake);
+    if (pthread_create(&keeper->thread, NULL, work, keeper) != 0)
+        abort();
+    return keeper;
+}
+
+void seal_keeper_stop(struct seal_keeper *keeper)
+{
+    if (keeper == NULL)
+        return;
+    pthread_mutex_lock(&keeper->mutex);
+    keeper->is_stopping = true;
+    pthread_cond_signal(&keeper->wake);
+    pthread_mutex_unlock(&keeper->mutex);
+    pthread_join(keeper->thread, NULL);
+    pthread_mutex_destroy(&keeper->mutex);
+    pthread_cond_destroy(&keeper->wake);
+    free(keeper);
+}

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * seal_monitor.c — finds out that a seal is lost while the cluster is still unsealed, and something can be done.
+ *
+ * Every node has each of its seals decrypt the stored unseal key: when it starts, when the record changes, and at an
+ * interval. Credentials and networks differ between nodes, so one node's result says nothing about another's.
+ */
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/node/seal/seal.h"
+#include "core/node/seal/seal_copies.h"
+#include "core/node/seal/seal_private.h"
+
+#define LOOK_MS       1000 /* at the record */
+#define HEALTHY_MS    600000
+#define UNHEALTHY_MS  60000
+#define RECOVERY_NAME "recovery keys" /* no seal's name has a space */
+
+struct seal_monitor {
+    struct core *core;
+    pthread_t thread;
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t wake;
+    bool is_stopping;
+    json_t *results; /* by name: {"name", "type", "healthy", "checked_at"} */
+};
+
+/* ---- Checking ---- */
+
+/* problem: NULL if it works. Logs a change. */
+static void note_result(struct seal_monitor *monitor, const char *name, const char *type, const char *problem)
+{
+    char now[40];
+    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
+    json_t *result =
+        json_pack("{s:s, s:s, s:b, s:s}", "name", name, "type", type, "healthy", problem == NULL, "checked_at", now);
+    pthread_mutex_lock(&monitor->mutex);
+    bool was_healthy = json_flag(json_object_get(monitor->results, name), "healthy", true);
+    json_object_set_new(monitor->results, name, result);
+    pthread_mutex_unlock(&monitor->mutex);
+    if (was_healthy && problem != NULL)
+        log_warn("seal", "\"%s\" could not unseal this node: %s", name, problem);
+    if (!was_healthy && problem == NULL)
+        log_info("seal", "\"%s\" can unseal this node now", name);
+}
+
+/* If the record has changed meanwhile, a good key does not fit either: the check that follows will tell. */
+static bool has_changed(struct core *core, const json_t *config)
+{
+    json_t *present = seal_config(core);
+    bool is_other = !json_equal(present, config);
+    json_decref(present);
+    return is_other;
+}
+
+static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, const json_t *config)
+{
+    struct err err = {0};
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = seal_copy_decrypt(seal, config, key, NULL, &err);
+    if (rc == OK)
+        rc = seal_check_unseal_key(monitor->core, key, &err);
+    secret_free(key);
+    if (rc == OK || !has_changed(monitor->core, config))
+        note_result(monitor, seal->name, seal->type->name, rc == OK ? NULL : err_text(&err));
+    return rc == OK;
+}
+
+/* False if it is to stop. */
+static bool wait_ms(struct seal_monitor *monitor, int64_t ms)
+{
+    struct timespec until = cond_deadline(ms);
+    pthread_mutex_lock(&monitor->mutex);
+    while (!monitor->is_stopping && pthread_cond_timedwait(&monitor->wake, &monitor->mutex, &until) == 0)
+        ;
+    bool goes_on = !monitor->is_stopping;
+    pthread_mutex_unlock(&monitor->mutex);
+    return goes_on;
+}
+
+/* Returns after how long to check again. */
+static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
+{
+    static const char no_copy[] = "the unseal key is not stored for them. If this lasts, rekey them: "
+                                  "\"coffer operator rekey -target=recovery\"";
+    const struct seals seals = seals_configured(monitor->core);
+    bool are_healthy = true;
+    for (size_t i = 0; i < seals.n && wait_ms(monitor, 0); i++)
+        are_healthy = check_seal(monitor, &seals.all[i], config) && are_healthy;
+    if (monitor->core->options.unseal_with_recovery_keys)
+        note_result(monitor, RECOVERY_NAME, "shamir", seal_recovery_opens(monitor->core, config) ? NULL : no_copy);
+    if (failpoint("seal.check_often"))
+        return 0;
+    return are_healthy ? HEALTHY_MS : UNHEALTHY_MS;
+}
+
+static void *run(void *arg)
+{
+    struct seal_monitor *monitor = arg;
+    json_t *checked = NULL;
+    int64_t due_ms = 0;
+    pthread_setname_np(pthread_self(), "seal_monitor");
+    while (wait_ms(monitor, LOOK_MS)) {
+        json_t *config = core_check_initialized(monitor->core) ? seal_config(monitor->core) : NULL;
+        if (config != NULL && (clock_steady_ms() >= due_ms || !json_equal(config, checked))) {
+            int64_t pause_ms = check_all(monitor, config);
+            due_ms = clock_steady_ms() + pause_ms;
+        }
+        json_decref(checked);
+        checked = config;
+    }
+    json_decref(checked);
+    return NULL;
+}
+
+/* ---- For others ---- */
+
+json_t *seal_health(struct core *core)
+{
+    struct seal_monitor *monitor = core->seal_monitor;
+    json_t *list = json_array(), *result;
+    const char *name;
+    if (monitor == NULL)
+        return list;
+    pthread_mutex_lock(&monitor->mutex);
+    json_object_foreach(monitor->results, name, result)
+    {
+        json_array_append_new(list, json_deep_copy(result));
+    }
+    pthread_mutex_unlock(&monitor->mutex);
+    return list;
+}
+
+struct seal_monitor *seal_monitor_start(struct core *core)
+{
+    struct seal_monitor *monitor = must_have(calloc(1, sizeof *monitor));
+    monitor->core = core;
+    monitor->results = json_object();
+    pthread_mutex_init(&monitor->mutex, NULL);
+    cond_init(&monitor->wake);
+    if (pthread_create(&monitor->thread, NULL, run, monitor) != 0)
+        abort();
+    return monitor;
+}
+
+void seal_monitor_stop(struct seal_monitor *monitor)
+{
+    if (monitor == NULL)
+        return;
+    pthread_mutex_lock(&monitor->mutex);
+    monitor->is_stopping = true;
+    pthread_cond_signal(&monitor->wake);
+    pthread_mutex_unlock(&monitor->mutex);
+    pthread_join(monitor->thread, NULL);
+}
+
+void seal_monitor_free(struct seal_monitor *monitor)
+{
+    if (monitor == NULL)
+        return;
+    json_decref(monitor->results);
+    pthread_cond_destroy(&monitor->wake);
+    pthread_mutex_destroy(&monitor->mutex);
+    free(monitor);
+}

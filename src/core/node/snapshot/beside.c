@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/node/snapshot/beside.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "base/file.h"
+#include "base/json.h"
+#include "core/context/core_private.h"
+#include "core/records/mount/mount_cache.h"
+#include "core/records/quota/quota.h"
+#include "core/records/quota/quota_leases.h"
+#include "core/records/quota/quota_storage.h"
+#include "core/pipeline/request_private.h"
+#include "core/node/snapshot/snapshot_private.h"
+#include "storage/txn/batch.h"
+
+#define BESIDE_DIR  "beside"
+#define MEMORY_MAX  (32u << 20)
+#define COMMIT_TERM 1
+
+struct beside {
+    struct core *core; /* the node's */
+    struct core *own;  /* what of it the request needs, with the new state in the place of the present one */
+    struct request *req;
+    uint64_t index;
+};
+
+static void beside_path(const char *data_dir, char ret[4096])
+{
+    snprintf(ret, 4096, "%s/" BESIDE_DIR, data_dir);
+}
+
+int beside_remove_left(const char *data_dir, struct err *err)
+{
+    char dir[4096];
+    beside_path(data_dir, dir);
+    return file_exists(dir) ? file_remove_tree(dir, err) : OK;
+}
+
+/* ---- What of the core there is ---- */
+
+static struct core *core_for(const struct core *core, struct store *store)
+{
+    struct core *own = must_have(calloc(1, sizeof *own));
+    own->options = core->options;
+    own->seal = core->seal;
+    own->old_seal = core->old_seal;
+    own->barrier = core->barrier;
+    own->cluster = core->cluster;
+    own->store = store;
+    own->quotas = quotas_new();
+    own->lease_quotas = lease_quotas_new(own);
+    own->storage_quotas = storage_quotas_new(own);
+    in_flight_init(&own->in_flight);
+    pthread_mutex_init(&own->mutex, NULL);
+    own->mount_cache = mount_cache_new();
+    return own;
+}
+
+static void core_for_free(struct core *own)
+{
+    if (own == NULL)
+        return;
+    quotas_free(own->quotas);
+    lease_quotas_free(own->lease_quotas);
+    storage_quotas_free(own->storage_quotas);
+    in_flight_close(&own->in_flight);
+    mount_cache_free(own->mount_cache);
+    store_close(own->store);
+    pthread_mutex_destroy(&own->mutex);
+    free(own);
+}
+
+/* ---- What belongs to the cluster ---- */
+
+static int carry_clear(struct txn *from, struct txn *to)
+{
+    static const enum txn_clear records[] = {TXN_CLEAR_SEAL, TXN_CLEAR_ROOT_KEY, TXN_CLEAR_KEYRING, TXN_CLEAR_CLUSTER};
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < sizeof records / sizeof records[0]; i++) {
+        struct buf data = BUF_INIT;
+        rc = txn_get_clear(from, records[i], &data);
+        if (rc == OK)
+            rc = txn_put_clear(to, records[i], data.data, data.len);
+        buf_close(&data);
+    }
+    return rc;
+}
+
+static int carry_record(struct txn *from, struct txn *to, const char *path)
+{
+    json_t *record;
+    int rc = txn_get(from, path, &record);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    rc = txn_put(to, path, record);
+    json_decref(record);
+    return rc;
+}
+
+static int carry_dir(struct txn *from, struct txn *to, const char *dir)
+{
+    json_t *names, *name;
+    size_t i;
+    int rc = txn_list(from, dir, NULL, 0, &names);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(names, i, name)
+    {
+        char path[TXN_PATH_MAX];
+        snprintf(path, sizeof path, "%s%s", dir, json_string_value(name));
+        if (rc == OK)
+            rc = carry_record(from, to, path);
+    }
+    json_decref(names);
+    return rc;
+}
+
+static int carry(struct beside *beside, struct err *err)
+{
+    static const char *const records[] = {"core/join", "core/autopilot", "core/versions", "core/key-use",
+                                          "core/rotate-config"};
+    struct txn *from, *to = beside->req->txn;
+    int rc = txn_begin(beside->core->store, beside->core->barrier, &from, err);
+    if (rc != OK)
+        return rc;
+    rc = carry_clear(from, to);
+    for (size_t i = 0; rc == OK && i < sizeof records / sizeof records[0]; i++)
+        rc = carry_record(from, to, records[i]);
+    if (rc == OK)
+        rc = carry_dir(from, to, "core/snapshot-auto/config/");
+    txn_free(from);
+    return rc == OK ? beside_commit(beside, err)
+                    : err_set(err, rc, "what belongs to the cluster cannot be read: %s", err_default_text(rc));
+}
+
+/* ---- The request ---- */
+
+static int begin_request(struct beside *beside, struct err *err)
+{
+    beside->req = request_new(beside->own);
+    beside->req->is_internal = true;
+    beside->req->is_long = true;
+    beside->req->path = "";
+    beside->req->data = json_object();
+    return txn_begin(beside->own->store, beside->own->barrier, &beside->req->txn, err);
+}
+
+struct request *beside_request(struct beside *beside)
+{
+    return beside->req;
+}
+
+/* What is applied lies in memory until somebody has it written to the file. */
+static int write_much(struct store *store, struct err *err)
+{
+    struct store_memory memory;
+    store_memory(store, &memory);
+    return memory.waiting + memory.moving >= MEMORY_MAX ? store_sync(store, err) : OK;
+}
+
+static int apply(struct beside *beside, const struct batch *batch, struct err *err)
+{
+    struct buf entry = BUF_INIT;
+    (void)failpoint("beside.commit");
+    entry_begin(&entry, cluster_format(beside->core->cluster), core_time_ms(beside->core));
+    entry_add(&entry, batch);
+    int rc = store_apply(beside->own->store,
+                         &(struct store_entry){.index = ++beside->index,
+                                               .term = COMMIT_TERM,
+                                               .kind = STORE_ENTRY_BATCH,
+                                               .data = entry.data,
+                                               .len = entry.len},
+                         1, err);
+    buf_close(&entry);
+    return rc == OK ? write_much(beside->own->store, err) : rc;
+}
+
+int beside_commit(struct beside *beside, struct err *err)
+{
+    struct batch *batch;
+    int rc = txn_has_writes(beside->req->txn) ? txn_seal(beside->req->txn, &batch, err) : ERR_NOTFOUND;
+    if (rc == OK) {
+        rc = apply(beside, batch, err);
+        batch_free(batch);
+    }
+    if (rc != OK && rc != ERR_NOTFOUND)
+        return rc;
+    request_free(beside->req);
+    return begin_request(beside, err);
+}
+
+/* ---- Coming and going ---- */
+
+static bool claim(struct core *core)
+{
+    bool expected = false;
+    return atomic_compare_exchange_strong(&core->is_restoring, &expected, true);
+}
+
+int beside_begin(struct core *core, struct beside **ret_beside, struct err *err)
+{
+    char dir[4096];
+    struct store *store;
+    if (!claim(core))
+        return err_set(err, ERR_BUSY, "another snapshot is being restored or imported");
+    struct beside *beside = must_have(calloc(1, sizeof *beside));
+    beside->core = core;
+    beside_path(core->options.data_dir, dir);
+    int rc = beside_remove_left(core->options.data_dir, err);
+    if (rc == OK)
+        rc = store_open(dir, &store, err);
+    if (rc == OK) {
+        beside->own = core_for(core, store);
+        rc = begin_request(beside, err);
+    }
+    if (rc == OK)
+        rc = carry(beside, err);
+    if (rc == OK)
+        *ret_beside = beside;
+    else
+        beside_free(beside);
+    return rc;
+}
+
+void beside_free(struct beside *beside)
+{
+    if (beside == NULL)
+        return;
+    struct core *core = beside->core;
+    request_free(beside->req);
+    core_for_free(beside->own);
+    (void)!beside_remove_left(core->options.data_dir, NULL);
+    free(beside);
+    atomic_store(&core->is_restoring, false);
+}
+
+int beside_swap(struct beside *beside, uint64_t epoch, struct err *err)
+{
+    int rc = beside_commit(beside, err);
+    return rc == OK ? snapshot_adopt(beside->core, epoch, beside->own->store, err) : rc;
+}

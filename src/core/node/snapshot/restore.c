@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * restore.c — putting a snapshot in the state's place:
+ *
+ *     check     all of the file, before anything is changed
+ *     collect   its records go through the log and are collected beside the state; requests are served meanwhile
+ *     swap      this node stops being active and committing, one entry swaps the states, and it goes on with the new
+ */
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "core/context/core_private.h"
+#include "core/node/snapshot/quarantine.h"
+#include "core/node/snapshot/snapshot_private.h"
+#include "storage/snapshot/restore.h"
+
+#define ENTRY_BYTES  (2u << 20) /* of records, in one entry of the log */
+#define LOG_EVERY    (UINT64_C(256) << 20)
+#define TRY_AGAIN_US 500000
+
+/* ---- One entry ---- */
+
+/* Held by who waits and by the cluster, whoever lets go last frees it. */
+struct proposal {
+    pthread_mutex_t mutex;
+    pthread_cond_t done;
+    int holders;
+    bool is_done;
+    int rc;
+    uint64_t index;
+};
+
+static struct proposal *proposal_new(void)
+{
+    struct proposal *proposal = must_have(calloc(1, sizeof *proposal));
+    pthread_mutex_init(&proposal->mutex, NULL);
+    cond_init(&proposal->done);
+    proposal->holders = 2;
+    return proposal;
+}
+
+/* Under its mutex, which is let go. */
+static void let_go(struct proposal *proposal)
+{
+    bool is_last = --proposal->holders == 0;
+    pthread_mutex_unlock(&proposal->mutex);
+    if (!is_last)
+        return;
+    pthread_mutex_destroy(&proposal->mutex);
+    pthread_cond_destroy(&proposal->done);
+    free(proposal);
+}
+
+static void on_submitted(void *arg, int rc, uint64_t index)
+{
+    struct proposal *proposal = arg;
+    pthread_mutex_lock(&proposal->mutex);
+    proposal->is_done = true;
+    proposal->rc = rc;
+    proposal->index = index;
+    pthread_cond_signal(&proposal->done);
+    let_go(proposal);
+}
+
+/* Waits however long it takes, since nothing else can be done until its fate is known; but not when the node stops. */
+static int propose(struct core *core, uint64_t epoch, struct buf *entry, uint64_t *ret_index)
+{
+    struct proposal *proposal = proposal_new();
+    restore_stamp(entry, cluster_format(core->cluster), core_time_ms(core));
+    cluster_submit(core->cluster, epoch, entry->data, entry->len, on_submitted, proposal);
+    pthread_mutex_lock(&proposal->mutex);
+    while (!proposal->is_done && !core_is_stopping(core)) {
+        struct timespec until = cond_deadline(1000);
+        pthread_cond_timedwait(&proposal->done, &proposal->mutex, &until);
+    }
+    int rc = proposal->is_done ? proposal->rc : ERR_UNAVAILABLE;
+    *ret_index = proposal->index;
+    let_go(proposal);
+    return rc;
+}
+
+/* ---- Collecting ---- */
+
+struct collecting {
+    struct core *core;
+    int (*read)(struct collecting *collecting, struct err *err); /* hands it all records, */
+    const void *source;                                          /* of this file or store */
+    uint64_t epoch;
+    uint64_t begin;
+    uint32_t number; /* of the next entry with records */
+    uint64_t count, bytes, logged;
+    struct buf entry;
+};
+
+static int said(struct err *err, int rc)
+{
+    return rc == OK
+               ? OK
+               : err_set(err, rc, "the snapshot was not restored, and nothing was changed: %s", err_default_text(rc));
+}
+
+static int send_records(struct collecting *collecting, struct err *err)
+{
+    uint64_t index;
+    (void)failpoint("restore.records");
+    if (cluster_room(collecting->core->cluster) != CLUSTER_ROOM_ENOUGH)
+        return err_set(err, ERR_NOSPACE,
+                       "the snapshot was not restored, and nothing was changed: the disk of this node is nearly full, "
+                       "and it needs space for both the old and the new data");
+    int rc = propose(collecting->core, collecting->epoch, &collecting->entry, &index);
+    collecting->bytes += collecting->entry.len;
+    buf_clear(&collecting->entry);
+    collecting->number++;
+    if (collecting->bytes >= collecting->logged + LOG_EVERY) {
+        collecting->logged = collecting->bytes;
+        log_info("snapshot", "restoring a snapshot: %llu MiB", (unsigned long long)(collecting->bytes >> 20));
+    }
+    return said(err, rc);
+}
+
+static int collect_head(void *arg, const struct store_position *position, const void *members, size_t len,
+                        struct err *err)
+{
+    (void)arg, (void)position, (void)members, (void)len, (void)err;
+    return OK; /* index and members are those of this cluster */
+}
+
+static int collect_record(void *arg, const unsigned char *key, const void *value, size_t len, struct err *err)
+{
+    struct collecting *collecting = arg;
+    int rc = OK;
+    if (collecting->entry.len > 0 && collecting->entry.len + len > ENTRY_BYTES)
+        rc = send_records(collecting, err);
+    if (rc != OK)
+        return rc;
+    if (collecting->entry.len == 0)
+        restore_put_records(&collecting->entry, collecting->begin, collecting->number);
+    restore_put_record(&collecting->entry, key, value, len);
+    collecting->count++;
+    return OK;
+}
+
+static const struct snapshot_visitor visitor = {.head = collect_head, .record = collect_record};
+
+static int read_from_file(struct collecting *collecting, struct err *err)
+{
+    struct snapshot_contents contents;
+    int rc = snapshot_read(collecting->source, &visitor, collecting, &contents, NULL, err);
+    if (rc == OK)
+        snapshot_contents_close(&contents);
+    return rc;
+}
+
+struct passing {
+    struct snapshot_reader *reader;
+    struct err *err;
+};
+
+static int pass_chunk(void *arg, const void *chunk, size_t len)
+{
+    struct passing *passing = arg;
+    return snapshot_reader_chunk(passing->reader, chunk, len, passing->err);
+}
+
+static int read_from_store(struct collecting *collecting, struct err *err)
+{
+    struct passing passing = {.reader = snapshot_reader_new(&visitor, collecting), .err = err};
+    struct store_view *view;
+    int rc = store_view_begin((struct store *)collecting->source, &view, err);
+    if (rc == OK) {
+        rc = store_export(view, pass_chunk, &passing, err);
+        store_view_end(view);
+    }
+    if (rc == OK)
+        rc = snapshot_reader_end(passing.reader, err);
+    snapshot_reader_free(passing.reader);
+    return rc;
+}
+
+static int collect(struct collecting *collecting, struct err *err)
+{
+    struct buf begin = BUF_INIT;
+    restore_put_begin(&begin);
+    int rc = said(err, propose(collecting->core, collecting->epoch, &begin, &collecting->begin));
+    buf_close(&begin);
+    if (rc == OK)
+        rc = collecting->read(collecting, err);
+    return rc == OK && collecting->entry.len > 0 ? send_records(collecting, err) : rc;
+}
+
+/* An entry that clears away what was collected; it changes nothing if there is nothing of it any more. */
+static int propose_abandon(struct core *core, uint64_t epoch, uint64_t begin)
+{
+    struct buf entry = BUF_INIT;
+    uint64_t index;
+    restore_put_abandon(&entry, begin);
+    int rc = propose(core, epoch, &entry, &index);
+    buf_close(&entry);
+    return rc;
+}
+
+static void abandon(struct core *core, uint64_t epoch, uint64_t begin)
+{
+    if (begin != 0 && propose_abandon(core, epoch, begin) == OK)
+        log_info("snapshot", "a restore did not finish. Its data is being deleted");
+}
+
+/* ---- Swapping ---- */
+
+/*
+ * The entry that swaps the states hangs, as on a full disk. It may still be applied, and under whoever were served
+ * until then. Its fate is known when something behind it is applied, or another leads.
+ */
+static void await_fate(const struct collecting *collecting)
+{
+    int rc;
+    log_warn("snapshot",
+             "it is not yet known whether the restored state is in place. No requests are served until then");
+    do
+        rc = propose_abandon(collecting->core, collecting->epoch, collecting->begin);
+    while ((rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE) && !core_is_stopping(collecting->core) &&
+           usleep(TRY_AGAIN_US) == 0);
+}
+
+/* ret_is_done: the state is that of the snapshot. */
+static int end(struct collecting *collecting, bool *ret_is_done)
+{
+    struct core *core = collecting->core;
+    struct buf entry = BUF_INIT;
+    uint64_t index;
+    restore_put_end(&entry, collecting->begin, collecting->number, collecting->count);
+    quarantine_put_begin(core, &entry);
+    int rc = propose(core, collecting->epoch, &entry, &index);
+    buf_close(&entry);
+    if (rc == ERR_UNAVAILABLE)
+        await_fate(collecting);
+    *ret_is_done = rc != ERR_NOTLEADER && store_restored_index(core->store) > collecting->begin;
+    return rc;
+}
+
+static int swap(struct collecting *collecting, struct err *err)
+{
+    bool is_done;
+    core_pause(collecting->core);
+    (void)failpoint("restore.end");
+    int rc = end(collecting, &is_done);
+    core_resume(collecting->core);
+    if (is_done) {
+        log_warn("snapshot", "a snapshot was restored: %llu records", (unsigned long long)collecting->count);
+        return OK;
+    }
+    if (rc == ERR_UNAVAILABLE)
+        return err_set(err, rc,
+                       "this node lost leadership as the restore ended: it is not known yet whether it took effect");
+    if (rc != OK)
+        return said(err, rc);
+    return err_set(err, ERR_UNAVAILABLE, "another restore has begun; this one changed nothing");
+}
+
+static bool claim(struct core *core)
+{
+    bool expected = false;
+    return atomic_compare_exchange_strong(&core->is_restoring, &expected, true);
+}
+
+static int replace_state(struct collecting *collecting, struct err *err)
+{
+    int rc = collect(collecting, err);
+    if (rc == OK)
+        rc = swap(collecting, err);
+    if (rc != OK)
+        abandon(collecting->core, collecting->epoch, collecting->begin);
+    buf_close(&collecting->entry);
+    return rc;
+}
+
+int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range *source, bool force, struct err *err)
+{
+    struct collecting collecting = {.core = core, .epoch = epoch, .read = read_from_file, .source = source};
+    if (!claim(core))
+        return err_set(err, ERR_BUSY, "another snapshot is being restored");
+    int rc = snapshot_verify(core, source, force, NULL, err);
+    if (rc == OK)
+        rc = replace_state(&collecting, err);
+    atomic_store(&core->is_restoring, false);
+    return rc;
+}
+
+int snapshot_adopt(struct core *core, uint64_t epoch, struct store *store, struct err *err)
+{
+    struct collecting collecting = {.core = core, .epoch = epoch, .read = read_from_store, .source = store};
+    return replace_state(&collecting, err);
+}
+
+/* ---- What was left ---- */
+
+void snapshot_abandon_old(struct core *core, uint64_t epoch)
+{
+    struct store_view *view;
+    uint64_t begin = 0;
+    if (store_view_begin(core->store, &view, NULL) != OK)
+        return;
+    (void)!store_view_restoring(view, &begin);
+    store_view_end(view);
+    /* Asked afterwards: what is being collected now is either of a restore that runs, or of one that has ended. */
+    if (!atomic_load(&core->is_restoring))
+        abandon(core, epoch, begin);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * snapshot_private.h — between snapshot.c, which saves and checks, and restore.c.
+ */
+#ifndef COFFER_CORE_SNAPSHOT_PRIVATE_H
+#define COFFER_CORE_SNAPSHOT_PRIVATE_H
+
+#include "archive/snapshot_file.h"
+#include "core/node/snapshot/snapshot.h"
+#include "storage/snapshot/snapshot.h"
+
+/* Reads a file and hands its records to the visitor; see snapshot_file_read() for what that means. */
+int snapshot_read(const struct file_range *source, const struct snapshot_visitor *visitor, void *arg,
+                  struct snapshot_contents *ret_contents, uint64_t *ret_records, struct err *err) MUST_CHECK;
+
+/*
+ * Has the state of a store take the place of the cluster's. core->is_restoring is the caller's. Errors as
+ * snapshot_restore().
+ */
+int snapshot_adopt(struct core *core, uint64_t epoch, struct store *store, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * metrics_routes.c — how many requests of which kind each mount gets, and how long they take. A table without locks:
+ * what is in it stays until the end, so whoever counts only reads.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "core/context/core_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/pipeline/request_private.h"
+
+/* Mounts that come and go under ever new names do not use up the memory. */
+#define ROUTES_MAX 20000
+
+/* Prometheus' names have no '-': those that differ in that alone are one. */
+static char folded(char c)
+{
+    return c == '-' ? '_' : c;
+}
+
+static bool is_same(const char *a, const char *b)
+{
+    while (*a != '\0' && folded(*a) == folded(*b))
+        a++, b++;
+    return *a == *b;
+}
+
+static size_t place_of(const char *name)
+{
+    uint32_t hash = 2166136261U; /* FNV-1a */
+    for (; *name != '\0'; name++)
+        hash = (hash ^ (unsigned char)folded(*name)) * 16777619U;
+    return hash % METRICS_ROUTES;
+}
+
+/* As Vault writes it, a mount's path is one word: no slashes, nor what else has a meaning in a name. */
+static const char *name_of(struct request *req)
+{
+    char *name =
+        arena_printf(&req->arena, "%s.%s%s", operation_name(req->operation), req->namespace->path, req->mount->path);
+    for (char *p = strchr(name, '.') + 1; *p != '\0'; p++)
+        if (!isalnum((unsigned char)*p) && *p != '_')
+            *p = '-';
+    return name;
+}
+
+static struct metrics_route *find(struct metrics_route *route, const char *name)
+{
+    while (route != NULL && !is_same(route->name, name))
+        route = route->next;
+    return route;
+}
+
+/* The one of that name, made if need be; NULL when there are too many. */
+static struct metrics_route *route_of(struct metrics *metrics, const char *name)
+{
+    struct metrics_route *_Atomic *list = &metrics->routes[place_of(name)];
+    struct metrics_route *first = atomic_load(list), *route = find(first, name), *made = NULL;
+    if (route != NULL || atomic_load(&metrics->n_routes) >= ROUTES_MAX)
+        return route;
+    made = must_have(calloc(1, sizeof *made + strlen(name) + 1));
+    strcpy(made->name, name);
+    do {
+        route = find(first, name); /* somebody else may have been quicker */
+        made->next = first;
+    } while (route == NULL && !atomic_compare_exchange_weak(list, &first, made));
+    if (route == NULL)
+        atomic_fetch_add(&metrics->n_routes, 1);
+    else
+        free(made);
+    return route != NULL ? route : made;
+}
+
+void metrics_count_handled(struct metrics *metrics, struct request *req)
+{
+    int64_t us = clock_steady_us() - req->arrived_us;
+    if (!req->is_handled || req->mount == NULL || req->is_internal || is_bare(req))
+        return;
+    metric_time(has_flag(req, ROUTE_LOGIN) ? &metrics->logged_in : &metrics->handled, us);
+    struct metrics_route *route = route_of(metrics, name_of(req));
+    if (route != NULL)
+        metric_time(&route->times, us);
+}
+
+void metrics_free_routes(struct metrics *metrics)
+{
+    for (size_t i = 0; i < METRICS_ROUTES; i++) {
+        for (struct metrics_route *route = metrics->routes[i], *next; route != NULL; route = next) {
+            next = route->next;
+            free(route);
+        }
+    }
+}

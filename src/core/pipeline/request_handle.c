@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_handle.c — the steps around the engine's own code.
+ */
+#include <string.h>
+
+#include "raft/cluster.h"
+#include "base/json.h"
+#include "base/format.h"
+#include "base/pool.h"
+#include "core/records/audit/audit.h"
+#include "core/context/core_private.h"
+#include "core/engine/field.h"
+#include "core/pipeline/help/help.h"
+#include "core/pipeline/request_private.h"
+#include "core/pipeline/unsupported.h"
+#include "core/pipeline/wrapping.h"
+#include "core/records/token/lockout.h"
+#include "core/records/token/token.h"
+#include "storage/txn/txn.h"
+
+#define SHORT_RECORDS 2000 /* some milliseconds */
+
+enum step_result step_audit_request(struct request *req)
+{
+    if (req->is_audited || has_flag(req, ROUTE_NO_AUDIT) || is_bare(req))
+        return NEXT;
+    int rc = audit_log_request(req);
+    if (rc != OK)
+        return failed(req, rc);
+    req->is_audited = true;
+    return NEXT;
+}
+
+/* By itself, before a handler that may do something outside. */
+static int take_use(struct request *req)
+{
+    int rc = token_leave(req, req->token);
+    if (rc == OK)
+        rc = request_commit(req);
+    if (rc == OK) {
+        req->use_is_taken = true;
+        json_incref((json_t *)req->token->record); /* request_free() lets go of it */
+    }
+    req->has_committed = false;
+    return rc;
+}
+
+/*
+ * A member of an older version may lead next, and reads what is stored with jansson alone. So nothing that this refuses
+ * is taken until there is no such member.
+ */
+static int check_members(struct request *req)
+{
+    if (json_is_plain(req->data) || cluster_format(req->core->cluster) >= FORMAT_ANY_JSON)
+        return OK;
+    char *text = json_format(req->data);
+    json_t *read = json_loads(text, JSON_ALLOW_NUL, NULL);
+    json_text_free(text);
+    if (read == NULL)
+        return fail(req, ERR_INVALID,
+                    "numbers of more than 64 bits and unpaired surrogates can be stored once no node of the cluster "
+                    "runs an older version");
+    json_decref(read);
+    return OK;
+}
+
+static void handle(struct request *req)
+{
+    int rc = OK;
+    req->n_early_headers = req->n_headers;
+    req->is_handled = true;
+    if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0 && !req->use_is_taken)
+        rc = take_use(req);
+    if (rc == OK)
+        rc = check_members(req);
+    if (rc == OK)
+        rc = field_convert(req);
+    if (rc == OK)
+        rc = unsupported_refuse(req);
+    if (rc == OK)
+        rc = req->route->handler(req);
+    if (rc == OK)
+        rc = list_filter_reply(req);
+    req->rc = rc;
+    if (rc == OK)
+        field_warn(req);
+}
+
+static void handle_blocking(void *arg)
+{
+    struct request *req = arg;
+    if ((req->rc = request_in_time(req)) == OK) /* its turn may have come late */
+        handle(req);
+    if (req->rc == OK)
+        req->rc = wrapping_apart(req);
+    req->resume(req);
+}
+
+/*
+ * On the thread of a client's connection others wait. A handler that goes through many records there, as a long list
+ * does, or that says so itself, is given up and run anew elsewhere.
+ */
+static enum step_result handle_here(struct request *req)
+{
+    if (req->is_long && (req->rc = request_in_time(req)) != OK)
+        return NEXT;
+    if (!req->is_long && request_was_long(req))
+        return request_begin_long(req);
+    if (req->txn != NULL)
+        txn_set_bound(req->txn, req->is_long ? 0 : SHORT_RECORDS);
+    handle(req);
+    if (req->txn != NULL && txn_hit_bound(req->txn))
+        request_note_long(req);
+    if (req->takes_time || (req->txn != NULL && txn_hit_bound(req->txn)))
+        return request_begin_long(req);
+    if (req->txn != NULL)
+        txn_set_bound(req->txn, 0);
+    return NEXT;
+}
+
+static bool is_for_strangers(const struct request *req)
+{
+    return has_flag(req, ROUTE_LOGIN) || (has_flag(req, ROUTE_UNAUTH) && req->mount->engine->kind == ENGINE_AUTH);
+}
+
+/* No mount takes all threads, whatever its handlers wait for; and what helps in an emergency waits for none of them. */
+static enum step_result handle_elsewhere(struct request *req)
+{
+    struct core *core = req->core;
+    const char *whose = request_of_tenant(req, req->namespace, req->mount->uuid);
+    struct pool *pool = core->pool;
+    req->client = request_client(req);
+    if (is_for_strangers(req)) {
+        pool = core->login_pool;
+        if ((req->rc = request_check_queue(req, pool, whose)) != OK)
+            return NEXT;
+    } else if (is_bare(req) || has_flag(req, ROUTE_RESCUES)) {
+        pool = core->rescue_pool;
+        whose = req->route->path;
+    }
+    req->step++;
+    txn_release(req->txn); /* its turn may come late */
+    pool_run_in_turn(pool, whose, req->client, handle_blocking, req);
+    return WAIT;
+}
+
+enum step_result step_handle(struct request *req)
+{
+    if (req->operation == OP_HELP)
+        req->rc = help_answer(req);
+    else
+        return has_flag(req, ROUTE_BLOCKS) ? handle_elsewhere(req) : handle_here(req);
+    return NEXT;
+}
+
+/* Here too a handler that blocks starts over, as long as nothing of it has been committed, so nothing was done outside.
+ */
+enum step_result step_grant(struct request *req)
+{
+    if (req->rc == ERR_CONFLICT && !req->has_committed)
+        return AGAIN;
+    if (req->rc == OK && req->auth.is_set)
+        req->rc = token_create_login(req);
+    if (req->rc == OK)
+        req->rc = lockout_forget(req);
+    return NEXT;
+}
+
+/* Not before: the handler may be about what lies in it. */
+enum step_result step_leave(struct request *req)
+{
+    if (req->rc == OK && !req->use_is_taken) /* then it has left before the handler ran */
+        req->rc = token_leave(req, req->token);
+    return NEXT;
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_queue.c — requests that wait for a target (target/target.h).
+ *
+ * A handler that finds no free slot returns before it has done anything. Its request is then parked without a thread,
+ * and runs again from the first step once a slot is reserved for it. So a token that was revoked meanwhile is refused.
+ */
+#include <stdatomic.h>
+
+#include "base/turns.h"
+#include "core/context/core_private.h"
+#include "core/pipeline/request_private.h"
+#include "target/target.h"
+
+static int may_go(void *arg)
+{
+    return request_still_leading(arg);
+}
+
+static bool may_park(void *arg)
+{
+    const struct request *req = arg;
+    return !req->is_internal && !req->has_committed && (req->is_long || has_flag(req, ROUTE_BLOCKS));
+}
+
+struct target_caller *request_caller(struct request *req)
+{
+    if (req->caller != NULL)
+        return req->caller;
+    const char *client =
+        req->is_internal ? request_of_tenant(req, req->namespace, req->mount->uuid) : request_client(req);
+    req->caller = arena_alloc(&req->arena, sizeof *req->caller);
+    *req->caller = (struct target_caller){.client = turns_client(client),
+                                          .priority = req->operation == OP_REVOKE ? TARGET_REVOKE : TARGET_REQUEST,
+                                          .may_go = may_go,
+                                          .may_park = may_park,
+                                          .arg = req};
+    return req->caller;
+}
+
+/* The request is better off at the next leader. */
+static bool is_cancelled(void *arg)
+{
+    const struct request *req = arg;
+    return core_epoch(req->core) != req->epoch || atomic_load(&req->core->hands_over);
+}
+
+static void resume(void *arg)
+{
+    struct request *req = arg;
+    req->resume(req);
+}
+
+static enum step_result refuse(struct request *req, int rc)
+{
+    reply_header(req, "Retry-After", arena_printf(&req->arena, "%lld", (long long)req->caller->retry_after_s));
+    return failed(req, rc);
+}
+
+static enum step_result park(struct request *req)
+{
+    const struct target_parking parking = {
+        .deadline_ms = req->started_ms + TARGET_WAIT_MS_MAX, .is_cancelled = is_cancelled, .resume = resume};
+    req->n_headers = req->n_early_headers;
+    req->is_handled = false; /* so a refusal does not say that the request may have been done */
+    req->is_parked = true;
+    txn_release(req->txn);
+    int rc = target_park(req->caller, &parking, &req->err);
+    return rc == OK ? WAIT : refuse(req, rc);
+}
+
+/* A client that has given up will ask again: to serve both requests would make the queue grow without end. */
+static enum step_result unpark(struct request *req)
+{
+    int rc = target_unpark(req->caller, &req->err);
+    if (rc != OK)
+        return refuse(req, rc);
+    if (!req->client_is_gone)
+        return AGAIN;
+    target_caller_close(req->caller);
+    return failed(req, fail(req, ERR_UNAVAILABLE, "the client closed the connection while its request waited"));
+}
+
+enum step_result step_queue(struct request *req)
+{
+    if (req->caller == NULL)
+        return NEXT;
+    if (req->is_parked)
+        return unpark(req);
+    if (req->rc != OK && !req->has_committed && target_must_park(req->caller))
+        return park(req);
+    target_caller_close(req->caller);
+    return req->rc == ERR_UNAVAILABLE && req->caller->retry_after_s > 0 ? refuse(req, req->rc) : NEXT;
+}

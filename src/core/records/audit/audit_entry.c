@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * audit_entry.c — an entry, member by member in the order of their names. What is empty is left out.
+ */
+#include "core/records/audit/audit_entry.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/json_text.h"
+#include "base/secret.h"
+#include "core/records/audit/audit_hash.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/token/token.h"
+
+/* ---- Members that may be empty ---- */
+
+static void add_text(struct buf *out, const char *name, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        json_add_text(out, name, text);
+}
+
+static void add_number(struct buf *out, const char *name, int64_t number)
+{
+    if (number != 0)
+        json_add_int(out, name, number);
+}
+
+static bool is_empty(const json_t *value)
+{
+    switch (value != NULL ? json_typeof(value) : JSON_NULL) {
+    case JSON_NULL:
+        return true;
+    case JSON_STRING:
+        return json_string_length(value) == 0;
+    case JSON_INTEGER:
+        return json_integer_value(value) == 0;
+    default:
+        return json_is_array(value) ? json_array_size(value) == 0
+                                    : json_is_object(value) && json_object_size(value) == 0;
+    }
+}
+
+static void add_value(struct buf *out, const char *name, const json_t *value)
+{
+    if (!is_empty(value))
+        json_add(out, name, value);
+}
+
+static void add_secret(const struct audit_format *format, struct buf *out, const char *name, const char *text)
+{
+    if (text == NULL || text[0] == '\0')
+        return;
+    json_put_name(out, name);
+    audit_put_secret(format, out, text, strlen(text));
+}
+
+/* A batch token has none. */
+static void add_accessor(const struct audit_format *format, struct buf *out, const char *name, const char *accessor)
+{
+    if (accessor == NULL || accessor[0] == '\0')
+        return;
+    json_put_name(out, name);
+    audit_put_accessor(format, out, accessor);
+}
+
+/* ---- Who asks ---- */
+
+static void add_policy_results(struct buf *out, const struct request *req)
+{
+    if (req->granted_by == NULL && req->rc != ERR_DENIED)
+        return;
+    json_put_name(out, "policy_results");
+    if (req->granted_by == NULL) {
+        buf_puts(out, "{\"allowed\":false}");
+        return;
+    }
+    buf_puts(out, "{\"allowed\":true,\"granting_policies\":[{");
+    json_add_text(out, "name", req->granted_by);
+    json_add_text(out, "namespace_id", req->token->namespace->id);
+    if (!namespace_is_top(req->token->namespace))
+        json_add_text(out, "namespace_path", req->token->namespace->path);
+    json_add_text(out, "type", "acl");
+    buf_puts(out, "}]}");
+}
+
+/* Its own and those of its entity. */
+static void add_policies(struct buf *out, const struct token *token)
+{
+    if (token->identity_policies == NULL) {
+        add_value(out, "policies", token->policies);
+        return;
+    }
+    json_t *both = json_copy(token->policies);
+    json_array_extend(both, token->identity_policies);
+    json_t *sorted = json_list_sorted(both);
+    add_value(out, "policies", sorted);
+    json_decref(sorted);
+    json_decref(both);
+}
+
+static void add_issue_time(struct buf *out, const struct token *token)
+{
+    char issued[40];
+    clock_format_rfc3339(token->created_s * 1000000000, issued, sizeof issued);
+    json_add_text(out, "token_issue_time", issued);
+}
+
+static void add_asker(const struct audit_format *format, struct buf *out, const struct request *req)
+{
+    const struct token *token = req->token;
+    json_put_name(out, "auth");
+    if (token == NULL) {
+        buf_puts(out, "{\"token_type\":\"default\"}");
+        return;
+    }
+    buf_puts(out, "{");
+    add_accessor(format, out, "accessor", token->accessor);
+    add_secret(format, out, "client_token", req->client_token);
+    add_text(out, "display_name", token->display_name);
+    add_text(out, "entity_id", token->entity_id);
+    add_value(out, "identity_policies", token->identity_policies);
+    add_value(out, "metadata", token->meta);
+    add_policies(out, token);
+    add_policy_results(out, req);
+    add_number(out, "remaining_uses", token->num_uses);
+    add_issue_time(out, token);
+    add_value(out, "token_policies", token->policies);
+    add_number(out, "token_ttl", token->creation_ttl_s);
+    add_text(out, "token_type", token->type);
+    buf_puts(out, "}");
+}
+
+/* What a login, or a new token, is given. */
+static void add_granted(const struct audit_format *format, struct buf *out, const struct request *req,
+                        const json_t *reply)
+{
+    static const char *const first[] = {"entity_id", "identity_policies", "metadata",
+                                        "num_uses",  "policies",          "token_policies"};
+    if (reply == NULL)
+        return;
+    json_put_name(out, "auth");
+    buf_puts(out, "{");
+    add_accessor(format, out, "accessor", json_str(reply, "accessor", NULL));
+    add_secret(format, out, "client_token", json_str(reply, "client_token", NULL));
+    add_text(out, "display_name", req->granted_name);
+    for (size_t i = 0; i < sizeof first / sizeof first[0]; i++)
+        add_value(out, first[i], json_object_get(reply, first[i]));
+    add_number(out, "token_ttl", json_int(reply, "lease_duration", 0));
+    add_value(out, "token_type", json_object_get(reply, "token_type"));
+    buf_puts(out, "}");
+}
+
+/* ---- What is asked ---- */
+
+/* As the top knows it. */
+static void add_path(struct buf *out, const char *name, const struct namespace *namespace, const char *path)
+{
+    struct buf whole = BUF_INIT;
+    buf_puts(&whole, namespace->path);
+    buf_puts(&whole, path);
+    json_add_text(out, name, buf_str(&whole));
+    buf_close(&whole);
+}
+
+static void add_mount(struct buf *out, const struct request *req)
+{
+    const struct mount *mount = req->mount;
+    if (mount == NULL)
+        return;
+    add_text(out, "mount_accessor", mount->accessor);
+    add_text(out, "mount_class", strncmp(mount->path, "auth/", 5) == 0 ? "auth" : "secret");
+    add_path(out, "mount_point", req->namespace, mount->path);
+    add_text(out, "mount_type", mount_shown_type(mount));
+}
+
+static void add_namespace(struct buf *out, const struct namespace *namespace)
+{
+    json_put_name(out, "namespace");
+    buf_puts(out, "{");
+    json_add_text(out, "id", namespace->id);
+    if (!namespace_is_top(namespace))
+        json_add_text(out, "path", namespace->path);
+    buf_puts(out, "}");
+}
+
+static const json_t *mount_setting(const struct request *req, const char *name)
+{
+    return req->mount != NULL ? json_object_get(req->mount->config, name) : NULL;
+}
+
+static void add_request_data(const struct audit_format *format, struct buf *out, const struct request *req)
+{
+    const struct audit_data data = {.plain_keys = mount_setting(req, "audit_non_hmac_request_keys")};
+    struct buf text = BUF_INIT;
+    if (json_object_size(req->data) == 0)
+        return;
+    json_put(&text, req->data);
+    json_put_name(out, "data");
+    audit_put_data(format, out, &data, (const char *)text.data, text.len);
+    buf_close(&text);
+}
+
+/* What lets somebody in is hashed whatever the rule says. */
+static bool is_secret_header(const char *name)
+{
+    static const char *const names[] = {"x-vault-token", "authorization", "proxy-authorization", "cookie"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return strncmp(name, "x-vault-inline-auth-parameter-", 30) == 0;
+}
+
+static void add_header(const struct audit_format *format, struct buf *out, const char *name, const json_t *rule,
+                       const json_t *values)
+{
+    bool is_hashed = json_flag(rule, "hmac", false) || is_secret_header(name);
+    const json_t *value;
+    size_t i;
+    json_put_name(out, name);
+    buf_puts(out, "[");
+    json_array_foreach(values, i, value)
+    {
+        json_put_comma(out);
+        if (is_hashed)
+            audit_put_secret(format, out, json_string_value(value), json_string_length(value));
+        else
+            json_put(out, value);
+    }
+    buf_puts(out, "]");
+}
+
+static void add_headers(const struct audit_format *format, struct buf *out, const json_t *rules,
+                        const struct request *req)
+{
+    bool has_any = false;
+    const char *name;
+    json_t *rule;
+    json_object_foreach((json_t *)rules, name, rule)
+    {
+        json_t *values = req->header_values != NULL ? req->header_values(req, name) : NULL;
+        if (values == NULL)
+            continue;
+        if (!has_any) {
+            json_put_name(out, "headers");
+            buf_puts(out, "{");
+        }
+        add_header(format, out, name, rule, values);
+        json_decref(values);
+        has_any = true;
+    }
+    if (has_any)
+        buf_puts(out, "}");
+}
+
+static void add_request(const struct audit_format *format, struct buf *out, const json_t *header_rules,
+                        const struct request *req)
+{
+    json_put_name(out, "request");
+    buf_puts(out, "{");
+    add_secret(format, out, "client_token", req->client_token);
+    add_accessor(format, out, "client_token_accessor", req->token != NULL ? req->token->accessor : NULL);
+    add_request_data(format, out, req);
+    add_headers(format, out, header_rules, req);
+    json_add_text(out, "id", req->id);
+    add_mount(out, req);
+    add_namespace(out, req->namespace);
+    json_add_text(out, "operation", operation_name(req->operation));
+    json_add_text(out, "path", req->path);
+    add_text(out, "remote_address", req->remote_addr);
+    add_number(out, "remote_port", req->remote_port);
+    add_number(out, "wrap_ttl", req->wrap_ttl_s);
+    buf_puts(out, "}");
+}
+
+/* ---- What is answered ---- */
+
+static void add_wrap_info(const struct audit_format *format, struct buf *out, const json_t *info)
+{
+    if (info == NULL)
+        return;
+    json_put_name(out, "wrap_info");
+    buf_puts(out, "{");
+    add_accessor(format, out, "accessor", json_str(info, "accessor", NULL));
+    json_add(out, "creation_path", json_object_get(info, "creation_path"));
+    json_add(out, "creation_time", json_object_get(info, "creation_time"));
+    add_secret(format, out, "token", json_str(info, "token", NULL));
+    json_add(out, "ttl", json_object_get(info, "ttl"));
+    add_accessor(format, out, "wrapped_accessor", json_str(info, "wrapped_accessor", NULL));
+    buf_puts(out, "}");
+}
+
+/* The sentence of an error may hold what the client sent, so it is hashed like data; its kind stands in clear. */
+static void add_said(const struct audit_format *format, struct buf *out, const struct request *req)
+{
+    json_t *text = json_string(req->err.text); /* NULL when it is no UTF-8, as what others said may be */
+    if (!is_empty(text)) {
+        json_put_name(out, "data");
+        buf_puts(out, "{");
+        add_secret(format, out, "error", json_string_value(text));
+        buf_puts(out, "}");
+    }
+    json_decref(text);
+}
+
+static void add_response_data(const struct audit_format *format, struct buf *out, const struct request *req)
+{
+    const struct audit_data data = {.plain_keys = mount_setting(req, "audit_non_hmac_response_keys"),
+                                    .counts_lists = format->elides_lists && operation_lists(req->operation)};
+    const struct buf *text = &req->reply_json;
+    struct buf of_tree = BUF_INIT;
+    if (text->len == 0) {
+        if (req->reply == NULL || json_is_null(req->reply))
+            return;
+        json_put(&of_tree, req->reply);
+        text = &of_tree;
+    }
+    json_put_name(out, "data");
+    audit_put_data(format, out, &data, (const char *)text->data, text->len);
+    buf_close(&of_tree);
+}
+
+static void add_response(const struct audit_format *format, struct buf *out, const struct request *req)
+{
+    json_put_name(out, "response");
+    buf_puts(out, "{");
+    add_granted(format, out, req, req->auth_reply);
+    (req->rc == OK ? add_response_data : add_said)(format, out, req);
+    add_mount(out, req);
+    add_text(out, "redirect", req->redirect);
+    if (req->wrap_info == NULL && req->lease != NULL) {
+        json_put_name(out, "secret");
+        buf_puts(out, "{");
+        json_add_text(out, "lease_id", req->lease->id);
+        buf_puts(out, "}");
+    }
+    add_value(out, "warnings", req->warnings);
+    add_wrap_info(format, out, req->wrap_info);
+    buf_puts(out, "}");
+}
+
+/* ---- Entries ---- */
+
+static void finish(struct buf *out, const char *type)
+{
+    char now[40];
+    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
+    json_add_text(out, "time", now);
+    json_add_text(out, "type", type);
+    buf_puts(out, "}\n");
+}
+
+static void put_entry(const struct audit_format *format, const json_t *header_rules, const struct request *req,
+                      const char *type, struct buf *out)
+{
+    buf_puts(out, format->prefix);
+    buf_puts(out, "{");
+    /* Who logs in is known by the answer, wrapped or not. */
+    const json_t *granted = req->auth_reply != NULL ? req->auth_reply : req->wrapped_auth;
+    if (req->token == NULL && granted != NULL)
+        add_granted(format, out, req, granted);
+    else
+        add_asker(format, out, req);
+    if (req->rc != OK)
+        add_text(out, "error", err_default_text(req->rc));
+    add_text(out, "forwarded_from", req->forwarded_from); /* the node that the client had asked */
+    add_request(format, out, header_rules, req);
+    if (strcmp(type, "response") == 0)
+        add_response(format, out, req);
+    finish(out, type);
+}
+
+void audit_entry_request(const struct audit_format *format, const json_t *header_rules, const struct request *req,
+                         struct buf *ret_line)
+{
+    put_entry(format, header_rules, req, "request", ret_line);
+}
+
+void audit_entry_response(const struct audit_format *format, const json_t *header_rules, const struct request *req,
+                          struct buf *ret_line)
+{
+    put_entry(format, header_rules, req, "response", ret_line);
+}
+
+void audit_entry_test(const struct audit_format *format, struct buf *ret_line)
+{
+    char id[37];
+    random_uuid(id);
+    buf_printf(ret_line,
+               "%s{\"request\":{\"id\":\"%s\",\"namespace\":{\"id\":\"root\"},\"operation\":\"update\","
+               "\"path\":\"sys/audit/test\"}",
+               format->prefix, id);
+    finish(ret_line, "request");
+}

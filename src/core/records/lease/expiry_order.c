@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * expiry_order.c — the order in which things end, on disk.
+ *
+ *     lease/expiry/<day>/<minute>/<second><kind><uid>  → {"to": target, "mount": …, "after": …, "cleanup": …}
+ *                                                      to: left out when it is the uid
+ *
+ * Each realm has an order of its own, which nobody can read while it is sealed; the uid ends in the id of a namespace
+ * there. Days, minutes and seconds have leading zeroes, so that names sort as times do. The name of a token that is
+ * stored by its accessor has its '~' before the second: such entries lie in the order of time (path_time()).
+ */
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "core/context/core.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/node/snapshot/quarantine.h"
+#include "storage/txn/txn.h"
+
+#define DAY_S        86400
+#define WHEN_S_MAX   ((int64_t)999999 * DAY_S)
+#define DAYS_AT_ONCE 64
+#define PAGE         1024 /* names */
+
+static int64_t within_order(int64_t when_s)
+{
+    return when_s < 0 ? 0 : when_s > WHEN_S_MAX ? WHEN_S_MAX : when_s;
+}
+
+const char *expiry_entry_path(struct request *req, int64_t when_s, char kind, const char *uid)
+{
+    int64_t when = within_order(when_s);
+    bool is_in_time = uid[0] == '~';
+    return arena_printf(&req->arena, "%s" EXPIRY_DIR "%06lld/%04d/%s%02d%c%s", namespace_common_of(req, uid),
+                        (long long)(when / DAY_S), (int)(when % DAY_S / 60), is_in_time ? "~" : "", (int)(when % 60),
+                        kind, uid + is_in_time);
+}
+
+/* From its second on. */
+static const char *plain(const char *name)
+{
+    return name[0] == '~' ? name + 1 : name;
+}
+
+int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_when_s)
+{
+    int64_t until_s;
+    int rc = quarantine_until(req, &until_s);
+    if (rc == OK)
+        *ret_when_s = when_s > until_s ? when_s : until_s + 1;
+    return rc;
+}
+
+int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value)
+{
+    int rc = txn_put(req->txn, expiry_entry_path(req, when_s, kind, uid), value);
+    json_decref(value);
+    if (rc == OK && when_s <= lease_now_s(req) + EXPIRY_SLEEP_S_MAX)
+        req->expiry_changed = true;
+    return rc;
+}
+
+int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid, const char *target)
+{
+    return expiry_file_entry(req, when_s, kind, uid,
+                             json_pack("{s:s*}", "to", strcmp(uid, target) != 0 ? target : NULL));
+}
+
+int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid)
+{
+    return txn_delete(req->txn, expiry_entry_path(req, when_s, kind, uid));
+}
+
+/* ---- Gathering what is due ---- */
+
+struct due_list *due_list_new(const char *common)
+{
+    struct due_list *list = must_have(calloc(1, sizeof *list));
+    list->common = common;
+    list->next_s = INT64_MAX;
+    return list;
+}
+
+bool due_list_seek(struct due_list *list, const char *after)
+{
+    long long day;
+    int minute, len = 0;
+    if (sscanf(after, "%6lld/%4d/%n", &day, &minute, &len) != 2 || len == 0 || after[len] == '\0' ||
+        strlen(after + len) >= sizeof list->name)
+        return false;
+    list->day = day;
+    list->minute = minute;
+    strcpy(list->name, after + len);
+    return true;
+}
+
+struct due due_move(struct due *due)
+{
+    struct due moved = *due;
+    *due = (struct due){.kind = due->kind};
+    return moved;
+}
+
+void due_close(struct due *due)
+{
+    free(due->entry);
+    free(due->target);
+    free(due->queue);
+    free(due->after);
+}
+
+/* Frees the items, keeps the cursor. */
+static void clear(struct due_list *list)
+{
+    for (size_t i = 0; i < list->n; i++)
+        due_close(&list->items[i]);
+    list->n = 0;
+    list->more = false;
+}
+
+void due_list_free(struct due_list *list)
+{
+    if (list == NULL)
+        return;
+    clear(list);
+    free(list);
+}
+
+/* A tenant's queues share the threads of one tenant. */
+static const char *queue_of(struct request *req, const json_t *entry)
+{
+    const char *queue = json_str(entry, "mount", "");
+    const struct namespace *namespace;
+    if (*queue == '\0' || namespace_find(req, namespace_id_in(json_str(entry, "to", "")), &namespace) != OK)
+        return queue;
+    return request_of_tenant(req, namespace, queue);
+}
+
+static int take_entry(struct request *req, struct due_list *list, const char *dir, const char *name, int64_t when_s)
+{
+    json_t *value;
+    const char *path = arena_printf(&req->arena, "%s%s", dir, name);
+    int rc = txn_get(req->txn, path, &value);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    const char *uid = arena_join(&req->arena, name[0] == '~' ? "~" : "", plain(name) + 3, NULL);
+    list->items[list->n++] = (struct due){.kind = plain(name)[2],
+                                          .entry = must_have(strdup(path)),
+                                          .target = must_have(strdup(json_str(value, "to", uid))),
+                                          .queue = must_have(strdup(queue_of(req, value))),
+                                          .after = must_have(strdup(json_str(value, "after", ""))),
+                                          .when_s = when_s,
+                                          .is_cleanup = json_flag(value, "cleanup", false)};
+    json_decref(value);
+    return OK;
+}
+
+static bool is_entry_name(const char *name)
+{
+    return isdigit((unsigned char)name[0]) && isdigit((unsigned char)name[1]) && name[2] != '\0';
+}
+
+/* What a walk over the order carries along. */
+struct walk {
+    struct request *req;
+    struct due_list *list;
+    int64_t now_s;
+    int64_t held_s; /* up to here nothing is gathered */
+    bool is_over;   /* the list is full, or the rest is not due */
+};
+
+static void note_next(struct due_list *list, int64_t next_s)
+{
+    if (next_s < list->next_s)
+        list->next_s = next_s;
+}
+
+static void stop_before(struct walk *walk, int64_t next_s)
+{
+    note_next(walk->list, next_s);
+    walk->is_over = true;
+}
+
+/* Takes one entry of a minute, if it is due and there is room for it. */
+static int meet_entry(struct walk *walk, int64_t minute_s, const char *dir, const char *name)
+{
+    struct due_list *list = walk->list;
+    if (!is_entry_name(plain(name)))
+        return OK;
+    int64_t when_s = minute_s + (plain(name)[0] - '0') * 10 + (plain(name)[1] - '0');
+    if (when_s > walk->now_s)
+        note_next(list, when_s);
+    else if (when_s > walk->held_s && list->n == DUE_MAX)
+        list->more = walk->is_over = true;
+    else if (when_s > walk->held_s)
+        return take_entry(walk->req, list, dir, name, when_s);
+    return OK;
+}
+
+/* In the order of the store, not of time: a minute may hold a million entries, which a page would have to sort. */
+static int walk_minute(struct walk *walk, int64_t day, int minute)
+{
+    struct due_list *list = walk->list;
+    const char *dir =
+        arena_printf(&walk->req->arena, "%s" EXPIRY_DIR "%06lld/%04d/", list->common, (long long)day, minute);
+    size_t n = PAGE;
+    int rc = OK;
+    if (day != list->day || minute != list->minute)
+        list->name[0] = '\0';
+    list->day = day;
+    list->minute = minute;
+    while (rc == OK && !walk->is_over && n == PAGE) {
+        json_t *names;
+        rc = txn_list_next(walk->req->txn, dir, list->name[0] != '\0' ? list->name : NULL, PAGE, &names);
+        if (rc != OK)
+            return rc;
+        n = json_array_size(names);
+        for (size_t i = 0; rc == OK && i < n; i++) {
+            const char *name = json_string_value(json_array_get(names, i));
+            rc = meet_entry(walk, day * DAY_S + minute * 60, dir, name);
+            if (walk->is_over)
+                break;
+            snprintf(list->name, sizeof list->name, "%s", name);
+        }
+        json_decref(names);
+    }
+    return rc;
+}
+
+static int walk_day(struct walk *walk, int64_t day)
+{
+    const char *dir = arena_printf(&walk->req->arena, "%s" EXPIRY_DIR "%06lld/", walk->list->common, (long long)day);
+    json_t *minutes, *minute;
+    size_t i;
+    int rc = txn_list(walk->req->txn, dir, NULL, 0, &minutes);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(minutes, i, minute)
+    {
+        int number = atoi(json_string_value(minute));
+        if ((day == walk->list->day && number < walk->list->minute) || day * DAY_S + number * 60 + 59 <= walk->held_s)
+            continue;
+        if (day * DAY_S + number * 60 > walk->now_s)
+            stop_before(walk, day * DAY_S + number * 60);
+        else
+            rc = walk_minute(walk, day, number);
+        if (rc != OK || walk->is_over)
+            break;
+    }
+    json_decref(minutes);
+    return rc;
+}
+
+int due_list_fill(struct request *req, void *arg)
+{
+    struct due_list *list = arg;
+    struct walk walk = {.req = req, .list = list, .now_s = core_time_ms(req->core) / 1000};
+    char from[32];
+    json_t *days, *day;
+    size_t i;
+    clear(list);
+    int rc = quarantine_until(req, list->is_of_quarantine ? &walk.now_s : &walk.held_s);
+    if (rc != OK)
+        return rc;
+    int64_t first = walk.held_s / DAY_S > list->day ? walk.held_s / DAY_S : list->day;
+    snprintf(from, sizeof from, "%06lld/", (long long)first - 1);
+    rc = txn_list(req->txn, arena_join(&req->arena, list->common, EXPIRY_DIR, NULL), first > 0 ? from : NULL,
+                  DAYS_AT_ONCE, &days);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(days, i, day)
+    {
+        int64_t number = atoll(json_string_value(day));
+        if (number * DAY_S > walk.now_s)
+            stop_before(&walk, number * DAY_S);
+        else
+            rc = walk_day(&walk, number);
+        if (rc != OK || walk.is_over)
+            break;
+    }
+    if (rc == OK && !walk.is_over && json_array_size(days) == DAYS_AT_ONCE)
+        list->more = true;
+    json_decref(days);
+    return rc;
+}

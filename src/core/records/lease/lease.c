@@ -1,0 +1,363 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/lease/lease.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "core/context/core.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/quota/quota_leases.h"
+#include "core/engine/ttl.h"
+#include "storage/txn/txn.h"
+
+int64_t lease_target_now_s(const struct request *req)
+{
+    int64_t clocks_s = request_clock_s(req), cluster_s = core_time_ms(req->core) / 1000;
+    return clocks_s > cluster_s ? clocks_s : cluster_s;
+}
+
+int64_t lease_now_s(const struct request *req)
+{
+    return (core_time_ms(req->core) + 999) / 1000;
+}
+
+static int put(struct request *req, const char *path, const json_t *value)
+{
+    return txn_put(req->txn, path, value);
+}
+
+static int drop(struct request *req, const char *path)
+{
+    return txn_delete(req->txn, path);
+}
+
+/* ---- The record ---- */
+
+static const char *id_path(struct request *req, const char *id)
+{
+    return arena_join(&req->arena, namespace_root_of(req, id), LEASE_ID_DIR, id, NULL);
+}
+
+const char *lease_token_dir(struct request *req, const char *name, const char *token_hash)
+{
+    return arena_join(&req->arena, namespace_common_of(req, name), LEASE_TOKEN_DIR, token_hash, "/", NULL);
+}
+
+static const char *token_path(struct request *req, const struct lease *lease)
+{
+    return arena_join(&req->arena, lease_token_dir(req, lease->id, lease->token), lease->uid, NULL);
+}
+
+static const char *pending_path(struct request *req, const struct lease *lease)
+{
+    return arena_join(&req->arena, namespace_common_of(req, lease->id), LEASE_PENDING_DIR, lease->uid, NULL);
+}
+
+/* Versions up to 1.0.0 did not say of a lease that it comes round. */
+static bool is_static_role(const json_t *record)
+{
+    return json_object_get(json_map_at(record, "data"), "static_role") != NULL;
+}
+
+struct lease *lease_of(struct request *req, json_t *record)
+{
+    struct lease *lease = arena_alloc(&req->arena, sizeof *lease);
+    request_own(req, record);
+    const char *id = json_str(record, "id", "");
+    const char *slash = strrchr(id, '/');
+    *lease = (struct lease){
+        .id = id,
+        .uid = slash != NULL ? slash + 1 : id,
+        .token = json_str(record, "token", ""),
+        .mount_uuid = json_str(record, "mount", ""),
+        .place = json_str(record, "place", ""),
+        .state = (enum lease_state)json_int(record, "state", LEASE_REVOKING),
+        .issued_s = json_int(record, "issued", 0),
+        .expires_s = json_int(record, "expires", 0),
+        .last_renewal_s = json_int(record, "renewed", 0),
+        .ttl_s = json_int(record, "ttl", 0),
+        .max_ttl_s = json_int(record, "max_ttl", 0),
+        .base_ttl_s = json_int(record, "base_ttl", 0),
+        .filed_s = json_int(record, "filed", 0),
+        .renewable = json_flag(record, "renewable", false),
+        .comes_round = json_flag(record, "comes_round", is_static_role(record)),
+        .is_locked_out = json_flag(record, "locked_out", false),
+        .needs_cleanup = json_flag(record, "cleanup", false),
+        .epoch = (uint64_t)json_int(record, "epoch", 0),
+        .deadline_s = json_int(record, "deadline", 0),
+        .due_s = json_int(record, "due", 0),
+        .attempts = json_int(record, "attempts", 0),
+        .calls = json_int(record, "calls", 0),
+        .error = json_str(record, "error", ""),
+        .data = json_object_get(record, "data"),
+        .record = record,
+    };
+    return lease;
+}
+
+static void set_int(json_t *record, const char *key, int64_t value)
+{
+    json_object_set_new(record, key, json_integer(value));
+}
+
+/* Most leases never have these, so they are left out unless set. */
+static void set_flag(json_t *record, const char *key, bool is_set)
+{
+    if (is_set)
+        json_object_set_new(record, key, json_true());
+    else
+        json_object_del(record, key);
+}
+
+int lease_store(struct request *req, struct lease *lease)
+{
+    json_t *record = lease->record;
+    char error[sizeof((struct err *)0)->text];
+    snprintf(error, sizeof error, "%s", lease->error); /* it may lie in the record that changes now */
+    set_int(record, "state", lease->state);
+    set_int(record, "issued", lease->issued_s);
+    set_int(record, "expires", lease->expires_s);
+    set_int(record, "renewed", lease->last_renewal_s);
+    set_int(record, "ttl", lease->ttl_s);
+    set_int(record, "filed", lease->filed_s);
+    set_int(record, "deadline", lease->deadline_s);
+    set_int(record, "due", lease->due_s);
+    set_int(record, "attempts", lease->attempts);
+    set_int(record, "calls", lease->calls);
+    json_object_set_new(record, "renewable", json_boolean(lease->renewable));
+    set_flag(record, "locked_out", lease->is_locked_out);
+    set_flag(record, "cleanup", lease->needs_cleanup);
+    json_object_set_new(record, "error", json_string(error));
+    lease->error = json_str(record, "error", "");
+    return put(req, id_path(req, lease->id), record);
+}
+
+const char *lease_queue(struct request *req, const struct lease *lease)
+{
+    return *lease->place != '\0' ? arena_join(&req->arena, lease->mount_uuid, "/", lease->place, NULL)
+                                 : lease->mount_uuid;
+}
+
+static int file(struct request *req, struct lease *lease, int64_t when_s)
+{
+    int rc = expiry_outside_quarantine(req, when_s, &lease->filed_s);
+    if (rc != OK)
+        return rc;
+    json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
+    set_flag(entry, "cleanup", lease->needs_cleanup);
+    return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry);
+}
+
+static int put_indexes(struct request *req, const struct lease *lease)
+{
+    const json_t *id = json_object_get(lease->record, "id");
+    int rc = put(req, pending_path(req, lease), id);
+    if (rc == OK && *lease->token != '\0')
+        rc = put(req, token_path(req, lease), id);
+    bool is_abroad = *lease->token != '\0' && !namespace_are_together(lease->id, lease->token);
+    return rc == OK && is_abroad ? lease_note_abroad(req, lease->token, lease->id) : rc;
+}
+
+/* Its record came or went; it was made at the path that its id begins with. */
+static void note_quota(struct request *req, const struct lease *lease)
+{
+    const char *path = arena_strndup(&req->arena, lease->id, strlen(lease->id) - strlen(lease->uid) - 1);
+    lease_quota_note(req, lease->id, path, 0);
+}
+
+int lease_insert(struct request *req, struct lease *lease, int64_t when_s)
+{
+    int rc = file(req, lease, when_s);
+    if (rc == OK)
+        rc = lease_store(req, lease);
+    note_quota(req, lease);
+    return rc == OK ? put_indexes(req, lease) : rc;
+}
+
+int lease_take_over(struct request *req, json_t *record)
+{
+    struct lease *lease = lease_of(req, record);
+    int rc = lease_insert(req, lease, lease->filed_s != 0 ? lease->filed_s : lease->expires_s);
+    return rc == OK ? lease_forget_pending(req, lease) : rc;
+}
+
+int lease_forget_pending(struct request *req, const struct lease *lease)
+{
+    return drop(req, pending_path(req, lease));
+}
+
+int lease_refile(struct request *req, struct lease *lease, int64_t when_s)
+{
+    int rc = expiry_unfile(req, lease->filed_s, 'l', lease->uid);
+    if (rc == OK)
+        rc = file(req, lease, when_s);
+    return rc == OK ? lease_store(req, lease) : rc;
+}
+
+/*
+ * A lease of another namespace is reached by a request to that one alone. The worker is at the top, and ends those of
+ * all.
+ */
+static bool is_within_reach(const struct request *req, const char *id)
+{
+    return (req->is_internal && namespace_is_top(req->namespace)) || namespace_has_name(req->namespace, id);
+}
+
+int lease_get(struct request *req, const char *id, struct lease **ret_lease)
+{
+    json_t *record;
+    if (id == NULL || *id == '\0' || strlen(id) > REQUEST_PATH_MAX || !is_within_reach(req, id))
+        return fail(req, ERR_INVALID, "invalid lease");
+    int rc = txn_get(req->txn, id_path(req, id), &record);
+    if (rc == ERR_NOTFOUND || rc == ERR_INVALID)
+        return fail(req, ERR_INVALID, "invalid lease");
+    if (rc != OK)
+        return rc;
+    *ret_lease = lease_of(req, record);
+    return OK;
+}
+
+/* ---- Its renewal ---- */
+
+const struct mount *lease_mount(struct request *req, const char *uuid)
+{
+    struct mount_table *table;
+    if (req->mounts == NULL && mount_table_get(req, &table) == OK)
+        req->mounts = table; /* the request lets go of it in the end */
+    return mount_table_by_uuid(req->mounts, uuid);
+}
+
+/* What the lease's own engine says of a longer life: for that call, the request is one to its mount. */
+static int ask_engine(struct request *req, const struct lease *lease, const struct mount *mount,
+                      struct renew_terms *renewal)
+{
+    if (mount == NULL || mount->engine == NULL || mount->is_tainted || mount->engine->no_leases_by_renew)
+        return fail(req, ERR_INVALID, "lease is not renewable");
+    if (mount->engine->renew == NULL)
+        return OK;
+    const struct mount *own = req->mount;
+    req->mount = mount;
+    int rc = mount->engine->renew(req, lease->data, renewal);
+    req->mount = own;
+    return rc;
+}
+
+static int extend_at_target(struct request *req, const struct lease *lease, const struct mount *mount)
+{
+    if (mount->engine->extend == NULL)
+        return OK;
+    const struct mount *own = req->mount;
+    req->mount = mount;
+    int rc = mount->engine->extend(req, lease->data, lease_target_now_s(req) + lease->ttl_s + LEASE_GRACE_S);
+    req->mount = own;
+    return rc;
+}
+
+int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
+{
+    const struct mount *mount = lease_mount(req, lease->mount_uuid);
+    struct renew_terms renewal = {.ttl_s = lease->base_ttl_s, .max_ttl_s = lease->max_ttl_s};
+    int64_t now_s = lease_now_s(req);
+    if (lease->state != LEASE_ACTIVE || lease->expires_s <= now_s)
+        return fail(req, ERR_INVALID, "lease expired");
+    if (!lease->renewable)
+        return fail(req, ERR_INVALID, "lease is not renewable");
+    int rc = ask_engine(req, lease, mount, &renewal);
+    if (rc != OK)
+        return rc;
+    struct ttl_wish wish = {.increment_s = increment_s,
+                            .backend_ttl_s = renewal.ttl_s,
+                            .backend_max_s = renewal.max_ttl_s,
+                            .start_s = lease->issued_s,
+                            .now_s = now_s,
+                            .mount = mount};
+    rc = ttl_grant(req, &wish, &lease->ttl_s);
+    if (rc == OK)
+        rc = extend_at_target(req, lease, mount);
+    if (rc != OK)
+        return rc;
+    lease->expires_s = now_s + lease->ttl_s;
+    lease->last_renewal_s = now_s;
+    req->lease = lease;
+    return lease_refile(req, lease, lease->expires_s);
+}
+
+/* ---- Its end ---- */
+
+int lease_detach(struct request *req, struct lease *lease)
+{
+    int rc = *lease->token != '\0' ? drop(req, token_path(req, lease)) : OK;
+    json_object_set_new(lease->record, "token", json_string(""));
+    lease->token = "";
+    return rc;
+}
+
+int lease_mark_revoking(struct request *req, struct lease *lease, int64_t when_s)
+{
+    int rc = lease->state == LEASE_PENDING ? lease_forget_pending(req, lease) : OK;
+    int64_t now_s = lease_now_s(req);
+    if (lease->state != LEASE_REVOKING)
+        lease->due_s = when_s < now_s ? when_s : now_s;
+    lease->state = LEASE_REVOKING;
+    return rc == OK ? lease_refile(req, lease, when_s) : rc;
+}
+
+int lease_expire_now(struct request *req, struct lease *lease)
+{
+    lease->calls++;
+    return lease_mark_revoking(req, lease, core_time_ms(req->core) / 1000);
+}
+
+int lease_remove(struct request *req, const struct lease *lease)
+{
+    int rc = drop(req, id_path(req, lease->id));
+    note_quota(req, lease);
+    if (rc == OK)
+        rc = expiry_unfile(req, lease->filed_s, 'l', lease->uid);
+    if (rc == OK && *lease->token != '\0')
+        rc = drop(req, token_path(req, lease));
+    if (rc == OK)
+        rc = lease_forget_failing(req, lease);
+    return rc == OK ? lease_forget_pending(req, lease) : rc;
+}
+
+/* ---- What is said of it ---- */
+
+static json_t *time_or_null(int64_t when_s)
+{
+    char text[40];
+    if (when_s <= 0)
+        return json_null();
+    clock_format_rfc3339(clock_ns_of_s(when_s), text, sizeof text);
+    return json_string(text);
+}
+
+/* One that is being revoked has ended when that was due, however long it is kept to see that nothing is left of it. */
+static int64_t end_of(const struct lease *lease)
+{
+    bool has_ended = lease->state == LEASE_REVOKING && lease->due_s < lease->expires_s;
+    return has_ended ? lease->due_s : lease->expires_s;
+}
+
+json_t *lease_describe(const struct request *req, const struct lease *lease)
+{
+    int64_t left_s = end_of(lease) - lease_now_s(req);
+    const char *slash = strrchr(lease->id, '/');
+    json_t *data = json_object();
+    json_object_set_new(data, "id", json_string(lease->id));
+    json_object_set_new(data, "path", json_stringn(lease->id, slash != NULL ? (size_t)(slash - lease->id) : 0));
+    json_object_set_new(data, "issue_time", time_or_null(lease->issued_s));
+    json_object_set_new(data, "expire_time", time_or_null(end_of(lease)));
+    json_object_set_new(data, "last_renewal", time_or_null(lease->last_renewal_s));
+    json_object_set_new(data, "renewable", json_boolean(lease->renewable && lease->state == LEASE_ACTIVE));
+    json_object_set_new(data, "ttl", json_integer(left_s > 0 ? left_s : 0));
+    if (!namespace_is_top(req->namespace))
+        json_object_set_new(data, "namespace_path", json_string(req->namespace->path));
+    if (*lease->error != '\0')
+        json_object_set_new(data, "revoke_error", json_string(lease->error));
+    return data;
+}

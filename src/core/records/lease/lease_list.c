@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/lease/lease_list.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/token/token.h"
+#include "storage/txn/txn.h"
+
+#define NAMES_AT_ONCE 250
+
+const char *const lease_status_names[STATUS_COUNT] = {"pending", "active",    "revoking", "failing",
+                                                      "ended",   "verifying", "recurring"};
+
+/* ---- One entry ---- */
+
+static enum lease_status status_of(const struct request *req, const struct lease *lease)
+{
+    if (lease->comes_round)
+        return STATUS_RECURRING;
+    if (lease->state != LEASE_REVOKING)
+        return lease->state == LEASE_PENDING ? STATUS_PENDING : STATUS_ACTIVE;
+    if (lease->attempts > 0 && *lease->error != '\0')
+        return STATUS_FAILING;
+    if (!lease->is_locked_out)
+        return STATUS_REVOKING;
+    return lease->filed_s > lease_now_s(req) ? STATUS_VERIFYING : STATUS_ENDED;
+}
+
+/* Engines issue leases at a path that ends in the role's name: "aws/creds/<role>/<uid>". */
+static const char *role_in(struct request *req, const struct lease *lease)
+{
+    const char *path = arena_strndup(&req->arena, lease->id, (size_t)(lease->uid - lease->id - 1));
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : "";
+}
+
+static int read_lease(struct request *req, struct lease_entry *entry)
+{
+    struct lease *lease;
+    int rc = lease_get(req, entry->id, &lease);
+    if (rc != OK)
+        return rc;
+    bool is_revoked = lease->state == LEASE_REVOKING;
+    entry->role = role_in(req, lease);
+    entry->error = lease->error;
+    entry->status = status_of(req, lease);
+    entry->is_locked_out = is_revoked && lease->is_locked_out && !lease->comes_round;
+    entry->issued_s = lease->issued_s;
+    entry->expires_s = is_revoked && lease->due_s < lease->expires_s ? lease->due_s : lease->expires_s;
+    return OK;
+}
+
+/* A token role, or the role that its auth method put into the metadata. */
+static const char *role_of(const struct token *token)
+{
+    return *token->role != '\0' ? token->role : json_str(token->meta, "role", json_str(token->meta, "role_name", ""));
+}
+
+static int read_token(struct request *req, struct lease_entry *entry)
+{
+    struct token *token;
+    int rc = token_lookup_hash(req, strrchr(entry->id, '/') + 1, &token);
+    if (rc == ERR_DENIED) { /* it expired or lost its parent, and is not removed yet */
+        req->err = (struct err){0};
+        entry->status = STATUS_ENDED;
+        entry->is_locked_out = true;
+        return OK;
+    }
+    if (rc != OK)
+        return rc;
+    entry->role = role_of(token);
+    entry->status = STATUS_ACTIVE;
+    entry->issued_s = token->created_s;
+    entry->expires_s = token->expires_s;
+    return OK;
+}
+
+/* ---- The walk ---- */
+
+/* A cursor is the tag of a tree, and the last path that was finished in it, relative to the prefix. */
+static const struct tree {
+    const char *tag, *root;
+    int (*read)(struct request *req, struct lease_entry *entry);
+} trees[] = {{"lease:", LEASE_ID_DIR, read_lease}, {"token:", "token/path/", read_token}};
+#define N_TREES (sizeof trees / sizeof trees[0])
+
+struct walk {
+    struct request *req;
+    const struct lease_listing *listing;
+    const struct tree *tree;
+    size_t room;      /* for further entries on this page */
+    const char *last; /* the last path that was finished */
+};
+
+static int walk_dir(struct walk *walk, const char *dir, const char *after);
+
+static int enter(struct walk *walk, const char *dir, const char *after)
+{
+    return walk->listing->may_enter(walk->listing->arg, dir) ? walk_dir(walk, dir, after) : OK;
+}
+
+static int visit(struct walk *walk, const char *id)
+{
+    struct lease_entry entry = {.id = id, .role = "", .error = ""};
+    int rc = walk->tree->read(walk->req, &entry);
+    if (rc == OK && !walk->listing->visit(walk->listing->arg, &entry))
+        walk->room = 1;
+    return rc;
+}
+
+/* A directory takes room, too: there may be a million that are skipped. */
+static int walk_name(struct walk *walk, const char *dir, const char *name)
+{
+    const char *path = arena_join(&walk->req->arena, dir, name, NULL);
+    int rc = name[strlen(name) - 1] == '/' ? enter(walk, path, "") : visit(walk, path);
+    if (rc == OK && walk->room > 0) {
+        walk->room--;
+        walk->last = path;
+    }
+    return rc;
+}
+
+static int walk_names(struct walk *walk, const char *dir, const char *after)
+{
+    const char *stored = arena_join(&walk->req->arena, walk->tree->root, dir, NULL);
+    int rc = OK;
+    for (size_t n = NAMES_AT_ONCE; rc == OK && n == NAMES_AT_ONCE && walk->room > 0;) {
+        json_t *names = NULL;
+        if ((rc = txn_list_next(walk->req->txn, stored, after, NAMES_AT_ONCE, &names)) != OK)
+            return rc;
+        request_own(walk->req, names);
+        n = json_array_size(names);
+        for (size_t i = 0; rc == OK && i < n && walk->room > 0; i++) {
+            after = json_string_value(json_array_get(names, i));
+            rc = walk_name(walk, dir, after);
+        }
+    }
+    return rc;
+}
+
+/* after: a path relative to dir, or "". If it leads into a directory, the rest of that comes first. */
+static int walk_dir(struct walk *walk, const char *dir, const char *after)
+{
+    const char *slash = strchr(after, '/');
+    if (slash == NULL || slash[1] == '\0')
+        return walk_names(walk, dir, *after != '\0' ? after : NULL);
+    const char *begun = arena_strndup(&walk->req->arena, after, (size_t)(slash - after) + 1);
+    int rc = enter(walk, arena_join(&walk->req->arena, dir, begun, NULL), slash + 1);
+    return rc == OK ? walk_names(walk, dir, begun) : rc;
+}
+
+/* NULL when it is no cursor. */
+static const struct tree *read_cursor(const char *cursor, const char **ret_after)
+{
+    *ret_after = "";
+    if (*cursor == '\0')
+        return trees;
+    if (strlen(cursor) > TXN_PATH_MAX || strstr(cursor, "//") != NULL)
+        return NULL;
+    for (size_t i = 0; i < N_TREES; i++) {
+        size_t len = strlen(trees[i].tag);
+        if (strncmp(cursor, trees[i].tag, len) == 0 && cursor[len] != '/') {
+            *ret_after = cursor + len;
+            return &trees[i];
+        }
+    }
+    return NULL;
+}
+
+int lease_list_page(struct request *req, const struct lease_listing *listing, const char **ret_cursor)
+{
+    const char *after;
+    struct walk walk = {
+        .req = req, .listing = listing, .tree = read_cursor(listing->cursor, &after), .room = LEASE_PAGE_MAX};
+    if (walk.tree == NULL)
+        return fail(req, ERR_INVALID, "invalid cursor: pass the next_cursor of the previous page");
+    for (; walk.tree < trees + N_TREES; walk.tree++, after = "") {
+        int rc = walk_dir(&walk, listing->prefix, after);
+        if (rc != OK)
+            return rc;
+        if (walk.room == 0) {
+            *ret_cursor = arena_join(&req->arena, walk.tree->tag, walk.last + strlen(listing->prefix), NULL);
+            return OK;
+        }
+    }
+    *ret_cursor = "";
+    return OK;
+}

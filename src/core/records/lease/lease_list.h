@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_list.h — the leases below a prefix, page by page. A token counts as a lease at the path where it was created.
+ */
+#ifndef COFFER_CORE_LEASE_LIST_H
+#define COFFER_CORE_LEASE_LIST_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/engine/request.h"
+
+/* The state of a lease as operators see it. */
+enum lease_status {
+    STATUS_PENDING,   /* its credential is being created */
+    STATUS_ACTIVE,    /* its credential is in use */
+    STATUS_REVOKING,  /* its credential may still work */
+    STATUS_FAILING,   /* the last attempt to revoke it failed */
+    STATUS_ENDED,     /* its credential no longer works; the clean-up is left */
+    STATUS_VERIFYING, /* nothing is left of it; the target is checked once more, in case a user appears late */
+    STATUS_RECURRING, /* a timer of the mount, such as a rotation; revoking a prefix skips it */
+    STATUS_COUNT,
+};
+
+/* "pending", "active", … */
+extern const char *const lease_status_names[STATUS_COUNT];
+
+/* Its strings live as long as the request's transaction. */
+struct lease_entry {
+    const char *id;
+    const char *role;  /* or "" */
+    const char *error; /* of the last attempt to revoke it; or "" */
+    enum lease_status status;
+    bool is_locked_out;          /* its credential no longer works */
+    int64_t issued_s, expires_s; /* 0: unknown, or never */
+};
+
+struct lease_listing {
+    const char *prefix; /* "", or ends in '/' */
+    const char *cursor; /* from the previous page; "" for the first */
+    /* Whether to enter a directory below the prefix ("aws/creds/"). The cursor never names what is in a skipped one. */
+    bool (*may_enter)(void *arg, const char *dir);
+    /* Returns false to end the page after this entry. */
+    bool (*visit)(void *arg, const struct lease_entry *entry);
+    void *arg;
+};
+
+#define LEASE_PAGE_MAX 5000
+
+/*
+ * Visits at most LEASE_PAGE_MAX leases of the request's namespace, in an order that looks random and is stable.
+ * ret_cursor: for the next page, owned by the arena; "" after the last. ERR_INVALID for a cursor that is not one.
+ */
+int lease_list_page(struct request *req, const struct lease_listing *listing, const char **ret_cursor) MUST_CHECK;
+
+#endif

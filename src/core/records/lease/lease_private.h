@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_private.h — between lease*.c, which are about the records, and expiry*.c, which end what is due.
+ */
+#ifndef COFFER_CORE_LEASE_PRIVATE_H
+#define COFFER_CORE_LEASE_PRIVATE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/records/lease/lease.h"
+#include "storage/barrier/barrier.h"
+
+/*
+ * Leases lie in their namespace (core/records/namespace/namespace.h); the rest is of all together that are in the same
+ * realm (namespace_common_of()), so that one worker finds it.
+ */
+#define LEASE_ID_DIR      "lease/id/"
+#define LEASE_TOKEN_DIR   "lease/token/"
+#define LEASE_PENDING_DIR "lease/pending/"
+#define LEASE_FAILING_DIR "lease/failing/"
+#define EXPIRY_DIR        "lease/expiry/"
+
+/* The worker looks at least so often; what ends later than that need not wake it. */
+#define EXPIRY_SLEEP_S_MAX 10
+
+/* A target that ends a credential by itself does so this long after its lease: calls take time, and clocks differ. */
+#define LEASE_GRACE_S 5
+/* How many leases of one mount, or of one place, are revoked at once. */
+#define LEASE_REVOKING_MAX 16
+
+/* Seconds of cluster time, rounded up: a lease of n seconds that begins now ends at no less than now + n. */
+int64_t lease_now_s(const struct request *req);
+
+/* Takes over the record; the lease lives as long as the request's transaction and what it keeps. */
+struct lease *lease_of(struct request *req, json_t *record);
+/* Its mount's uuid, and its place if it has one: leases with the same are revoked through one queue. */
+const char *lease_queue(struct request *req, const struct lease *lease);
+/* Stores a new one, pending, which is to be looked at then. */
+int lease_insert(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
+/* It is pending no more. */
+int lease_forget_pending(struct request *req, const struct lease *lease) MUST_CHECK;
+/* lease_activate() in the transaction of own; the lease is the one that lease_begin() made, and is told its times. */
+int lease_activate_in(struct request *own, void *granted_lease) MUST_CHECK;
+/* Writes the record as the members now say. */
+int lease_store(struct request *req, struct lease *lease) MUST_CHECK;
+/* Moves it to another place in the order of expiry, and stores it. */
+int lease_refile(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
+/* Lets it go on without the token that it hangs on, which has ended. */
+int lease_detach(struct request *req, struct lease *lease) MUST_CHECK;
+/* Marks it for revocation, filed under a time. */
+int lease_mark_revoking(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
+
+/* lease_failing.c: after an attempt that failed; and when the lease goes. */
+int lease_note_failing(struct request *req, const struct lease *lease) MUST_CHECK;
+int lease_forget_failing(struct request *req, const struct lease *lease) MUST_CHECK;
+
+/* The mount with that uuid as the transaction sees it; NULL when there is none. */
+const struct mount *lease_mount(struct request *req, const char *uuid);
+/* Whether it is left alone when all below a prefix is revoked: see lease_terms. */
+bool lease_is_kept(struct request *req, const struct lease *lease);
+
+struct due;
+struct lease_progress {
+    bool needs_cleanup; /* it is locked out; attempt it again with due->is_cleanup set */
+    int64_t due_s;      /* after a failure: since when it should be revoked */
+};
+/*
+ * The worker's attempt to revoke a lease and remove it; on failure it is filed for the next. Its entry in the order of
+ * expiry is removed if it leads nowhere. OK also when there is no such lease (any more). ret is always set.
+ */
+int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, struct lease_progress *ret) MUST_CHECK;
+
+/* What became of a lease that was revoked without an error; the worse, the further down. */
+enum lease_outcome {
+    LEASE_GONE,
+    LEASE_MISSED,      /* it stays for a while: see lease_not_there() */
+    LEASE_AT_WORK,     /* it stays for a while: its request may still be at work outside */
+    LEASE_COMES_AGAIN, /* it counts anew: see lease_come_again() */
+};
+/* As lease_revoke_now(), but OK also for LEASE_AT_WORK; and the error that says so. */
+int lease_revoke_one(struct core *core, uint64_t epoch, const char *id, bool force, enum lease_outcome *ret_outcome,
+                     struct err *err) MUST_CHECK;
+int lease_say_at_work(struct err *err);
+
+/* Those that hang on a token, in the realm of `name`: "/lease/token/<hash>/". */
+const char *lease_token_dir(struct request *req, const char *name, const char *token_hash);
+
+/* ---- lease_wish.c: what hangs on a token may be in a realm that is sealed when the token ends ---- */
+
+/* A lease of a token is made in another realm than the token's. */
+int lease_note_abroad(struct request *req, const char *token_hash, const char *lease_id) MUST_CHECK;
+/* The token ends: the leases that it has in other realms are to end as soon as those are open. */
+int lease_wish_ends_abroad(struct request *req, const char *token_hash) MUST_CHECK;
+/* The same of a token in another realm. */
+int lease_wish_token_end(struct request *req, const char *token_hash) MUST_CHECK;
+/* And of what a token keeps in a namespace there. */
+int lease_wish_cubbyhole_end(struct request *req, const char *token_hash, const char *namespace_id) MUST_CHECK;
+/* For request_run_internal(): files what was wished for a realm (arg, its id), which is open. */
+int lease_take_wishes(struct request *req, void *realm) MUST_CHECK;
+
+/* ---- lease_sweep.c: everything in a directory is to end ---- */
+
+/* Files that. */
+int lease_file_sweep(struct request *req, const char *root, const char *after) MUST_CHECK;
+
+/* Hands all leases whose ids begin with prefix to the worker. Waits. */
+int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix,
+                       struct err *err) MUST_CHECK;
+
+/* The worker's part: ends what is in the directory of an entry of kind 'd', which goes when nothing is left. Waits. */
+int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct err *err) MUST_CHECK;
+
+/* ---- expiry_order.c ---- */
+
+/* One thing whose time has come. Strings are the gatherer's. */
+struct due {
+    char kind;
+    char *entry;  /* its path in the order */
+    char *target; /* lease id, token hash, or directory */
+    char *queue;  /* of a lease: lease_queue(), with its tenant as in base/turns.h; else "" */
+    char *after;  /* of a directory: up to here it is done; or "" */
+    int64_t when_s;
+    bool is_cleanup; /* of a lease that is locked out already */
+};
+/* Leaves an empty one behind, for which due_close() is fine. */
+struct due due_move(struct due *due);
+void due_close(struct due *due);
+
+#define DUE_MAX 1024
+
+/* Some things that are due, minute by minute, and where to go on. */
+struct due_list {
+    const char *common; /* whose order: "/", or "/own/<realm>/" */
+    struct due items[DUE_MAX];
+    size_t n;
+    bool more;      /* there is more after these */
+    int64_t next_s; /* when the next of what was not yet due is, as far as was seen; INT64_MAX: never */
+    int64_t day;    /* the cursor: after this place */
+    int minute;
+    char name[BARRIER_NAME_MAX + 1];
+    bool is_of_quarantine; /* gathers what is held in quarantine, instead of what is not */
+};
+struct due_list *due_list_new(const char *common);
+void due_list_free(struct due_list *list);
+/* Sets the cursor behind an entry ("<day>/<minute>/<entry>"); false when it is none. */
+bool due_list_seek(struct due_list *list, const char *after);
+/*
+ * For request_run_internal(): fills the list (arg) with what is due now, from its cursor on; what is held in quarantine
+ * is left out. Reads only.
+ */
+int due_list_fill(struct request *req, void *arg) MUST_CHECK;
+
+/*
+ * The present for an end that a target is told: the later of the wall clocks and the cluster's time. Whichever of the
+ * two is behind, the credential then lasts as long as its lease. Rounded down.
+ */
+int64_t lease_target_now_s(const struct request *req);
+
+/* Where an entry stands in the order; of the request's arena. */
+const char *expiry_entry_path(struct request *req, int64_t when_s, char kind, const char *uid);
+/* What is filed anew during a quarantine is not in it: this time, or the first one after it. */
+int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_when_s) MUST_CHECK;
+/* Files an entry with more said about it than a target. Takes over the reference. */
+int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value) MUST_CHECK;
+
+#endif

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_revoke_request.c — a client's request to revoke one lease and wait for the result.
+ *
+ * Such requests for all mounts share the threads of sys/. So only a few for each mount or place run at once, and a
+ * target that hangs leaves threads for the others.
+ */
+#include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
+#include "target/target.h"
+
+#define AT_ONCE 4
+
+static int expire(struct request *own, void *id)
+{
+    struct lease *lease;
+    int rc = lease_get(own, id, &lease);
+    if (rc != OK)
+        return rc == ERR_INVALID ? OK : rc;
+    return lease->state == LEASE_REVOKING ? OK : lease_expire_now(own, lease);
+}
+
+/* The credential must not go on working while its request waits, or because that request is refused later. */
+static int hand_to_worker(struct request *req, const struct lease *lease, struct err *err)
+{
+    req->may_be_durable = true;
+    return request_run_within(req->core, req->epoch, req->namespace->id, expire, (void *)lease->id, err);
+}
+
+int lease_revoke_in_turn(struct request *req, const struct lease *lease)
+{
+    const struct target_spec spec = {.key = arena_join(&req->arena, "revoke/", lease_queue(req, lease), NULL),
+                                     .slots_max = AT_ONCE};
+    struct target_slot *slot = NULL;
+    struct err err = {0};
+    int rc = target_enter(request_caller(req), &spec, &slot, &err);
+    if (rc == ERR_BUSY) {
+        rc = hand_to_worker(req, lease, &err);
+        return rc == OK ? ERR_BUSY : fail_with(req, &err);
+    }
+    if (rc == OK)
+        rc = lease_revoke_now(req->core, req->epoch, lease->id, false, &err);
+    target_leave(slot);
+    if (rc == OK)
+        return OK;
+    return fail(req, err_http_status(rc) == 503 ? rc : ERR_INVALID, "failed to revoke lease: %s", err_text(&err));
+}

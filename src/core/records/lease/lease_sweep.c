@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_sweep.c — ending everything in a directory: the leases below a prefix, those of a token, the tokens that were
+ * made below a path.
+ *
+ * There may be millions. So the wish is a record in the order of expiry (kind 'd') that carries how far it has come;
+ * the worker works it off in small transactions. What it lists it lists in a transaction that writes nothing:
+ * otherwise each new lease in the directory would make the listing, and so the whole step, run again.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/context/core.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/token/token.h"
+#include "storage/txn/leaves.h"
+#include "storage/txn/txn.h"
+
+#define TOKEN_PATH_DIR "token/path/"
+#define SWEEP_MAX      256 /* in one transaction */
+#define SWEEPS_AT_ONCE 16  /* while a caller waits */
+
+/* ---- Ending one ---- */
+
+static int end_lease(struct request *req, const char *id)
+{
+    struct lease *lease;
+    int rc = lease_get(req, id, &lease);
+    if (rc == ERR_INVALID) {
+        req->err = (struct err){0};
+        return OK;
+    }
+    if (rc != OK || lease->state == LEASE_REVOKING || lease_is_kept(req, lease))
+        return rc;
+    return lease_expire_now(req, lease);
+}
+
+static int end_lease_of_token(struct request *req, const char *path)
+{
+    json_t *id;
+    int rc = txn_get(req->txn, path, &id);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    rc = end_lease(req, json_string_value(id));
+    json_decref(id);
+    return rc;
+}
+
+static int end_token(struct request *req, const char *hash)
+{
+    struct token *token;
+    int rc = token_lookup_hash(req, hash, &token);
+    if (rc == ERR_DENIED) { /* it has ended by itself; the worker clears it away */
+        req->err = (struct err){0};
+        return OK;
+    }
+    return rc == OK ? token_revoke(req, token) : rc;
+}
+
+static bool begins(const char *text, const char *with)
+{
+    return strncmp(text, with, strlen(with)) == 0;
+}
+
+static int end_leaf(struct request *req, const char *root, const char *leaf)
+{
+    char namespace_id[NAMESPACE_ID_MAX + 1];
+    const char *whole = arena_printf(&req->arena, "%s%s", root, leaf);
+    const char *path = namespace_in_path(whole, namespace_id);
+    if (begins(path, LEASE_ID_DIR))
+        return end_lease(req, path + strlen(LEASE_ID_DIR));
+    if (begins(path, LEASE_TOKEN_DIR))
+        return end_lease_of_token(req, whole);
+    return end_token(req, strrchr(path, '/') + 1);
+}
+
+/* ---- The wish, and its working off ---- */
+
+int lease_file_sweep(struct request *req, const char *root, const char *after)
+{
+    char random[25], namespace_id[NAMESPACE_ID_MAX + 1];
+    int64_t when_s;
+    int rc = expiry_outside_quarantine(req, core_time_ms(req->core) / 1000, &when_s);
+    if (rc != OK)
+        return rc;
+    random_base62(random, sizeof random - 1);
+    (void)namespace_in_path(root, namespace_id);
+    bool is_in_realm = namespace_realm(req, namespace_id)[0] != '\0';
+    const char *uid = is_in_realm ? arena_join(&req->arena, random, ".", namespace_id, NULL) : random;
+    return expiry_file_entry(req, when_s, 'd', uid, json_pack("{s:s, s:s}", "to", root, "after", after));
+}
+
+struct sweep {
+    const char *root;
+    char *after; /* up to here it is done */
+    json_t *paths;
+    size_t n;
+    bool more;
+};
+
+static int sweep_list(struct request *req, void *arg)
+{
+    struct sweep *sweep = arg;
+    json_decref(sweep->paths);
+    sweep->paths = NULL;
+    return txn_leaves(req->txn, sweep->root, sweep->after, SWEEP_MAX, &sweep->paths);
+}
+
+static int sweep_end(struct request *req, void *arg)
+{
+    struct sweep *sweep = arg;
+    size_t n = json_array_size(sweep->paths);
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < n && i < SWEEP_MAX; i++)
+        rc = end_leaf(req, sweep->root, json_string_value(json_array_get(sweep->paths, i)));
+    return rc;
+}
+
+/* Ends the next of what is there, in one transaction to list it and one to end it. */
+static int sweep_some(struct core *core, uint64_t epoch, struct sweep *sweep, struct err *err)
+{
+    char namespace_id[NAMESPACE_ID_MAX + 1];
+    if (begins(namespace_in_path(sweep->root, namespace_id), LEASE_TOKEN_DIR))
+        namespace_id[0] = '\0'; /* they may be of any namespace */
+    int rc = request_run_internal(core, epoch, sweep_list, sweep, err);
+    if (rc == OK && json_array_size(sweep->paths) > 0) /* else the namespace may be gone */
+        rc = request_run_within(core, epoch, namespace_id, sweep_end, sweep, err);
+    if (rc != OK)
+        return rc;
+    size_t n = json_array_size(sweep->paths);
+    sweep->more = n > SWEEP_MAX;
+    sweep->n += sweep->more ? SWEEP_MAX : n;
+    if (sweep->more) {
+        free(sweep->after);
+        sweep->after = must_have(strdup(json_string_value(json_array_get(sweep->paths, SWEEP_MAX - 1))));
+    }
+    return OK;
+}
+
+static void sweep_close(struct sweep *sweep)
+{
+    json_decref(sweep->paths);
+    free(sweep->after);
+}
+
+static int leave_to_worker(struct request *own, void *arg)
+{
+    const struct sweep *sweep = arg;
+    return lease_file_sweep(own, sweep->root, sweep->after);
+}
+
+static int expire_tree(struct request *req, const char *root, size_t *n)
+{
+    struct sweep sweep = {.root = root, .after = strdup("")};
+    struct err err = {0};
+    int rc = OK;
+    sweep.more = true;
+    for (int i = 0; rc == OK && sweep.more && i < SWEEPS_AT_ONCE; i++)
+        rc = sweep_some(req->core, req->epoch, &sweep, &err);
+    if (rc == OK && sweep.more)
+        rc = request_run_internal(req->core, req->epoch, leave_to_worker, &sweep, &err);
+    *n += sweep.n;
+    sweep_close(&sweep);
+    return rc == OK ? OK : fail_with(req, &err);
+}
+
+struct one {
+    const char *id;
+    bool found;
+};
+
+static int expire_one(struct request *own, void *arg)
+{
+    struct one *one = arg;
+    struct lease *lease;
+    int rc = lease_get(own, one->id, &lease);
+    one->found = rc == OK;
+    if (rc == ERR_INVALID)
+        return OK;
+    return rc == OK ? lease_expire_now(own, lease) : rc;
+}
+
+static bool is_dir(const char *name)
+{
+    return name[strlen(name) - 1] == '/';
+}
+
+/* As the worker finds it, which is in no namespace. */
+static const char *tree_of(struct request *req, const char *dir, const char *prefix)
+{
+    const char *root = namespace_is_top(req->namespace) ? "" : arena_join(&req->arena, "/", req->namespace->root, NULL);
+    return arena_join(&req->arena, root, dir, prefix, NULL);
+}
+
+int lease_expire_prefix(struct request *req, const char *prefix, size_t *ret_n)
+{
+    struct arena *arena = &req->arena;
+    struct one one = {.id = prefix};
+    struct err err = {0};
+    size_t n = 0;
+    if (*prefix != '\0' && !is_dir(prefix) && namespace_has_name(req->namespace, prefix)) {
+        int rc = request_run_within(req->core, req->epoch, req->namespace->id, expire_one, &one, &err);
+        if (rc != OK)
+            return fail_with(req, &err);
+    }
+    if (*prefix != '\0' && !is_dir(prefix))
+        prefix = arena_printf(arena, "%s/", prefix);
+    int rc = one.found ? OK : expire_tree(req, tree_of(req, LEASE_ID_DIR, prefix), &n);
+    if (rc == OK && !one.found && *prefix != '\0')
+        rc = expire_tree(req, tree_of(req, TOKEN_PATH_DIR, prefix), &n);
+    if (rc == OK)
+        *ret_n = one.found ? 1 : n;
+    return rc;
+}
+
+static int expire_leases(struct request *own, void *prefix)
+{
+    size_t n = 0;
+    return expire_tree(own, tree_of(own, LEASE_ID_DIR, prefix), &n);
+}
+
+int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, struct err *err)
+{
+    return request_run_within(core, epoch, namespace_id, expire_leases, (void *)prefix, err);
+}
+
+int lease_expire_token(struct request *req, const char *token_hash)
+{
+    const char *dir = lease_token_dir(req, token_hash, token_hash);
+    bool has = false;
+    int rc = txn_has_dir(req->txn, dir, &has);
+    if (rc == OK && has)
+        rc = lease_file_sweep(req, dir + 1, ""); /* relative to the top, where the worker is */
+    return rc == OK ? lease_wish_ends_abroad(req, token_hash) : rc;
+}
+
+/* How far it has come, or that it is done. */
+struct progress {
+    const struct due *due;
+    struct sweep *sweep;
+};
+
+static int note_progress(struct request *own, void *arg)
+{
+    const struct progress *progress = arg;
+    const char *entry = progress->due->entry;
+    if (!progress->sweep->more)
+        return txn_delete(own->txn, entry);
+    json_t *value = json_pack("{s:s, s:s}", "to", progress->sweep->root, "after", progress->sweep->after);
+    int rc = txn_put(own->txn, entry, value);
+    json_decref(value);
+    return rc;
+}
+
+/* It may have been worked off since it was met: then what is in the directory now is new, and not meant. */
+static int check_wish(struct request *own, void *arg)
+{
+    const struct progress *progress = arg;
+    json_t *entry;
+    int rc = txn_get(own->txn, progress->due->entry, &entry);
+    progress->sweep->more = rc == OK;
+    if (rc == OK)
+        json_decref(entry);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct err *err)
+{
+    struct sweep sweep = {.root = due->target, .after = strdup(due->after)};
+    struct progress progress = {.due = due, .sweep = &sweep};
+    int rc = request_run_internal(core, epoch, check_wish, &progress, err);
+    while (rc == OK && sweep.more && core_epoch(core) == epoch) {
+        rc = sweep_some(core, epoch, &sweep, err);
+        if (rc == OK)
+            rc = request_run_internal(core, epoch, note_progress, &progress, err);
+    }
+    sweep_close(&sweep);
+    return rc;
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_wish.c — ends that are wished for in another realm (core/records/namespace/realm.h), which may be sealed: they
+ * wait at the top until its worker takes them over.
+ *
+ *   lease/abroad/<token>/<realm>           where the token's realm has it: the token has leases in that one
+ *   /lease/wished/<realm>/<kind>:<token>   {"token", "in": the namespace of a cubbyhole}
+ *
+ * kind: 't' a token of that realm; 'l' the leases there of a token of another one; 'c' its cubbyhole in a namespace
+ * there, whose id then follows.
+ */
+#include "base/json.h"
+#include "core/context/core.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
+#include "storage/txn/txn.h"
+
+#define WISHED         "/lease/wished/"
+#define WISHES_AT_ONCE 256
+#define WIPED_AT_ONCE  100
+
+static int put(struct request *req, const char *path, json_t *value)
+{
+    request_own(req, value);
+    return txn_put(req->txn, path, value);
+}
+
+static const char *abroad_dir(struct request *req, const char *token_hash)
+{
+    return arena_join(&req->arena, namespace_common_of(req, token_hash), "lease/abroad/", token_hash, "/", NULL);
+}
+
+/* kind: with its colon. namespace_id: "" but for a cubbyhole. */
+static int wish(struct request *req, const char *realm, const char *kind, const char *token_hash,
+                const char *namespace_id)
+{
+    req->expiry_changed = true;
+    return put(req, arena_join(&req->arena, WISHED, realm, "/", kind, token_hash, namespace_id, NULL),
+               json_pack("{s:s, s:s}", "token", token_hash, "in", namespace_id));
+}
+
+int lease_note_abroad(struct request *req, const char *token_hash, const char *lease_id)
+{
+    const char *realm = namespace_realm(req, namespace_id_in(lease_id));
+    return put(req, arena_join(&req->arena, abroad_dir(req, token_hash), realm, NULL), json_object());
+}
+
+int lease_wish_ends_abroad(struct request *req, const char *token_hash)
+{
+    const char *dir = abroad_dir(req, token_hash);
+    bool has_any = false;
+    json_t *realms, *realm;
+    size_t i;
+    int rc = txn_has_dir(req->txn, dir, &has_any);
+    if (rc != OK || !has_any)
+        return rc;
+    if ((rc = txn_list(req->txn, dir, NULL, 0, &realms)) != OK)
+        return rc;
+    request_own(req, realms);
+    json_array_foreach(realms, i, realm)
+    {
+        if (rc == OK)
+            rc = wish(req, json_string_value(realm), "l:", token_hash, "");
+        if (rc == OK)
+            rc = txn_delete(req->txn, arena_join(&req->arena, dir, json_string_value(realm), NULL));
+    }
+    return rc;
+}
+
+int lease_wish_token_end(struct request *req, const char *token_hash)
+{
+    return wish(req, namespace_realm(req, namespace_id_in(token_hash)), "t:", token_hash, "");
+}
+
+int lease_wish_cubbyhole_end(struct request *req, const char *token_hash, const char *namespace_id)
+{
+    return wish(req, namespace_realm(req, namespace_id), "c:", token_hash, namespace_id);
+}
+
+/* ---- The worker's part ---- */
+
+static int end_leases(struct request *req, const char *realm, const char *token_hash)
+{
+    const char *name = arena_join(&req->arena, ".", namespace_id_of_realm(req, realm), NULL);
+    return lease_file_sweep(req, lease_token_dir(req, name, token_hash), "");
+}
+
+static int end_cubbyhole(struct request *req, const char *namespace_id, const char *token_hash, bool *ret_more)
+{
+    const char *root = namespace_root_of(req, arena_join(&req->arena, ".", namespace_id, NULL));
+    return txn_delete_tree(req->txn, arena_join(&req->arena, root, "token/cubbyhole/", token_hash, "/", NULL),
+                           WIPED_AT_ONCE, ret_more);
+}
+
+static int take(struct request *req, const char *realm, const char *name)
+{
+    const char *path = arena_join(&req->arena, WISHED, realm, "/", name, NULL);
+    bool more = false;
+    json_t *wished;
+    int rc = txn_get(req->txn, path, &wished);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    request_own(req, wished);
+    const char *token_hash = json_str(wished, "token", "");
+    if (name[0] == 'l')
+        rc = end_leases(req, realm, token_hash);
+    else if (name[0] == 'c')
+        rc = end_cubbyhole(req, json_str(wished, "in", ""), token_hash, &more);
+    else
+        rc = expiry_file(req, core_time_ms(req->core) / 1000, 't', token_hash, token_hash);
+    req->expiry_changed |= more; /* the rest comes with the next walk */
+    return rc == OK && !more ? txn_delete(req->txn, path) : rc;
+}
+
+int lease_take_wishes(struct request *req, void *realm)
+{
+    const char *dir = arena_join(&req->arena, WISHED, realm, "/", NULL);
+    bool has_any = false;
+    json_t *names, *name;
+    size_t i;
+    int rc = txn_has_dir(req->txn, dir, &has_any);
+    if (rc != OK || !has_any)
+        return rc;
+    if ((rc = txn_list_some(req->txn, dir, WISHES_AT_ONCE, &names)) != OK)
+        return rc;
+    request_own(req, names);
+    json_array_foreach(names, i, name)
+    {
+        if (rc == OK)
+            rc = take(req, realm, json_string_value(name));
+    }
+    return rc;
+}

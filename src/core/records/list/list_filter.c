@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * list_filter.c — lists show what their asker may see, where the rule that allows them says so: it has a template that
+ * makes a path of each name, and the name stays if the token may read there, or list for one that ends in '/'.
+ *
+ * What an engine answers with reply_names() is filtered before it becomes text; all else after the handler.
+ */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/policy/policy.h"
+#include "core/pipeline/request_private.h"
+#include "storage/txn/names.h"
+
+#define NAMES_AT_ONCE 1000 /* between two looks at the clock; their paths are in memory together */
+
+struct filter {
+    struct request *req;
+    struct acl *acl;
+    struct arena arena; /* of a few names */
+    size_t n;
+    int rc;
+};
+
+static bool needs_sudo(const struct request *req, const char *path)
+{
+    const struct mount *mount = mount_table_find(req->mounts, path);
+    if (mount == NULL || mount->engine == NULL || mount->engine->routes == NULL || strlen(path) < strlen(mount->path))
+        return false;
+    return route_has_path(mount->engine->routes, path + strlen(mount->path), ROUTE_SUDO);
+}
+
+static bool has_rights(struct filter *filter, const char *path, enum operation operation)
+{
+    const char *whole = arena_join(&filter->arena, filter->req->namespace->path, path, NULL);
+    struct acl_verdict verdict = acl_check(filter->acl, operation, whole, NULL);
+    return verdict.allowed && (verdict.sudo || !needs_sudo(filter->req, path));
+}
+
+static int look_at_clock(struct filter *filter)
+{
+    if (++filter->n % NAMES_AT_ONCE != 0)
+        return OK;
+    arena_close(&filter->arena);
+    arena_init(&filter->arena);
+    return request_in_time(filter->req);
+}
+
+/* Not a name whose path would be too long: whoever made it must not spoil the list for others. */
+static bool shows(void *arg, const char *name)
+{
+    struct filter *filter = arg;
+    const struct request *req = filter->req;
+    const char *path;
+    if (filter->rc == OK)
+        filter->rc = look_at_clock(filter);
+    if (filter->rc != OK || policy_path_of_name(req->names_filter, req->path, name, &filter->arena, &path, NULL) != OK)
+        return false;
+    return has_rights(filter, path, name[0] != '\0' && name[strlen(name) - 1] == '/' ? OP_LIST : OP_READ);
+}
+
+/* With all its rules: the names may be of any path. */
+static int begin(struct filter *filter, struct request *req)
+{
+    *filter = (struct filter){.req = req};
+    int rc = policy_acl(req, req->token, NULL, &filter->acl);
+    if (rc == OK)
+        arena_init(&filter->arena);
+    return rc;
+}
+
+static int end(struct filter *filter)
+{
+    arena_close(&filter->arena);
+    acl_unref(filter->acl);
+    return filter->rc;
+}
+
+int list_filter_names(struct request *req, struct names *names)
+{
+    struct filter filter;
+    if (req->names_filter == NULL)
+        return OK;
+    int rc = begin(&filter, req);
+    if (rc != OK)
+        return rc;
+    names_keep(names, shows, &filter);
+    req->is_filtered = true;
+    return end(&filter);
+}
+
+/* ---- Of an answer that was made otherwise ---- */
+
+static bool is_list(const json_t *data)
+{
+    const json_t *info = json_object_get(data, "key_info"), *name;
+    size_t i;
+    json_array_foreach(json_object_get(data, "keys"), i, name) if (!json_is_string(name)) return false;
+    return json_is_array(json_object_get(data, "keys")) && (info == NULL || json_is_object(info)) &&
+           json_object_size(data) == 1 + (info != NULL);
+}
+
+static int filter_data(struct filter *filter, const json_t *data, json_t **ret_data)
+{
+    json_t *keys = json_array(), *info = json_object(), *name;
+    const json_t *infos = json_object_get(data, "key_info");
+    size_t i;
+    json_array_foreach(json_object_get(data, "keys"), i, name)
+    {
+        if (!shows(filter, json_string_value(name)))
+            continue;
+        json_array_append(keys, name);
+        json_object_set(info, json_string_value(name), json_object_get(infos, json_string_value(name)));
+    }
+    *ret_data = json_pack("{s:o}", "keys", keys);
+    if (infos != NULL)
+        json_object_set(*ret_data, "key_info", info);
+    json_decref(info);
+    return filter->rc;
+}
+
+int list_filter_reply(struct request *req)
+{
+    struct filter filter;
+    json_t *shown;
+    if (req->names_filter == NULL || req->is_filtered || !reply_has_body(req))
+        return OK;
+    const json_t *data = reply_tree(req);
+    if (json_object_size(data) == 0 && req->text == NULL && req->reply_file.fd < 0)
+        return OK;
+    if (!is_list(data)) {
+        log_error("core", "a list of %s cannot be filtered as a policy requires, because it contains more than names",
+                  req->path);
+        return fail(req, ERR_INTERNAL, "internal error");
+    }
+    int rc = begin(&filter, req);
+    if (rc != OK)
+        return rc;
+    (void)filter_data(&filter, data, &shown);
+    reply_data(req, shown);
+    return end(&filter);
+}

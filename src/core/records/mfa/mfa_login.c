@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mfa_login.c — logins in one step, and logins in two: the second comes to sys/mfa/validate. */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/records/identity/holder.h"
+#include "core/records/mfa/mfa.h"
+#include "core/records/mount/mount.h"
+#include "core/records/token/token.h"
+
+#define WAITS_S 300
+#define WAITING "waits_for_mfa" /* among a token's `internal`: what it becomes */
+
+/* ---- In one step ---- */
+
+/* "method:code" each, or the method alone. */
+static int read_header(struct request *req, const json_t *values, json_t *factors)
+{
+    const json_t *value;
+    size_t i;
+    json_array_foreach(values, i, value)
+    {
+        const char *text = json_string_value(value), *colon = strchr(text, ':');
+        if (text[0] == '\0')
+            continue;
+        if (colon == text || (colon != NULL && colon[1] == '\0'))
+            return fail(req, ERR_INVALID,
+                        "failed to parse X-Vault-MFA header: invalid data in header \"X-Vault-MFA\"; missing %s",
+                        colon == text ? "method name or ID" : "method value");
+        const char *method = colon != NULL ? arena_strndup(&req->arena, text, (size_t)(colon - text)) : text;
+        if (json_object_get(factors, method) == NULL)
+            json_object_set_new(factors, method, json_array());
+        if (colon != NULL)
+            json_array_append_new(json_object_get(factors, method), json_string(colon + 1));
+    }
+    return OK;
+}
+
+/* What came with the login: {} is nothing. The request's. */
+static int factors_of(struct request *req, json_t **ret_factors)
+{
+    *ret_factors = json_object();
+    request_own(req, *ret_factors);
+    json_t *values = req->header_values != NULL ? req->header_values(req, "x-vault-mfa") : NULL;
+    int rc = read_header(req, values, *ret_factors);
+    json_decref(values);
+    return rc;
+}
+
+/* ---- In two ---- */
+
+/* What is to be shown: enforcement → any of these methods. */
+static int constraints(struct request *req, const json_t *due, json_t **ret_constraints)
+{
+    const json_t *methods, *enforcement, *id;
+    size_t i, j;
+    int rc = mfa_usable_methods(req, &methods);
+    if (rc != OK)
+        return rc;
+    *ret_constraints = json_object();
+    json_array_foreach(due, i, enforcement)
+    {
+        json_t *any = json_array();
+        json_array_foreach(json_list_at(enforcement, "mfa_method_ids"), j, id)
+        {
+            const json_t *method = json_object_get(methods, json_string_value(id));
+            json_array_append_new(any, json_pack("{s:s, s:O, s:b, s:s}", "type", json_str(method, "type", "totp"), "id",
+                                                 id, "uses_passcode", true, "name", json_str(method, "name", "")));
+        }
+        const char *name = json_str(enforcement, "name", "");
+        if (json_object_get(*ret_constraints, name) != NULL) /* by one of a namespace above */
+            name = arena_join(&req->arena, name, " ", json_str(enforcement, "id", ""), NULL);
+        json_object_set_new(*ret_constraints, name, json_pack("{s:o}", "any", any));
+    }
+    return OK;
+}
+
+static json_t *write_order(const struct token_order *order)
+{
+    return json_pack("{s:s, s:s, s:s, s:O, s:O*, s:O*, s:O*, s:s, s:I, s:I, s:I, s:I, s:I, s:b}", "path", order->path,
+                     "display_name", order->display_name, "entity", order->entity_id, "policies", order->policies,
+                     "meta", order->meta, "internal", order->internal, "bound_cidrs", order->bound_cidrs, "mount",
+                     order->mount->uuid, "ttl", (json_int_t)order->ttl_s, "max_ttl", (json_int_t)order->max_ttl_s,
+                     "period", (json_int_t)order->period_s, "explicit_max_ttl", (json_int_t)order->explicit_max_ttl_s,
+                     "num_uses", (json_int_t)order->num_uses, "is_batch", order->is_batch);
+}
+
+static struct token_order read_order(const struct request *req, const json_t *record)
+{
+    return (struct token_order){
+        .path = json_str(record, "path", ""),
+        .display_name = json_str(record, "display_name", ""),
+        .entity_id = json_str(record, "entity", ""),
+        .policies = json_object_get(record, "policies"),
+        .meta = json_object_get(record, "meta"),
+        .internal = json_object_get(record, "internal"),
+        .bound_cidrs = json_object_get(record, "bound_cidrs"),
+        .mount = mount_table_by_uuid(req->mounts, json_str(record, "mount", "")),
+        .ttl_s = json_int(record, "ttl", 0),
+        .max_ttl_s = json_int(record, "max_ttl", 0),
+        .period_s = json_int(record, "period", 0),
+        .explicit_max_ttl_s = json_int(record, "explicit_max_ttl", 0),
+        .num_uses = json_int(record, "num_uses", 0),
+        .is_batch = json_flag(record, "is_batch", false),
+    };
+}
+
+/* The token that stands for the login until then. */
+static int put_aside(struct request *req, const struct token_order *order, const char *id)
+{
+    json_t *internal = json_pack("{s:o}", WAITING, write_order(order)), *policies = json_array(), *auth;
+    const struct token_order waiting = {
+        .id = id,
+        .path = MFA_WAITING_PATH,
+        .display_name = order->display_name,
+        .policies = policies,
+        .internal = internal,
+        .mount = order->mount,
+        .ttl_s = WAITS_S,
+        .explicit_max_ttl_s = WAITS_S,
+        .not_renewable = true,
+        .is_exact = true,
+        .is_unlisted = true,
+    };
+    int rc = token_create(req, &waiting, &auth);
+    json_decref(internal);
+    json_decref(policies);
+    if (rc == OK)
+        json_decref(auth);
+    return rc;
+}
+
+static int ask_for_more(struct request *req, const struct token_order *order, const json_t *due, json_t **ret_auth)
+{
+    char id[37];
+    json_t *wanted;
+    random_uuid(id);
+    int rc = constraints(req, due, &wanted);
+    if (rc != OK)
+        return rc;
+    rc = put_aside(req, order, id);
+    if (rc != OK) {
+        json_decref(wanted);
+        return rc;
+    }
+    reply_warn(req, "A login request was issued that is subject to MFA validation. Please make sure to validate the "
+                    "login by sending another request to mfa/validate endpoint.");
+    *ret_auth = json_pack("{s:s, s:s, s:n, s:n, s:i, s:b, s:s, s:s, s:b, s:{s:s, s:o}, s:i}", "client_token", "",
+                          "accessor", "", "policies", "metadata", "lease_duration", 0, "renewable", false, "entity_id",
+                          "", "token_type", "default", "orphan", false, "mfa_requirement", "mfa_request_id", id,
+                          "mfa_constraints", wanted, "num_uses", 0);
+    return OK;
+}
+
+int mfa_login(struct request *req, const struct token_order *order, json_t **ret_auth)
+{
+    const char *entity_id = order->entity_id != NULL ? order->entity_id : "";
+    json_t *due, *factors;
+    int rc = mfa_due(req, order->mount, entity_id, &due);
+    if (rc != OK)
+        return rc;
+    if (json_array_size(due) == 0)
+        return token_create(req, order, ret_auth);
+    if (entity_id[0] == '\0')
+        return fail(req, ERR_DENIED, "this login requires a second factor, but has no entity that could have one");
+    rc = factors_of(req, &factors);
+    if (rc != OK)
+        return rc;
+    if (json_object_size(factors) == 0 && req->logs_in_for == NULL)
+        return ask_for_more(req, order, due, ret_auth);
+    rc = mfa_check(req, due, entity_id, factors);
+    if (rc == ERR_DENIED)
+        return fail(req, rc, "permission denied");
+    return rc == OK ? token_create(req, order, ret_auth) : rc;
+}
+
+/* Disabled or moved meanwhile, a mount has ended the tokens of its logins: this one must not come after them. */
+static bool is_there_still(const struct token_order *order)
+{
+    const struct mount *mount = order->mount;
+    return mount != NULL && !mount->is_tainted && strncmp(order->path, mount->path, strlen(mount->path)) == 0;
+}
+
+static int find_waiting(struct request *req, const char *id, struct token **ret_waiting, struct token_order *ret_order)
+{
+    char hash[TOKEN_HASH_SIZE];
+    int rc = token_hash(req, id, hash);
+    if (rc == OK)
+        rc = token_lookup_hash(req, hash, ret_waiting);
+    const json_t *record = rc == OK ? json_map_at((*ret_waiting)->internal, WAITING) : NULL;
+    *ret_order = read_order(req, record);
+    if (rc == ERR_DENIED || (rc == OK && !is_there_still(ret_order)))
+        return fail(req, ERR_INVALID, "invalid request ID");
+    return rc;
+}
+
+int mfa_validate(struct request *req, const char *request_id, const json_t *factors, json_t **ret_auth)
+{
+    struct token *waiting;
+    struct token_order order;
+    json_t *due, *policies;
+    int rc = find_waiting(req, request_id, &waiting, &order);
+    if (rc == OK)
+        rc = holder_rights(req, order.entity_id, &policies); /* he may have been disabled meanwhile */
+    if (rc == OK)
+        rc = mfa_due(req, order.mount, order.entity_id, &due);
+    if (rc == OK)
+        rc = mfa_check(req, due, order.entity_id, factors);
+    if (rc == OK)
+        rc = token_revoke(req, waiting);
+    return rc == OK ? token_create(req, &order, ret_auth) : rc;
+}

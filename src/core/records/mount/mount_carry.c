@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * mount_carry.c — what a mount has stored goes with it into another namespace. Its row says how far that is:
+ *
+ *   "move": {"into", "to", "id"}              it answers nothing, and its records are being copied
+ *   "move": {"into", "to", "id", "has_left"}  it answers there; what is left here is being wiped
+ *
+ * There, a row with {"from", "id"} keeps the path, until both rows change in one transaction: so a request sees all of
+ * the mount, or nothing. Whoever leads next goes on; to copy a record again does no harm.
+ *
+ * A handler that commits in its middle may still be at work when the copying begins. What it writes after that would
+ * stay behind, so "core/mount-left/<uuid>" makes it fail.
+ */
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/quota/quota.h"
+#include "core/engine/request.h"
+#include "storage/txn/leaves.h"
+
+#define COPY_RECORDS 500 /* in one transaction, */
+#define COPY_BYTES   (1 << 20)
+
+bool mount_row_is_elsewhere(const json_t *row)
+{
+    const json_t *move = json_object_get(row, "move");
+    return json_object_get(move, "from") != NULL || json_object_get(move, "has_left") != NULL;
+}
+
+int mount_check_moves(struct request *req)
+{
+    json_t *record, *row;
+    size_t i;
+    int rc = mount_record_load(req, &record);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    {
+        const json_t *move = json_object_get(row, "move");
+        if (json_object_get(move, "from") != NULL || json_object_get(move, "into") != NULL)
+            rc = fail(req, ERR_INVALID, "the mount %s%s is being moved to another namespace; try again later",
+                      req->namespace->path, json_str(row, "path", ""));
+    }
+    json_decref(record);
+    return rc;
+}
+
+/* ---- While it leaves ---- */
+
+static const char *left_path(struct request *req, const char *uuid)
+{
+    return arena_join(&req->arena, "core/mount-left/", uuid, NULL);
+}
+
+int mount_check_stays(struct request *req)
+{
+    static const unsigned char none[BARRIER_TAG_SIZE];
+    unsigned char tag[BARRIER_TAG_SIZE];
+    if (!req->has_committed) /* else it relies on the table of mounts */
+        return OK;
+    int rc = txn_tag(req->txn, left_path(req, req->mount->uuid), tag);
+    if (rc == OK && memcmp(tag, none, sizeof none) != 0)
+        return fail(req, ERR_UNAVAILABLE, "the mount has been moved to another namespace in the meantime");
+    return rc;
+}
+
+static int freeze(struct request *req, void *arg)
+{
+    const struct mount_moving *job = arg;
+    json_t *nothing = json_object();
+    int rc = txn_put(req->txn, left_path(req, job->uuid), nothing);
+    json_decref(nothing);
+    return rc;
+}
+
+/* ---- Copying ---- */
+
+struct copying {
+    const struct mount_moving *job;
+    char after[TXN_PATH_MAX + 1], reached[TXN_PATH_MAX + 1]; /* the latter by a transaction that may run again */
+    bool more;
+};
+
+static const char *record_path(struct request *req, const char *root, const char *uuid, const char *leaf)
+{
+    return arena_join(&req->arena, "/", root, "logical/", uuid, "/", leaf, NULL);
+}
+
+static int copy_one(struct request *req, const char *from, const char *to)
+{
+    struct buf text = BUF_INIT;
+    int rc = txn_get_text(req->txn, from, &text);
+    json_t *value = rc == OK ? json_read_exactly(text.data, text.len) : NULL;
+    buf_close(&text);
+    if (rc == OK)
+        rc = value != NULL ? txn_put(req->txn, to, value) : ERR_CORRUPT;
+    json_decref(value);
+    return rc;
+}
+
+static int copy_some(struct request *req, void *arg)
+{
+    struct copying *copying = arg;
+    const struct mount_moving *job = copying->job;
+    const struct namespace *there;
+    json_t *leaves;
+    size_t i;
+    int rc = namespace_find(req, job->into, &there);
+    if (rc == OK)
+        rc = txn_leaves(req->txn, record_path(req, req->namespace->root, job->uuid, ""), copying->after, COPY_RECORDS,
+                        &leaves);
+    if (rc != OK)
+        return rc;
+    request_own(req, leaves);
+    size_t n = json_array_size(leaves);
+    for (i = 0; rc == OK && i < n && i < COPY_RECORDS && txn_growth(req->txn).bytes < COPY_BYTES; i++) {
+        const char *leaf = json_string_value(json_array_get(leaves, i));
+        rc = copy_one(req, record_path(req, req->namespace->root, job->uuid, leaf),
+                      record_path(req, there->root, job->uuid, leaf));
+        snprintf(copying->reached, sizeof copying->reached, "%s", leaf);
+    }
+    copying->more = i < n;
+    return rc;
+}
+
+int mount_carry(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err)
+{
+    struct copying copying = {.job = job, .more = true};
+    int rc = request_run_within(core, epoch, job->namespace_id, freeze, (void *)job, err);
+    while (rc == OK && copying.more) {
+        rc = request_run_within(core, epoch, job->namespace_id, copy_some, &copying, err);
+        memcpy(copying.after, copying.reached, sizeof copying.after);
+        (void)failpoint("mount.amid_copy");
+    }
+    return rc;
+}
+
+/* ---- The two rows ---- */
+
+/* The row of this move at a path of the request's namespace, to be changed and stored. ERR_NOTFOUND. */
+static int load_row(struct request *req, const struct mount_moving *job, const char *path, json_t **ret_record,
+                    json_t **ret_row)
+{
+    int rc = mount_record_load(req, ret_record);
+    if (rc != OK)
+        return rc;
+    *ret_row = mount_record_row(*ret_record, path, NULL);
+    if (strcmp(json_str(json_object_get(*ret_row, "move"), "id", ""), job->id) == 0)
+        return OK;
+    json_decref(*ret_record);
+    return ERR_NOTFOUND;
+}
+
+int mount_carry_begin(struct request *req, const struct mount_moving *job, const json_t *row)
+{
+    json_t *record, *coming = json_deep_copy(row);
+    int rc = mount_record_load(req, &record);
+    if (rc != OK) {
+        json_decref(coming);
+        return rc;
+    }
+    json_object_set_new(coming, "path", json_string(job->to));
+    json_object_set_new(coming, "move", json_pack("{s:s, s:s}", "from", job->namespace_id, "id", job->id));
+    json_array_append_new(json_object_get(record, "mounts"), coming);
+    return mount_record_store(req, record);
+}
+
+/* has_arrived: it answers there; else what was copied is wiped, as of a mount that is disabled. */
+static int settle_there(struct request *req, const struct mount_moving *job, bool has_arrived)
+{
+    json_t *record, *row;
+    int rc = load_row(req, job, job->to, &record, &row);
+    if (rc != OK)
+        return rc;
+    json_object_del(row, "move");
+    if (has_arrived)
+        json_object_del(row, "tainted");
+    return mount_record_store(req, record);
+}
+
+static int settle(struct request *req, const struct mount_moving *job, bool has_arrived, const char **ret_whole_path)
+{
+    const struct namespace *there, *here = req->namespace;
+    int rc = namespace_find(req, job->into, &there);
+    if (rc != OK)
+        return rc;
+    namespace_visit(req, there);
+    *ret_whole_path = request_whole_path(req, job->to);
+    rc = settle_there(req, job, has_arrived);
+    namespace_visit(req, here);
+    return rc;
+}
+
+int mount_carry_arrive(struct request *req, const struct mount_moving *job)
+{
+    json_t *record, *row;
+    const char *path;
+    int rc = load_row(req, job, job->from, &record, &row);
+    if (rc != OK)
+        return rc;
+    json_object_set_new(json_object_get(row, "move"), "has_left", json_true());
+    rc = mount_record_store(req, record);
+    if (rc == OK)
+        rc = settle(req, job, true, &path);
+    return rc == OK ? quota_record_move(req, request_whole_path(req, job->from), path) : rc;
+}
+
+/* The other namespace may be gone: one that is sealed can be deleted whatever is on its way there. */
+int mount_carry_give_up(struct request *req, const struct mount_moving *job)
+{
+    const char *path;
+    int rc = settle(req, job, false, &path);
+    return rc == OK || rc == ERR_NOTFOUND ? txn_delete(req->txn, left_path(req, job->uuid)) : rc;
+}
+
+/* ---- Wiping what is left here ---- */
+
+/* A lease that comes round is the mount's own work, and goes on there. */
+static int take_lease(struct request *req, const struct mount *mount, const struct namespace *there, const char *leaf)
+{
+    json_t *was, *record = NULL;
+    int rc = txn_get(req->txn, record_path(req, req->namespace->root, mount->uuid, leaf), &was);
+    if (rc != OK)
+        return rc;
+    request_own(req, was);
+    const char *id = json_str(was, "lease", NULL), *path = record_path(req, there->root, mount->uuid, leaf);
+    if (id == NULL)
+        return OK;
+    rc = txn_get(req->txn, path, &record);
+    if (rc == OK)
+        request_own(req, record);
+    if (rc == OK || rc == ERR_NOTFOUND)
+        rc = lease_take_along(req, mount, there, id, record);
+    return rc == OK && record != NULL && strcmp(json_str(record, "lease", ""), id) != 0
+               ? txn_put(req->txn, path, record)
+               : rc;
+}
+
+/* ret_mount: NULL when there are no leases to be taken along, or nowhere to take them. */
+static int find_mount(struct request *req, const struct mount_moving *job, const struct mount **ret_mount,
+                      const struct namespace **ret_there)
+{
+    int rc = mount_table_get(req, &req->mounts); /* the request lets go of it in the end */
+    if (rc != OK)
+        return rc;
+    const struct mount *mount = mount_table_by_uuid(req->mounts, job->uuid);
+    bool has_leases = mount != NULL && mount->engine != NULL && mount->engine->revoke != NULL;
+    rc = has_leases ? namespace_find(req, job->into, ret_there) : ERR_NOTFOUND;
+    *ret_mount = rc == OK ? mount : NULL;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int wipe_some(struct request *req, void *arg)
+{
+    struct copying *copying = arg;
+    const struct mount_moving *job = copying->job;
+    const struct namespace *there;
+    const struct mount *mount;
+    json_t *leaves, *leaf;
+    size_t i;
+    int rc = find_mount(req, job, &mount, &there);
+    if (rc == OK)
+        rc = txn_leaves(req->txn, record_path(req, req->namespace->root, job->uuid, ""), "", COPY_RECORDS, &leaves);
+    if (rc != OK)
+        return rc;
+    request_own(req, leaves);
+    json_array_foreach(leaves, i, leaf)
+    {
+        if (rc == OK && mount != NULL)
+            rc = take_lease(req, mount, there, json_string_value(leaf));
+        if (rc == OK)
+            rc = txn_delete(req->txn, record_path(req, req->namespace->root, job->uuid, json_string_value(leaf)));
+    }
+    copying->more = json_array_size(leaves) > COPY_RECORDS;
+    return rc;
+}
+
+int mount_carry_wipe(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err)
+{
+    struct copying copying = {.job = job, .more = true};
+    int rc = OK;
+    while (rc == OK && copying.more) {
+        (void)failpoint("mount.amid_wipe");
+        rc = request_run_within(core, epoch, job->namespace_id, wipe_some, &copying, err);
+    }
+    return rc;
+}
+
+int mount_carry_forget(struct request *req, const struct mount_moving *job)
+{
+    json_t *record;
+    size_t at;
+    int rc = mount_record_load(req, &record);
+    if (rc != OK)
+        return rc;
+    if (mount_record_row(record, job->from, &at) != NULL)
+        json_array_remove(json_object_get(record, "mounts"), at);
+    rc = mount_record_store(req, record);
+    return rc == OK ? txn_delete(req->txn, left_path(req, job->uuid)) : rc;
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * mount_disable.c — taking a mount out of the table: taint, revoke, wipe, forget. A leader that dies in between leaves
+ * a tainted mount, which the next one finishes.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "core/context/core_private.h"
+#include "core/records/mount/mount_private.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/quota/quota.h"
+#include "core/engine/request.h"
+#include "target/target.h"
+
+#define WIPE_RECORDS 500 /* of a mount's storage in one transaction */
+
+struct disabling {
+    const char *namespace_id;
+    const char *path;
+    const char *uuid;
+    bool more;
+};
+
+static int check_row(struct request *req, const char *path, const json_t *row)
+{
+    if (row == NULL || mount_row_is_elsewhere(row))
+        return ERR_NOTFOUND;
+    if (json_object_get(json_object_get(row, "move"), "into") != NULL)
+        return fail(req, ERR_INVALID, "\"%s\" is being moved to another namespace", path);
+    return OK;
+}
+
+/* One that is on its way to another path does not arrive there. */
+static int taint(struct request *req, const char *path, const char **ret_uuid)
+{
+    json_t *record;
+    int rc = mount_record_load(req, &record);
+    if (rc != OK)
+        return rc;
+    json_t *row = mount_record_row(record, path, NULL);
+    if ((rc = check_row(req, path, row)) != OK) {
+        json_decref(record);
+        return rc;
+    }
+    *ret_uuid = arena_strdup(&req->arena, json_str(row, "uuid", ""));
+    json_object_set_new(row, "tainted", json_true());
+    json_object_del(row, "move");
+    return mount_record_store(req, record);
+}
+
+static int expire_tokens(struct request *req, void *arg)
+{
+    const struct disabling *job = arg;
+    size_t n;
+    return lease_expire_prefix(req, job->path, &n);
+}
+
+static int wipe_some(struct request *req, void *arg)
+{
+    struct disabling *job = arg;
+    (void)failpoint("mount.amid_wipe");
+    return txn_delete_tree(req->txn, arena_printf(&req->arena, "logical/%s/", job->uuid), WIPE_RECORDS, &job->more);
+}
+
+static int forget_row(struct request *req, void *arg)
+{
+    const struct disabling *job = arg;
+    json_t *record;
+    size_t at;
+    int rc = mount_record_load(req, &record);
+    if (rc != OK)
+        return rc;
+    json_t *row = mount_record_row(record, job->path, &at);
+    bool is_there = row != NULL && strcmp(json_str(row, "uuid", ""), job->uuid) == 0;
+    if (is_there)
+        json_array_remove(json_object_get(record, "mounts"), at);
+    rc = mount_record_store(req, record);
+    return rc == OK && is_there ? quota_record_move(req, request_whole_path(req, job->path), NULL) : rc;
+}
+
+int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_id, const char *path, struct err *err)
+{
+    struct disabling job = {.path = path};
+    bool missed = false;
+    int rc = lease_revoke_below(core, epoch, namespace_id, path, false, &missed, err);
+    if (rc == OK && missed) /* without the mount, nobody could look again */
+        return err_set(err, ERR_UNAVAILABLE,
+                       "credentials that were created for it recently may not be visible yet, and are looked for a few "
+                       "minutes longer");
+    if (rc == OK) /* a login's; and those that wrap an answer of the mount */
+        rc = request_run_within(core, epoch, namespace_id, expire_tokens, &job, err);
+    return rc;
+}
+
+static int finish_disabling(struct core *core, uint64_t epoch, struct disabling *job, struct err *err)
+{
+    int rc = mount_revoke_given(core, epoch, job->namespace_id, job->path, err);
+    target_disconnect(job->uuid);
+    for (job->more = true; rc == OK && job->more;)
+        rc = request_run_within(core, epoch, job->namespace_id, wipe_some, job, err);
+    if (rc == OK)
+        rc = request_run_within(core, epoch, job->namespace_id, forget_row, job, err);
+    quotas_follow(core);
+    return rc;
+}
+
+int mount_finish_disabling(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
+                           const char *uuid, struct err *err)
+{
+    struct disabling job = {.namespace_id = namespace_id, .path = path, .uuid = uuid};
+    return finish_disabling(core, epoch, &job, err);
+}
+
+static int say_unfinished(struct request *req, int rc, const struct err *err)
+{
+    if (rc == ERR_NOTLEADER)
+        return fail(req, rc, "another node continues with it; or a snapshot was restored, and the mount may be back");
+    return fail(req, rc == ERR_UNAVAILABLE ? rc : ERR_INVALID,
+                "the mount no longer serves requests, but one of its leases could not be revoked: %s. This is retried. "
+                "Disable the mount again later, or revoke its leases with -force -prefix first",
+                err_text(err));
+}
+
+int mount_disable(struct request *req, enum engine_kind kind, const char *path)
+{
+    if (kind != ENGINE_AUTH && strncmp(path, "auth/", 5) == 0)
+        return fail(req, ERR_INVALID, "cannot unmount \"%s\"", path);
+    if (kind == ENGINE_AUTH)
+        path = arena_printf(&req->arena, "auth/%s", path);
+    if (strcmp(path, "auth/token/") == 0)
+        return fail(req, ERR_INVALID, "token credential backend cannot be disabled");
+    if (mount_is_protected(path))
+        return fail(req, ERR_INVALID, "cannot unmount \"%s\"", path);
+    struct disabling job = {.namespace_id = req->namespace->id, .path = path};
+    int rc = taint(req, path, &job.uuid);
+    if (rc == ERR_NOTFOUND)
+        return OK;
+    if (rc == OK)
+        rc = request_commit(req);
+    struct err err = {0};
+    if (rc == OK && (rc = finish_disabling(req->core, req->epoch, &job, &err)) != OK)
+        return say_unfinished(req, rc, &err);
+    return rc;
+}
+
+/* A mount whose disabling, or moving, was cut short. */
+struct unfinished {
+    size_t n_stuck; /* so many are passed over: they could not be finished */
+    json_t *row;    /* NULL: there is none */
+};
+
+/* One that comes from another namespace is seen to from there. */
+static int first_tainted(struct request *req, void *arg)
+{
+    struct unfinished *found = arg;
+    json_t *record, *row;
+    size_t i, n = 0;
+    int rc = mount_record_load(req, &record);
+    if (rc != OK)
+        return rc;
+    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    {
+        bool is_coming = json_object_get(json_object_get(row, "move"), "from") != NULL;
+        if (json_flag(row, "tainted", false) && !is_coming && n++ == found->n_stuck)
+            found->row = json_incref(row);
+    }
+    json_decref(record);
+    return OK;
+}
+
+static int finish(struct core *core, uint64_t epoch, const char *namespace_id, const json_t *row, struct err *err)
+{
+    const char *path = json_str(row, "path", ""), *uuid = json_str(row, "uuid", "");
+    const json_t *move = json_map_at(row, "move");
+    if (move == NULL)
+        return mount_finish_disabling(core, epoch, namespace_id, path, uuid, err);
+    struct mount_moving moving = {
+        .namespace_id = namespace_id,
+        .from = path,
+        .to = json_str(move, "to", ""),
+        .into = json_str(move, "into", NULL),
+        .uuid = uuid,
+        .has_left = json_flag(move, "has_left", false),
+    };
+    snprintf(moving.id, sizeof moving.id, "%s", json_str(move, "id", ""));
+    return mount_finish_moving(core, epoch, &moving, err);
+}
+
+static void finish_all(struct core *core, uint64_t epoch, const char *namespace_id)
+{
+    for (size_t n_stuck = 0;;) {
+        struct unfinished found = {.n_stuck = n_stuck};
+        struct err err = {0};
+        if (request_run_within(core, epoch, namespace_id, first_tainted, &found, &err) != OK || found.row == NULL)
+            return;
+        if (finish(core, epoch, namespace_id, found.row, &err) != OK) {
+            log_warn("core", "the mount %s is still being %s: %s", json_str(found.row, "path", ""),
+                     json_object_get(found.row, "move") == NULL ? "disabled" : "moved", err_text(&err));
+            n_stuck++;
+        }
+        json_decref(found.row);
+    }
+}
+
+void mount_finish_tainted(struct core *core, uint64_t epoch)
+{
+    mount_each_unsettled(core, epoch, finish_all);
+}

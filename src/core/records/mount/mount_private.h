@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * mount_private.h — between mount*.c: the record that is the table of mounts, and what changes it.
+ */
+#ifndef COFFER_CORE_MOUNT_PRIVATE_H
+#define COFFER_CORE_MOUNT_PRIVATE_H
+
+#include "core/records/mount/mount.h"
+
+/*
+ * The table that a record says, which it takes over; and that record. before: one that may have some of the same rows,
+ * or NULL.
+ */
+struct mount_table *mount_table_of(const struct request *req, json_t *record, const struct mount_table *before);
+const json_t *mount_table_record(const struct mount_table *table);
+
+/* mount_record.c: as it is stored. before: the record of a former table, whose rows need not be read again; or NULL. */
+int mount_record_read(struct request *req, const json_t *before, json_t **ret_record) MUST_CHECK;
+
+/*
+ * A new reference; an empty table when there is none yet. Rows may come and go; one that is to be changed is asked for
+ * with mount_record_row(), for others share them: there may be thousands.
+ */
+int mount_record_load(struct request *req, json_t **ret_record) MUST_CHECK;
+/* Takes over the reference. */
+int mount_record_store(struct request *req, json_t *record) MUST_CHECK;
+/* The row of a mount, borrowed, and the record's own; NULL for none. ret_at (or NULL): its place in the array. */
+json_t *mount_record_row(json_t *record, const char *path, size_t *ret_at);
+/* The path of a mount, or of one on its way, that lies below or above `path`; NULL for none. Borrowed. */
+const char *mount_record_in_the_way(const json_t *record, const char *path);
+
+/*
+ * Calls fn for the top and for each namespace that has mounts which are being disabled, moved or upgraded. Waits.
+ */
+void mount_each_unsettled(struct core *core, uint64_t epoch,
+                          void (*fn)(struct core *core, uint64_t epoch, const char *namespace_id));
+
+/* With the namespace: that it has any. */
+int mount_forget_unsettled(struct request *req, const char *namespace_id) MUST_CHECK;
+
+/* Revokes the leases below a mount's path, or has the tokens of its logins end. */
+int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
+                       struct err *err) MUST_CHECK;
+
+/* Takes over the settings that were given (times, visibility, headers …) into the row. ERR_INVALID. */
+int mount_read_settings(struct request *req, const json_t *params, json_t *row, bool is_new) MUST_CHECK;
+/*
+ * Takes over the options that were given into the row: "" takes one away. A version that is raised makes the row one
+ * that is being upgraded. ERR_INVALID.
+ */
+int mount_tune_options(struct request *req, const struct mount *mount, const json_t *given, json_t *row) MUST_CHECK;
+
+/* mount_disable.c: revokes what a tainted mount has given out, wipes its storage and forgets it. */
+int mount_finish_disabling(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
+                           const char *uuid, struct err *err) MUST_CHECK;
+
+/* ---- A mount that is tainted because it goes to another path ---- */
+
+struct mount_moving {
+    const char *namespace_id;
+    const char *from, *to;
+    const char *into; /* the id of the namespace that it goes to; NULL: it stays in its own */
+    const char *uuid; /* of the mount */
+    char id[37];      /* of the move */
+    bool has_left;    /* it has arrived in the other namespace, but for some cleaning up */
+};
+
+/* Revokes, then gives the mount its new path; or, when it cannot be revoked, lets it stay. */
+int mount_finish_moving(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err) MUST_CHECK;
+/* mount_migrations.c: for mount_migration(). */
+int mount_note_move(struct request *req, const struct mount_moving *job, const char *status) MUST_CHECK;
+/* In the namespace that was asked; the function above is called in that of the source. */
+int mount_note_move_begun(struct request *req, const struct mount_moving *job) MUST_CHECK;
+
+/* ---- mount_carry.c: into another namespace; requests are in the one that it comes from, but for the first ---- */
+
+/* In the other namespace: a row like the mount's keeps the path. */
+int mount_carry_begin(struct request *req, const struct mount_moving *job, const json_t *row) MUST_CHECK;
+/* Copies what the mount has stored. Waits. */
+int mount_carry(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err) MUST_CHECK;
+/* From here on it answers there; or what was copied is a disabled mount's. */
+int mount_carry_arrive(struct request *req, const struct mount_moving *job) MUST_CHECK;
+int mount_carry_give_up(struct request *req, const struct mount_moving *job) MUST_CHECK;
+/* Wipes what is left behind, then forgets the mount here. The former waits. */
+int mount_carry_wipe(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err) MUST_CHECK;
+int mount_carry_forget(struct request *req, const struct mount_moving *job) MUST_CHECK;
+
+/* Whether it is on its way from another namespace, or has left for one. */
+bool mount_row_is_elsewhere(const json_t *row);
+/* ERR_UNAVAILABLE, said: the request's mount has left, and what is written to it would stay behind. */
+int mount_check_stays(struct request *req) MUST_CHECK;
+
+#endif

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/namespace/namespace_rules.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "core/context/core.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/namespace/namespace_private.h"
+#include "core/engine/request.h"
+#include "storage/txn/txn.h"
+
+/* Of the nearest block at or above the request's namespace; or NULL. */
+static const json_t *rules_of(const struct request *req)
+{
+    const json_t *blocks = core_options(req->core)->namespaces, *rules;
+    const char *path = req->namespace->path;
+    for (size_t len = strlen(path); len > 0; len--)
+        if (path[len - 1] == '/' && (rules = json_object_getn(blocks, path, len)) != NULL)
+            return rules;
+    return namespace_is_top(req->namespace) ? NULL : json_object_get(blocks, "*");
+}
+
+struct host_access namespace_host_access(const struct request *req)
+{
+    return namespace_is_top(req->namespace) ? HOST_UNRESTRICTED : (struct host_access){.rules = rules_of(req)};
+}
+
+int namespace_check_mount_type(struct request *req, bool is_auth, const char *type)
+{
+    const char *setting = is_auth ? "allowed_auth_methods" : "allowed_secrets_engines";
+    const json_t *allowed = json_object_get(rules_of(req), setting);
+    if (allowed == NULL || json_list_has(allowed, type))
+        return OK;
+    return fail(req, ERR_INVALID,
+                "the type \"%s\" is not allowed in this namespace: see %s in the server's `namespace` block", type,
+                setting);
+}
+
+/* ---- How many there are ---- */
+
+static int count_below(struct request *req, const char *id, int64_t *n);
+
+/* By the list that is kept outside of the realm, so that sealing hides none of them. */
+static int count_in_realm(struct request *req, const char *id, int64_t *n)
+{
+    json_t *ids, *member;
+    size_t i;
+    int rc = txn_list(req->txn, namespace_below_path(req, namespace_realm(req, id), ""), NULL, 0, &ids);
+    if (rc != OK)
+        return rc;
+    request_own(req, ids);
+    *n += (int64_t)json_array_size(ids);
+    json_array_foreach(ids, i, member)
+    {
+        if (rc == OK && namespace_has_seal(json_string_value(member)))
+            rc = count_in_realm(req, json_string_value(member), n);
+    }
+    return rc;
+}
+
+static int count_child(struct request *req, const char *parent_id, const char *name, int64_t *n)
+{
+    json_t *entry;
+    int rc = txn_get(req->txn, namespace_child_path(req, parent_id, name), &entry);
+    if (rc != OK)
+        return rc;
+    request_own(req, entry);
+    ++*n;
+    return count_below(req, json_str(entry, "id", ""), n);
+}
+
+/* Adds to n. */
+static int count_below(struct request *req, const char *id, int64_t *n)
+{
+    json_t *names, *name;
+    size_t i;
+    if (namespace_has_seal(id))
+        return count_in_realm(req, id, n);
+    int rc = txn_list(req->txn, namespace_child_path(req, id, ""), NULL, 0, &names);
+    if (rc != OK)
+        return rc;
+    request_own(req, names);
+    json_array_foreach(names, i, name)
+    {
+        if (rc == OK)
+            rc = count_child(req, id, json_string_value(name), n);
+    }
+    return rc;
+}
+
+/* Negative: there is none. */
+static int64_t limit_at(const struct request *req, const char *path)
+{
+    const json_t *blocks = core_options(req->core)->namespaces;
+    bool is_top_level = strchr(path, '/')[1] == '\0';
+    int64_t usual = is_top_level ? json_int(json_object_get(blocks, "*"), "max_namespaces", -1) : -1;
+    return json_int(json_object_get(blocks, path), "max_namespaces", usual);
+}
+
+static int check_room_below(struct request *req, const char *path)
+{
+    const struct namespace *namespace;
+    int64_t n = 0, limit = limit_at(req, path);
+    size_t len;
+    if (limit < 0)
+        return OK;
+    int rc = namespace_resolve(req, path, &namespace, &len);
+    if (rc == OK)
+        rc = count_below(req, namespace->id, &n);
+    if (rc != OK || n < limit)
+        return rc;
+    return fail(
+        req, ERR_INVALID,
+        "there may be at most %lld namespaces below \"%s\": see max_namespaces in the server's `namespace` block",
+        (long long)limit, path);
+}
+
+int namespace_check_room(struct request *req)
+{
+    const char *path = req->namespace->path;
+    int rc = OK;
+    for (size_t i = 0; rc == OK && path[i] != '\0'; i++)
+        if (path[i] == '/')
+            rc = check_room_below(req, arena_strndup(&req->arena, path, i + 1));
+    return rc;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy_closure.c — paths that are denied because a rule for them cannot be evaluated.
+ *
+ * They take no part in the order of rules: which rule would have won depends on the value that is not there.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/glob.h"
+#include "core/records/policy/policy_private.h"
+
+/* The length of the template or the '+' segment at `at`; 0 when there is neither. */
+static size_t wildcard_length(const char *path, const char *at)
+{
+    if (at[0] == '+')
+        return (at == path || at[-1] == '/') && (at[1] == '/' || at[1] == '\0') ? 1 : 0;
+    if (strncmp(at, "{{", 2) != 0)
+        return 0;
+    const char *end = strstr(at, "}}");
+    return end != NULL ? (size_t)(end + 2 - at) : strlen(at);
+}
+
+const char *closure_glob(struct arena *arena, const char *path)
+{
+    char *glob = arena_alloc(arena, strlen(path) + 1), *to = glob;
+    for (const char *at = path; *at != '\0'; to++) {
+        size_t len = wildcard_length(path, at);
+        *to = (char)(len > 0 ? '*' : *at);
+        at += len > 0 ? len : 1;
+    }
+    return glob;
+}
+
+static const struct acl_closure *find(const struct acl *acl, const char *path)
+{
+    for (size_t i = 0; i < acl->n_closures; i++)
+        if (glob_fits(acl->closures[i].glob, path))
+            return &acl->closures[i];
+    return NULL;
+}
+
+const struct acl_closure *closure_find(const struct acl *acl, const char *path, bool as_list)
+{
+    const struct acl_closure *closure = find(acl, path);
+    size_t len = strlen(path);
+    if (closure != NULL || !as_list || len == 0 || path[len - 1] != '/')
+        return closure;
+    char *bare = must_have(strndup(path, len - 1));
+    closure = find(acl, bare);
+    free(bare);
+    return closure;
+}

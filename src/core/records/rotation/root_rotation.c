@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/engine/root_rotation.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/engine/schedule.h"
+
+#define POSTPONED_S 30
+
+static const struct field fields[] = {ROOT_ROTATION_FIELDS, {0}};
+
+static const char *path_of(struct request *req, const char *name)
+{
+    return arena_join(&req->arena, "root-rotation/", name, NULL);
+}
+
+/* Owned by the request; empty if there is none. */
+static int load(struct request *req, const char *name, json_t **ret_record)
+{
+    return mount_get_settings(req, path_of(req, name), "{}", ret_record);
+}
+
+static bool is_on(const json_t *record)
+{
+    return schedule_is_set(record) && !json_flag(record, "disable_automated_rotation", false);
+}
+
+/* ---- The timer ---- */
+
+static int start_timer(struct request *req, const char *name, json_t *record)
+{
+    const struct lease_terms terms = {.place = name, .comes_round = true};
+    return lease_look_again(req, &terms, json_pack("{s:s}", "root_rotation", name), record);
+}
+
+static int stop_timer(struct request *req, json_t *record)
+{
+    struct lease *lease;
+    int rc = lease_get(req, json_str(record, "lease", ""), &lease);
+    json_object_del(record, "lease");
+    if (rc != ERR_INVALID)
+        return rc == OK ? lease_remove(req, lease) : rc;
+    req->err = (struct err){0};
+    return OK;
+}
+
+bool root_rotation_is_timer(const json_t *data)
+{
+    return json_object_get(data, "root_rotation") != NULL;
+}
+
+static int run_due(struct request *req, const char *name, int64_t rotated_s, root_rotator *rotate, const void *arg)
+{
+    json_t *record;
+    int rc = rotate(req, name, arg);
+    if (rc != OK) {
+        const struct err cause = req->err;
+        return fail(req, rc, "automatic root rotation in %s failed: %s", request_whole_path(req, req->mount->path),
+                    err_text(&cause));
+    }
+    if ((rc = load(req, name, &record)) != OK)
+        return rc;
+    bool is_done = json_int(record, "rotated", 0) != rotated_s;
+    if (is_done)
+        log_info("core", "rotated a root credential of %s", request_whole_path(req, req->mount->path));
+    lease_come_again(req, is_done ? schedule_left_s(req, record) : POSTPONED_S);
+    return OK;
+}
+
+int root_rotation_run(struct request *req, const json_t *data, root_rotator *rotate, const void *arg)
+{
+    const char *name = json_str(data, "root_rotation", "");
+    json_t *record;
+    int rc = load(req, name, &record);
+    if (rc != OK || !is_on(record) || req->mount->is_disabled || req->namespace->is_tainted)
+        return rc;
+    int64_t left_s = schedule_left_s(req, record);
+    if (left_s == 0)
+        return run_due(req, name, json_int(record, "rotated", 0), rotate, arg);
+    lease_come_again(req, left_s);
+    return OK;
+}
+
+int root_rotation_done(struct request *req, const char *name)
+{
+    json_t *record;
+    int rc = load(req, name, &record);
+    if (rc != OK || !is_on(record))
+        return rc;
+    json_object_set_new(record, "rotated", json_integer(request_time_s(req)));
+    return mount_put(req, path_of(req, name), record);
+}
+
+/* ---- The configuration ---- */
+
+bool root_rotation_has_field(const char *field)
+{
+    const struct field *own = fields;
+    while (own->name != NULL && strcmp(own->name, field) != 0)
+        own++;
+    return own->name != NULL;
+}
+
+/* Returns whether the request gives any. */
+static bool take_fields(const struct request *req, json_t *record)
+{
+    bool is_any = false;
+    for (const struct field *field = fields; field->name != NULL; field++) {
+        if (field_given(req, field->name)) {
+            json_object_set(record, field->name, json_object_get(req->fields, field->name));
+            is_any = true;
+        }
+    }
+    return is_any;
+}
+
+/* Time counts from when rotation is switched on, so that doing that never replaces the credential at once. */
+static int store(struct request *req, const char *name, json_t *record, bool was_on)
+{
+    if (!was_on)
+        json_object_set_new(record, "rotated", json_integer(request_time_s(req)));
+    int rc = is_on(record) ? start_timer(req, name, record) : stop_timer(req, record);
+    return rc == OK ? mount_put(req, path_of(req, name), record) : rc;
+}
+
+int root_rotation_configure(struct request *req, const char *name, const char *obstacle)
+{
+    json_t *record;
+    int rc = load(req, name, &record);
+    if (rc != OK)
+        return rc;
+    bool was_on = is_on(record);
+    if (!take_fields(req, record) && !was_on)
+        return OK;
+    if ((rc = schedule_take(req, record)) != OK)
+        return rc;
+    if (is_on(record) && obstacle != NULL)
+        return fail(req, ERR_INVALID, "automatic rotation is not possible: %s; set disable_automated_rotation=true",
+                    obstacle);
+    return store(req, name, record, was_on);
+}
+
+int root_rotation_show(struct request *req, const char *name, json_t *data)
+{
+    json_t *record;
+    int rc = load(req, name, &record);
+    for (const struct field *field = fields; rc == OK && field->name != NULL; field++)
+        if (json_object_get(record, field->name) != NULL)
+            json_object_set(data, field->name, json_object_get(record, field->name));
+    return rc;
+}
+
+int root_rotation_delete(struct request *req, const char *name)
+{
+    json_t *record;
+    int rc = load(req, name, &record);
+    if (rc != OK || json_object_size(record) == 0)
+        return rc;
+    rc = stop_timer(req, record);
+    return rc == OK ? mount_delete(req, path_of(req, name)) : rc;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * token_name.c — what a token is stored by: its text and its accessor lead to the same record, which lies beside those
+ * of the tokens that were made at the same time (docs/decisions/0033-tokens-in-the-order-of-time.md).
+ *
+ *   text      "hvs." ‖ time ‖ 22 random characters ‖ [".<namespace>"]
+ *   accessor          time ‖ 22 characters of a MAC of the text ‖ [".<namespace>"]
+ *   name         "~" ‖ accessor
+ *
+ * The time is two characters that come again after about an hour. Tokens of other texts, or older ones, are stored by
+ * token_hash() and have a random accessor.
+ */
+#include <assert.h>
+#include <string.h>
+
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/records/token/token_private.h"
+
+#define PREFIX "hvs."
+#define TIME   2
+#define RANDOM 22                                                               /* 131 bits */
+#define BASE62 "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" /* sorted */
+
+static_assert(TOKEN_LENGTH == sizeof PREFIX - 1 + TIME + RANDOM, "what token.h says");
+
+/* Its last n digits. 11 hold any number. */
+static void put_number(uint64_t number, char *ret, size_t n)
+{
+    for (; n > 0; number /= 62)
+        ret[--n] = BASE62[number % 62];
+}
+
+const char *token_new_text(struct request *req, int64_t now_s)
+{
+    char time[TIME + 1] = "", random[RANDOM + 1];
+    put_number((uint64_t)now_s, time, TIME);
+    random_base62(random, RANDOM);
+    const char *text = arena_join(&req->arena, PREFIX, time, random, namespace_suffix(req), NULL);
+    secret_wipe(random, sizeof random);
+    return text;
+}
+
+/* Whether these are 24 such characters, and at most a namespace's id behind them. */
+static bool is_accessor(const char *text)
+{
+    size_t len = strspn(text, BASE62);
+    return len == TIME + RANDOM && (text[len] == '\0' || namespace_id_in(text) == text + len + 1);
+}
+
+int token_name(struct request *req, const char *text, char ret_name[TOKEN_HASH_SIZE])
+{
+    uint64_t mac[4];
+    char digits[RANDOM + 1] = "";
+    if (strncmp(text, PREFIX, strlen(PREFIX)) != 0 || !is_accessor(text + strlen(PREFIX)))
+        return ERR_NOTFOUND;
+    int rc = barrier_mac(req->core->barrier, "accessor", text, strlen(text), (unsigned char *)mac);
+    if (rc != OK)
+        return rc;
+    put_number(mac[0], digits, RANDOM / 2);
+    put_number(mac[1], digits + RANDOM / 2, RANDOM / 2);
+    snprintf(ret_name, TOKEN_HASH_SIZE, "~%.*s%s%s", TIME, text + strlen(PREFIX), digits, text + TOKEN_LENGTH);
+    return OK;
+}
+
+bool token_is_named(const char *hash)
+{
+    return hash[0] == '~';
+}
+
+bool token_is_hash(const char *text)
+{
+    if (token_is_named(text))
+        return is_accessor(text + 1);
+    size_t len = strspn(text, "0123456789abcdef");
+    return len == 64 && (text[len] == '\0' || namespace_id_in(text) == text + len + 1);
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * token_private.h — between the files of tokens.
+ */
+#ifndef COFFER_CORE_TOKEN_PRIVATE_H
+#define COFFER_CORE_TOKEN_PRIVATE_H
+
+#include "core/records/token/token.h"
+
+/* ---- token_name.c ---- */
+
+/* Of a new token; of the request's arena. */
+const char *token_new_text(struct request *req, int64_t now_s) MUST_CHECK;
+/* What it is stored by: its `hash`. ERR_NOTFOUND: a text of that form is not made here. */
+int token_name(struct request *req, const char *text, char ret_name[TOKEN_HASH_SIZE]) MUST_CHECK;
+/* Whether a `hash` is such a name: then the accessor stands behind its first character. */
+bool token_is_named(const char *hash);
+
+/* ---- token.c ---- */
+
+/*
+ * "token/<kind>/<name>" in the namespace that the name tells, and the same with a directory between; of the request's
+ * arena. A child is noted where its parent is.
+ */
+const char *token_path(struct request *req, const char *kind, const char *name);
+const char *token_path_in(struct request *req, const char *kind, const char *dir, const char *name);
+const char *token_child_path(struct request *req, const char *parent, const char *name);
+/* Where a token's own record is: "token/listed/<name>" or "token/id/<hash>". */
+const char *token_record_path(struct request *req, const char *hash);
+
+/* The token's record in a copy of its own, which may be changed; it is the request's. */
+json_t *token_change(struct request *req, struct token *token);
+
+/* As token_revoke(), but for its cubbyhole: token_leave() is to follow. */
+int token_remove(struct request *req, const struct token *token) MUST_CHECK;
+
+/* Whether a token may have a child; it lives. ERR_INVALID when nobody could use that. */
+int token_check_parent(struct request *req, const char *hash) MUST_CHECK;
+
+/* Whether the worker has yet to clear away what hung on a token that is gone: its children, its cubbyhole, its leases.
+ */
+int token_has_remains(struct request *req, const char *hash, bool *ret_has) MUST_CHECK;
+
+/* Whether a token made at a path counts as a lease. */
+bool token_has_lease(const char *path);
+
+#endif
