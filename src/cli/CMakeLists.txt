@@ -8,5 +8,6 @@ coffer_layer(coffer_cli
             client/request.c command/seal_status.c output/secret_reply.c command/snapshot.c command/send_file.c command/ssh.c output/text.c
             output/text_json.c output/text_table.c output/text_yaml.c command/token.c command/transit.c client/token_helper.c
             client/failover.c command/lease_list.c command/lease_orphans.c command/lease_watch.c output/progress.c
+            data/dotenv_format.c data/dotenv_parse.c data/unicode.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* unicode.h — text files in the Unicode encodings that editors and PowerShell save. */
+#ifndef COFFER_CLI_DATA_UNICODE_H
+#define COFFER_CLI_DATA_UNICODE_H
+
+#include "base/buf.h"
+
+/* What to tell somebody whose file is in a legacy encoding. Which one it is cannot be detected. */
+#define UNICODE_ADVICE "is not UTF-8; save the file as UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8"
+
+/*
+ * Appends the text as UTF-8, without its byte order mark. UTF-16 and UTF-32 are detected by that mark, or by the zero
+ * bytes of a first character in ASCII. Anything else is copied unchecked. ERR_INVALID.
+ */
+int unicode_to_utf8(const void *text, size_t len, struct buf *ret, struct err *err) MUST_CHECK;
+
+#endif
