@@ -29,11 +29,6 @@ struct import {
     struct err *err;
 };
 
-/* For import_check_members(): the record of a lease, be it a token's or a secret's. */
-#define IMPORT_LEASE_MEMBERS                                                                                           \
-    "lease_id client_token token_type path data secret auth issue_time expire_time last_renewal_time version "         \
-    "login_role revokeErr"
-
 /* Sets where paths are relative to. row NULL: the core's records. The request has that mount, if there is one. */
 int import_enter(struct import *import, const char *base, const json_t *row) MUST_CHECK;
 
@@ -50,6 +45,9 @@ int import_each_left(struct import *import, const char *prefix, import_visit_jso
 /* One member that import_check_members() would find. */
 void import_lose_member(struct import *import, const char *kind, const char *member);
 
+/* import_check_members() for the record of a lease, be it a token's or a secret's. */
+void import_check_lease(struct import *import, const json_t *lease);
+
 /* Of a mount's row there; NULL: there is none of its type. */
 const struct engine *import_engine_of(struct import *import, const json_t *row);
 /* The row of the mount that a path lies in; NULL for none that comes. */
@@ -60,6 +58,8 @@ const json_t *import_mount_at(const struct import *import, const char *path);
 int import_mounts(struct import *import) MUST_CHECK;
 int import_policies(struct import *import) MUST_CHECK;
 int import_identity(struct import *import) MUST_CHECK;
+/* Imports nothing: reports policies whose templates locked somebody out there. */
+int import_templates(struct import *import) MUST_CHECK;
 /* All mounts, by their engines. */
 int import_engines(struct import *import) MUST_CHECK;
 /* With their cubbyholes. */

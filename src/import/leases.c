@@ -43,6 +43,21 @@ static json_t *new_record(const char *id, const json_t *lease, const json_t *mou
                      "renewable", json_flag(secret, "renewable", false), "data", data);
 }
 
+/* Most of "auth" repeats the token's own record, or describes the login that made it. */
+void import_check_lease(struct import *import, const json_t *lease)
+{
+    import_check_members(import, "sys/leases", lease,
+                         "lease_id client_token token_type path data secret auth issue_time expire_time "
+                         "last_renewal_time version login_role revokeErr");
+    import_check_members(import, "sys/leases", json_map_at(lease, "secret"),
+                         "lease max_ttl renewable internal_data LeaseID");
+    import_check_members(import, "sys/leases", json_map_at(lease, "auth"),
+                         "lease max_ttl renewable internal_data display_name policies token_policies "
+                         "identity_policies external_namespace_policies no_default_policy metadata client_token "
+                         "accessor period explicit_max_ttl num_uses entity_id alias group_aliases bound_cidrs "
+                         "creation_path token_type orphan policy_results mfa_requirement entity_created");
+}
+
 static int import_lease(struct import *import, const char *id, json_t *lease, void *arg)
 {
     struct request *req = import_request(import);
@@ -59,7 +74,7 @@ static int import_lease(struct import *import, const char *id, json_t *lease, vo
                          "stand for by hand.");
         return OK;
     }
-    import_check_members(import, "sys/leases", lease, IMPORT_LEASE_MEMBERS);
+    import_check_lease(import, lease);
     int rc = token[0] != '\0' ? token_hash(req, namespace_current_name(req, token), hash) : OK;
     if (rc == OK)
         rc = lease_take_over(req, new_record(namespace_current_name(req, id), lease, mount, hash, place, data));

@@ -20,6 +20,7 @@ static int import_device(struct import *import, const json_t *row)
     import_check_members(import, "sys/audit", row,
                          "table path type description uuid backend_aware_uuid accessor config options local "
                          "namespace_id");
+    import_check_members(import, "sys/audit", json_map_at(row, "config"), "");
     struct buf salt = BUF_INIT;
     int rc = import_get(import, arena_join(&req->arena, "audit/", json_str(row, "uuid", ""), "/salt", NULL), &salt);
     if (rc == OK || rc == ERR_NOTFOUND) /* a device that has never hashed anything has none yet */

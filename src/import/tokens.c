@@ -183,7 +183,7 @@ static const char *refusal(const json_t *token, const json_t *lease)
 
 static void check_members(struct import *import, const json_t *token, const json_t *lease)
 {
-    import_check_members(import, "sys/leases", lease, IMPORT_LEASE_MEMBERS);
+    import_check_lease(import, lease);
     import_check_members(import, "auth/token", token,
                          "type id external_id accessor parent policies path meta internal_meta display_name num_uses "
                          "creation_time ttl explicit_max_ttl role period entity_id bound_cidrs namespace_id "

@@ -123,7 +123,13 @@ class Tenant:
         return [rule for name in sorted(set(holder.policies)) for rule in self.policies[name]]
 
     def has_forbidden_value(self, holder: Holder) -> bool:
-        return holder.values.get(TEAM) in self.forbidden_teams and any(TEAM in rule.path for rule in self.rules_of(holder))
+        return holder.values.get(TEAM) in self.forbidden_teams
+
+    def policies_that_lock_out(self) -> list[str]:
+        """Those that lock some entity out of OpenBao if its token has them."""
+        if not any(map(self.has_forbidden_value, self.holders)):
+            return []
+        return [name for name, rules in self.policies.items() if any(TEAM in rule.path and rule.constraint != EXPIRED for rule in rules)]
 
     def has_deny_for(self, holder: Holder, path: str) -> bool:
         denies = [rule.path for rule in self.rules_of(holder) if rule.capabilities == ["deny"] and rule.constraint != EXPIRED]

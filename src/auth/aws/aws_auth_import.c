@@ -25,9 +25,10 @@ static const struct import_records settings[] = {{"config/client", "config/clien
                                                  {0}};
 
 /* {"auth_metadata": [...]}, or null there for the default. */
-static void take_metadata(json_t *identity, const char *handler, const char *name)
+static void take_metadata(struct import *import, json_t *identity, const char *handler, const char *name)
 {
     json_t *names = json_list_at(json_map_at(identity, handler), "auth_metadata");
+    import_check_members(import, "config/identity", json_map_at(identity, handler), "auth_metadata");
     if (names != NULL)
         json_object_set(identity, name, names);
     json_object_del(identity, handler);
@@ -39,8 +40,8 @@ static int import_identity_config(struct import *import)
     int rc = import_get_json(import, "config/identity", &identity);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    take_metadata(identity, "iam_auth_metadata_handler", "iam_metadata");
-    take_metadata(identity, "ec2_auth_metadata_handler", "ec2_metadata");
+    take_metadata(import, identity, "iam_auth_metadata_handler", "iam_metadata");
+    take_metadata(import, identity, "ec2_auth_metadata_handler", "ec2_metadata");
     return import_write(import, "config/identity", identity, NULL);
 }
 

@@ -45,6 +45,7 @@ static int import_list(struct import *import, const char *name, json_t *value, v
     json_t *record = json_pack("{s:o}", "serials", serials != NULL ? json_incref(serials) : json_object());
     (void)arg;
     import_check_members(import, "crls", value, "serials cdp");
+    import_check_members(import, "crls", cdp, "url valid_until");
     import_count(import, "revocation lists");
     req->path = arena_join(&req->arena, req->mount->path, "crls/", name, NULL); /* for the ID of its lease */
     int rc = *json_str(cdp, "url", "") != '\0' ? cert_crl_take_over(req, name, cdp, record) : OK;

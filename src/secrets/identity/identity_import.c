@@ -39,6 +39,7 @@ static int add_known(struct import *import, const json_t *ring_item, int64_t for
     struct request *req = import_request(import);
     int64_t expires_s = import_time_ns(json_object_get(ring_item, "expire_at")) / 1000000000;
     json_t *jwk, *key;
+    import_check_members(import, "oidc/key", ring_item, "key_id expire_at");
     int rc = import_get_json(
         import, arena_join(&req->arena, "oidc_tokens/public_keys/", json_str(ring_item, "key_id", ""), NULL), &jwk);
     if (rc != OK)

@@ -137,6 +137,9 @@ static int import_issuer_settings(struct import *import, const char *id, json_t 
                          "id name key_id certificate ca_chain manual_chain serial_number not_after_behavior usage "
                          "revocation_signature_algorithm revoked revocation_time revocation_time_utc aia_uris "
                          "last_modified version");
+    import_check_members(import, "issuer", json_map_at(value, "aia_uris"),
+                         "issuing_certificates crl_distribution_points delta_crl_distribution_points ocsp_servers "
+                         "enable_templating");
     int rc = import_write(import, path_of(import, "issuer/", id), issuer_params(value), &done);
     return rc == OK && done ? note_revoked_issuer(import, id, value) : rc;
 }

@@ -40,6 +40,18 @@ static int forget_restoring(struct request *req, const char *name)
     return key_save(req, key);
 }
 
+static void check_versions(struct import *import, json_t *versions)
+{
+    const char *number;
+    const json_t *version;
+    json_object_foreach(versions, number, version)
+    {
+        import_check_members(import, "keys", version,
+                             "key hmac_key time ec_x ec_y ec_d rsa_key rsa_public_key public_key convergent_version "
+                             "creation_time certificate_chain");
+    }
+}
+
 static void check_members(struct import *import, const struct buf *backup)
 {
     json_t *tree;
@@ -51,6 +63,7 @@ static void check_members(struct import *import, const struct buf *backup)
                          "archive_min_version min_available_version deletion_allowed type backup_info restore_info "
                          "allow_plaintext_backup version_template auto_rotate_period Imported "
                          "AllowImportedKeyRotation soft_deleted");
+    check_versions(import, json_map_at(json_object_get(tree, "policy"), "keys"));
     json_decref(tree);
 }
 

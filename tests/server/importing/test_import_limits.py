@@ -367,6 +367,22 @@ def with_field(message: bytes, route: tuple[int, ...], number: int) -> bytes:
     return changed
 
 
+# Objects that hold no settings: maps whose names the user chose, tables of other objects, the numbers of a key, and the
+# description of a past login.
+NO_SETTINGS = r""".*/(meta|metadata|custom_metadata|options|data|internal_data|bound_claims|provider_config|default_extensions|
+                      default_critical_options|allowed_user_key_types_lengths) |
+                  core/(local-)?audit: | .*:/keys | .*/(rsa_key|signing_key|next_signing_key|auth/alias).*"""
+
+
+def objects_in(value: Any, place: str) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Each object of a record at any depth, with the names that lead to it."""
+    if isinstance(value, dict) and not re.fullmatch(NO_SETTINGS, place, re.VERBOSE):
+        yield place, value
+    inner = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
+    for name, member in inner:
+        yield from objects_in(member, f"{place}/{name}")
+
+
 def test_a_member_that_is_not_used_is_reported(nodes: Any, tmp_path: pathlib.Path) -> None:
     """Each record gets a member, or a field, that no version has; and so do the objects and messages in it."""
     bao, coffer, planted = started(nodes.node(cls=Bao)), started(nodes.node()), {}
@@ -385,12 +401,9 @@ def test_a_member_that_is_not_used_is_reported(nodes: Any, tmp_path: pathlib.Pat
             text, inner = uncompressed(value), re.sub("^namespaces/[^/]+/", "", path)
             if text.startswith(b'{"') and not re.fullmatch(f"{COPIED}|{MADE_ANEW}", inner, re.VERBOSE):
                 record = json.loads(text)
-                for row in record.get("entries") or [] if "entries" in record else [record]:
-                    config = row.get("config") if re.match("core/(local-)?(mounts|auth)", inner) else None
-                    for part in row, config, (config or {}).get("user_lockout_config"):
-                        if part is not None:
-                            planted[member := f"unheard_of_{len(planted)}"] = path
-                            part[member] = 1
+                for place, part in list(objects_in(record, inner + ":")):
+                    planted[member := f"unheard_of_{len(planted)}"] = place
+                    part[member] = 1
                 records[path] = json.dumps(record).encode()
             for kind, route in [(name, one) for name, routes in MESSAGES.items() if re.search(name, path) for one in routes]:
                 changed = with_field(text, route, number := 1000 + len(planted))
@@ -413,3 +426,17 @@ def test_a_mount_with_case_sensitive_aliases_keeps_them(nodes: Any) -> None:
     assert report_of(run_import(coffer, bao, file, "-format=json"))["lost_restrictions"] == []
     assert [bool(coffer.root.read(f"sys/auth/{mount}/tune").ok(200).data.get("case_sensitive_alias"))
             for mount in ("exact", "loose")] == [True, False]
+
+
+def test_a_template_that_locks_somebody_out_of_the_old_server_stops_the_import(nodes: Any) -> None:
+    bao, coffer = started(nodes.node(cls=Bao)), started(nodes.node())
+    for name in "team", "site":
+        rule = 'path "kv/{{identity.entity.metadata.' + name + '}}/*" { capabilities = ["read"] }'
+        bao.root.write(f"sys/policies/acl/{name}", policy=rule).ok(204)
+    entity = bao.root.write("identity/entity", metadata={"team": "a/b", "site": "north"}).ok(200).data["id"]
+    file = save(bao)
+    [lost] = report_of(run_import(coffer, bao, file, "-check", "-format=json"))["lost_restrictions"]
+    assert lost["name"] == "sys/policies/acl/team#templates" and entity in lost["reason"]
+    assert run_import(coffer, bao, file).returncode == 2
+    report_of(run_import(coffer, bao, file, "-format=json", f"-accept={lost['name']}"))
+    assert "metadata.team" in coffer.root.read("sys/policies/acl/team").ok(200).data["policy"]

@@ -15,7 +15,7 @@ from server.importing.test_import_limits import report_of, run_import, save
 
 from lib.client import Answer
 from lib.node import Bao, Node
-from lib.random_tenants import PEOPLE, RATES, SECRETS, Holder, Tenant, add_rate_limits, add_tenants
+from lib.random_tenants import NAME, PEOPLE, RATES, SECRETS, Holder, Tenant, add_rate_limits, add_tenants
 
 pytestmark = pytest.mark.coffer_only
 
@@ -131,18 +131,26 @@ def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str
     return None
 
 
-def locked_out(tenants: dict[str, Tenant], results: list[Result]) -> set[str]:
-    """The one deliberate widening (docs/migrating.md): if a template's value has a forbidden character, OpenBao refuses all
-    requests of the token, and Coffer only those that the rule is about."""
-    forbidden = {holder.name for tenant in tenants.values() for holder in tenant.holders if tenant.has_forbidden_value(holder)}
-    return forbidden - {request.holder.name for request, before, _ in results if before}
-
-
 def describe(tenants: dict[str, Tenant], found: list[Result]) -> str:
     lines = [f"{request}: {sorted(before) or 'refused'} before, {sorted(after) or 'refused'} after" for request, before, after in found]
     holder = found[0][0].holder
     rules = (" ".join(str(rule).split()) for rule in tenants[holder.namespace].rules_of(holder))
     return "\n".join([f"{len(found)} requests", *lines[:10], f"The rules of {holder.name}, with {holder.values}:", *rules])
+
+
+def lost_restrictions(bao: Node, coffer: Node, file: Any) -> list[str]:
+    return sorted(row["name"] for row in report_of(run_import(coffer, bao, file, "-check", "-format=json"))["lost_restrictions"])
+
+
+def disable_the_locked_out(bao: Node, coffer: Node, tenants: list[Tenant]) -> list[str]:
+    """The import must name each policy whose template locks somebody out. Follows its advice, and returns those names."""
+    names = sorted(f"{tenant.path}sys/policies/acl/{name}#templates" for tenant in tenants for name in tenant.policies_that_lock_out())
+    assert lost_restrictions(bao, coffer, save(bao)) == names
+    for tenant in tenants:
+        for holder in tenant.holders:
+            if tenant.has_forbidden_value(holder) and set(holder.policies) & set(tenant.policies_that_lock_out()):
+                tenant.admin.write(f"identity/entity/name/{holder.values[NAME]}", disabled=True).ok()
+    return names
 
 
 def stop_at_control_groups(bao: Node, coffer: Node, tenants: list[Tenant]) -> None:
@@ -152,7 +160,7 @@ def stop_at_control_groups(bao: Node, coffer: Node, tenants: list[Tenant]) -> No
     refused = run_import(coffer, bao, file)
     assert refused.returncode == 2 and "nothing was imported" in refused.stderr, refused.stdout + refused.stderr
     assert "kv/" not in coffer.root.read("sys/mounts").ok(200).data
-    assert sorted(row["name"] for row in report_of(run_import(coffer, bao, file, "-check", "-format=json"))["lost_restrictions"]) == names
+    assert [name for name in lost_restrictions(bao, coffer, file) if not name.endswith("#templates")] == names
     for tenant, name in controlled:
         tenant.write_policy(name)
 
@@ -174,19 +182,19 @@ def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(n
     namespaces = list(tenants)
     if seed % 2:
         stop_at_control_groups(bao, coffer, dice.sample(list(tenants.values()), 2))
+    accepted = [f"-accept={name}" for name in disable_the_locked_out(bao, coffer, list(tenants.values()))]
     limits = add_rate_limits(dice, bao.root, namespaces)
     requests = [request for tenant in tenants.values() for holder in tenant.holders for request in some_requests(dice, holder, namespaces)]
 
     file = save(bao)
     before, rates_before = observe(bao, requests, namespaces)
     bao.kill()
-    report_of(run_import(coffer, bao, file, "-format=json"))
+    report_of(run_import(coffer, bao, file, "-format=json", *accepted))
     coffer.keys = bao.keys
     after, rates_after = observe(coffer, requests, namespaces)
 
     results = list(zip(requests, before, after, strict=True))
-    excepted = locked_out(tenants, results)
-    widened = [(request, old, new) for request, old, new in results if new - old and request.holder.name not in excepted]
+    widened = [(request, old, new) for request, old, new in results if new - old]
     assert not widened, describe(tenants, widened)
     narrowed = [(request, old, new) for request, old, new in results
                 if old - new and not deliberate_difference(tenants[request.holder.namespace], request, new)]
@@ -194,7 +202,7 @@ def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(n
     assert rates_after == rates_before, limits
 
     allowed = [request for request, old, new in results if old and new]
-    print(f"{len(requests)} requests: {sum(map(bool, before))} allowed before, {len(allowed)} of them after; locked out: {len(excepted)}")
+    print(f"{len(requests)} requests: {sum(map(bool, before))} allowed before, {len(allowed)} of them after; accepted: {len(accepted)}")
     assert len(allowed) > 0.15 * len(requests)
     assert before.count(frozenset()) > 0.15 * len(requests)
     assert any(request.namespace != request.holder.namespace for request in allowed)

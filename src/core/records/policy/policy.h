@@ -133,6 +133,8 @@ extern const char policy_default_text[];
  * ERR_DENIED, said, when its entity is gone or disabled. Sets token->identity_policies.
  */
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl) MUST_CHECK;
+/* The ACL of one policy, with its templates unfilled; empty if there is no such policy. */
+int policy_acl_of(struct request *req, const char *name, struct acl **ret_acl) MUST_CHECK;
 
 struct policy_record {
     const char *name, *text;

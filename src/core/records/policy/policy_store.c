@@ -213,6 +213,16 @@ void acl_keep(const struct buf *key, struct acl *acl)
         cache_put(&acls, key, acl);
 }
 
+int policy_acl_of(struct request *req, const char *name, struct acl **ret_acl)
+{
+    struct stored *stored;
+    size_t n;
+    json_t *names = json_pack("[s]", name);
+    request_own(req, names);
+    int rc = find_stored(req, names, &stored, &n);
+    return rc == OK ? build_acl(req, stored, n, ret_acl) : rc;
+}
+
 int acl_of_names(struct request *req, const json_t *names, struct buf *key, struct acl **ret_acl)
 {
     struct stored *stored;
