@@ -137,11 +137,10 @@ void driver_stop(struct driver *driver)
 /* How many of its timeouts this node leaves the election to others. */
 static unsigned patience(const struct driver *driver)
 {
-    if (driver_is_sole_voter(driver))
-        return 0;
     bool is_impaired = (driver->cramped || driver_is_slow(driver)) && driver->raft.state == RAFT_FOLLOWER;
     unsigned own = driver->options.non_leader ? LAST_RESORT_TIMEOUTS : is_impaired ? CRAMPED_TIMEOUTS : 0;
-    return own + driver_ballot_patience(driver);
+    unsigned timeouts = own + driver_ballot_patience(driver);
+    return timeouts == 0 || driver_is_sole_voter(driver) ? 0 : timeouts;
 }
 
 /*
@@ -152,8 +151,9 @@ static unsigned patience(const struct driver *driver)
 static uint64_t stands_from(const struct driver *driver)
 {
     uint64_t start = driver->raft.election_timer_start;
-    uint64_t timeout = raft_timeout(&driver->raft) - start; /* drawn by lot, so that two do not stand in step */
-    uint64_t late = patience(driver) > 0 ? start + patience(driver) * timeout : 0;
+    unsigned timeouts = patience(driver);
+    /* The timeout is drawn by lot, so that two do not stand in step. */
+    uint64_t late = timeouts > 0 ? start + timeouts * (raft_timeout(&driver->raft) - start) : 0;
     if ((driver->log_stuck || driver->lost.index != 0) && driver->raft.state == RAFT_FOLLOWER)
         late = driver_now(driver) + driver->options.heartbeat_ms;
     return late > driver->rests_until ? late : driver->rests_until;
@@ -169,9 +169,9 @@ uint64_t driver_deadline(const struct driver *driver)
 {
     if (driver->raft.state == RAFT_LEADER)
         return driver->ticked + driver->options.heartbeat_ms;
-    uint64_t due = raft_timeout(&driver->raft);
-    if (due < stands_from(driver))
-        due = stands_from(driver);
+    uint64_t due = raft_timeout(&driver->raft), earliest = stands_from(driver);
+    if (due < earliest)
+        due = earliest;
     if (driver->change.stage == CHANGE_LEAVING && due > driver->ticked + driver->options.heartbeat_ms)
         due = driver->ticked + driver->options.heartbeat_ms;
     if (driver->ballot.due != 0 && due > driver->ballot.due)

@@ -11,8 +11,10 @@ list(TRANSFORM DRIVER_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/../../raft/dri
 list(TRANSFORM DRIVER_SOURCES APPEND .c)
 add_executable(coffer_sim sim_main.c sim_run.c sim_world.c sim_disk.c sim_check.c sim_net.c sim_node.c sim_faults.c
     sim_removed.c sim_restore.c sim_trials.c sim_copies.c
-    ${DRIVER_SOURCES})
+    ${DRIVER_SOURCES} ${PROJECT_SOURCE_DIR}/src/base/format.c)
 target_compile_definitions(coffer_sim PRIVATE COFFER_PLANTED_BUGS)
+# Failpoints, and format.c's pretended format, would search the environment for every message.
+target_compile_options(coffer_sim PRIVATE -UCOFFER_FAILPOINTS)
 target_link_libraries(coffer_sim PRIVATE coffer_base PkgConfig::RAFT)
 
 # One thread on its own memory: a sanitizer would only make it slow. It can be built by name.
