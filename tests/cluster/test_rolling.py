@@ -18,6 +18,7 @@ def test_a_rolling_restart_behind_haproxy_fails_no_request(tmp_path, authority, 
         rolling.ready()
         with rolling.load(4) as load:
             rolling.restart_all()
+        assert rolling.lost(load) == set()
     finally:
         rolling.stop()
     assert load.failures == [] and load.done > 100
