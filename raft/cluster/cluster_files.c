@@ -2,6 +2,7 @@
 /* Whether a node's files fit together, and going on from the state when the log is beyond use. */
 #include "raft/files.h"
 
+#include "base/failpoint.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/member.h"
 #include "raft/identity/identity.h"
@@ -60,7 +61,7 @@ int cluster_check_identity(struct cluster *cluster, struct err *err)
     struct store_position position;
     struct raft_configuration members;
     load_members(cluster->options.store, &position, &members);
-    int rc = check_identity(cluster->raft_dir, cluster->id, &members, err);
+    int rc = failpoint("bug.starts_without_key") ? OK : check_identity(cluster->raft_dir, cluster->id, &members, err);
     raft_configuration_close(&members);
     return rc;
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/failpoint.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -169,7 +170,7 @@ static void report(struct cluster *cluster, const struct raft_configuration *mem
 /* If it stayed, or came back after a power failure, a later start would split this node off from those that joined. */
 static int remove_file(const struct cluster *cluster, const char *path, struct err *err)
 {
-    if (unlink(path) != 0)
+    if (unlink(path) != 0 && !failpoint("bug.peers_file_stays"))
         return err_set(err, ERR_IO,
                        "it cannot be deleted (%m), and would be applied again at every start. Make it an ordinary "
                        "file, neither mounted nor immutable");

@@ -154,7 +154,7 @@ static uint8_t format_to_write(struct cluster *cluster)
 {
     struct store_position position;
     uint8_t format = driver_format(cluster->driver);
-    if (format == format_newest())
+    if (format == format_newest() || failpoint("bug.format_falls_back"))
         return format;
     store_position(cluster->options.store, &position, NULL);
     return position.format > format ? position.format : format;

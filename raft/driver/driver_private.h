@@ -8,6 +8,7 @@
 #include <raft.h>
 
 #include "base/buf.h"
+#include "base/failpoint.h"
 #include "raft/driver/driver.h"
 #include "raft/driver/member.h"
 #include "raft/driver/message.h"
@@ -19,10 +20,11 @@
 
 #define DRIVER_PEERS_MAX (2 * CLUSTER_MEMBERS_MAX)
 
+/* Planted bugs: the simulation leaves a rule out by its bit, a server built for tests by the failpoint "bug.RULE_…". */
 #ifdef COFFER_PLANTED_BUGS
 #define KEEPS_RULE(driver, bit) (((driver)->options.without & (bit)) == 0)
 #else
-#define KEEPS_RULE(driver, bit) true
+#define KEEPS_RULE(driver, bit) (!failpoint("bug." #bit))
 #endif
 #define RULE_R1A             1u
 #define RULE_R1B             2u

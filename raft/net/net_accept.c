@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/failpoint.h"
 #include "base/log.h"
 
 #define ALIVE_MS 2000 /* a node says something twice a second */
@@ -131,7 +132,7 @@ int accept_check_clone(struct link *link, struct err *err)
     struct link *at;
     LIST_FOREACH(at, &link->net->links, entry)
     {
-        if (!is_rival(at, link))
+        if (!is_rival(at, link) || failpoint("bug.clone_accepted"))
             continue;
         if (at->contested == 0)
             at->contested = uv_now(link->net->loop);

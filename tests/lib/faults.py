@@ -51,6 +51,10 @@ class Faults:
     def delay(self, call, milliseconds, path=""):
         self._set(call, 0, milliseconds, path)
 
+    def hang(self, call: str, path: str = "") -> None:
+        """The calls do not return until this fault is replaced or cleared."""
+        self._set(call, 0, -1, path)
+
     def clear(self):
         self._write(0, bytes(_SIZE))
 

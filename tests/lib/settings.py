@@ -16,6 +16,8 @@ SERVER = os.environ.get("COFFER_TEST_SERVER", "coffer")
 # Sanitizers and slow machines: all waits are multiplied by it.
 PATIENCE = float(os.environ.get("COFFER_TEST_PATIENCE", "1"))
 
+# A failpoint that every node gets, to see that a test fails with this planted bug: tests/cluster/chaos/selftest.py.
+PLANTED = os.environ.get("COFFER_TEST_PLANTED", "")
 
 WORKERS_MAX = 8
 

@@ -43,3 +43,18 @@ func keepLedger(root *bao.Client, folder string, addresses []string) {
 	}
 	writers.Wait()
 }
+
+// For each line "ADDRESS PATH" of the input, writes that key through that address, and prints whether the library reports success.
+func writeOnRequest(client *bao.Client) {
+	for {
+		var address, path string
+		if _, err := fmt.Scanln(&address, &path); err != nil {
+			return
+		}
+		check("setting the address", client.SetAddress(address))
+		ctx, cancel := context.WithTimeout(context.Background(), 4*time.Second)
+		_, err := client.Logical().WriteWithContext(ctx, path, map[string]any{"path": path})
+		cancel()
+		fmt.Println(err == nil)
+	}
+}

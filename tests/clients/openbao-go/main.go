@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // An operator's day with github.com/openbao/openbao/api/v2; or, with the argument "watch", a program that keeps its token
-// alive; or, with "ledger", writers (ledger.go). BAO_ADDR, BAO_CACERT and BAO_TOKEN (root) say where; the first thing that is not as it should be ends it with
-// status 1.
+// alive; or, with "ledger" or "write", writers (ledger.go). BAO_ADDR, BAO_CACERT and BAO_TOKEN (root) say where; the first thing that is
+// not as it should be ends it with status 1.
 package main
 
 import (
@@ -152,6 +152,10 @@ func main() {
 	}
 	if len(os.Args) > 1 && os.Args[1] == "ledger" {
 		keepLedger(root, os.Args[2], os.Args[3:])
+		return
+	}
+	if len(os.Args) > 1 && os.Args[1] == "write" {
+		writeOnRequest(root)
 		return
 	}
 	lookAround(ctx, root)

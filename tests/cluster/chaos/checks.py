@@ -35,11 +35,13 @@ def linearizable(world, load):
 
 
 def nothing_lost(world, load):
-    answer = world.cluster.root.list("kv/metadata/ledger").ok(200, 404)
-    lost = load.ledger - set(answer.data["keys"] if answer.status == 200 else ())
-    print(f"  {len(load.ledger)} lines acknowledged in the ledger", flush=True)
-    if lost:
-        world.violated("no acknowledged write is lost", f"{len(lost)} lines of the ledger, such as {sorted(lost)[:5]}")
+    for name, folder, lines in (("the ledger", "kv/metadata/ledger", load.ledger), ("the Go clients' ledger", "go", load.go_ledger)):
+        answer = world.cluster.root.list(folder).ok(200, 404)
+        lost = lines - set(answer.data["keys"] if answer.status == 200 else ())
+        print(f"  {len(lines)} lines acknowledged in {name}", flush=True)
+        assert lines, f"{name} is empty"
+        if lost:
+            world.violated("no acknowledged write is lost", f"{len(lost)} lines of {name}, such as {sorted(lost)[:5]}")
 
 
 def leases(world, load):

@@ -14,6 +14,7 @@ import typing
 from lib.client import NoAnswer
 from lib.process import wait_for
 
+from . import copies, disks
 from .network import OUTSIDE, Network
 from .removed import Liar
 from .targets import IAM_RATE, Aws, Postgres
@@ -32,6 +33,9 @@ class Fault:
     where: tuple = ("coffer", "bao")
     last_to_heal: bool = False
     not_with: tuple = ()
+    first_to_heal: bool = False  # nothing can be undone on a disk that hangs
+    alone: bool = False  # the cluster promises to survive it only while all else is well
+    meanwhile: typing.Callable | None = None  # (world, begun): what must hold while it lasts, if it is the only fault
 
 
 def leader_or_any(world, choose):
@@ -256,7 +260,9 @@ def seal(pick):
 
 
 def step_down(world, choose):
-    ask(leader_or_any(world, choose), world, "sys/step-down")
+    leader = leader_or_any(world, choose)
+    world.load.hurry()
+    ask(leader, world, "sys/step-down")
 
 
 def restore_snapshot(world, _choose):
@@ -279,13 +285,16 @@ def end_quarantine(world, _begun):
         ask(node, world, "sys/storage/raft/quarantine/revoke") in (204, 400) for node in world.nodes))
 
 
-def stop(world, choose):
+def stop(pick):
     """SIGTERM: a rolling upgrade's step."""
-    node = any_node(world, choose)
-    send(node, signal.SIGCONT)
-    node.process.was_killed = True
-    send(node, signal.SIGTERM)
-    return node
+    def begin(world, choose):
+        node = pick(world, choose)
+        world.load.hurry()
+        send(node, signal.SIGCONT)
+        node.process.was_killed = True
+        send(node, signal.SIGTERM)
+        return node
+    return begin
 
 
 def wait_stopped(world, node):
@@ -371,11 +380,16 @@ def one(pick):
     return lambda world, choose: [pick(world, choose)]
 
 
+def on(pick: typing.Callable, begin: typing.Callable) -> typing.Callable:
+    return lambda world, choose: begin(world, pick(world, choose))
+
+
 def all_nodes(world, _choose):
     return world.nodes
 
 
 COFFER = ("coffer",)  # what goes through the preload, or concerns the targets
+LASTING = {"where": COFFER, "first_to_heal": True}
 DATA = ("/data/", "/data/raft/", "/data/state/")
 
 FAULTS = {fault.name: fault for fault in (
@@ -383,7 +397,8 @@ FAULTS = {fault.name: fault for fault in (
     Fault("kill-one", kill_one),
     Fault("kill-two", kill_two),
     Fault("kill-all", kill_all, lasts=(0, 1)),
-    Fault("restart", stop, wait_stopped),
+    Fault("restart-leader", stop(leader_or_any), wait_stopped),
+    Fault("restart-one", stop(any_node), wait_stopped),
     Fault("pause-leader", pause(leader_or_any), resume, lasts=(0.2, 8)),
     Fault("pause-one", pause(any_node), resume, lasts=(0.2, 8)),
     Fault("pause-long", pause(leader_or_any), resume, lasts=(20, 60)),
@@ -403,6 +418,16 @@ FAULTS = {fault.name: fault for fault in (
     Fault("no-space-errors", break_disk("write", errno.ENOSPC, DATA), repair_disk, where=COFFER),
     Fault("audit-errors", break_disk("write", errno.EIO, ("audit.log",)), repair_disk, where=COFFER),
     Fault("slow-disk", slow_disk, repair_disk, where=COFFER),
+    Fault("disk-hangs-leader", on(leader_or_any, disks.hang), disks.release, **LASTING,
+          meanwhile=disks.serves("a leader's disk that hangs")),
+    Fault("disk-hangs-standby", on(standby, disks.hang), disks.release, **LASTING,
+          meanwhile=disks.serves("a standby's disk that hangs")),
+    Fault("disk-crawls-leader", on(leader_or_any, disks.crawl), disks.release, **LASTING,
+          meanwhile=disks.serves("a leader's slow disk")),
+    Fault("disk-crawls-all", disks.throttle_all, disks.release, **LASTING, meanwhile=disks.elects_on_slow_disks),
+    Fault("older-disk", on(standby, copies.take), where=COFFER, alone=True, meanwhile=copies.go_back),
+    Fault("clone", on(any_node, copies.make_clone), copies.stop_clone, lasts=(0, 2), where=COFFER, alone=True,
+          meanwhile=copies.clone_is_refused),
     Fault("clock-leader", set_clock(one(leader_or_any)), reset_clock, where=COFFER),
     Fault("clock-one", set_clock(one(any_node)), reset_clock, where=COFFER),
     # When all start anew at the same wrong hour, nobody is left who could know better.
@@ -417,6 +442,10 @@ FAULTS = {fault.name: fault for fault in (
     Fault("member-replaced", remove_and_wipe, join_again, last_to_heal=True),
     Fault("removed-speaks", remove_and_let_speak, silence, where=COFFER, last_to_heal=True, not_with=("member-replaced",)),
 )}
+
+
+def go_together(one: Fault, other: Fault) -> bool:
+    return not (one.alone or other.alone or one.name in other.not_with or other.name in one.not_with)
 
 
 def named(names, without, server):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What clients do meanwhile: a table of workers, each a loop of one step. They note what they were told.
+"""What clients do meanwhile: a table of workers, each a loop of one step that yields the pause after it, in seconds.
+They note what they were told.
 
 An answer is "ok" (the server's word, whatever it is), "nothing" (it certainly did nothing) or "unknown".
 """
@@ -11,11 +12,14 @@ import itertools
 import json
 import math
 import random
+import ssl
 import threading
 import time
+from collections.abc import Iterator
 
-import requests
+import urllib3
 
+from .go_client import GoClient
 from .targets import LEASE_S, Aws, Postgres
 
 NOTHING_DONE = ("no active Vault instance found", "Vault is sealed")
@@ -24,6 +28,9 @@ CAS_REFUSED = "check-and-set parameter did not match"
 WRONG_CLOCK = "Signature expired"  # IAM, to a node whose clock is an hour off
 LATE_S = 30  # after the end and after healing
 USES = 5
+HURRY_S = 0.4
+GO_TICK_S = 0.1
+GO_PAUSE_S = 0.3
 READ_GATE = 'path "kv/data/gate" { capabilities = ["%s"] }'
 READER = 'path "kv/data/gate" { capabilities = ["read"] }'
 
@@ -45,9 +52,7 @@ class Session:
 
     def __init__(self, load, seed):
         self.load, self.world, self.choose = load, load.world, random.Random(seed)
-        self.http = requests.Session()
-        self.http.trust_env = False
-        self.http.verify = str(self.world.authority.ca_file)
+        self.http = urllib3.PoolManager(ssl_context=ssl.create_default_context(cafile=self.world.authority.ca_file), retries=False)
         self.node = self.choose.choice(self.world.nodes)
 
     def ask(self, method, path, body=None, token=None, patience=3.0, timeout=1.0):
@@ -62,7 +67,7 @@ class Session:
                 self.node = self.choose.choice(self.world.nodes)
             if reply.outcome != "nothing" or time.monotonic() > until or self.load.over.is_set():
                 break
-            time.sleep(0.02)
+            time.sleep(0.02 * self.load.slowdown)
         reply.call, reply.back = call, time.monotonic_ns()
         self.load.count(reply)
         return reply
@@ -72,26 +77,24 @@ class Session:
         data = None if body is None else json.dumps(body)
         try:
             for _ in range(4):
-                answer = self.http.request(method, url, data=data, headers=headers, timeout=(1, timeout),
-                                           allow_redirects=False)
-                if answer.status_code != 307:
+                answer = self.http.request(method, url, body=data, headers=headers, redirect=False,
+                                           timeout=urllib3.Timeout(connect=1, read=timeout))
+                if answer.status != 307:
                     return self._judge(answer)
                 url = answer.headers["Location"]
-        except requests.exceptions.ConnectTimeout:
+        except (urllib3.exceptions.ConnectTimeoutError, urllib3.exceptions.NewConnectionError):
             return Reply("nothing")
-        except requests.exceptions.ConnectionError as error:
-            return Reply("nothing" if "NewConnectionError" in repr(error) else "unknown")
-        except requests.RequestException:
+        except urllib3.exceptions.HTTPError:
             return Reply("unknown")
         return Reply("nothing")
 
     def _judge(self, answer):
         try:
-            said = answer.json() if answer.content else {}
+            said = json.loads(answer.data) if answer.data else {}
         except ValueError:
-            return Reply("unknown", answer.status_code)
-        reply = Reply("ok", answer.status_code, said)
-        if answer.status_code >= 500:
+            return Reply("unknown", answer.status)
+        reply = Reply("ok", answer.status, said)
+        if answer.status >= 500:
             reply.outcome = "nothing" if self._did_nothing(reply) else "unknown"
         return reply
 
@@ -102,15 +105,16 @@ class Session:
 
 
 class Load:
-    def __init__(self, world, seed):
-        self.world, self.seed = world, seed
+    def __init__(self, world, seed, slowdown=1.0):
+        self.world, self.seed, self.slowdown = world, seed, slowdown
+        self.hurry_until = 0.0
         self.over, self.lock = threading.Event(), threading.Lock()
         self.ids = itertools.count(1)
         self.history = open(world.folder / "history.jsonl", "w", encoding="utf-8")
         self.statuses, self.request_ids = {}, set()
         self.registers = [Register(f"r{number}-0") for number in range(5)]
         self.left_registers = []
-        self.ledger, self.credentials = set(), []
+        self.ledger, self.go_ledger, self.credentials = set(), set(), []
         workers = WORKERS[world.server]
         self.turns = [threading.Lock() for _ in workers]  # each worker's own, for a step
         self.threads = [threading.Thread(target=self._work, args=(worker, number), daemon=True)
@@ -122,6 +126,7 @@ class Load:
         root.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok()
         while root.write("kv/data/gate", data={"open": "yes"}).status not in (200, 204):
             time.sleep(0.1)  # OpenBao: the engine is still being set up
+        root.write("sys/mounts/go", type="kv").ok()
         root.write("sys/audit/file", type="file", options={"file_path": "audit.log"}).ok()
         root.write("sys/policies/acl/reader", policy=READER).ok()
         for target in self.world.targets.values():
@@ -144,14 +149,19 @@ class Load:
                 stack.enter_context(turn)
             yield
 
+    def hurry(self) -> None:
+        """The Go clients write without pauses for a moment: a second redirect needs a request amid a change of leader."""
+        self.hurry_until = time.monotonic() + HURRY_S
+        time.sleep(GO_TICK_S)
+
     def _work(self, worker, number):
         session = Session(self, self.seed * 1000 + number)
         steps = worker(self, session, number)
         try:
             while not self.over.is_set():
                 with self.turns[number]:
-                    next(steps)
-                time.sleep(0)  # whoever waits for the turn gets it
+                    pause = next(steps)
+                time.sleep(pause * self.slowdown)  # even with 0, whoever waits for the turn gets it
         except Exception as problem:  # whatever it is: a check that has ended must not look like one that found nothing
             self.world.violated("the suite itself works", f"{worker.__name__}: {problem!r}")
 
@@ -245,8 +255,7 @@ def use_registers(load, session, number):
         register.operations += 1
         if register.unknown >= 3 or register.operations > 600:
             load.leave_register(register)
-        time.sleep(0.01)
-        yield
+        yield 0.01
 
 
 # ---- kv v2: a ledger, in which each line is written once ----
@@ -259,8 +268,19 @@ def keep_ledger(load, session, _number):
             load.ledger.add(line)
         elif reply.outcome == "ok":
             load.odd("writing into the ledger", reply)
-        time.sleep(0.05)
-        yield
+        yield 0.05
+
+
+def keep_ledger_in_go(load: Load, session: Session, _number: int) -> Iterator[float]:
+    """Whatever the library reports as written counts. It begins at any node, and follows redirects in its own way."""
+    client, due = GoClient(load.world.authority.ca_file, load.world.cluster.root_token), 0.0
+    while True:
+        now = time.monotonic()
+        if now >= due or now < load.hurry_until:
+            line, due = str(next(load.ids)), now + GO_PAUSE_S * load.slowdown
+            if client.write(session.choose.choice(load.world.nodes).address, f"go/{line}"):
+                load.go_ledger.add(line)
+        yield 0 if now < load.hurry_until else GO_TICK_S / load.slowdown
 
 
 # ---- Policies: a token may read, or may not ----
@@ -271,7 +291,7 @@ def change_policies(load, session, number):
         first = session.ask("POST", f"sys/policies/acl/{policy}", {"policy": READ_GATE % "deny"})
         made = session.ask("POST", "auth/token/create", {"policies": [policy], "no_default_policy": True})
         if first.outcome != "ok" or made.status != 200:
-            yield
+            yield 0
             continue
         load.record(key, number, "put", first, value="deny", version=-1)
         token, told = made.json["auth"]["client_token"], "ok"
@@ -280,8 +300,7 @@ def change_policies(load, session, number):
                 told = change_policy(load, session, number, policy, allow=turn % 8 == 0)
             else:
                 check_policy(load, session, number, key, token)
-            time.sleep(0.03)
-            yield
+            yield 0.03
             if told == "unknown":
                 break
 
@@ -314,8 +333,7 @@ def use_up_tokens(load, session, _number):
                 used = sum(pool.map(lambda helper, token=token: spend(helper, token), helpers))
                 if used > USES:
                     load.world.violated("a token is used no more often than it may", f"{used} times instead of {USES}")
-            time.sleep(0.1)
-            yield
+            yield 0.1
 
 
 def spend(helper, token):
@@ -350,8 +368,7 @@ def ask_for_users(load, session, target):
             ask_for_user(load, session, target, role)
         elif reply.outcome == "ok":
             load.odd("writing a role", reply)
-        time.sleep(0.7)
-        yield
+        yield 0.7
 
 
 def ask_for_user(load, session, target, role):
@@ -392,24 +409,21 @@ def ask_for_tokens(load, session, number):
                                              asked + auth["lease_duration"], time.monotonic() + auth["lease_duration"]))
         for credential in sample(load, "token", 3):
             check_credential(load, credential)
-        time.sleep(0.5)
-        yield
+        yield 0.5
 
 
 def check_keys(load, _session, _number):
     while True:
         for credential in sample(load, Aws.credential, 3):
             check_credential(load, credential)
-        time.sleep(0.2)
-        yield
+        yield 0.2
 
 
 def check_logins(load, _session, _number):
     while True:
         for credential in sample(load, Postgres.credential, 1):  # each takes a process and a password hash
             check_credential(load, credential)
-        time.sleep(0.5)
-        yield
+        yield 0.5
 
 
 def note_credential(load, credential):
@@ -441,6 +455,6 @@ def check_credential(load, credential):
 
 
 COMMON = (use_registers, use_registers, use_registers, use_registers, keep_ledger, change_policies, use_up_tokens,
-          ask_for_tokens)
+          ask_for_tokens, keep_ledger_in_go, keep_ledger_in_go, keep_ledger_in_go)
 WITH_TARGETS = (ask_for_keys, ask_for_keys, check_keys, ask_for_logins, ask_for_logins, check_logins)
 WORKERS = {"coffer": COMMON + WITH_TARGETS, "bao": COMMON}

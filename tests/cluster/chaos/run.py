@@ -17,6 +17,7 @@ import random
 import shlex
 import shutil
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -25,7 +26,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1]))
 
-from cluster.chaos import checks, faults, selftest  # noqa: E402
+from cluster.chaos import checks, faults, go_client, selftest  # noqa: E402
 from cluster.chaos.load import Load  # noqa: E402
 from cluster.chaos.world import BUILT, LATE, Beyond, World  # noqa: E402
 from lib import settings  # noqa: E402
@@ -44,11 +45,13 @@ def arguments():
     parser.add_argument("--without", default="", help="all but these")
     parser.add_argument("--pairs", type=float, default=0.3, help="how often two happen at once")
     parser.add_argument("--longest", type=float, default=60, help="seconds that a fault may last")
+    parser.add_argument("--slowdown", type=float, default=1, help="clients pause so many times as long, to use less CPU")
     parser.add_argument("--server", choices=("coffer", "bao"), default="coffer")
     # The state's file is written anew all the time, and several entries are in flight, so that each fault may happen amid that.
     parser.add_argument("--failpoints", default="store.compact_always=error,commit.always_far=error",
                         help="COFFER_FAILPOINTS of the nodes (src/base/failpoint.h)")
-    parser.add_argument("--self-test", action="store_true", help="plant bugs, and see that each is noticed")
+    parser.add_argument("--self-test", nargs="?", const="bug", metavar="REGEX",
+                        help="plant bugs (all, or those whose failpoint matches), and see that each is noticed")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a good run, too")
     return parser.parse_args()
 
@@ -63,6 +66,7 @@ def enter_namespaces():
 def build():
     (BUILT / "chaos").mkdir(parents=True, exist_ok=True)
     subprocess.run(["go", "build", "-o", f"{BUILT / 'chaos'}/", "./..."], cwd=HERE, check=True)
+    go_client.build()
 
 
 # ---- The faults ----
@@ -84,24 +88,32 @@ class Run:
             time.sleep(self.choose.uniform(*CALM_S))
             number += 1
             chosen = self.choose.sample(self.table, min(2, len(self.table)))
-            is_pair = self.choose.random() < self.given.pairs and chosen[-1].name not in chosen[0].not_with \
-                and chosen[0].name not in chosen[-1].not_with
-            self.round(number, chosen if is_pair else chosen[:1])
+            is_pair = self.choose.random() < self.given.pairs and faults.go_together(chosen[0], chosen[-1])
+            try:
+                self.round(number, chosen if is_pair else chosen[:1])
+            except (AssertionError, NoAnswer) as problem:
+                self.world.violated("the suite itself works", f"round {number}, {chosen[0].name}: {problem!r}")
+                raise Beyond from problem
 
     def round(self, number, chosen):
         """Begins the faults one shortly after the other, waits, undoes them, and waits until there is service."""
         world = self.world
+        meanwhile = chosen[0].meanwhile if len(chosen) == 1 else None
+        if meanwhile:
+            world.wait_settled()
         world.fault_begins()
         undo = []
         for fault in chosen:
             world.note("begin", fault=fault.name)
             undo.append((fault, fault.begin(world, self.choose)))
+            if meanwhile:
+                meanwhile(world, undo[0][1])
             time.sleep(self.choose.uniform(0, 0.5))
             self.happened[fault.name] = self.happened.get(fault.name, 0) + 1
         low, high = (max(lasts) for lasts in zip(*(fault.lasts for fault in chosen)))
         held = min(self.choose.uniform(low, high), self.given.longest)
         time.sleep(held)
-        for fault, begun in sorted(undo, key=lambda done: done[0].last_to_heal):
+        for fault, begun in sorted(undo, key=lambda done: done[0].last_to_heal - done[0].first_to_heal):
             self.heal(fault, begun)
         world.mend()
         world.fault_is_healed()
@@ -130,6 +142,8 @@ class Run:
             ordered = sorted(self.served)
             print(f"served again after healing: median {ordered[len(ordered) // 2]:.2f} s, worst {ordered[-1]:.2f} s; "
                   f"not counted: {self.world.watch.lost_s():.1f} s in which this program could not run")
+        for what, times in self.world.timings.items():
+            print(f"{what}: median {statistics.median(times):.2f} s, worst {max(times):.2f} s of {len(times)}")
         for target, rounds in self.compared.items():
             print(f"{target.summary()}; users and leases compared after {rounds} rounds")
         print("answers: " + ", ".join(f"{what} {times}" for what, times in sorted(load.statuses.items())))
@@ -138,7 +152,7 @@ class Run:
 def carry_out(given, folder):
     world = World(folder, given.nodes, given.server, given.failpoints)
     try:
-        load = Load(world, given.seed)
+        load = Load(world, given.seed, given.slowdown)
         load.prepare()
         load.start()
         run = Run(world, given)
@@ -195,7 +209,7 @@ def main():
     if os.geteuid() != 0:
         raise SystemExit("the chaos suite needs root: it makes network namespaces")
     if given.self_test:
-        return selftest.run_all(given.seed, HERE / "run.py")
+        return selftest.run_all(given.seed, HERE / "run.py", given.self_test)
     if INSIDE not in os.environ:
         build()  # before there is no network: Go may have to get its modules
         enter_namespaces()

@@ -6,6 +6,10 @@ import re
 import subprocess
 import sys
 
+from lib import settings
+
+from . import copies, disks
+
 SEEDS = 5
 SECONDS = 25
 
@@ -31,7 +35,25 @@ PLANTED = (
              "each node comes back")),
     Planted("expiry by wall clock", "bug.time_of_the_wall_clock=error", "clock-leader,clock-all",
             ("no lease is revoked early", "no lease is revoked late")),
+    Planted("a second redirect", "bug.second_redirect=error", "step-down,restart-leader", ("no acknowledged write is lost",)),
+    Planted("a slow disk goes unnoticed", "bug.RULE_SLOW=error", "disk-hangs-leader", (disks.SERVES,)),
+    Planted("lost entries go unnoticed", "bug.RULE_LOST=error", "older-disk", (copies.CATCHES_UP,)),
+    Planted("a clone is accepted", "bug.clone_accepted=error", "clone", (copies.REFUSED,)),
 )
+
+# Guards that no fault of the suite reaches: {failpoint: the test that must pass without it, and fail with it}.
+TESTED = {
+    "bug.RULE_R11": "cluster/test_slow_disk.py::test_a_leader_is_elected_though_a_flush_takes_longer_than_an_election_timeout",
+    "bug.RULE_CATCH_UP": "cluster/test_slow_disk.py::test_a_slow_standby_gets_the_state_once_and_then_catches_up_from_the_log",
+    "bug.peers_file_stays": "cluster/test_recovery.py::test_a_node_does_not_start_with_a_list_that_it_cannot_delete",
+    "bug.format_falls_back":
+        "cluster/test_recovery.py::test_a_cluster_keeps_its_format_while_a_node_is_down_and_the_others_were_restarted",
+    "bug.founds_again": "server/node/test_self_init.py::test_a_first_node_that_lost_its_disk_creates_no_second_cluster",
+    "bug.starts_without_key":
+        "cluster/test_damaged_files.py::test_a_member_without_its_key_or_a_certificate_does_not_start_and_names_the_file",
+    "bug.vote_cache_trusted": "cluster/test_damaged_files.py::test_what_a_start_read_from_the_page_cache_is_on_the_disk_after_a_reboot",
+    "bug.meta_cache_trusted": "cluster/test_damaged_files.py::test_what_a_start_read_from_the_page_cache_is_on_the_disk_after_a_reboot",
+}
 
 
 def find(planted, first_seed, run):
@@ -52,7 +74,24 @@ def find(planted, first_seed, run):
     return None
 
 
-def run_all(first_seed, run):
-    found = [find(planted, first_seed, run) is not None for planted in PLANTED]
+def run_test(test: str, failpoint: str) -> subprocess.CompletedProcess:
+    command = [sys.executable, "-m", "pytest", "-c", "pytest.ini", "-q", "-x", "--tb=short", test]
+    return subprocess.run(command, cwd=settings.TOP / "tests", text=True, capture_output=True, check=False,
+                          env={**os.environ, "COFFER_TEST_PLANTED": failpoint})
+
+
+def fails_its_test(failpoint: str) -> bool:
+    sound = run_test(TESTED[failpoint], "")
+    if sound.returncode != 0 or " passed" not in sound.stdout:
+        sys.exit(f"{TESTED[failpoint]} does not pass even without a planted bug:\n{sound.stdout[-1000:]}")
+    why = re.search(r"^E +(.*)", run_test(TESTED[failpoint], failpoint).stdout, re.M)
+    print(f"noticed: {failpoint}: {why.group(1)[:150]}" if why else f"NOT noticed: {failpoint}", flush=True)
+    return why is not None
+
+
+def run_all(first_seed, run, only):
+    """only: a regular expression for the failpoints."""
+    found = [find(planted, first_seed, run) is not None for planted in PLANTED if re.search(only, planted.failpoints)]
+    found += [fails_its_test(failpoint) for failpoint in TESTED if re.search(only, failpoint)]
     print(f"{sum(found)} of {len(found)} planted bugs noticed")
-    return 0 if all(found) else 1
+    return 0 if found and all(found) else 1

@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """What faults happen to: a cluster whose nodes have each a network, a small disk and a clock of their own, and its targets."""
+import collections
 import concurrent.futures
 import json
 import pathlib
 import subprocess
 import threading
 import time
+from collections.abc import Callable
 
 from lib import settings
 from lib.certs import Authority
 from lib.client import NoAnswer
 from lib.cluster import Cluster
-from lib.node import Bao, Coffer
+from lib.node import Bao, Coffer, Node
 from lib.process import BUG, wait_for
 from lib.watch import Watch
 
@@ -19,6 +21,7 @@ from .network import OUTSIDE, Network
 from .targets import Aws, Postgres
 
 DISK_MB = 256
+SPARE = "spare"  # a host without a node
 BUILT = settings.TOP / "build"
 SERVED_WITHIN_S = 3
 LATE = "service again within 3 s of healing"
@@ -43,11 +46,12 @@ class World:
         self.lock, self.watch = threading.Lock(), Watch()
         self.events = open(folder / "events.jsonl", "w", buffering=1, encoding="utf-8")
         names = [f"node{number}" for number in range(1, size + 1)]
-        self.network = Network(names, BUILT / "chaos" / "network")
+        self.network = Network([*names, SPARE], BUILT / "chaos" / "network")
         self.authority = Authority(folder)
         self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if server == "coffer"}
         self.cluster = Cluster(folder, self.authority, 0, cls={"coffer": Coffer, "bao": DirectBao}[server])
         self.may_end, self.outsiders = {}, set()
+        self.timings = collections.defaultdict(list)  # {what: [seconds]}
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * size)
         for name in names:
             self._add_node(name, failpoints)
@@ -75,6 +79,12 @@ class World:
         self.note("violation", check=check, text=what)
         with self.lock:
             self.violations.append((check, f"{what} (at {time.monotonic() - self.began:.1f} s)"))
+
+    def timed(self, check: str, what: str, took: float, limit: float) -> None:
+        """A figure for the summary, and a violation if it is over the limit."""
+        self.timings[what].append(took)
+        if took > limit * settings.PATIENCE:
+            self.violated(check, f"{what} after {took:.1f} s or more, instead of {limit} s")
 
     # ---- When there were no faults ----
 
@@ -110,6 +120,28 @@ class World:
 
     def others(self, node):
         return [other for other in self.nodes if other is not node]
+
+    def wait_settled(self) -> None:
+        """Until earlier faults have left no trace: a node leads, the others follow, and no disk counts as slow."""
+        def is_settled() -> bool:
+            try:
+                answers = [node.client(timeout=1).read("sys/health") for node in self.nodes]
+            except NoAnswer:
+                return False
+            return sorted(answer.status for answer in answers) == [200] + [429] * (len(answers) - 1) \
+                and not any(answer.json.get("disk_slow") for answer in answers)
+        self.expect("each node comes back", "all nodes are healthy", is_settled, 60)
+
+    def expect(self, check: str, what: str, condition: Callable[[], object], seconds: float) -> None:
+        """A violation of that check, unless the condition comes true in time."""
+        try:
+            wait_for(what, condition, seconds, every=0.1)
+        except AssertionError as problem:
+            self.violated(check, str(problem))
+
+    def expect_caught_up(self, check: str, node: Node, seconds: float) -> None:
+        goal = max(self.pool.map(Cluster._applied, self.nodes))
+        self.expect(check, f"{node.name} has applied entry {goal}", lambda: Cluster._applied(node) >= goal, seconds)
 
     # ---- Making it well again ----
 
@@ -158,21 +190,25 @@ class World:
 
     def wait_served(self):
         """Until a write through any node succeeds; a violation when that takes longer than it may. Returns how long."""
-        watch, served = Watch(), []
-
-        def probe(node):
-            while not served and watch.seconds() < 60 * settings.PATIENCE:
-                if self._can_write(node):
-                    served.append(watch.seconds())
-                time.sleep(0.02)
-        list(self.pool.map(probe, self.nodes))
-        took = min(served, default=watch.seconds())
+        took = self.time_to_write()
         if took > SERVED_WITHIN_S * settings.PATIENCE:
             self.violated(LATE, f"it took {took:.1f} s")
         return took
 
-    def _can_write(self, node):
-        client = node.client(self.cluster.root_token, timeout=1)
+    def time_to_write(self, timeout: float = 1, limit: float = 60) -> float:
+        """Seconds until a write through any node succeeds within the timeout; the limit or more if none does."""
+        watch, served = Watch(), []
+
+        def probe(node):
+            while not served and watch.seconds() < limit * settings.PATIENCE:
+                if self._can_write(node, timeout):
+                    served.append(watch.seconds())
+                time.sleep(0.02)
+        list(self.pool.map(probe, self.nodes))
+        return min(served, default=watch.seconds())
+
+    def _can_write(self, node, timeout):
+        client = node.client(self.cluster.root_token, timeout=timeout)
         try:
             return client.request("POST", "kv/data/served", body={"data": {"x": "y"}}, redirects=True).status == 200
         except NoAnswer:

@@ -33,7 +33,7 @@ struct control {
     int64_t wall_shift_ns;
     struct {
         int32_t code;     /* errno to fail with; 0: does not fail */
-        int32_t delay_ms; /* before each call */
+        int32_t delay_ms; /* before each call; negative: calls hang until it is changed */
         char path[256];   /* files whose path contains this */
     } calls[CALLS];
     int64_t suspended_ns; /* so long the machine slept: CLOCK_MONOTONIC stood still, CLOCK_BOOTTIME did not */
@@ -136,6 +136,8 @@ static bool fails(enum call call, int fd)
     if (control == NULL || (control->calls[call].code == 0 && control->calls[call].delay_ms == 0) ||
         !is_meant(fd, control->calls[call].path))
         return false;
+    while (control->calls[call].delay_ms < 0)
+        usleep(10000);
     if (control->calls[call].delay_ms > 0)
         usleep((useconds_t)control->calls[call].delay_ms * 1000);
     errno = control->calls[call].code;

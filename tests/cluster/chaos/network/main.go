@@ -17,6 +17,7 @@ import (
 	"math/rand"
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -36,8 +37,8 @@ var (
 )
 
 func carry(from string) {
+	packet := make([]byte, 1<<16)
 	for {
-		packet := make([]byte, 1<<16)
 		n, err := hosts[from].Read(packet)
 		if err != nil {
 			log.Fatalf("the device of %s: %v", from, err)
@@ -60,11 +61,13 @@ func send(device *os.File, packet []byte, link link) {
 	if wait == 0 {
 		device.Write(packet)
 	} else {
-		time.AfterFunc(wait, func() { device.Write(packet) })
+		delayed := append([]byte(nil), packet...)
+		time.AfterFunc(wait, func() { device.Write(delayed) })
 	}
 }
 
 func main() {
+	runtime.GOMAXPROCS(1) // more threads would spend more time on waking each other than on packets
 	for _, argument := range os.Args[1:] {
 		address, number, _ := strings.Cut(argument, "=")
 		fd, err := strconv.Atoi(number)
