@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures Coffer beside OpenBao: same machine, same TLS, same audit setting, one after the other, and draws the rates.
+"""Measures Coffer beside OpenBao: same machine, same TLS, same audit setting, one after the other.
 Run it with run.sh."""
 import argparse
 import contextlib
@@ -16,7 +16,6 @@ import tempfile
 import threading
 import time
 
-from figure import draw
 from lib import settings
 from lib.certs import Authority
 from lib.client import NoAnswer
@@ -27,7 +26,6 @@ from lib.process import wait_for
 
 BENCH = pathlib.Path(__file__).parent
 REPORT = settings.TOP / "docs" / "performance.md"
-PICTURE = REPORT.with_suffix(".svg")
 BEGIN, END = "<!-- figures: begin -->", "<!-- figures: end -->"
 VALUE = "x" * 200
 KEYS = 1000
@@ -266,20 +264,8 @@ def nodes(size):
     return f"{size} node{'s' if size > 1 else ''}"
 
 
-def picture(ours, theirs, options):
-    """Of each size's rates with the most connections."""
-    def rows(size, kind):
-        return [(work, a["rate"], theirs[size][kind][work, connections]["rate"])
-                for (work, connections), a in ours[size][kind].items() if connections == max(options.connections)]
-    panels = [(nodes(size), rows(size, "work")) for size in options.sizes]
-    if options.audit:
-        panels += [(f"{nodes(size)}, with an audit file", rows(size, "audited")) for size in options.sizes]
-    return draw(f"Requests a second, {max(options.connections)} connections", panels)
-
-
 def report(ours, theirs, options):
-    lines = [f"![Requests a second, beside OpenBao]({PICTURE.name})", "",
-             f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh', *sys.argv[1:]])}`: {os.cpu_count()} cores, "
+    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh', *sys.argv[1:]])}`: {os.cpu_count()} cores, "
              f"{cpu_name()}; client and servers on the same cores; TLS; audit off, where nothing else is said; "
              f"{options.seconds} s a figure; values of {len(VALUE)} bytes; a token with one policy. "
              f"The client itself needs {client_us(ours, options)} µs of CPU time for a request.", ""]
@@ -332,7 +318,7 @@ def arguments():
     parser.add_argument("--work", nargs="+", default=list(WORKS), choices=list(WORKS))
     parser.add_argument("--failovers", type=int, default=5)
     parser.add_argument("--audit", action="store_true", help="measure with an audit file, too")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md and its picture alone")
+    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     return parser.parse_args()
 
 
@@ -349,7 +335,6 @@ def main():
     say("\n" + "\n".join(lines))
     if not options.no_report:
         write_report(lines)
-        PICTURE.write_text(picture(ours, theirs, options))
         say(f"\nwritten to {REPORT.relative_to(settings.TOP)}")
 
 

@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Coffer beside OpenBao on this machine, in one run. About ten minutes.
+# Coffer beside OpenBao on this machine, in one run. Most commands write their figures into docs/performance.md.
 #
-#   sh tests/bench/run.sh                 everything; the figures go into docs/performance.md
-#   sh tests/bench/run.sh --help          less of it, or longer
+#   sh tests/bench/run.sh cpu             the CPU time of every common request, and the picture; about five minutes
+#   sh tests/bench/run.sh                 throughput, latency, memory and failover; about ten minutes
+#   sh tests/bench/run.sh [NAME] --help   less of it, or longer
 #   sh tests/bench/run.sh credentials     IAM and database users, all asked for and revoked at once; about twelve minutes
 #   sh tests/bench/run.sh scale           what a million leases change; about half an hour
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
@@ -27,10 +28,12 @@ if [ -z "$is_named" ]; then
     cmake --build --preset release --target coffer -- --quiet
     export COFFER_BIN="$TOP/build/release/coffer"
 fi
-cc -shared -fPIC -D_GNU_SOURCE -O2 -o build/new_sessions.so tests/bench/new_sessions.c
+for library in new_sessions client_certificate; do
+    cc -shared -fPIC -D_GNU_SOURCE -O2 -o "build/$library.so" "tests/bench/$library.c"
+done
 bench=bench
 case ${1:-} in
-credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
+cpu | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

@@ -21,10 +21,12 @@ def name_of(common_name, unit=None):
 class Signer:
     """An authority; of another, or its own."""
 
-    def __init__(self, name, above=None, key=None):
+    def __init__(self, name, above=None, key=None, key_usage=None):
         self.name, self.key, self.above = name_of(name), key or ec.generate_private_key(ec.SECP256R1()), above
         by = above or self
         builder = by.builder(self.name, self.key).add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+        if key_usage:
+            builder = builder.add_extension(key_usage, critical=True)
         self.certificate = builder.sign(by.key, hashes.SHA256())
         self.pem = self.certificate.public_bytes(PEM).decode()
 

@@ -29,7 +29,7 @@ class Cluster(Service):
         self.key, self.known, self.reviews, self.heeds_audiences = ECKey.generate_key("P-256"), {}, [], True
 
     def token(self, name: str, namespace: str = "shop", audience: str = "https://kubernetes.default.svc", uid: str = UID) -> str:
-        claims = {"aud": [audience], "exp": int(time.time()) + 3600,
+        claims = {"aud": [audience], "iat": int(time.time()), "nbf": int(time.time()), "exp": int(time.time()) + 3600,
                   "kubernetes.io": {"namespace": namespace, "serviceaccount": {"name": name, "uid": uid}}}
         made = jwt.encode({"alg": "ES256"}, claims, self.key)
         self.known[made] = {"username": f"system:serviceaccount:{namespace}:{name}", "uid": uid}

@@ -36,6 +36,12 @@ class Service:
         self.url = f"http://127.0.0.1:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
+    def keep_connections(self):
+        """For load: connections stay open, as those of a real service do, and many can be opened at once."""
+        self.server.RequestHandlerClass.protocol_version = "HTTP/1.1"
+        self.server.RequestHandlerClass.disable_nagle_algorithm = True
+        self.server.socket.listen(128)
+
     def close(self):
         self.server.shutdown()
         self.server.server_close()
