@@ -193,6 +193,20 @@ def test_sealing_in_one_tenant_does_not_fail_the_requests_of_another(root: Clien
     assert root.read(path).ok(200).data["counter"] == 402
 
 
+def test_disabling_a_mount_with_a_quota_does_not_fail_the_requests_of_another_tenant(root: Client, a: Client, b: Client) -> None:
+    for number in range(20):
+        a.write(f"sys/mounts/m{number}", type="kv").ok(204)
+        root.request("POST", f"sys/quotas/lease-count/{a.namespace}-{number}", {"path": f"{a.namespace}/m{number}/", "max_leases": 1}).ok(204)
+    path = quota(root, "lease-count", b, max_leases=1000)
+    wait_for("the leases are counted", lambda: b.write("auth/token/create").status == 200)
+    with concurrent.futures.ThreadPoolExecutor(4) as clients:
+        statuses = clients.map(lambda _: b.write("auth/token/create").status, range(400))
+        for number in range(20):
+            a.delete(f"sys/mounts/m{number}").ok(204)
+        assert set(statuses) == {200}
+    wait_for("the count is exact", lambda: root.read(path).ok(200).data.get("counter") == 402)
+
+
 def test_the_root_tokens_of_a_namespace_count_as_leases(root: Client, a: Client) -> None:
     own = root_token_of(below(a, "s"), create_sealable(a, "s"))
     quota(root, "lease-count", a, max_leases=5, inheritable=True)

@@ -25,6 +25,7 @@ struct lease_rule {
     bool is_inheritable;
     int64_t max;
     atomic_int_least64_t n;
+    bool has_former_count; /* n is from before other rules changed, and serves until all leases are counted again */
 };
 
 struct lease_quotas {
@@ -74,6 +75,11 @@ static struct lease_rule *find_rule(const struct lease_quotas *quotas, const cha
     return best;
 }
 
+static bool has_count(const struct lease_quotas *quotas, const struct lease_rule *rule)
+{
+    return quotas->is_known || rule->has_former_count;
+}
+
 /* ---- What a batch's records are counted as: generation ‖ flags ‖ number of the rule, from 1; 0: of none ---- */
 
 #define RULE_BITS 10
@@ -115,9 +121,9 @@ int lease_quota_check(struct request *req, const char *path)
     path = request_whole_path(req, path);
     pthread_rwlock_rdlock(&quotas->lock);
     const struct lease_rule *rule = find_rule(quotas, path, strlen(req->namespace->path));
-    bool is_known = quotas->is_known, is_full = rule != NULL && rule->n >= rule->max;
+    bool is_known = rule == NULL || has_count(quotas, rule), is_full = rule != NULL && rule->n >= rule->max;
     pthread_rwlock_unlock(&quotas->lock);
-    if (rule != NULL && !is_known)
+    if (!is_known)
         return fail(req, ERR_UNAVAILABLE, "the leases under a quota are being counted: try again in a moment");
     if (is_full)
         return fail(req, ERR_BUSY, "1 error occurred:\n\t* request path \"%s\": lease count quota exceeded\n\n", path);
@@ -146,7 +152,7 @@ static bool take(struct lease_quotas *quotas, const struct batch_count *count)
 {
     struct lease_rule *rule = rule_of(quotas, count);
     bool is_bound = rule != NULL && count->change > 0 && !has_count_flag(count, LEASE_IS_FREE);
-    if (is_bound && (!quotas->is_known || rule->n + count->change > rule->max))
+    if (is_bound && (!has_count(quotas, rule) || rule->n + count->change > rule->max))
         return false;
     if (rule != NULL)
         rule->n += count->change;
@@ -389,22 +395,43 @@ static void start_counting(struct lease_quotas *quotas)
 
 /* ---- In line with the record ---- */
 
+/* A tenant changes the rules by moving or disabling a mount that has one. That must not stop the logins of others. */
+static void keep_count(const struct lease_quotas *quotas, struct lease_rule *rule)
+{
+    for (size_t i = 0; i < quotas->n_rules; i++) {
+        const struct lease_rule *old = &quotas->rules[i];
+        if (strcmp(old->path, rule->path) == 0 && old->is_inheritable == rule->is_inheritable) {
+            rule->n = old->n;
+            rule->has_former_count = has_count(quotas, old);
+        }
+    }
+}
+
+static void forget_counts(struct lease_quotas *quotas)
+{
+    quotas->is_known = false;
+    for (size_t i = 0; i < quotas->n_rules; i++)
+        quotas->rules[i].has_former_count = false;
+}
+
 static void set_rules(struct lease_quotas *quotas, const json_t *rows)
 {
     const char *name;
-    json_t *row;
+    json_t *row, *own_rows = json_deep_copy(rows);
     size_t n = 0;
+    struct lease_rule *rules = must_have(calloc(json_object_size(rows) + 1, sizeof *rules));
+    json_object_foreach(own_rows, name, row)
+    {
+        rules[n].name = name;
+        rules[n].path = json_str(row, "path", "");
+        rules[n].is_inheritable = json_flag(row, "inheritable", false);
+        rules[n].max = json_int(row, "max_leases", 0);
+        keep_count(quotas, &rules[n++]);
+    }
     json_decref(quotas->rows);
     free(quotas->rules);
-    quotas->rows = json_deep_copy(rows);
-    quotas->rules = must_have(calloc(json_object_size(rows) + 1, sizeof *quotas->rules));
-    json_object_foreach(quotas->rows, name, row)
-    {
-        quotas->rules[n].name = name;
-        quotas->rules[n].path = json_str(row, "path", "");
-        quotas->rules[n].is_inheritable = json_flag(row, "inheritable", false);
-        quotas->rules[n++].max = json_int(row, "max_leases", 0);
-    }
+    quotas->rows = own_rows;
+    quotas->rules = rules;
     quotas->is_known = false;
     quotas->n_rules = n;
     quotas->generation++;
@@ -416,6 +443,8 @@ void lease_quotas_sync(struct lease_quotas *quotas, const json_t *rows, bool is_
     if (is_same && !is_new_leader)
         return;
     pthread_rwlock_wrlock(&quotas->lock);
+    if (is_new_leader)
+        forget_counts(quotas);
     set_rules(quotas, rows);
     start_counting(quotas);
     pthread_rwlock_unlock(&quotas->lock);
@@ -424,7 +453,7 @@ void lease_quotas_sync(struct lease_quotas *quotas, const json_t *rows, bool is_
 void lease_quotas_recount(struct lease_quotas *quotas)
 {
     pthread_rwlock_wrlock(&quotas->lock);
-    quotas->is_known = false;
+    forget_counts(quotas);
     quotas->generation++;
     start_counting(quotas);
     pthread_rwlock_unlock(&quotas->lock);
