@@ -5,25 +5,19 @@ from __future__ import annotations
 import base64
 import datetime
 import json
+import pathlib
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from lib import settings
 from lib.foreign import Snapshot, write_snapshot
 from lib.static_seal import StaticSeal
 
 if TYPE_CHECKING:
-    import pathlib
-
     from lib.node import Node
 
-SAMPLES = settings.TOP.parent / "shared/import/sample"
-
-pytestmark = pytest.mark.skipif(not SAMPLES.exists(), reason="the samples are not part of the project")
-
-
-CONTENTS = json.loads((SAMPLES / "contents.json").read_text()) if SAMPLES.exists() else {}
+SAMPLES = pathlib.Path(__file__).with_name("samples")
+CONTENTS = json.loads((SAMPLES / "contents.json").read_text())
 
 
 class Moved:
