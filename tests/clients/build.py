@@ -2,12 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds the clients of other projects (the folders here) into build/clients, and fetches what they need, of pinned versions.
 
-    tests/clients/build.py          all of them, but for terraform and external-secrets; says what cannot be built here, and why
+    tests/clients/build.py          all of them, but for external-secrets; says what cannot be built here, and why
 
 A test does the same by itself; but tests may run where there is no network, and this before them.
 """
 import fcntl
-import json
 import os
 import pathlib
 import re
@@ -20,10 +19,6 @@ BUILT = HERE.parents[1] / "build/clients"
 _NO_NETWORK = re.compile(r"dial tcp|no such host|ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|ETIMEDOUT|i/o timeout")
 _TIMEOUT_S = 240
 _LONG_S = 2 * 3600
-
-# OpenTofu 1.11 is the first with ephemeral resources. The provider's releases are no Go modules: this commit is later than 5.3.0.
-OPENTOFU = "github.com/opentofu/opentofu@v1.12.6"
-PROVIDER = "github.com/hashicorp/terraform-provider-vault@v1.9.1-0.20260422134934-5e9fcd457a99"
 
 
 class Unavailable(Exception):
@@ -84,22 +79,6 @@ def _build_node(name):
         made.rename(folder)
     shutil.copy(HERE / name / "main.js", folder)
     return [node, str(folder / "main.js")]
-
-
-def _build_module(module: str, package: str = ".") -> pathlib.Path:
-    """A program of somebody's module, with the versions of all else that its authors have chosen."""
-    go = _tool("go", "golang-go")
-    built = BUILT / module.partition("@")[0].rpartition("/")[2]
-    source = json.loads(_run([go, "mod", "download", "-json", module], HERE))["Dir"]
-    _run(["nice", go, "build", "-mod=readonly", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", str(built), package], source, _LONG_S)
-    return built
-
-
-def build_terraform() -> tuple[str, pathlib.Path]:
-    """OpenTofu, the installed one if there is one, and the folder with the Vault provider. Takes half an hour the first time."""
-    BUILT.mkdir(parents=True, exist_ok=True)
-    tofu = shutil.which("tofu") or str(_build_module(OPENTOFU, "./cmd/tofu"))
-    return tofu, _build_module(PROVIDER).parent
 
 
 def build_external_secrets() -> list[str]:

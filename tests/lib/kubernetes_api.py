@@ -1,54 +1,30 @@
 # SPDX-License-Identifier: Apache-2.0
 """The real API of a Kubernetes cluster, with kubectl, and without any machines in it: accounts, tokens and roles need none.
 
-The programs come from conda-forge, with micromamba; they take 650 MB in build/kubernetes. A test fetches them itself, and this does before,
-for tests that run where there is no network:
-
-    PYTHONPATH=tests build/venv/bin/python -m lib.kubernetes_api
+The programs come from conda-forge (conda.py), and take 650 MB in build/kubernetes.
 """
-import fcntl
 import pathlib
-import shutil
 import subprocess
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from . import settings
+from . import conda, settings
 from .certs import Authority
 from .process import Process, wait_for
 
-PROGRAMS = settings.TOP / "build/kubernetes"
-PACKAGES = ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16")
 ADMIN = "admin-token"
 CONTROLLERS = "serviceaccount-token-controller,root-ca-certificate-publisher-controller,serviceaccount-controller"
 
 
-def install() -> str:
-    """Fetches the programs if they are not here yet. Returns why it cannot, or ""."""
-    with (settings.TOP / "build/kubernetes.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        micromamba = shutil.which("micromamba")
-        if (PROGRAMS / "bin/kube-apiserver").exists():
-            return ""
-        if micromamba is None:
-            return "there is no micromamba to install it with"
-        try:
-            subprocess.run([micromamba, "create", "-q", "-y", "-p", PROGRAMS, "-c", "conda-forge", *PACKAGES], capture_output=True, timeout=150,
-                           check=True)
-        except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as why:
-            shutil.rmtree(PROGRAMS, ignore_errors=True)
-            return str(why)
-    return ""
-
-
 class Kubernetes:
     def __init__(self, folder: pathlib.Path, authority: Authority) -> None:
-        missing = install()
-        if missing:
-            pytest.skip(f"there is no Kubernetes here: {missing}")
-        self.folder, self.authority, self.bin, self.processes = folder, authority, PROGRAMS / "bin", []
+        try:
+            programs = conda.install("kubernetes")
+        except conda.Unavailable as why:
+            pytest.skip(f"there is no Kubernetes here: {why}")
+        self.folder, self.authority, self.bin, self.processes = folder, authority, programs / "bin", []
         self.url = f"https://127.0.0.1:{settings.free_port()}"
         self.kubeconfig = folder / "kubeconfig"
         try:
@@ -98,7 +74,3 @@ contexts: [{{name: test, context: {{cluster: test, user: admin}}}}]
     def close(self) -> None:
         for process in reversed(self.processes):
             process.kill()
-
-
-if __name__ == "__main__":
-    print(install() or f"Kubernetes is in {PROGRAMS}")

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Terraform's Vault provider, unmodified, with OpenTofu. The folder `all` has everything that Coffer has and the provider knows.
-
-Not part of the normal run: the first time, it builds both programs, for half an hour.
-"""
+"""Terraform's Vault provider, unmodified, with OpenTofu. The folder `all` has everything that Coffer has and the provider knows."""
 import dataclasses
 import json
 import os
@@ -13,18 +10,17 @@ import subprocess
 from collections.abc import Callable, Iterator
 
 import pytest
-from clients.build import Unavailable, build_terraform
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from lib import settings
+from lib import conda, settings
 from lib.client import Client
 from lib.databases import PASSWORD, MariaDB, PostgreSQL
 from lib.moto import Moto
 from lib.node import Node
 
 HERE = pathlib.Path(__file__).resolve().parent
-pytestmark = [pytest.mark.coffer_only, pytest.mark.timeout(7200)]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
 
 # What there may be several of, and settings that there are once.
 LISTS = [
@@ -73,9 +69,10 @@ def _given(variables: dict[str, object]) -> list[str]:
 def tofu_in(server: Node, tmp_path: pathlib.Path) -> Callable[..., Tofu]:
     """tofu_in("all", variable=…) works in a copy of that folder here; it is empty if there is none."""
     try:
-        program, provider = build_terraform()
-    except Unavailable as why:
-        pytest.skip(str(why))
+        programs = conda.install("terraform")
+    except conda.Unavailable as why:
+        pytest.skip(f"there is no OpenTofu here: {why}")
+    program, provider = str(programs / "bin/tofu"), next(programs.rglob("terraform-provider-vault_v*")).parent
     (tmp_path / "tofurc").write_text(f'provider_installation {{\n  dev_overrides {{\n    "hashicorp/vault" = "{provider}"\n  }}\n}}\n')
     env = {key: value for key, value in os.environ.items() if not key.startswith(("VAULT_", "BAO_", "COFFER_", "TF_", "AWS_"))}
     env |= {"VAULT_ADDR": server.address, "VAULT_TOKEN": server.keys.root_token, "VAULT_CACERT": str(server.authority.ca_file),

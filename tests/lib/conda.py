@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Programs that Debian does not have, from conda-forge with micromamba, each set in a folder of build/.
+
+A test installs what it needs. For tests that run without a network, this installs the named sets before:
+
+    PYTHONPATH=tests python3 -m lib.conda kubernetes terraform
+"""
+import fcntl
+import pathlib
+import shutil
+import subprocess
+import sys
+
+BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
+SETS = {
+    "actionlint": ("actionlint=1.7.12",),
+    "kubernetes": ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"),
+    "terraform": ("opentofu=1.11.5", "terraform-provider-vault=5.9.0"),
+}
+
+
+class Unavailable(Exception):
+    """The set cannot be installed here; the text says why."""
+
+
+def _create(folder: pathlib.Path, packages: tuple[str, ...]) -> None:
+    micromamba = shutil.which("micromamba")
+    if micromamba is None:
+        raise Unavailable("there is no micromamba to install it with")
+    shutil.rmtree(folder, ignore_errors=True)
+    try:
+        subprocess.run([micromamba, "create", "-q", "-y", "-p", str(folder), "-c", "conda-forge", *packages], capture_output=True,
+                       timeout=150, check=True)
+    except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as why:
+        raise Unavailable(str(why)) from None
+
+
+def install(name: str) -> pathlib.Path:
+    """The folder of a set. Of several tests that want it at the same time, one installs it."""
+    folder, stamp, wanted = BUILD / name, BUILD / name / "packages.txt", " ".join(SETS[name])
+    BUILD.mkdir(exist_ok=True)
+    with (BUILD / f"{name}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not stamp.exists() or stamp.read_text() != wanted:
+            _create(folder, SETS[name])
+            stamp.write_text(wanted)
+    return folder
+
+
+if __name__ == "__main__":
+    for named in sys.argv[1:]:
+        try:
+            install(named)
+        except Unavailable as reason:
+            print(f"{named} is left out: {reason}", file=sys.stderr)
