@@ -3,10 +3,11 @@
 # Installs what Coffer needs, on Debian 12 and 13. Can be run again: what is there is left alone, and then no network is used.
 #
 #   sh deploy/install-deps.sh build   to build it and run it (the default)
-#   sh deploy/install-deps.sh demo    also what deploy/quickstart.sh uses
-#   sh deploy/install-deps.sh test    also what tests/run.sh and tests/bench/run.sh use
+#   sh deploy/install-deps.sh demo    also what deploy/quickstart.sh and tests/run.sh use
+#   sh deploy/install-deps.sh test    also what "tests/run.sh all" and tests/bench/run.sh use
 #   sh deploy/install-deps.sh portable   also what deploy/release/build.sh uses; on Debian 12 alone, which is upgraded before
 #   sh deploy/install-deps.sh release    also what deploy/release.sh uses: a compiler and libraries for arm64, among others
+#   sh deploy/install-deps.sh test --list   installs nothing, and prints the named packages that are missing
 #
 # Packages come from the mirrors that this system is configured with, and from nowhere else: where another suite
 # of Debian is needed, its address is derived from the system's own apt sources.
@@ -251,8 +252,10 @@ main() {
         ;;
     portable) packages="$BUILD_PACKAGES $PORTABLE_PACKAGES" ;;
     release) packages="$BUILD_PACKAGES $PORTABLE_PACKAGES $RELEASE_PACKAGES" ;;
-    *) die "usage: install-deps.sh [build|demo|test|portable|release]" ;;
+    *) die "usage: install-deps.sh [build|demo|test|portable|release] [--list]" ;;
     esac
+    # shellcheck disable=SC2086
+    [ "${2:-}" != --list ] || { missing_of $packages libraft-dev; exit; }
     LOG=$(mktemp)
     case $mode in portable | release) prepare_portable ;; esac
     # shellcheck disable=SC2086

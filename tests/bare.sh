@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs the README's two commands in bare Debian systems: nothing but the base system is in them.
 #
-#   sh tests/bare.sh                        both commands in Debian 12 and in Debian 13
+#   sh tests/bare.sh                        both commands in Debian 12 and in Debian 13; the tests also without root
 #   sh tests/bare.sh trixie 'COMMAND'       one command in one of them
 #
 # Needs root, debootstrap and unshare. What is tested is the last commit, not the work tree. The systems lie in
@@ -17,7 +17,14 @@ DIR=${COFFER_BARE_DIR:-$TOP/build/bare}
 # try RELEASE COMMAND
 try() {
     printf '\nbare: %s: %s\n' "$1" "$2"
+    began=$(date +%s)
     run_in "$1" sh -c "cd /coffer && $2"
+    printf 'bare: %s: %s: %d s\n' "$1" "$2" "$(($(date +%s) - began))"
+}
+
+# In a clean copy, once the build's libraries are there. The system has no sudo.
+try_without_root() {
+    try "$1" "rm -rf build && useradd -m developer && chown -R developer . && setpriv --reuid developer --regid developer --clear-groups env HOME=/home/developer sh tests/run.sh"
 }
 
 main() {
@@ -30,8 +37,8 @@ main() {
             try "$release" "$2"
         else
             try "$release" "sh deploy/quickstart.sh"
-            try "$release" "sh deploy/quickstart.sh"
             try "$release" "sh tests/run.sh"
+            try_without_root "$release"
         fi
         printf 'bare: %s: done\n' "$release"
     done

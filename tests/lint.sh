@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Looks for likely mistakes in the files that are newer than a commit: clang-format and clang-tidy for C, shellcheck for shell,
-# ruff for Python, Biome (from npm) for the web UI's scripts; and mypy, but not for tests.
+# ruff for Python, Biome (from npm) for the web UI's scripts, actionlint for workflows; and mypy, but not for tests.
 #
 #   sh tests/lint.sh COMMIT            once build/test and build/venv are there
 set -u
@@ -10,9 +10,18 @@ OLD=$1
 BIN=build/venv/bin
 STATUS=0
 
-# new PATTERN …: the files of these names that the commit had not.
+# The files that were added since the commit. Moves are followed commit by commit: an old file stays old wherever it goes.
+added() {
+    { git log --reverse --format= --name-status -M "$OLD..HEAD" && git diff --name-status -M HEAD; } | awk -F '\t' '
+        $1 == "A" { is_new[$2] = 1 }
+        $1 ~ /^R/ && $2 in is_new { is_new[$3] = 1 }
+        $1 == "D" || $1 ~ /^R/ { delete is_new[$2] }
+        END { for (file in is_new) print file }'
+}
+
+# new PATTERN …: the added files of these names.
 new() {
-    git diff --name-only --diff-filter=A "$OLD" -- "$@"
+    git ls-files -- "$@" | grep -Fx "$ADDED"
 }
 
 # check FILES COMMAND …: nothing to do where there are no files.
@@ -25,10 +34,14 @@ check() {
     "$@" $files || STATUS=1
 }
 
+ADDED=$(added)
 check "$(new '*.c' '*.h')" "$BIN/clang-format" --dry-run --Werror
 check "$(new '*.c' ':!tests/fuzz')" clang-tidy -p build/test --quiet --extra-arg=-Wno-unknown-warning-option
 check "$(new '*.py')" "$BIN/ruff" check --config tests/ruff.toml
 check "$(new '*.py' ':!tests')" "$BIN/mypy" --strict
 check "$(new '*.sh')" "$BIN/shellcheck"
 check "$(new 'api/ui/*.js')" npx --yes @biomejs/biome@2.6.11 lint --error-on-warnings
+if PYTHONPATH=tests "$BIN/python" -m lib.conda actionlint && [ -x build/actionlint/bin/actionlint ]; then
+    check "$(new '.github/workflows/*')" build/actionlint/bin/actionlint
+fi
 exit $STATUS

@@ -13,7 +13,7 @@ set -eu
 cd "$(dirname "$0")/.."
 TOP=$PWD
 DIR=${COFFER_BARE_DIR:-$TOP/build/bare}
-RELEASED=58f3790
+RELEASED=$(grep -v -m 1 '^#' tests/releases.txt)
 . tests/lib/roots.sh
 
 say() {
@@ -26,7 +26,7 @@ make_released() {
     echo "building the package of $RELEASED"
     make_root bookworm released
     mkdir -p "$DIR/released/coffer"
-    git archive $RELEASED | tar -C "$DIR/released/coffer" -xf -
+    git archive "$RELEASED" | tar -C "$DIR/released/coffer" -xf -
     run_in released sh -ec 'cd /coffer && sh deploy/install-deps.sh build
         cmake --preset release -DCOFFER_TESTS=OFF -DCMAKE_C_FLAGS=-w && cmake --build --preset release -- --quiet
         cpack --config build/release/CPackConfig.cmake' >"$DIR/released.log" 2>&1 || die "it cannot be built: $DIR/released.log"

@@ -1,12 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Installs what is missing, builds, and runs all tests: about 45 minutes on two cores.
+# Builds Coffer and tests it, on Debian 12 or 13.
 #
-#   sh tests/run.sh                               everything
-#   sh tests/run.sh unit server                   some of it: lint tour unit server cluster released asan tsan sim fuzz, and
-#                                                 chaos, which runs only when asked
+#   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
+#                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
+#   sh tests/run.sh all           everything: about 45 minutes, as root. Says first what it will install.
+#   sh tests/run.sh unit server   some parts: lint tour unit server cluster released asan tsan sim fuzz chaos
 #
-# Ends with a line of how many of these passed, and with a status other than 0 if any failed; what failed is said again at the
+# Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
 # end. Tests run side by side, and a machine that is too busy for some of them is not Coffer's mistake: what failed is tried
 # once more by itself, and named if it passes then. For one test by hand see CONTRIBUTING.md; the long runs (chaos, simulation,
 # fuzzing for hours) are commands of their own there.
@@ -17,11 +18,13 @@ VENV=$TOP/build/venv
 FUZZ_SECONDS=${FUZZ_SECONDS:-12} # a target, on a processor that it shares with the tests it runs behind
 FUZZ_PRESET=${FUZZ_PRESET:-asan} # "fuzz" is quicker, and one build more
 SIM_SEEDS=${SIM_SEEDS:-2000}
-CHAOS_SECONDS=${CHAOS_SECONDS:-300}
+CHAOS_SECONDS=${CHAOS_SECONDS:-180}
 CHAOS_SEED=${CHAOS_SEED:-$(date +%s)}
-RECORDED=${RECORDED:-../shared/released} # made by released.py in it
-FIRST_RELEASE=58f3790
-RELEASES="$FIRST_RELEASE a75b8110"
+RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the releases
+RELEASES=$(grep -v '^#' tests/releases.txt)
+FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
+ALL_PARTS="lint tour unit server cluster released asan tsan sim fuzz chaos"
+QUICK_PARTS="unit job sim"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
 LOGS=$TOP/build/logs # what each part said, and what its tests leave for a second try
@@ -131,7 +134,6 @@ build() {
 begin_early() {
     share_objects
     command -v cmake >/dev/null || return
-    sh deploy/make-venv.sh "$VENV" tests/requirements.txt
     cmake --preset test && cmake --build --preset test --target coffer -- --quiet
 }
 
@@ -174,7 +176,7 @@ work_behind() {
         case $part in
         fuzz) build "$FUZZ_PRESET" ;;
         asan | tsan) build "$part" ;;
-        lint | unit | sim | server | cluster | released) build test ;;
+        lint | unit | job | sim | server | cluster | released) build test ;;
         esac
     done >build/behind.log 2>&1
     case " $* " in *" sim "*) simulate >"$LOGS/sim.behind" 2>&1 && echo "no seed went wrong" >"$LOGS/sim.ended" ;; esac
@@ -198,6 +200,11 @@ fuzz() {
 # The README's first command; it speaks only when something is wrong.
 tour() {
     sh deploy/quickstart.sh >build/tour.log 2>&1 || { tail -n 60 build/tour.log; return 1; }
+}
+
+# The same with the program that the tests have built, which saves a second build.
+job() {
+    build test && COFFER_BIN=$TOP/build/test/coffer tour
 }
 
 # unit_tests PRESET ARGUMENT …
@@ -239,8 +246,8 @@ leave_quick_ones() {
 server() {
     build test || return 1
     "$VENV/bin/python" tests/clients/build.py
-    PYTHONPATH=tests "$VENV/bin/python" -m lib.kubernetes_api
-    pytest test -m "$MARKS" tests/server tests/scenarios
+    PYTHONPATH=tests "$VENV/bin/python" -m lib.conda kubernetes terraform
+    pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
 # The released program, whose clusters are upgraded, is built out of git's history; without that those tests are skipped.
@@ -297,7 +304,7 @@ released_if_recorded() {
     if [ -d "$RECORDED" ]; then
         step released "answers as the released versions"
     else
-        leave_out released "$RECORDED, which is not there"
+        leave_out released "recordings of the releases, in the folder that RECORDED names"
     fi
 }
 
@@ -369,21 +376,63 @@ tsan() {
     return $status
 }
 
-main() {
-    mkdir -p "$LOGS"
-    : >"$ALONE"
+# Whether a part needs more than the build's libraries and the tour's venv.
+needs_tools() {
+    for part in "$@"; do
+        case $part in unit | job | sim | tour) ;; *) return 0 ;; esac
+    done
+    return 1
+}
+
+announce() {
+    missing=$(sh deploy/install-deps.sh test --list) || exit 1
+    cat <<END
+This installs:
+  - Debian packages, as root. Servers among them are disabled as services. Missing here: ${missing:-none}
+  - into build/: Python packages (tests/requirements.txt, 600 MB), Go modules and npm packages (tests/clients), and, if
+    micromamba is there, Kubernetes, OpenTofu and actionlint from conda-forge (1 GB)
+END
+    [ -n "$missing" ] && [ -t 0 ] || return 0
+    printf 'Press Enter to go on, or Ctrl-C to stop. '
+    read -r _
+}
+
+install_tools() {
+    announce
     begin_early >build/early.log 2>&1 &
-    EARLY=$!
+    early=$!
     sh deploy/install-deps.sh test || die "something could not be installed; see above"
-    share_objects
-    share_bytecode
-    wait "$EARLY"
     say "Python packages for the tests"
     sh deploy/make-venv.sh "$VENV" tests/requirements.txt || die "the Python packages could not be installed; see above"
+    wait "$early"
+}
+
+check_parts() {
+    for part in "$@"; do
+        case " $ALL_PARTS job " in
+        *" $part "*) ;;
+        *) die "unknown part '$part'; give nothing, 'all', or some of: $ALL_PARTS" ;;
+        esac
+    done
+}
+
+# shellcheck disable=SC2086 # the lists of parts are split into words
+main() {
+    [ $# -gt 0 ] || set -- $QUICK_PARTS
+    [ "$*" != all ] || set -- $ALL_PARTS
+    check_parts "$@"
+    mkdir -p "$LOGS"
+    : >"$ALONE"
+    if needs_tools "$@"; then
+        install_tools
+    else
+        sh deploy/install-deps.sh demo || die "something could not be installed; see above"
+    fi
+    share_objects
+    share_bytecode
     export ASAN_OPTIONS="detect_stack_use_after_return=1"
     export UBSAN_OPTIONS="print_stacktrace=1"
     export TSAN_OPTIONS="second_deadlock_stack=1:suppressions=$TOP/tests/tsan.supp"
-    [ $# -gt 0 ] || set -- lint tour unit server cluster released asan tsan sim fuzz
     leave_quick_ones "$@"
     rm -f "$LOGS"/*.ended
     : >"$LOGS/sim.behind" && : >"$LOGS/fuzz.behind"
@@ -394,6 +443,7 @@ main() {
     for part in "$@"; do
         case $part in
         tour) step tour "quickstart" ;;
+        job) step job "the main job, on three servers" ;;
         unit) step unit "unit tests" ;;
         sim) step sim "simulation" ;;
         server) step server "one server" ;;
@@ -404,7 +454,6 @@ main() {
         fuzz) step fuzz "fuzzing" ;;
         asan) step asan "AddressSanitizer and UBSan" ;;
         tsan) step tsan "ThreadSanitizer" ;;
-        *) die "unknown part '$part'; there are: lint tour unit server cluster released asan tsan sim fuzz chaos" ;;
         esac
     done
     summary

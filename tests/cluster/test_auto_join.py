@@ -7,9 +7,9 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from lib.aws_metadata import Metadata
 
 from lib.auto_seal import initialise, says
+from lib.aws_metadata import Metadata
 from lib.moto import REGION
 from lib.pod import PodApi, is_account
 from lib.process import wait_for

@@ -7,8 +7,9 @@
 import pathlib
 import subprocess
 
-RELEASE = "58f3790"
 TOP = pathlib.Path(__file__).resolve().parents[2]
+RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines() if not line.startswith("#")]
+RELEASE = RELEASES[0]
 BUILT = TOP / "build/released"
 
 

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import Mount
 
+from lib.aws_faults import FaultyAws
 from lib.certs import Authority
 from lib.client import Answer, Client
 from lib.moto import Moto

@@ -5,9 +5,9 @@ import threading
 from collections.abc import Callable, Iterator
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import Mount
 
+from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.moto import Moto

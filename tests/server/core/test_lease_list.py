@@ -4,9 +4,9 @@ import json
 from collections.abc import Callable
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import Mount
 
+from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.moto import Moto
 from lib.node import Node

@@ -5,9 +5,9 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import EC2_ONLY
 
+from lib.aws_faults import FaultyAws
 from lib.client import Answer, Client
 from lib.databases import KINDS_AND_NEWER, PASSWORD, Database, MariaDB
 from lib.moto import ALLOW_ALL, Moto

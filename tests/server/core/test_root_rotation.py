@@ -7,9 +7,11 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from lib.aws_faults import FaultyAws
+from server.auth import test_aws_auth
+from server.secrets import test_aws, test_database
 from server.secrets.test_aws import own_keys
 
+from lib.aws_faults import FaultyAws
 from lib.certs import Authority
 from lib.client import Answer, Client, NoAnswer
 from lib.databases import KINDS, PostgreSQL
@@ -18,8 +20,6 @@ from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
 from lib.slapd import BASE, PASSWORD, SERVICE, Slapd
-from server.auth import test_aws_auth
-from server.secrets import test_aws, test_database
 
 pytestmark = pytest.mark.coffer_only
 DAY = 86400

@@ -12,10 +12,10 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+from server.auth.test_oidc import begin, finish, make_role
 from server.core.settings_cases import CASES, NO_SETTINGS, PARTS, REPLACED, Case, World
 from server.secrets.test_aws import TRUST
 from server.secrets.test_database_tls import require
-from server.auth.test_oidc import begin, finish, make_role
 
 from lib import slapd
 from lib.client import Answer

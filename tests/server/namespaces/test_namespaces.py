@@ -6,10 +6,10 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import Mount
 
 from lib.authenticator import App
+from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.process import wait_for
 

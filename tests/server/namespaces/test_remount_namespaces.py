@@ -4,9 +4,9 @@ import concurrent.futures
 from collections.abc import Callable
 
 import pytest
+from server.core.test_remount import moved, status
 from server.namespaces.test_namespace_seals import Sealable
 from server.namespaces.test_namespaces import records
-from server.core.test_remount import moved, status
 
 from lib.client import Client, NoAnswer
 from lib.process import wait_for

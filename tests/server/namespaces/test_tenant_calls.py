@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from server.secrets.test_acme import ADDRESS, Web
 from server.auth.test_aws_auth import OTHER, FalseSts, signed
+from server.secrets.test_acme import ADDRESS, Web
 
 from lib import addresses, slapd
 from lib.acme import Account

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import Mount
 
 from lib.authenticator import App
+from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.moto import Moto

@@ -6,9 +6,9 @@ import urllib.parse
 from collections.abc import Iterator
 
 import pytest
-from lib.aws_faults import FaultyAws
 from server.secrets.test_aws import ANY_POLICY, EC2_ONLY, TRUST, Mount, Stays
 
+from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.moto import Moto
 from lib.node import Node

@@ -14,9 +14,9 @@ import requests
 from joserfc import jwt
 from joserfc.errors import JoseError
 from joserfc.jwk import KeySet
-from lib.aws_faults import REFUSED, FaultyAws
 from server.secrets.test_aws import EC2_ONLY, TRUST
 
+from lib.aws_faults import REFUSED, FaultyAws
 from lib.client import Answer, Client
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+name: Tests
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  quick:
+    if: github.event_name != 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [bookworm, trixie]
+    runs-on: ubuntu-latest
+    container: debian:${{ matrix.debian }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - run: sh tests/run.sh
+
+  all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    container:
+      image: debian:bookworm
+      # The tests make network namespaces and mount file systems; an init process reaps the servers that they kill.
+      options: --privileged --init
+    timeout-minutes: 90
+    steps:
+      - name: Install what the checkout and the clients of other projects need
+        run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git curl bzip2
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade tests build the releases from the history
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sh tests/run.sh all
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: logs
+          path: build/logs
