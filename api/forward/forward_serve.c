@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/pipeline/pipeline.h"
 
 #define IDLE_MS 300000
 

@@ -25,6 +25,9 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/node.h"
+#include "core/pipeline/pipeline.h"
+#include "core/records/request/request_run.h"
 
 #define SNAPSHOT_SIZE_MAX ((size_t)64 << 30)
 

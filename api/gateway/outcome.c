@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/engine/request.h"
+#include "core/pipeline/pipeline.h"
 
 static void add_headers(struct request *req, struct http_reply *reply)
 {

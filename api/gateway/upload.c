@@ -7,6 +7,7 @@
 #include "core/context/core.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot.h"
+#include "core/pipeline/pipeline.h"
 
 static enum operation operation_of(const struct http_call *head)
 {

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/secret.h"
 #include "core/engine/request.h"
+#include "core/pipeline/pipeline.h"
 
 #define FAR_TOO_LONG (4 << 20) /* to send from far away with the usual window */
 

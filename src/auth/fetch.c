@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "core/records/namespace/namespace_rules.h"
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"

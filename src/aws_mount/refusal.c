@@ -11,7 +11,7 @@
 #include "aws_mount/aws_mount.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 
 #define QUIET_MS   60000
 #define RECENT_MAX 64 /* so at most this many lines a minute, however many mounts fail */

@@ -14,8 +14,8 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
 
 #define USABLE_MS_MAX   30000 /* by when IAM must know a new key */
@@ -126,9 +126,9 @@ static int create_key(struct request *req, struct aws_client *client, const char
 /* Who has revoked the lease meanwhile has deleted the new key with it, or is about to. */
 static int check_intent(struct request *req)
 {
-    struct lease *lease;
-    int rc = lease_get(req, req->lease->id, &lease);
-    if (rc == ERR_INVALID || (rc == OK && lease->state != LEASE_PENDING))
+    bool is_pending;
+    int rc = lease_is_pending(req, &is_pending);
+    if (rc == OK && !is_pending)
         return fail(req, ERR_UNAVAILABLE, "the rotation was revoked while it was under way; the old key stays in use");
     return rc;
 }

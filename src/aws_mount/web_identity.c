@@ -12,8 +12,7 @@
 #include "aws/kept.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace.h"
+#include "core/engine/request.h"
 #include "core/engine/mount_token.h"
 
 #define TOKEN_TTL_S 3600
@@ -141,7 +140,7 @@ static int refresh(struct request *req, struct session *session)
 /* Everything that decides which session STS gives. */
 static const char *cache_name(struct request *req, const json_t *config, const struct aws_account *account)
 {
-    return arena_join(&req->arena, req->namespace->id, " ", req->mount->uuid, " ", account->region, " ",
+    return arena_join(&req->arena, request_namespace_id(req), " ", req->mount->uuid, " ", account->region, " ",
                       account->sts_region, " ", account->sts_endpoint, " ", json_str(config, "role_arn", ""), "\n",
                       json_str(config, "identity_token_audience", ""), NULL);
 }

@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "core/context/core.h"
+#include "core/engine/internal.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "core/records/token/lockout.h"
@@ -110,7 +111,8 @@ static json_t *config_of(const json_t *row)
 static int add_lockout(struct import *import, const json_t *row, json_t *own)
 {
     const json_t *lockout = json_map_at(json_map_at(row, "config"), "user_lockout_config");
-    if (lockout == NULL || !lockout_has(json_str(own, "type", "")))
+    const struct core *core = import_request(import)->core;
+    if (lockout == NULL || !lockout_has(core_engine(core, ENGINE_AUTH, json_str(own, "type", ""))))
         return OK;
     json_t *given =
         json_pack("{s:I, s:I, s:I, s:b}", "lockout_threshold", json_int(lockout, "lockout_threshold", 0),

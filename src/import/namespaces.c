@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/engine/request.h"
+#include "core/node/namespace/realm_seal.h"
 #include "import/import_private.h"
 #include "core/records/namespace/namespace_former.h"
 #include "core/records/namespace/realm.h"

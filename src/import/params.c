@@ -9,7 +9,7 @@
 #include "core/records/mount/mount.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
 #include "core/engine/router.h"
 #include "import/import.h"
 #include "import/import_private.h"

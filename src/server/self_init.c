@@ -14,6 +14,7 @@
 #include "core/engine/field.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
+#include "core/pipeline/pipeline.h"
 #include "server/self_init_value.h"
 
 #define ADDRESS "127.0.0.1" /* where they come from: audit entries and quotas have it */

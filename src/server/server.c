@@ -19,6 +19,7 @@
 #include "config/config.h"
 #include "core/node/closing.h"
 #include "core/context/core.h"
+#include "core/node/node.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
 #include "server/server_notify.h"

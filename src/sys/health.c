@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/snapshot/quarantine.h"
 #include "sys/handlers.h"

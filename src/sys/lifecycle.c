@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/shares.h"
 #include "sys/handlers.h"

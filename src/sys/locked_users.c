@@ -76,7 +76,7 @@ static int add_namespace(struct request *req, const char *asked, json_t *namespa
     json_t *accessors = json_array();
     for (size_t i = 0; rc == OK && i < mount_table_count(table); i++) {
         const struct mount *mount = mount_table_at(table, i);
-        if (lockout_has(mount->type) && (asked[0] == '\0' || strcmp(asked, mount->accessor) == 0))
+        if (lockout_has(mount->engine) && (asked[0] == '\0' || strcmp(asked, mount->accessor) == 0))
             rc = add_mount(req, mount, asked[0] != '\0', accessors, &n);
     }
     mount_table_unref(table);
@@ -133,7 +133,7 @@ int sys_locked_users_unlock(struct request *req)
     const char *accessor = capture(req, "mount_accessor");
     for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
         const struct mount *mount = mount_table_at(req->mounts, i);
-        if (lockout_has(mount->type) && strcmp(accessor, mount->accessor) == 0)
+        if (lockout_has(mount->engine) && strcmp(accessor, mount->accessor) == 0)
             return lockout_unlock(req, mount, capture(req, "alias_identifier"));
     }
     return OK;

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "core/node/namespace/namespace_admin.h"
+#include "core/node/namespace/realm_seal.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"

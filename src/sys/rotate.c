@@ -30,7 +30,8 @@ int sys_rotate_root(struct request *req)
 
 int sys_rotate_batch_tokens(struct request *req)
 {
-    return batch_keys_revoke(req);
+    int rc = batch_keys_require_next(req);
+    return rc == OK ? rotate_now(req) : rc;
 }
 
 int sys_key_status(struct request *req)

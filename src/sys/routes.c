@@ -456,9 +456,19 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"quotas/rate-limit/*", PARAMETERS("group_by", "secondary_rate"), "requests are counted by address", "ip"},
+    {"policies/password/*", PARAMETERS("entropy_source"), "the operating system is the only source", "platform"},
+    {"capabilities-self", PARAMETERS("namespace"), "send the request to that namespace", NULL},
+    {"audit/*", PARAMETERS("options.filter", "options.exclude", "options.fallback"), "every device gets every entry",
+     NULL},
+    {0},
+};
+
 const struct engine sys_engine = {
     .type = "system",
     .kind = ENGINE_SYSTEM,
     .description = "system endpoints used for control, policy and debugging",
     .routes = routes,
+    .unsupported = unsupported,
 };

@@ -16,6 +16,7 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/usage.h"
 #include "storage/barrier/barrier.h"

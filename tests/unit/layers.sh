@@ -1,16 +1,27 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Who may include whom (docs/architecture.md). Prints each include that goes against it, and then fails.
+# Who may include and call whom (docs/architecture.md). Prints each use that goes against it, and then fails.
 #
-#   sh tests/unit/layers.sh             checks the tree
-#   sh tests/unit/layers.sh self-test   checks the check: includes that must be refused, and some that must not
+#   sh tests/unit/layers.sh             checks the sources: includes, and what engines use of struct request
+#   sh tests/unit/layers.sh calls DIR   checks the symbols of the libraries in a build directory
+#   sh tests/unit/layers.sh self-test   checks the check: uses that must be refused, and some that must not
 set -eu
 cd "$(dirname "$0")/../.."
 
+FLOORS="context commit engine records pipeline node" # of src/core, from the bottom
+# Engines may use only the contract: the engine floor, and three headers of storage/ that hold no state.
+CONTRACT="$(cd src && find core/engine -name '*.h' ! -name internal.h | tr '\n' ' ')"
+CONTRACT="$CONTRACT storage/txn/names.h storage/txn/path.h storage/barrier/crypto.h"
+# These three are the API of the core's own records, and may use all of it.
+EXCEPTIONS="auth/token|secrets/identity|secrets/cubbyhole"
+ENGINES="secrets|auth|aws_mount"
+
 # Reads lines "file:line:#include …".
 check() {
-    awk -F: '
+    awk -F: -v floors="$FLOORS" -v contract="$CONTRACT" -v engines="$ENGINES" -v exceptions="$EXCEPTIONS" '
     BEGIN {
+        for (i = split(floors, names, " "); i > 0; i--)
+            height[names[i]] = i
         # A layer, and what it may include besides itself.
         may["base"] = ""
         may["crypto"] = may["archive"] = may["target"] = "base"
@@ -51,6 +62,15 @@ check() {
         n = split(path, parts, "/")
         return layer_of(path) ~ /^(secrets|auth|audit)$/ && n > 2 ? parts[2] : ""
     }
+    # "src/core/engine/field.c" and "core/engine/field.h" are both of the floor engine.
+    function floor_of(path, parts) {
+        sub(/^src\//, "", path)
+        split(path, parts, "/")
+        return parts[2]
+    }
+    function is_engine(path) {
+        return path ~ "^src/(" engines ")/" && path !~ "^src/(" exceptions ")/"
+    }
     function has(list, word) {
         return index(" " list " ", " " word " ") > 0
     }
@@ -71,6 +91,7 @@ check() {
                     refuse("only " hidden[library] " may know this library")
             next
         }
+        if (name ~ /(^|\/)\.\.\//) refuse("includes are relative to the root or to src")
         if (name !~ /\//) # in the same folder
             next
         to = layer_of(name)
@@ -78,6 +99,11 @@ check() {
         else if (to != from && !has(may[from], to)) refuse(from " must not include " to)
         else if (to == from && part_of(name) != "" && part_of(name) != part_of($1))
             refuse(part_of($1) " and " part_of(name) " are siblings and must not know each other")
+        else if (from == "core" && !(floor_of($1) in height)) refuse("its floor is not known here")
+        else if (from == "core" && to == "core" && height[floor_of(name)] > height[floor_of($1)])
+            refuse("the floor " floor_of($1) " must not include " floor_of(name) ", which is above it")
+        else if (is_engine($1) && to ~ /^(core|storage|raft)$/ && !has(contract, name))
+            refuse("not part of the contract of engines, src/core/engine")
     }
     END { exit failed }'
 }
@@ -86,13 +112,112 @@ includes() {
     find src storage raft api -name '*.[ch]' | sort | xargs grep -n '^[[:space:]]*#[[:space:]]*include'
 }
 
+# Reads lines "file:line:req->member".
+check_members() {
+    allowed=$(sed -n '/For engines, from here/,/For engines, up to here/p' src/core/engine/request.h |
+        sed -nE 's/^    [a-z][^;(]*[ *]([a-z_]+)[[;].*/\1/p; s/^    [a-z][^(]*\(\*([a-z_]+)\).*/\1/p' | paste -sd'|')
+    ! grep -vE "^src/($EXCEPTIONS)/|:req->($allowed)\$" | sed 's/$/: this member is not for engines/' | grep .
+}
+
+members() {
+    echo "$ENGINES" | tr '|' '\n' | sed 's|^|src/|' | xargs grep -rnoE --include='*.[ch]' '\breq->[a-z_]+'
+}
+
+# The functions and objects that the contract's headers declare.
+contract_symbols() {
+    for header in $CONTRACT; do
+        [ -f "$header" ] || header=src/$header
+        sed -nE 's/^extern [^[;]*[ *]([a-z0-9_]+)[[;].*/\1/p; s/^[a-z][^(]*[ *]([a-z0-9_]+)\(.*/\1/p' "$header"
+        sed -nE 's/^extern .*, *([a-z0-9_]+)\[\];/\1/p' "$header"
+    done | tr '\n' ' '
+}
+
+# Every symbol that a library uses is looked up among those that the core, storage/ and raft/ define.
+check_calls() {
+    find "$1" -name 'libcoffer_*.a' -exec "${NM:-nm}" -A -P -g {} + |
+        awk -v floors="$FLOORS" -v contract=" $(contract_symbols)" -v engines="$ENGINES" -v exceptions="$EXCEPTIONS" '
+    BEGIN {
+        for (i = split(floors, names, " "); i > 0; i--)
+            height["core_" names[i]] = i
+        gsub(/\//, "_", exceptions)
+    }
+    function refuse(i, why) {
+        printf "%s %s: %s\n", file[i], symbol[i], why
+        failed = 1
+    }
+    {
+        sub(/^.*\/libcoffer_/, "") # leaves: core_engine.a[field.c.o]: symbol type
+        library = substr($1, 1, index($1, ".a[") - 1)
+        is_seen[library] = 1
+        if ($3 == "U") {
+            user[++n] = library
+            file[n] = $1
+            symbol[n] = $2
+        } else if (library ~ /^(core_|storage|raft)/) {
+            home[$2] = library
+        }
+    }
+    END {
+        for (library in height)
+            if (!(library in is_seen)) {
+                print "no symbols of libcoffer_" library ".a: build it first"
+                exit 1
+            }
+        for (i = 1; i <= n; i++) {
+            if (!(symbol[i] in home))
+                continue
+            to = home[symbol[i]]
+            is_engine = user[i] ~ "^(" engines ")" && user[i] !~ "^(" exceptions ")$"
+            if (user[i] in height && to in height && height[to] > height[user[i]])
+                refuse(i, "an upward call, into " to)
+            else if (is_engine && index(contract, " " symbol[i] " ") == 0)
+                refuse(i, "not part of the contract of engines, src/core/engine")
+        }
+        exit failed
+    }'
+}
+
+# expect passes|fails LINE [CHECK]
 expect() {
     verdict=passes
-    printf '%s\n' "$2" | check >/dev/null || verdict=fails
+    printf '%s\n' "$2" | "${3:-check}" >/dev/null || verdict=fails
     [ "$verdict" = "$1" ] || {
         echo "the check itself is wrong: $2 should be what $1" >&2
         exit 1
     }
+}
+
+# Reads "LIBRARY SYMBOL": checks a small build in which that library has a function that calls the symbol.
+planted_call() {
+    read -r library symbol
+    rm -rf "$scratch/planted"
+    cp -r "$scratch/sound" "$scratch/planted"
+    add_object "$scratch/planted" "$library" planted "void $symbol(void); void planted(void) { $symbol(); }"
+    check_calls "$scratch/planted"
+}
+
+# add_object DIR LIBRARY NAME SOURCE
+add_object() {
+    echo "$4" | "${CC:-cc}" -x c -c -o "$scratch/$3.o" - && ar rc "$1/libcoffer_$2.a" "$scratch/$3.o" || exit 1
+}
+
+self_test_calls() {
+    scratch=$(mktemp -d)
+    trap 'rm -rf "$scratch"' EXIT
+    mkdir "$scratch/sound"
+    for floor in $FLOORS; do
+        add_object "$scratch/sound" "core_$floor" "$floor" "void in_$floor(void) {}"
+    done
+    add_object "$scratch/sound" core_records lease 'void lease_begin(void) {} void lease_get(void) {}'
+    add_object "$scratch/sound" storage txn 'void txn_put(void) {}'
+    expect fails 'core_commit in_records' planted_call
+    expect fails 'core_engine lease_begin' planted_call
+    expect fails 'core_pipeline in_node' planted_call
+    expect fails 'secrets_kv lease_get' planted_call
+    expect fails 'auth_ldap txn_put' planted_call
+    expect passes 'core_node in_context' planted_call
+    expect passes 'secrets_kv lease_begin' planted_call
+    expect passes 'auth_token lease_get' planted_call
 }
 
 self_test() {
@@ -107,8 +232,20 @@ self_test() {
     expect fails 'src/core/pipeline/request.c:2:#include <raft.h>'
     expect fails 'src/core/node/seal/recipients.c:2:#include <rnp/rnp.h>'
     expect fails 'src/new/x.c:1:#include "base/err.h"'
+    expect fails 'src/core/engine/reply.c:2:#include "core/records/lease/lease.h"'
+    expect fails 'src/core/context/core_private.h:2:#include "core/node/node.h"'
+    expect fails 'src/core/commit/commit.c:2:#include "../node/node.h"'
+    expect fails 'src/core/events/event.c:2:#include "base/err.h"'
+    expect fails 'src/secrets/kv/kv.c:2:#include "core/records/token/token.h"'
+    expect fails 'src/secrets/kv/kv.c:2:#include "core/engine/internal.h"'
+    expect fails 'src/auth/ldap/login.c:2:#include "storage/txn/txn.h"'
+    expect fails 'src/secrets/kv/kv.c:9:req->txn' check_members
+    expect passes 'src/secrets/kv/kv.c:9:req->arena' check_members
+    expect passes 'src/auth/token/create.c:9:req->has_sudo' check_members
+    expect passes 'src/auth/token/create.c:2:#include "core/records/token/token.h"'
+    expect passes 'src/core/node/node.c:2:#include "core/records/token/token.h"'
     expect passes 'src/main.c:1:#include "secrets/aws/aws.h"'
-    expect passes 'src/core/node/core.c:1:#include "config/hcl.h"'
+    expect passes 'src/core/node/node.c:1:#include "config/hcl.h"'
     expect passes 'src/secrets/aws/iam.c:1:#include "secrets/aws/aws.h"'
     expect passes 'src/secrets/aws/iam.c:1:#include "aws.h"'
     expect passes 'src/secrets/aws/iam.c:1:#include "core/engine/engine.h"'
@@ -117,7 +254,11 @@ self_test() {
 }
 
 case ${1:-} in
-self-test) self_test ;;
-'') includes | check ;;
-*) echo "usage: layers.sh [self-test]" >&2 && exit 2 ;;
+self-test)
+    self_test
+    self_test_calls
+    ;;
+calls) check_calls "$2" ;;
+'') includes | check && members | check_members ;;
+*) echo "usage: layers.sh [self-test | calls DIR]" >&2 && exit 2 ;;
 esac

@@ -118,4 +118,6 @@ const struct engine approle_engine = {
     .login_role = approle_login_role,
     .tidy = secret_tidy_all,
     .import = &approle_importer,
+    .lockout = LOCKOUT_EXACT,
+    .wrapped_accessor = "secret_id_accessor",
 };

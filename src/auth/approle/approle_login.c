@@ -45,6 +45,8 @@ static void grant(struct request *req, const json_t *role, const json_t *secret)
     json_t *metadata = json_map_at(secret, "metadata"), *blocks = json_list_at(secret, "token_bound_cidrs");
     const char *name = json_str(role, "name", "");
     token_params_grant(req, role);
+    json_decref(req->auth.login_cidrs); /* a token may be meant for another host */
+    req->auth.login_cidrs = json_incref(json_list_at(role, "secret_id_bound_cidrs"));
     req->auth.alias = arena_strdup(&req->arena, json_str(role, "role_id", ""));
     req->auth.metadata = metadata != NULL ? json_copy(metadata) : json_object();
     json_object_set_new(req->auth.metadata, "role_name", json_string(name));

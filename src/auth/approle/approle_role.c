@@ -9,10 +9,8 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "core/engine/ttl.h"
-#include "storage/barrier/barrier.h"
 
 /* ---- Records ---- */
 
@@ -38,7 +36,7 @@ const char *approle_mac(struct request *req, const char *scope, const char *text
     unsigned char mac[32];
     char hex[2 * sizeof mac + 1];
     const char *both = arena_join(&req->arena, scope, "/", without_blanks(req, text), NULL);
-    if (barrier_mac(core_barrier(req->core), "approle", both, strlen(both), mac) != OK)
+    if (request_mac(req, "approle", both, mac) != OK)
         return NULL;
     hex_encode(mac, sizeof mac, hex);
     return arena_strdup(&req->arena, hex);

@@ -9,8 +9,6 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "storage/txn/names.h"
 
@@ -382,8 +380,7 @@ static int tidy_all(struct request *req, struct tidying *tidying)
         rc = request_still_leading(req);
         if (rc != OK)
             return rc;
-        rc = request_run_engine(req->core, req->epoch, req->namespace->id, req->mount->uuid, OP_UPDATE, tidy_some,
-                                tidying, &err);
+        rc = request_run_separately(req, OP_UPDATE, tidy_some, tidying, &err);
         if (rc == OK)
             tidying->next += TIDY_AT_ONCE;
         if (rc == ERR_CONFLICT) /* one of them was used: once more */

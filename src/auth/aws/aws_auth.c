@@ -35,6 +35,15 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"role/*",
+     PARAMETERS("inferred_entity_type", "bound_account_id", "bound_ami_id", "bound_ec2_instance_id",
+                "bound_iam_instance_profile_arn", "bound_iam_role_arn", "bound_region", "bound_subnet_id",
+                "bound_vpc_id", "role_tag", "disallow_reauthentication"),
+     "EC2 is not asked about instances, so bind the role with bound_iam_principal_arn", NULL},
+    {0},
+};
+
 const struct engine aws_auth_engine = {
     .type = "aws",
     .kind = ENGINE_AUTH,
@@ -44,4 +53,5 @@ const struct engine aws_auth_engine = {
     .renew = aws_auth_renew,
     .forget = aws_kept_clear,
     .import = &aws_auth_importer,
+    .unsupported = unsupported,
 };

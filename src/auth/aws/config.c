@@ -7,8 +7,7 @@
 #include "aws/partition.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/request.h"
 #include "core/engine/settings.h"
 #include "core/engine/root_rotation.h"
 

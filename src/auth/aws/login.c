@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "core/engine/token_params.h"
 
@@ -46,8 +45,8 @@ static int find_role(struct request *req, const char *name, json_t **ret_role)
     int rc = aws_auth_role_load(req, name, ret_role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "entry for role %.128s not found", name);
-    if (rc == OK && !cidr_list_has(json_list_at(*ret_role, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
+    if (rc == OK)
+        rc = login_check_address(req, json_list_at(*ret_role, "token_bound_cidrs"));
     return rc;
 }
 

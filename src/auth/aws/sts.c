@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/request.h"
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"

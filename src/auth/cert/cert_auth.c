@@ -39,6 +39,11 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"certs/*", PARAMETERS("allowed_organizations"), "use allowed_organizational_units or allowed_common_names", NULL},
+    {0},
+};
+
 const struct engine cert_engine = {
     .type = "cert",
     .kind = ENGINE_AUTH,
@@ -48,4 +53,5 @@ const struct engine cert_engine = {
     .renew = cert_renew,
     .login_role = cert_login_role,
     .import = &cert_importer,
+    .unsupported = unsupported,
 };

@@ -4,7 +4,6 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "import/import.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "import/params.h"
 

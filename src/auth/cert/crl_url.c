@@ -14,9 +14,9 @@
 #include "auth/fetch.h"
 #include "base/clock.h"
 #include "base/text.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "crypto/x509_text.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
 
 #define LIST_BYTES_MAX (8u << 20)
 #define AGAIN_S        3600

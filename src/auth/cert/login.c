@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "auth/cert/cert_private.h"
-#include "base/cidr.h"
 #include "base/encoding.h"
 #include "crypto/x509_text.h"
 #include "core/engine/token_params.h"
@@ -143,8 +142,8 @@ int cert_login(struct request *req)
     if (rc != OK)
         return rc;
     rc = find_entry(req, &client, &name, &entry);
-    if (rc == OK && !cidr_list_has(json_list_at(entry, "token_bound_cidrs"), req->remote_addr))
-        rc = fail(req, ERR_DENIED, "permission denied");
+    if (rc == OK)
+        rc = login_check_address(req, json_list_at(entry, "token_bound_cidrs"));
     if (rc == OK)
         grant(req, name, entry, config, &client);
     client_close(&client);
@@ -186,11 +185,10 @@ int cert_login_role(struct request *req, const char **ret_name)
     *ret_name = field_str(req, "name", "");
     if ((*ret_name)[0] != '\0')
         return cert_entry_load(req, *ret_name, &entry);
-    if (!req->is_long) { /* it verifies chains; request_takes_time() would take this for the thread of the handler */
-        req->takes_time = true;
-        return ERR_BUSY;
-    }
-    int rc = client_open(req, &client);
+    int rc = request_role_takes_time(req); /* it verifies chains */
+    if (rc != OK)
+        return rc;
+    rc = client_open(req, &client);
     if (rc == OK)
         rc = first_admitting(req, &client, ret_name);
     client_close(&client);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* login.c — a token of GitHub's becomes one of ours, for as long as he stays in the organisation. */
 #include "auth/github/github_private.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "core/engine/token_params.h"
 
@@ -61,8 +60,8 @@ int github_login(struct request *req)
         return rc;
     if (token[0] == '\0')
         return fail(req, ERR_INVALID, "missing token");
-    if (!cidr_list_has(json_list_at(config, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
+    if ((rc = login_check_address(req, json_list_at(config, "token_bound_cidrs"))) != OK)
+        return rc;
     rc = member_ask(req, config, token, &member);
     if (rc == OK)
         rc = policies_of(req, config, &member, &policies);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "auth/jwt/jwt_private.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "crypto/jwt.h"
 #include "core/engine/token_params.h"
@@ -141,8 +140,8 @@ int jwt_login(struct request *req)
         return fail(req, ERR_INVALID, "missing token");
     if (strcmp(json_str(role, "role_type", ""), "oidc") == 0)
         return fail(req, ERR_INVALID, "role with oidc role_type is not allowed");
-    if (!cidr_list_has(json_list_at(role, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
+    if ((rc = login_check_address(req, json_list_at(role, "token_bound_cidrs"))) != OK)
+        return rc;
     rc = jwt_check_signature(req, config, token, &claims);
     if (rc == OK)
         rc = claims_check(req, config, role, claims);

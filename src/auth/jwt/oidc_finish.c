@@ -4,7 +4,6 @@
 
 #include "auth/fetch.h"
 #include "auth/jwt/jwt_private.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -206,8 +205,8 @@ int oidc_callback(struct request *req)
         rc = check_answer(req, config, login);
     if (rc != OK)
         return rc;
-    if (!cidr_list_has(json_list_at(role, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
+    if ((rc = login_check_address(req, json_list_at(role, "token_bound_cidrs"))) != OK)
+        return rc;
     rc = jwt_service_get(req, config, false, &told, &err);
     if (rc != OK)
         return rc == ERR_UPSTREAM ? refuse(req, err_text(&err)) : fail_with(req, &err);

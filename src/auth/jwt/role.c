@@ -4,7 +4,7 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
 

@@ -12,8 +12,8 @@
 #include "auth/jwt/jwt_private.h"
 #include "base/clock.h"
 #include "base/json.h"
+#include "core/engine/request.h"
 #include "crypto/jwt.h"
-#include "core/records/mount/mount.h"
 
 #define KEPT_MAX 1000
 #define KEYS_MAX 100

@@ -6,7 +6,7 @@
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/file.h"
 #include "base/json.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/request.h"
 #include "core/engine/settings.h"
 #include "crypto/jwt.h"
 #include "crypto/x509_text.h"

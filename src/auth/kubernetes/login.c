@@ -8,7 +8,6 @@
 
 #include "auth/fetch.h"
 #include "auth/kubernetes/kubernetes_private.h"
-#include "base/cidr.h"
 #include "base/glob.h"
 #include "base/json.h"
 #include "crypto/jwt.h"
@@ -216,8 +215,8 @@ int kubernetes_login(struct request *req)
     int rc = kubernetes_role_load(req, role_name, &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "invalid role name \"%.128s\"", role_name);
-    if (rc == OK && !cidr_list_has(json_list_at(role, "token_bound_cidrs"), req->remote_addr))
-        return refuse(req);
+    if (rc == OK)
+        rc = login_check_address(req, json_list_at(role, "token_bound_cidrs"));
     if (rc == OK)
         rc = cluster_api_find(req, &api);
     if (rc == OK)

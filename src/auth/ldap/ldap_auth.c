@@ -34,6 +34,11 @@ static const struct route ldap_routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"config", PARAMETERS("rotation_url"), "bindpass is rotated at url", NULL},
+    {0},
+};
+
 const struct engine ldap_engine = {
     .type = "ldap",
     .kind = ENGINE_AUTH,
@@ -45,4 +50,6 @@ const struct engine ldap_engine = {
     .keeps_case = ldap_keeps_case,
     .ignores_case = true,
     .import = &ldap_importer,
+    .unsupported = unsupported,
+    .lockout = LOCKOUT_LOWER_CASE,
 };

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "auth/ldap/ldap_private.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "core/engine/token_params.h"
 #include "storage/txn/path.h"
@@ -60,8 +59,8 @@ int ldap_login(struct request *req)
     int rc = ldap_config_load(req, &config);
     if (rc != OK)
         return rc;
-    if (!cidr_list_has(json_list_at(config, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
+    if ((rc = login_check_address(req, json_list_at(config, "token_bound_cidrs"))) != OK)
+        return rc;
     if (password[0] == '\0' && json_flag(config, "deny_null_bind", true))
         return fail(req, ERR_INVALID, "password cannot be of zero length when passwordless binds are being denied");
     rc = person_find(req, config, ldap_name(req, config, capture(req, "username")), &person);

@@ -5,9 +5,8 @@
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
 #include "base/template.h"
-#include "core/records/identity/registry.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/identity.h"
+#include "core/engine/request.h"
 
 /* ---- What somebody typed, where other characters would mean something ---- */
 
@@ -157,15 +156,13 @@ static int look_for(struct request *req, const json_t *config, struct person *pe
 /* Where nobody may look for people, his entry is where the config says, and he exists if he was here before. */
 static int guess_entry(struct request *req, const json_t *config, struct person *person)
 {
-    const char *escaped = escape_dn(req, person->typed), *id;
+    const char *escaped = escape_dn(req, person->typed);
     person->dn = json_str(config, "upndomain", "")[0] != '\0'
                      ? with_domain(req, config, escaped)
                      : arena_join(&req->arena, json_str(config, "userattr", ""), "=", escaped, ",",
                                   json_str(config, "userdn", ""), NULL);
     person->alias = person->dn;
-    int rc = registry_find(req, ENTITY_ALIAS, req->mount->accessor, person_alias(config, person), &id);
-    person->exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return holder_has_alias(req, person_alias(config, person), &person->exists);
 }
 
 static bool is_ascii(const char *text)

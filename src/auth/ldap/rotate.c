@@ -11,8 +11,8 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/records/namespace/namespace_rules.h"
 #include "core/engine/password_store.h"
+#include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
 
 /* ---- Binding with either password ---- */

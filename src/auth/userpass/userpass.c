@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "auth/userpass/bcrypt.h"
-#include "base/cidr.h"
 #include "base/json.h"
 #include "core/engine/token_params.h"
 
@@ -191,8 +190,6 @@ static int login(struct request *req)
         return rc;
     if (!bcrypt_fits(password, exists ? json_str(user, "hash", "") : NULL))
         return login_refuse(req, ERR_INVALID, "invalid username or password");
-    if (!cidr_list_has(json_list_at(user, "token_bound_cidrs"), req->remote_addr))
-        return fail(req, ERR_DENIED, "permission denied");
     grant(req, name, user);
     return OK;
 }
@@ -268,4 +265,5 @@ const struct engine userpass_engine = {
     .renew = renew,
     .ignores_case = true,
     .import = &userpass_importer,
+    .lockout = LOCKOUT_LOWER_CASE,
 };

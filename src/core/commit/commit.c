@@ -181,13 +181,13 @@ bool commit_land_if_alone(struct commit *commit, struct flight *flight)
 /* ---- For others ---- */
 
 struct commit *commit_start(struct cluster *cluster, struct store *store, struct metrics *metrics,
-                            struct lease_quotas *quotas)
+                            struct commit_admission admission)
 {
     struct commit *commit = must_have(calloc(1, sizeof *commit));
     commit->cluster = cluster;
     commit->store = store;
     commit->metrics = metrics;
-    commit->quotas = quotas;
+    commit->admission = admission;
     commit_queue_init(&commit->queue);
     TAILQ_INIT(&commit->flights);
     commit->window = window_new(0);

@@ -10,6 +10,7 @@
 #ifndef COFFER_CORE_COMMIT_H
 #define COFFER_CORE_COMMIT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
@@ -20,11 +21,18 @@ struct batch;
 struct store;
 
 struct metrics;
-struct lease_quotas;
-/* metrics: where batches and entries are counted; quotas: who says whether there is room for a batch's leases.
- * Borrowed. */
+
+/* Decides whether there is room for a batch. Called by whichever thread commits, one at a time. */
+struct commit_admission {
+    bool (*admit)(void *ctx, const struct batch *batch);     /* counts it; false: it comes back with ERR_CONFLICT */
+    void (*take_back)(void *ctx, const struct batch *batch); /* an admitted batch was not committed */
+    void (*recount)(void *ctx);                              /* the outcome of admitted batches is unknown */
+    void *ctx;
+};
+
+/* metrics: where batches and entries are counted; borrowed. */
 struct commit *commit_start(struct cluster *cluster, struct store *store, struct metrics *metrics,
-                            struct lease_quotas *quotas);
+                            struct commit_admission admission);
 /* Ends what waits and what still comes with ERR_NOTLEADER. The cluster may be closed then, which ends the entries in
  * flight. */
 void commit_halt(struct commit *commit);

@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "core/commit/commit_private.h"
 #include "core/context/metrics.h"
-#include "core/records/quota/quota_leases.h"
 #include "raft/cluster.h"
 #include "storage/state/store.h"
 #include "storage/txn/batch.h"
@@ -179,7 +178,8 @@ static int check(struct commit *commit, const struct flight *flight, const struc
         return ERR_NOTLEADER;
     if (window_conflicts(commit->window, waiting->batch) || window_conflicts(flight->changes, waiting->batch))
         return ERR_CONFLICT;
-    return lease_quotas_admit(commit->quotas, waiting->batch) ? OK : ERR_CONFLICT; /* run again, it hears why */
+    bool is_admitted = commit->admission.admit(commit->admission.ctx, waiting->batch);
+    return is_admitted ? OK : ERR_CONFLICT; /* run again, it hears why */
 }
 
 /* Puts into the entry what still holds; whether anything does. */
@@ -261,7 +261,7 @@ static void land_settling(struct commit *commit, struct flight *flight)
 {
     if (flight->rc == OK) {
         begin_window(commit, flight->index);
-        lease_quotas_recount(commit->quotas);
+        commit->admission.recount(commit->admission.ctx);
     }
     if (flight->rc == OK || flight->rc == ERR_NOTLEADER)
         mark_group(flight->group, flight->rc == OK ? ERR_CONFLICT : ERR_NOTLEADER);
@@ -277,7 +277,7 @@ static void land_changes(struct commit *commit, struct flight *flight)
         if (w->rc == OK)
             window_add(commit->window, w->batch, flight->index);
         else
-            lease_quotas_take_back(commit->quotas, w->batch);
+            commit->admission.take_back(commit->admission.ctx, w->batch);
     }
 }
 

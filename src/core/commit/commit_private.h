@@ -58,7 +58,7 @@ struct commit {
     struct cluster *cluster;
     struct store *store;
     struct metrics *metrics;
-    struct lease_quotas *quotas;
+    struct commit_admission admission;
     pthread_t thread;
     pthread_mutex_t mutex;
     pthread_cond_t wake; /* batches came that are wanted, a flight is done, a pause is over, or stopping */

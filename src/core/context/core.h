@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * core.h — the secrets server between the HTTP front and the store: its state, and how it comes and goes.
+ * core.h — the secrets server between the HTTP front and the store: its options and its standing.
+ * core/node/node.h opens and closes it.
  *
  *   uninitialized ──init──▶ sealed ──unseal──▶ standby ◀──leadership──▶ active(epoch)
  *                              ▲──────────────────seal─────────────────────┘
@@ -15,16 +16,15 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "core/engine/engine.h"
 #include "raft/cluster.h"
 
 struct barrier;
 struct store;
 struct pool;
 struct commit;
-struct mount_table;
-struct expiry;
-struct audit;
+struct audit_device;
+struct engine;
+struct request;
 
 #ifndef COFFER_VERSION
 #error "COFFER_VERSION comes from the build"
@@ -42,7 +42,7 @@ struct core_options {
     int64_t max_lease_ttl_s;
     int election_ms, heartbeat_ms;
     bool non_leader;                     /* votes, but does not lead: raft/cluster.h */
-    const struct engine *const *engines; /* NULL ends it: the table in main.c */
+    const struct engine *const *engines; /* NULL ends it: the table in builtin.c */
     const struct audit_device *const *audit_devices;
     const json_t *seals;            /* [{"name", "type", "settings"}] by priority; NULL or empty: key shares */
     bool unseal_with_recovery_keys; /* seal/seal_recovery.c */
@@ -61,29 +61,8 @@ struct core_options {
 };
 
 enum core_standing { CORE_UNINITIALIZED, CORE_SEALED, CORE_STANDBY, CORE_ACTIVE };
-/* Why sys/health turns load balancers away although requests are served as before. */
-enum core_drain { CORE_KEEPS_ON, CORE_STEPS_DOWN, CORE_STOPS };
 
 struct core; /* its members: core/context/core_private.h, for src/core alone */
-
-/* Opens the data directory and takes part in its cluster, if any. Errors: as cluster_open() and store_open(). */
-int core_open(const struct core_options *options, struct core **ret_core, struct err *err) MUST_CHECK;
-/*
- * Tells load balancers to look elsewhere and waits for the configured time, so that they have. A node that steps down
- * calls core_drain_end() afterwards; one that stops never serves again.
- */
-void core_drain(struct core *core, enum core_drain why);
-void core_drain_end(struct core *core);
-enum core_drain core_draining(const struct core *core);
-/*
- * Hands the leadership to a node, or (NULL) to whoever is fittest. Requests that come meanwhile are turned away as by a
- * standby, and those under way are answered first, for up to two seconds. Errors: as cluster_step_down().
- */
-int core_hand_over(struct core *core, const char *node_id, struct err *err) MUST_CHECK;
-/* The same, if this node leads and there is somebody; NULL is fine. */
-void core_step_aside(struct core *core);
-/* Lets running requests end for up to drain_ms, then closes everything. NULL is fine. */
-void core_close(struct core *core, int drain_ms);
 
 enum core_standing core_standing(struct core *core);
 /* The epoch while active, else 0. */
@@ -94,12 +73,5 @@ int64_t core_time_ms(struct core *core);
 struct cluster *core_cluster(struct core *core);
 struct barrier *core_barrier(struct core *core);
 const struct core_options *core_options(const struct core *core);
-const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type);
-/* Since when this node is active, by its wall clock. */
-int64_t core_active_since_ns(struct core *core);
-/* SIGHUP: reopens audit files. */
-void core_reload(struct core *core);
-/* The configuration was read anew: its devices (core_options.audit) are these. Waits for nothing. */
-void core_set_audit(struct core *core, json_t *audit);
 
 #endif

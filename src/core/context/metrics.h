@@ -10,7 +10,6 @@
 #include "base/metric.h"
 
 struct core;
-struct request;
 
 #define METRICS_STATUS_MAX 600
 #define METRICS_ROUTES     1024
@@ -39,30 +38,5 @@ struct metrics {
 struct metrics *core_metrics(struct core *core);
 /* One answer has gone out. started_us: clock_steady_us() when the request came. */
 void metrics_count_response(struct metrics *metrics, int status, int64_t started_us);
-
-/* A request that its handler has worked on is about to be answered. */
-void metrics_count_handled(struct metrics *metrics, struct request *req);
-void metrics_free_routes(struct metrics *metrics);
-
-/* ---- What can be asked of the core at any moment, in constant time ---- */
-
-/* Requests in the pipeline, this one included. */
-int core_in_flight(struct core *core);
-
-/* The worker that revokes; all zero where this node is not active. */
-struct expiry_standing {
-    int waiting, running; /* leases */
-    int waiting_for_cleanup;
-    int failing_targets; /* mounts, or places of theirs, whose last revocation failed */
-    int64_t overdue_s;   /* the age of the oldest revocation that should have happened by now; 0: none */
-};
-void core_expiry_standing(struct core *core, struct expiry_standing *ret);
-
-/* Leases and tokens; false, and nothing set, where this node is not active or has not counted them yet. */
-bool core_count_leases(struct core *core, int64_t *ret_leases, int64_t *ret_tokens);
-
-/* The front's open connections; the function stays valid until it is set to NULL. */
-void core_set_connections(struct core *core, long (*count)(void *ctx), void *ctx);
-long core_connections(struct core *core);
 
 #endif

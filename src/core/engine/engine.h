@@ -6,6 +6,9 @@
  * sets the reply (reply_…) and returns OK, or returns fail(req, ERR_…, "sentence"). Nothing it writes is visible
  * before the pipeline has committed all of it as one entry; if what it read has changed meanwhile, it is run again.
  * So a handler must have no effect but through req — unless its route says ROUTE_BLOCKS.
+ *
+ * The headers of this folder, but for internal.h, are all that an engine may use of the core. What needs the core's own
+ * records, such as leases, is declared here and defined in core/records.
  */
 #ifndef COFFER_CORE_ENGINE_H
 #define COFFER_CORE_ENGINE_H
@@ -143,6 +146,30 @@ struct renew_terms {
     const json_t *login_cidrs; /* out: the networks that a login has to come from now */
 };
 
+/*
+ * Parameters of Vault or OpenBao that restrict or redirect, and that a route does not implement. A request that sets
+ * one is refused; other unknown parameters only get a warning. docs/settings.md lists them.
+ */
+struct unsupported {
+    const char *route;        /* a glob for the path in the table of routes; NULL ends a table */
+    const char *const *names; /* PARAMETERS(…); "options.filter" is a member of the parameter options */
+    const char *advice;
+    const char *accepted; /* the default, unless that is empty, false or 0 */
+};
+#define PARAMETERS(...) ((const char *const[]){__VA_ARGS__, NULL})
+/* The rest of a row, for a route that makes keys. */
+#define UNSUPPORTED_EXTERNAL_KEYS                                                                                      \
+    PARAMETERS("managed_key_name", "managed_key_id", "external_key_ref"), "keys are stored in Coffer", NULL
+
+/* Another type that an engine can be mounted as. */
+struct type_alias {
+    const char *type;    /* "kv-v2"; NULL ends a table */
+    const char *version; /* what it sets options.version to; or NULL */
+};
+
+/* Whether an auth method locks users out, and what it gives to login_as(). */
+enum lockout_names { LOCKOUT_NONE, LOCKOUT_LOWER_CASE, LOCKOUT_EXACT };
+
 enum engine_kind { ENGINE_SECRET, ENGINE_AUTH, ENGINE_SYSTEM };
 
 struct engine {
@@ -154,11 +181,17 @@ struct engine {
 
     /* All of these are optional. */
 
+    const struct type_alias *aliases;
+    const struct unsupported *unsupported;
+    enum lockout_names lockout;
+    const char
+        *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */
     /* A new mount: req->mount is it; data is what the caller sent as `options`. */
     int (*mounted)(struct request *req);
     /*
      * options.version of the mount was raised: converts some of its data, a little at a time, so that nobody waits for
      * it; ret_more: there is more. Meanwhile req->mount->is_upgrading is set, and the engine's routes must say so.
+     * NULL: its mounts have no options.version.
      */
     int (*upgrade)(struct request *req, bool *ret_more);
     /*
@@ -236,6 +269,12 @@ json_t *request_data(const struct request *req);
  * must not be looked at then.
  */
 int login_as(struct request *req, const char *alias, bool exists) MUST_CHECK;
+/*
+ * ERR_DENIED unless the request comes from one of these networks; NULL or empty: from anywhere. The pipeline checks
+ * req->auth.login_cidrs in every login. A method calls this earlier too, before it verifies a secret or asks another
+ * service, so that nothing can be learnt from other addresses.
+ */
+int login_check_address(struct request *req, const json_t *cidrs) MUST_CHECK;
 /* The secret is wrong: counts, and returns code with the sentence, as fail() does. */
 int login_refuse(struct request *req, int code, const char *sentence);
 
@@ -331,6 +370,8 @@ void reply_lease_duration(struct request *req, int64_t seconds);
  * and the handler is run anew elsewhere, where it is OK.
  */
 int request_takes_time(struct request *req) MUST_CHECK;
+/* The same in login_role(), which does not run on a pool thread even if the route is ROUTE_BLOCKS. */
+int request_role_takes_time(struct request *req) MUST_CHECK;
 /* OK while its client may still wait for the answer; ask between the parts of what takes seconds. ERR_TIMEOUT. */
 int request_in_time(struct request *req) MUST_CHECK;
 /* The same as request_takes_time() before a call to the outside, which burns nothing but may wait for long. */

@@ -2,7 +2,8 @@
 /*
  * request.h — one request, from the listener to the answer.
  *
- * The pipeline (request.c) is a table of steps; what a step knows and leaves for the next stands here.
+ * Engines use only the members that are marked for them; tests/unit/layers.sh checks that. The others belong to the
+ * front, the core and sys/.
  * Owner: the pipeline, from request_start() until it calls `done`. One thread works on it at a time.
  */
 #ifndef COFFER_CORE_REQUEST_H
@@ -11,25 +12,24 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/queue.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/file.h"
+#include "base/host_access.h"
 #include "core/engine/engine.h"
+#include "core/engine/mount.h"
 
 struct core;
 struct txn;
-struct pool;
-struct mount;
+struct pipeline;
 struct mount_table;
 struct namespace;
 struct names;
 struct token;
 struct lease;
 struct target_caller;
-struct wrapped;
 
 /*
  * Among the headers of a request, though no client can send it: the certificates that a TLS client has shown and has
@@ -56,8 +56,9 @@ struct auth_grant {
     int64_t max_ttl_s;        /* 0: the mount's */
     int64_t period_s;
     int64_t explicit_max_ttl_s;
-    int64_t num_uses; /* 0: unlimited */
-    json_t *bound_cidrs;
+    int64_t num_uses;    /* 0: unlimited */
+    json_t *bound_cidrs; /* where the token may be used from; NULL: anywhere */
+    json_t *login_cidrs; /* where the login must come from, which the pipeline checks; NULL: anywhere */
     bool no_default_policy;
     bool is_set;
 };
@@ -81,20 +82,13 @@ struct request_header {
 
 struct request {
     struct core *core;
-    struct arena arena;
-    char id[37];
-    int64_t started_ms;            /* steady clock */
-    int64_t started_wall_ns;       /* of one from outside; for the eye */
-    LIST_ENTRY(request) in_flight; /* in_flight.h's */
-    bool is_in_flight;
-    int64_t arrived_us; /* the same clock */
+    struct pipeline *pipeline; /* the steps' own state; NULL in a request that does not pass through them */
+    int64_t started_ms;        /* steady clock */
+    int64_t arrived_us;        /* the same clock */
 
-    /* From the listener. */
-    enum operation operation;
-    const char *method; /* of HTTP, or NULL: for the eye */
-    const char *path;   /* canonical, without "/v1/": "aws/creds/my-role"; lists end in '/'. From the step `enter` on
-                         * as its namespace knows it. */
-    const char *asked_path;      /* as it was before */
+    /* From the front. */
+    const char *method;          /* of HTTP, or NULL: for the eye */
+    const char *asked_path;      /* `path` before the step `enter` */
     const char *asked_namespace; /* the header's, canonical: "" or "team1/"; what the path leads into is below it */
     const char *raw_path;        /* as sent, without "/v1/", percent-encoded: only for redirects; NULL: path */
     const char *query;           /* as sent, or NULL: only for redirects */
@@ -104,20 +98,15 @@ struct request {
     int (*read_body)(const char *type, const char *body, size_t len, json_t **ret_data, struct err *err);
     const char *body_type, *body;
     size_t body_len;
-    const char *client_token; /* or NULL */
-    json_t *inline_login;     /* or a login: {"path", "operation", "data"}; or NULL. Owned. */
-    const char *remote_addr;
+    const char *client_token;   /* or NULL */
+    json_t *inline_login;       /* or a login: {"path", "operation", "data"}; or NULL. Owned. */
     const char *forwarded_from; /* the node whose client it is, or NULL: this one's */
     int remote_port;
     int64_t wrap_ttl_s;   /* how long the answer is to be kept for whoever unwraps it; 0: it is given now */
     const char *raw_body; /* of a path that takes no JSON: borrowed from the front, or NULL */
     size_t raw_body_len;
     struct file_range body_file; /* the same, when it was too large for memory; the descriptor is -1 otherwise */
-    /* What the client sent as a header, by its name in lower case: an array of texts, a new reference, or NULL when it
-     * did not. Until `done`. NULL: a request without headers. */
-    json_t *(*header_values)(const struct request *req, const char *name);
-    bool is_head;
-    unsigned opened; /* which ROUTE_OPEN_… need no token there */
+    unsigned opened;             /* which ROUTE_OPEN_… need no token there */
 
     /* The front: called once, on whatever thread, when the answer is ready; then request_free(). */
     void (*done)(struct request *req);
@@ -126,56 +115,56 @@ struct request {
     void *front;
 
     /* From the steps, and kept however often the request begins anew. */
-    int step; /* index in their table */
-    int reruns;
-    uint64_t epoch;
-    const struct namespace *namespace; /* whose it is; never NULL */
-    struct token *token;               /* NULL for unauthenticated routes */
-    bool use_is_taken;  /* the token's use is committed: it may have ended, and is kept, not looked up again */
-    json_t *given_once; /* what a handler got outside for a code that is good once, for when it starts over */
-    int commit_rc;
-    bool is_committing;
-    int64_t stored_bytes; /* what that commit was counted with by quota_storage.h */
+    int64_t stored_bytes; /* what its commit was counted with by quota_storage.h */
     bool has_committed;   /* the handler has committed something in its middle */
-    bool is_taken_on;     /* counted among those that end before leadership is handed over */
-    bool is_handled;      /* the handler was run */
     bool may_be_durable;  /* what it writes may be in the log */
     bool expiry_changed;  /* something ends sooner than the worker may know */
     json_t **owned;       /* references that go when the transaction goes */
     size_t n_owned;
-    bool is_audited;              /* the request entry was written */
-    bool is_counted;              /* by a quota */
-    bool is_unaudited;            /* refused in a way that does not go on record */
-    struct request *logs_in_for;  /* of such a login: who waits for it */
-    bool is_internal;             /* made by this node itself: revocation, renewal */
+    struct request *logs_in_for;  /* of an inline login: who waits for it */
     bool is_long;                 /* runs where it holds up nobody: it takes too long for anywhere else */
-    struct pool *long_pool;       /* that is here, */
-    const char *long_for;         /* as the work of this mount or client, */
-    const char *client;           /* in turn with other clients' */
     bool waits_outside;           /* the handler says that it waits for the outside: it runs where many may wait */
     struct target_caller *caller; /* see request_caller(); owned by the arena */
     struct request_header headers[REPLY_HEADERS_MAX];
-    size_t n_headers, n_early_headers; /* the latter were there before the handler ran, and stay when it runs anew */
+    size_t n_headers;
 
-    /* From the steps: request_forget() clears this, and all that follows. */
-    struct txn *txn;
-    enum { ASKED_NOT, ASKED_LEADS, ASKED_LEADS_NOT } asked; /* what the other nodes said of its leading */
-    struct mount_table *mounts;                             /* what mount points into */
+    /* ---- For engines, from here. What `namespace` and `token` point to is not for them. ---- */
+    char id[37];
+    struct arena arena;
+    enum operation operation;
+    const char *path; /* canonical, without "/v1/": "aws/creds/my-role"; lists end in '/'. From the step `enter` on
+                       * as its namespace knows it. */
+    const char *remote_addr;
+    bool is_head;
+    /* What the client sent as a header, by its name in lower case: an array of texts, a new reference, or NULL when it
+     * did not. Until `done`. NULL: a request without headers. */
+    json_t *(*header_values)(const struct request *req, const char *name);
+    int reruns;
+    uint64_t epoch;
+    const struct namespace *namespace; /* whose it is; never NULL */
+    struct token *token;               /* NULL for unauthenticated routes */
+    json_t *given_once; /* what a handler got outside for a code that is good once, for when it starts over */
+    bool is_internal;   /* made by this node itself: revocation, renewal */
+    /* request_reset() clears `mount`, and all that follows it. */
     const struct mount *mount;
     const struct route *route;
-    unsigned extra_flags;       /* besides the route's own */
-    int route_rc;               /* why there is no route */
     const char *mount_relative; /* the path below the mount; NULL when there is none that answers */
     json_t *captures;           /* object: what the route's path captured */
     json_t *fields;             /* object: converted fields */
-    struct token *wrapping;     /* of ROUTE_WRAPPING: the token that the request is about */
+    struct err err;
+    struct auth_grant auth;
+    /* ---- For engines, up to here ---- */
+
+    /* From the steps. */
+    struct txn *txn;
+    struct mount_table *mounts; /* what mount points into */
+    unsigned extra_flags;       /* besides the route's own */
     size_t folds_behind;        /* so many segments policies see its path in lower case; 0: as it is */
     bool has_sudo;              /* on this path */
     const char *granted_by;     /* the policy that allowed it */
     const char *names_filter;   /* how it wants a list filtered; or NULL */
 
     /* From the handler. */
-    struct err err;
     int rc;
     bool takes_time;       /* it says that it would, and is to run elsewhere */
     bool is_parked;        /* it has been queued for its target */
@@ -199,81 +188,39 @@ struct request {
     bool found_nothing;    /* likewise: lease_not_there() */
     bool needs_cleanup;    /* likewise: lease_needs_cleanup() */
     struct login login;
-    struct auth_grant auth;
-    json_t *auth_reply;            /* the `auth` object of the envelope, */
-    const char *granted_name;      /* and the display name of the token that it is about: only for the audit log */
-    json_t *wrapped_auth;          /* the same of an answer that was wrapped: for that log alone */
-    const struct wrapped *rewraps; /* the answer was wrapped before; see wrapping.h */
-    json_t *wrap_info;             /* of an answer that was wrapped: stands in its place */
-    char *redirect;                /* Location, with status 307 */
+    json_t *auth_reply;       /* the `auth` object of the envelope, */
+    const char *granted_name; /* and the display name of the token that it is about: only for the audit log */
+    json_t *wrapped_auth;     /* the same of an answer that was wrapped: for that log alone */
+    json_t *wrap_info;        /* of an answer that was wrapped: stands in its place */
+    char *redirect;           /* Location, with status 307 */
 };
-
-struct request *request_new(struct core *core);
-void request_free(struct request *req);
 
 /* Hands a reference to the request, which drops it when its transaction ends: for what points into JSON. */
 void request_own(struct request *req, json_t *value);
 
-/* Whose its token is, as turns_tenant() has it. */
-uint64_t request_tenant(const struct request *req);
 /* A client or a mount of a namespace, as base/turns.h names those of a tenant. Of the arena. */
 const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text);
-
-/* Runs the pipeline; `done` is called now or later, exactly once. */
-void request_start(struct request *req);
-/* Goes on with the step that is next: for `resume`. */
-void request_run(struct request *req);
-
-/*
- * A request of this node's own (revocation, renewal, tests): runs fn(req) in a transaction on the calling thread,
- * commits and waits; runs fn again on conflicts. fn must not block. epoch 0: the node is not
- * active, ERR_STANDBY.
- */
-int request_run_internal(struct core *core, uint64_t epoch, int (*fn)(struct request *req, void *arg), void *arg,
-                         struct err *err) MUST_CHECK;
-/* The same in a namespace: core/records/namespace/namespace.h. ERR_NOTFOUND when it is gone. */
-int request_run_within(struct core *core, uint64_t epoch, const char *namespace_id,
-                       int (*fn)(struct request *req, void *arg), void *arg, struct err *err) MUST_CHECK;
-
-/*
- * The same for an engine's own work: finds the mount (a tainted one too), runs fn once, which may block and may
- * request_commit(), then commits what it wrote. ERR_NOTFOUND when there is no such mount, or this binary lacks its
- * engine.
- */
-int request_run_engine(struct core *core, uint64_t epoch, const char *namespace_id, const char *mount_uuid,
-                       enum operation operation, int (*fn)(struct request *req, void *arg), void *arg,
-                       struct err *err) MUST_CHECK;
-
-/* Every 503 after which something may have come of the request says so with these words; without them nothing has. */
-#define REQUEST_UNCERTAIN "this request may have been done, or not"
-/*
- * Of a request that is done: whether it was refused only because this node does not serve, and nothing of it was done,
- * so that another node may be asked. Never of what is about this node, as sealing it is.
- */
-bool request_was_untouched(const struct request *req);
-/*
- * Whether a request would get as far as its handler: 0, or the status of its refusal; with 307, where to go instead (of
- * the arena). Leaves nothing behind; a token's use is not counted.
- */
-int request_preview(struct core *core, enum operation operation, const char *namespace, const char *path,
-                    const char *token, const char *remote_addr, struct arena *arena, const char **ret_location);
-/*
- * The same as far as the token is looked up: 0, or the status of its refusal; 413 where none is needed, so that anybody
- * might ask. 0 also where this node does not serve: whoever does finds out.
- */
-int request_preview_asker(struct core *core, enum operation operation, const char *namespace, const char *path,
-                          const char *token, const char *remote_addr);
 
 /* A path of the request's namespace as the top knows it: "team1/aws/creds/x". Policies and quotas go by it. */
 const char *request_whole_path(struct request *req, const char *path);
 
 /* The answer's data, borrowed, or NULL: for who must look into what the handler may have given as text. */
 json_t *reply_tree(struct request *req);
-/* Nothing is answered yet. */
-void reply_drop(struct request *req);
-/* Whether there is a body; without, the status is 204. */
-bool reply_has_body(const struct request *req);
-/* The body of the answer as text (json_text_free() it), or NULL for none; and its status. */
-char *request_body(struct request *req, int *ret_status);
+
+/* The display name and the entity ID of the caller's token; "" if there is none. Owned by the request. */
+const char *request_display_name(const struct request *req);
+const char *request_entity_id(const struct request *req);
+/* The ID of the request's namespace; unlike its path, it is never used again. */
+const char *request_namespace_id(const struct request *req);
+/* A MAC under a key that only this cluster has; each purpose has its own. ERR_SEALED, without a message. */
+int request_mac(const struct request *req, const char *purpose, const char *text, unsigned char ret_mac[32]) MUST_CHECK;
+/*
+ * Runs fn once in a separate request to the same mount, with a new snapshot, and commits what it wrote. Waits.
+ * ERR_CONFLICT; ERR_NOTFOUND if the mount is gone. err may be NULL.
+ */
+int request_run_separately(const struct request *req, enum operation operation,
+                           int (*fn)(struct request *req, void *arg), void *arg, struct err *err) MUST_CHECK;
+/* What the mounts of the request's namespace may use of the machine. Valid after the request has ended, too. */
+struct host_access namespace_host_access(const struct request *req);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/router.h"
+#include "core/engine/internal.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -101,4 +102,12 @@ int router_match(const struct route *routes, const char *path, enum operation op
         return OK;
     }
     return path_known ? ERR_UNSUPPORTED : ERR_NOTFOUND;
+}
+
+bool route_has_path(const struct route *routes, const char *path, unsigned flag)
+{
+    for (const struct route *route = routes; route != NULL && route->path != NULL; route++)
+        if ((route->flags & flag) && router_fits(route->path, path, NULL))
+            return true;
+    return false;
 }

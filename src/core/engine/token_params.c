@@ -285,6 +285,7 @@ void token_params_grant(struct request *req, const json_t *record)
     grant->token_type = arena_strdup(&req->arena, json_str(record, "token_type", ""));
     grant->no_default_policy = json_flag(record, "token_no_default_policy", false);
     grant->bound_cidrs = bound_cidrs(req, record);
+    grant->login_cidrs = json_incref(json_list_at(record, "token_bound_cidrs"));
     grant->is_set = true;
 }
 
@@ -294,4 +295,9 @@ void token_params_limits(const json_t *record, struct renew_terms *renewal)
     renewal->max_ttl_s = json_int(record, "token_max_ttl", 0);
     renewal->period_s = json_int(record, "token_period", 0);
     renewal->login_cidrs = json_list_at(record, "token_bound_cidrs");
+}
+
+int login_check_address(struct request *req, const json_t *cidrs)
+{
+    return cidr_list_has(cidrs, req->remote_addr) ? OK : fail(req, ERR_DENIED, "permission denied");
 }

@@ -2,7 +2,7 @@
 #include "core/engine/ttl.h"
 
 #include "base/duration.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/mount.h"
 
 int64_t ttl_lesser(int64_t a, int64_t b)
 {

@@ -13,9 +13,13 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "core/commit/commit.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/cluster/leadership.h"
-#include "core/context/core_private.h"
+#include "core/node/expiry/expiry.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
+#include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/policy/policy.h"
@@ -28,41 +32,42 @@
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_auto.h"
 #include "core/node/version.h"
+#include "core/records/request/request_run.h"
 #include "http/keep_alive.h"
 #include "target/target.h"
 
 void core_wake(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    pthread_cond_broadcast(&core->changed);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    pthread_cond_broadcast(&core->node->changed);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
-void core_wake_expiry(struct core *core)
+static void wake_expiry(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    if (core->expiry != NULL)
-        expiry_wake(core->expiry);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    if (core->node->expiry != NULL)
+        expiry_wake(core->node->expiry);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
 {
     struct core *core = ctx;
     leadership_note(core, status);
-    pthread_mutex_lock(&core->mutex);
-    core->status = *status;
-    pthread_cond_broadcast(&core->changed);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->status = *status;
+    pthread_cond_broadcast(&core->node->changed);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 void lifecycle_on_state_replaced(void *ctx)
 {
     struct core *core = ctx;
-    pthread_mutex_lock(&core->mutex);
-    core->state_replaced = true;
-    pthread_cond_broadcast(&core->changed);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->state_replaced = true;
+    pthread_cond_broadcast(&core->node->changed);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 static int enable_audit(struct request *req, void *arg)
@@ -77,9 +82,9 @@ static int open_audit(struct request *req, void *arg)
 
 static int follow_audit(struct core *core, uint64_t epoch, struct err *err)
 {
-    pthread_mutex_lock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
     json_t *wanted = json_incref(core->options.audit);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     int rc = request_run_internal(core, epoch, enable_audit, wanted, err);
     json_decref(wanted);
     return rc == OK ? request_run_internal(core, epoch, open_audit, core->audit, err) : rc;
@@ -98,10 +103,10 @@ static void follow_audit_again(void *arg)
 
 void core_set_audit(struct core *core, json_t *audit)
 {
-    pthread_mutex_lock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
     json_decref(core->options.audit);
     core->options.audit = json_incref(audit);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     pool_run(core->pool, follow_audit_again, core);
 }
 
@@ -134,8 +139,8 @@ static void work_at_activation(void *arg)
 static void activate(struct core *core, uint64_t epoch)
 {
     struct err err = {0};
-    core->is_activating = true;
-    pthread_mutex_unlock(&core->mutex);
+    core->node->is_activating = true;
+    pthread_mutex_unlock(&core->node->mutex);
     int rc = txn_follow_keyring(core->store, core->barrier, &err); /* the last leader may have rotated it */
     realm_check(core);
     if (rc == OK)
@@ -154,17 +159,17 @@ static void activate(struct core *core, uint64_t epoch)
         rc = autopilot_load(core, epoch, &err);
     if (rc == OK)
         rc = quarantine_after_recovery(core, epoch, &err);
-    pthread_mutex_lock(&core->mutex);
-    core->is_activating = false;
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_activating = false;
     if (rc != OK) {
         log_error("core", "this node leads but cannot become active: %s", err_text(&err));
         return;
     }
-    atomic_store(&core->active_since_ns, clock_wall_ns());
+    atomic_store(&core->node->active_since_ns, clock_wall_ns());
     atomic_store(&core->epoch, epoch);
-    core->expiry = expiry_start(core, epoch);
-    core->snapshots = snapshot_auto_start(core, epoch);
-    core->rotator = rotator_start(core, epoch);
+    core->node->expiry = expiry_start(core, epoch);
+    core->node->snapshots = snapshot_auto_start(core, epoch);
+    core->node->rotator = rotator_start(core, epoch);
     log_info("core", "this node is active, epoch %llu", (unsigned long long)epoch);
     pool_run(core->pool, work_at_activation, core);
 }
@@ -176,17 +181,17 @@ static void activate(struct core *core, uint64_t epoch)
  */
 static void deactivate(struct core *core)
 {
-    bool should_lead = core->is_paused;
-    struct expiry *expiry = core->expiry;
-    struct snapshot_auto *snapshots = core->snapshots;
-    struct rotator *rotator = core->rotator;
-    core->expiry = NULL;
-    core->snapshots = NULL;
-    core->rotator = NULL;
+    bool should_lead = core->node->is_paused;
+    struct expiry *expiry = core->node->expiry;
+    struct snapshot_auto *snapshots = core->node->snapshots;
+    struct rotator *rotator = core->node->rotator;
+    core->node->expiry = NULL;
+    core->node->snapshots = NULL;
+    core->node->rotator = NULL;
     (void)failpoint("core.before_deactivate");
     atomic_store(&core->epoch, 0);
-    core->is_activating = true; /* who waits for it to be inactive waits for its workers too: they commit */
-    pthread_mutex_unlock(&core->mutex);
+    core->node->is_activating = true; /* who waits for it to be inactive waits for its workers too: they commit */
+    pthread_mutex_unlock(&core->node->mutex);
     log_info("core", "this node is no longer active");
     if (!should_lead)
         cluster_set_hindered(core->cluster, true);
@@ -196,18 +201,19 @@ static void deactivate(struct core *core)
     ceremony_forget(core, NULL);
     target_disconnect("");
     audit_close_all(core->audit);
-    pthread_mutex_lock(&core->mutex);
-    core->is_activating = false;
-    pthread_cond_broadcast(&core->changed);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_activating = false;
+    pthread_cond_broadcast(&core->node->changed);
 }
 
 /* The epoch in which this node should be active; 0: it should not. */
 static uint64_t wanted_epoch(struct core *core)
 {
-    bool can_serve = !core->is_stopping && !core->wants_seal && !core->is_paused && !core->state_replaced &&
-                     !barrier_is_sealed(core->barrier) && core->status.role == CLUSTER_LEADER &&
-                     core->status.knows_time && core_check_initialized(core);
-    return can_serve ? core->status.epoch : 0;
+    bool can_serve = !core->node->is_stopping && !core->node->wants_seal && !core->node->is_paused &&
+                     !core->node->state_replaced && !barrier_is_sealed(core->barrier) &&
+                     core->node->status.role == CLUSTER_LEADER && core->node->status.knows_time &&
+                     core_check_initialized(core);
+    return can_serve ? core->node->status.epoch : 0;
 }
 
 /* So often, if nothing else happens, it looks whether another authority signs nodes' certificates. */
@@ -219,28 +225,30 @@ static int rest_ms(void)
 static void wait_for_change(struct core *core, bool retry_soon)
 {
     struct timespec until = cond_deadline(retry_soon ? 1000 : rest_ms());
-    pthread_cond_timedwait(&core->changed, &core->mutex, &until);
+    pthread_cond_timedwait(&core->node->changed, &core->node->mutex, &until);
 }
 
 #define HINDERED_MS 30000 /* so long another node leads rather */
 
-void core_note_audit(struct core *core, bool is_taken)
+static void note_audit(struct core *core, bool is_taken)
 {
-    bool was_taken = atomic_load(&core->hindered_until_ms) == 0;
+    bool was_taken = atomic_load(&core->node->hindered_until_ms) == 0;
     if (is_taken && was_taken)
         return;
-    atomic_store(&core->hindered_until_ms, is_taken ? 0 : clock_steady_ms() + HINDERED_MS);
+    atomic_store(&core->node->hindered_until_ms, is_taken ? 0 : clock_steady_ms() + HINDERED_MS);
     if (is_taken != was_taken)
         core_wake(core);
 }
 
+const struct core_hooks lifecycle_hooks = {.note_audit = note_audit, .wake_expiry = wake_expiry};
+
 /* Whether the node's devices take entries again shows only when it leads: so after a while it may. */
 static bool note_hindrance(struct core *core, bool was_hindered)
 {
-    int64_t until_ms = atomic_load(&core->hindered_until_ms);
+    int64_t until_ms = atomic_load(&core->node->hindered_until_ms);
     bool is_hindered = until_ms != 0 && clock_steady_ms() < until_ms;
     if (until_ms != 0 && !is_hindered)
-        atomic_store(&core->hindered_until_ms, 0);
+        atomic_store(&core->node->hindered_until_ms, 0);
     if (is_hindered && !was_hindered)
         log_error("core", "no audit device can log, so no requests are served. Another node takes over, if one can");
     cluster_set_hindered(core->cluster, is_hindered);
@@ -251,10 +259,10 @@ static bool note_hindrance(struct core *core, bool was_hindered)
 
 void core_drop_caches(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    json_decref(core->usage); /* it has names of policies and mounts in it */
-    core->usage = NULL;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    json_decref(core->node->usage); /* it has names of policies and mounts in it */
+    core->node->usage = NULL;
+    pthread_mutex_unlock(&core->node->mutex);
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();
@@ -271,9 +279,9 @@ void core_drop_caches(struct core *core)
  */
 static void check_keyring(struct core *core)
 {
-    core->state_replaced = false;
-    core->is_activating = true;
-    pthread_mutex_unlock(&core->mutex);
+    core->node->state_replaced = false;
+    core->node->is_activating = true;
+    pthread_mutex_unlock(&core->node->mutex);
     int rc = txn_follow_keyring(core->store, core->barrier, NULL);
     if (rc != OK && rc != ERR_SEALED) {
         barrier_seal(core->barrier);
@@ -283,9 +291,9 @@ static void check_keyring(struct core *core)
         seal_auto_again(core);
     }
     core_drop_caches(core);
-    pthread_mutex_lock(&core->mutex);
-    core->is_activating = false;
-    pthread_cond_broadcast(&core->changed);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_activating = false;
+    pthread_cond_broadcast(&core->node->changed);
 }
 
 /* ---- The thread ---- */
@@ -296,17 +304,17 @@ static void *lifecycle(void *arg)
     bool is_hindered = false;
     int64_t trusted_ms = clock_steady_ms();
     pthread_setname_np(pthread_self(), "lifecycle");
-    pthread_mutex_lock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
     for (;;) {
         uint64_t wanted = wanted_epoch(core), now = atomic_load(&core->epoch);
         if (now != 0 && now != wanted)
             deactivate(core);
         else if (wanted != 0 && now != wanted)
             activate(core, wanted);
-        if (core->state_replaced && atomic_load(&core->epoch) == 0)
+        if (core->node->state_replaced && atomic_load(&core->epoch) == 0)
             check_keyring(core);
-        pthread_cond_broadcast(&core->changed);
-        if (core->is_stopping && atomic_load(&core->epoch) == 0)
+        pthread_cond_broadcast(&core->node->changed);
+        if (core->node->is_stopping && atomic_load(&core->epoch) == 0)
             break;
         bool settled = atomic_load(&core->epoch) == wanted_epoch(core);
         is_hindered = note_hindrance(core, is_hindered);
@@ -317,36 +325,36 @@ static void *lifecycle(void *arg)
         }
         wait_for_change(core, !settled || is_hindered || holds_key);
     }
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     return NULL;
 }
 
 static void wait_ms(struct core *core, int ms)
 {
     struct timespec until = cond_deadline(ms);
-    pthread_cond_timedwait(&core->changed, &core->mutex, &until);
+    pthread_cond_timedwait(&core->node->changed, &core->node->mutex, &until);
 }
 
 void core_wait_settled(struct core *core, int ms)
 {
     int64_t end = clock_steady_ms() + ms;
-    pthread_mutex_lock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
     while (clock_steady_ms() < end && (atomic_load(&core->epoch) != wanted_epoch(core) ||
-                                       (atomic_load(&core->epoch) == 0 && core->status.leader_id[0] == '\0')))
+                                       (atomic_load(&core->epoch) == 0 && core->node->status.leader_id[0] == '\0')))
         wait_ms(core, 20);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 void core_seal_now(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    core->wants_seal = true;
-    pthread_cond_broadcast(&core->changed);
-    while (atomic_load(&core->epoch) != 0 || core->is_activating)
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->wants_seal = true;
+    pthread_cond_broadcast(&core->node->changed);
+    while (atomic_load(&core->epoch) != 0 || core->node->is_activating)
         wait_ms(core, 20);
     barrier_seal(core->barrier);
-    core->wants_seal = false;
-    pthread_mutex_unlock(&core->mutex);
+    core->node->wants_seal = false;
+    pthread_mutex_unlock(&core->node->mutex);
     cluster_set_sealed(core->cluster, true);
     core_drop_caches(core);
     log_info("core", "sealed");
@@ -354,47 +362,47 @@ void core_seal_now(struct core *core)
 
 bool core_is_stopping(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    bool is_stopping = core->is_stopping;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    bool is_stopping = core->node->is_stopping;
+    pthread_mutex_unlock(&core->node->mutex);
     return is_stopping;
 }
 
 void core_pause(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    core->is_paused = true;
-    pthread_cond_broadcast(&core->changed);
-    while (atomic_load(&core->epoch) != 0 || core->is_activating)
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_paused = true;
+    pthread_cond_broadcast(&core->node->changed);
+    while (atomic_load(&core->epoch) != 0 || core->node->is_activating)
         wait_ms(core, 20);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     commit_pause(core->commit);
 }
 
 void core_resume(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    while ((core->state_replaced || core->is_activating) && !core->is_stopping)
+    pthread_mutex_lock(&core->node->mutex);
+    while ((core->node->state_replaced || core->node->is_activating) && !core->node->is_stopping)
         wait_ms(core, 20);
     commit_resume(core->commit);
-    core->is_paused = false;
-    pthread_cond_broadcast(&core->changed);
-    pthread_mutex_unlock(&core->mutex);
+    core->node->is_paused = false;
+    pthread_cond_broadcast(&core->node->changed);
+    pthread_mutex_unlock(&core->node->mutex);
     core_wait_settled(core, SETTLE_MS);
 }
 
 void lifecycle_start(struct core *core)
 {
-    if (pthread_create(&core->lifecycle, NULL, lifecycle, core) != 0)
+    if (pthread_create(&core->node->lifecycle, NULL, lifecycle, core) != 0)
         abort();
 }
 
 void lifecycle_stop(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    core->is_stopping = true;
-    pthread_cond_broadcast(&core->changed);
-    pthread_mutex_unlock(&core->mutex);
-    pthread_join(core->lifecycle, NULL);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_stopping = true;
+    pthread_cond_broadcast(&core->node->changed);
+    pthread_mutex_unlock(&core->node->mutex);
+    pthread_join(core->node->lifecycle, NULL);
     keep_alive_close_all();
 }

@@ -1,21 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/context/metrics.h"
+#include "core/node/expiry/expiry.h"
+#include "core/node/node.h"
 
-#include "base/clock.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/records/quota/quota_leases.h"
-
-struct metrics *core_metrics(struct core *core)
-{
-    return &core->metrics;
-}
-
-void metrics_count_response(struct metrics *metrics, int status, int64_t started_us)
-{
-    if (status >= 0 && status < METRICS_STATUS_MAX)
-        metric_count(&metrics->responses[status]);
-    metric_time(&metrics->request, clock_steady_us() - started_us);
-}
 
 bool core_count_leases(struct core *core, int64_t *ret_leases, int64_t *ret_tokens)
 {
@@ -30,24 +18,25 @@ int core_in_flight(struct core *core)
 void core_expiry_standing(struct core *core, struct expiry_standing *ret)
 {
     *ret = (struct expiry_standing){.waiting = 0};
-    pthread_mutex_lock(&core->mutex);
-    if (core->expiry != NULL)
-        expiry_standing(core->expiry, ret);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    if (core->node->expiry != NULL)
+        expiry_standing(core->node->expiry, ret);
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 void core_set_connections(struct core *core, long (*count)(void *ctx), void *ctx)
 {
-    pthread_mutex_lock(&core->mutex);
-    core->count_connections = count;
-    core->count_connections_ctx = ctx;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->count_connections = count;
+    core->node->count_connections_ctx = ctx;
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 long core_connections(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    long n = core->count_connections != NULL ? core->count_connections(core->count_connections_ctx) : 0;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    long n =
+        core->node->count_connections != NULL ? core->node->count_connections(core->node->count_connections_ctx) : 0;
+    pthread_mutex_unlock(&core->node->mutex);
     return n;
 }

@@ -5,10 +5,13 @@
 
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/records/identity/registry.h"
+#include "core/records/lease/lease.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
 #define DAY_S INT64_C(86400)
@@ -132,18 +135,18 @@ static int count_all(struct core *core, uint64_t epoch, struct counting *countin
 
 static void keep(struct core *core, uint64_t epoch, json_t *usage)
 {
-    pthread_mutex_lock(&core->mutex);
-    json_decref(core->usage);
-    core->usage = usage;
-    core->usage_epoch = epoch;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    json_decref(core->node->usage);
+    core->node->usage = usage;
+    core->node->usage_epoch = epoch;
+    pthread_mutex_unlock(&core->node->mutex);
 }
 
 void usage_count(void *arg)
 {
     struct core *core = arg;
     uint64_t epoch = core_epoch(core);
-    if (epoch == 0 || atomic_exchange(&core->is_counting, true))
+    if (epoch == 0 || atomic_exchange(&core->node->is_counting, true))
         return;
     struct counting counting = {0};
     counting.usage =
@@ -156,14 +159,14 @@ void usage_count(void *arg)
     if (rc != OK && core_epoch(core) == epoch)
         log_warn("core", "cannot count tokens and secrets for the metrics: %s. Retrying in ten minutes",
                  err_text(&counting.err));
-    atomic_store(&core->is_counting, false);
+    atomic_store(&core->node->is_counting, false);
 }
 
 json_t *core_usage(struct core *core)
 {
     uint64_t epoch = core_epoch(core);
-    pthread_mutex_lock(&core->mutex);
-    json_t *usage = epoch != 0 && core->usage_epoch == epoch ? json_incref(core->usage) : NULL;
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    json_t *usage = epoch != 0 && core->node->usage_epoch == epoch ? json_incref(core->node->usage) : NULL;
+    pthread_mutex_unlock(&core->node->mutex);
     return usage;
 }

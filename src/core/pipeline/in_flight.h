@@ -10,23 +10,12 @@
 #define COFFER_CORE_IN_FLIGHT_H
 
 #include <jansson.h>
-#include <pthread.h>
-#include <sys/queue.h>
 
 struct core;
 struct request;
 
-#define IN_FLIGHT_LISTS 16
-
-struct in_flight {
-    struct {
-        pthread_mutex_t lock;
-        LIST_HEAD(, request) requests;
-    } lists[IN_FLIGHT_LISTS];
-};
-
-void in_flight_init(struct in_flight *all);
-void in_flight_close(struct in_flight *all);
+struct in_flight *in_flight_new(void);
+void in_flight_free(struct in_flight *all);
 void in_flight_add(struct request *req);
 /* Fine for a request that was never added. */
 void in_flight_remove(struct request *req);

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "core/context/core_private.h"
+#include "core/pipeline/metrics_routes.h"
 #include "core/records/namespace/namespace.h"
 #include "core/pipeline/request_private.h"
 
@@ -77,7 +78,7 @@ static struct metrics_route *route_of(struct metrics *metrics, const char *name)
 void metrics_count_handled(struct metrics *metrics, struct request *req)
 {
     int64_t us = clock_steady_us() - req->arrived_us;
-    if (!req->is_handled || req->mount == NULL || req->is_internal || is_bare(req))
+    if (!req->pipeline->is_handled || req->mount == NULL || req->is_internal || is_bare(req))
         return;
     metric_time(has_flag(req, ROUTE_LOGIN) ? &metrics->logged_in : &metrics->handled, us);
     struct metrics_route *route = route_of(metrics, name_of(req));

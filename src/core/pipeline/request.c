@@ -3,21 +3,16 @@
  * request.c — the pipeline: what happens to a request, in order. The table is the map; the steps themselves are in
  * request_enter.c, request_handle.c and request_finish.c.
  */
-#include "core/engine/request.h"
+#include "core/pipeline/in_flight.h"
+#include "core/pipeline/pipeline.h"
 
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/clock.h"
 #include "base/json.h"
-#include "base/secret.h"
 #include "core/context/core_private.h"
-#include "core/records/namespace/namespace.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/token/token.h"
-#include "target/target.h"
 
 #define REQUEST_STEPS(X)                                                                                               \
     X(local)          /* is it one that every node answers itself? */                                                  \
@@ -56,50 +51,32 @@ static const struct {
 #undef STEP_ROW
 };
 
-/* The references that are among what is forgotten. */
-static void let_go(struct request *req)
-{
-    json_t *const values[] = {req->captures,      req->fields,        req->warnings,
-                              req->auth_reply,    req->wrapped_auth,  req->wrap_info,
-                              req->auth.policies, req->auth.metadata, req->auth.alias_metadata,
-                              req->auth.groups,   req->auth.internal, req->auth.bound_cidrs};
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
-        json_decref(values[i]);
-    txn_free(req->txn);
-    mount_table_unref(req->mounts);
-    names_free(req->names);
-    reply_drop(req);
-    if (req->reply_file.fd >= 0)
-        close(req->reply_file.fd);
-    while (req->n_owned > 0)
-        json_decref(req->owned[--req->n_owned]);
-}
-
 void request_forget(struct request *req)
 {
-    let_go(req);
-    memset(&req->txn, 0, sizeof *req - offsetof(struct request, txn));
-    req->reply_file.fd = -1;
-    if (req->is_handled)
-        req->n_headers = req->n_early_headers;
-    if (req->use_is_taken)
+    struct pipeline *pipeline = req->pipeline;
+    request_reset(req);
+    pipeline->asked = ASKED_NOT;
+    pipeline->route_rc = OK;
+    pipeline->wrapping = NULL;
+    pipeline->rewraps = NULL;
+    if (pipeline->is_handled)
+        req->n_headers = pipeline->n_early_headers;
+    if (pipeline->use_is_taken)
         req->token->identity_policies = NULL;
     else
         req->token = NULL;
-    if (req->operation == OP_CREATE)
-        req->operation = OP_UPDATE;
 }
 
 static void begin_anew(struct request *req)
 {
     request_forget(req);
-    req->step = 0;
+    req->pipeline->step = 0;
 }
 
 void request_run(struct request *req)
 {
     for (;;) {
-        enum step_result result = steps[req->step].run(req);
+        enum step_result result = steps[req->pipeline->step].run(req);
         if (result == WAIT || result == DONE)
             return;
         if (result == AGAIN) {
@@ -110,46 +87,31 @@ void request_run(struct request *req)
             request_go_on_apart(req);
             return;
         } else if (result == FAIL) {
-            req->step = STEP_settle;
+            req->pipeline->step = STEP_settle;
         } else {
-            req->step++;
+            req->pipeline->step++;
         }
     }
 }
 
 struct request *request_new(struct core *core)
 {
-    struct request *req = must_have(calloc(1, sizeof *req));
-    req->core = core;
-    req->namespace = &namespace_top;
-    req->asked_namespace = "";
-    arena_init(&req->arena);
-    req->body_file.fd = req->reply_file.fd = -1;
-    random_public_uuid(req->id);
-    req->started_ms = clock_steady_ms();
-    req->arrived_us = clock_steady_us();
-    atomic_fetch_add(&core->n_requests, 1);
-    return req;
+    struct pipeline *pipeline = must_have(calloc(1, sizeof *pipeline));
+    request_init(&pipeline->request, core);
+    pipeline->request.pipeline = pipeline;
+    return &pipeline->request;
 }
 
 void request_free(struct request *req)
 {
     if (req == NULL)
         return;
+    struct pipeline *pipeline = req->pipeline;
+    json_t *used_token = pipeline->use_is_taken ? (json_t *)req->token->record : NULL;
     in_flight_remove(req);
-    if (req->caller != NULL)
-        target_caller_close(req->caller);
-    request_forget(req);
-    if (req->use_is_taken)
-        json_decref((json_t *)req->token->record);
-    json_decref(req->data);
-    json_decref(req->inline_login);
-    json_decref(req->given_once);
-    free(req->owned);
-    arena_close(&req->arena);
-    atomic_fetch_sub(&req->core->n_requests, 1);
-    secret_wipe(req, sizeof *req);
-    free(req);
+    request_close(req);
+    json_decref(used_token);
+    free(pipeline);
 }
 
 void request_start(struct request *req)
@@ -159,35 +121,20 @@ void request_start(struct request *req)
     if (req->raw_path == NULL)
         req->raw_path = req->path;
     req->asked_path = req->path;
-    req->step = 0;
+    req->pipeline->step = 0;
     in_flight_add(req);
     request_run(req);
 }
 
-int64_t request_time_ns(const struct request *req)
+/* A preview has no body, and is not counted. */
+static bool is_previewed(int step)
 {
-    return core_time_ns(req->core);
+    return step != STEP_limit && step != STEP_read && step != STEP_log_in;
 }
-
-uint8_t request_format(const struct request *req)
-{
-    return cluster_format(req->core->cluster);
-}
-
-int64_t request_clock_s(const struct request *req)
-{
-    return cluster_clocks_ns(req->core->cluster) / 1000000000;
-}
-
-/* How far a request goes of which only that is wanted: until it is known who asks, or whether he may. */
-enum preview { WHO_ASKS = 6, WHETHER_HE_MAY };
 
 static struct request *preview(struct core *core, enum operation operation, const char *namespace, const char *path,
-                               const char *token, const char *remote_addr, enum preview n_steps,
-                               enum step_result *ret_result)
+                               const char *token, const char *remote_addr, int last_step, enum step_result *ret_result)
 {
-    static enum step_result (*const entering[WHETHER_HE_MAY])(struct request *) = {
-        step_local, step_standing, step_begin, step_enter, step_route, step_authenticate, step_authorize};
     struct request *req = request_new(core);
     enum step_result result = NEXT;
     req->operation = operation;
@@ -197,10 +144,11 @@ static struct request *preview(struct core *core, enum operation operation, cons
     req->remote_addr = remote_addr;
     req->data = json_object();
     req->epoch = core_epoch(core);
-    req->is_long = true;      /* it is not sent elsewhere */
-    req->asked = ASKED_LEADS; /* whether it still does is asked when the request runs: here nobody waits */
-    for (int i = 0; i < (int)n_steps && result == NEXT; i++)
-        result = entering[i](req);
+    req->is_long = true;                /* it is not sent elsewhere */
+    req->pipeline->asked = ASKED_LEADS; /* whether it still does is asked when the request runs: here nobody waits */
+    for (int i = 0; i <= last_step && result == NEXT; i++)
+        if (is_previewed(i))
+            result = steps[i].run(req);
     request_let_go(req);
     *ret_result = result;
     return req;
@@ -210,7 +158,7 @@ int request_preview(struct core *core, enum operation operation, const char *nam
                     const char *token, const char *remote_addr, struct arena *arena, const char **ret_location)
 {
     enum step_result result;
-    struct request *req = preview(core, operation, namespace, path, token, remote_addr, WHETHER_HE_MAY, &result);
+    struct request *req = preview(core, operation, namespace, path, token, remote_addr, STEP_authorize, &result);
     int status = result == NEXT ? 0 : req->redirect != NULL ? 307 : err_http_status(req->rc);
     if (req->redirect != NULL)
         *ret_location = arena_strdup(arena, req->redirect);
@@ -222,16 +170,8 @@ int request_preview_asker(struct core *core, enum operation operation, const cha
                           const char *token, const char *remote_addr)
 {
     enum step_result result;
-    struct request *req = preview(core, operation, namespace, path, token, remote_addr, WHO_ASKS, &result);
+    struct request *req = preview(core, operation, namespace, path, token, remote_addr, STEP_authenticate, &result);
     int status = req->rc == ERR_DENIED ? err_http_status(ERR_DENIED) : has_flag(req, ROUTE_UNAUTH) ? 413 : 0;
     request_free(req);
     return status;
-}
-
-void request_own(struct request *req, json_t *value)
-{
-    if (req->n_owned % 16 == 0) {
-        req->owned = must_have(realloc(req->owned, (req->n_owned + 16) * sizeof(json_t *)));
-    }
-    req->owned[req->n_owned++] = value;
 }

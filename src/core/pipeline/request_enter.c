@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "core/context/core_private.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/field.h"
@@ -14,14 +15,6 @@
 #include "core/engine/router.h"
 #include "core/pipeline/wrapping.h"
 #include "core/records/token/token.h"
-
-bool route_has_path(const struct route *routes, const char *path, unsigned flag)
-{
-    for (const struct route *route = routes; route != NULL && route->path != NULL; route++)
-        if ((route->flags & flag) && router_fits(route->path, path, NULL))
-            return true;
-    return false;
-}
 
 /* What has no envelope has no sentence either when it is asked otherwise. sys/health/ is a list of sys/health. */
 static bool is_silent_path(struct request *req, const struct route *routes, const char *path)
@@ -69,27 +62,27 @@ static void redirect_to(struct request *req, const char *api_addr)
 static bool take_on(struct request *req)
 {
     struct core *core = req->core;
-    if (req->is_taken_on || has_flag(req, ROUTE_LOCAL))
+    if (req->pipeline->is_taken_on || has_flag(req, ROUTE_LOCAL))
         return true;
     atomic_fetch_add(&core->n_taken_on, 1); /* before the look: who hands over looks in the other order */
-    req->is_taken_on = true;
+    req->pipeline->is_taken_on = true;
     if (atomic_load(&core->hands_over))
         request_let_go(req);
-    return req->is_taken_on;
+    return req->pipeline->is_taken_on;
 }
 
 void request_let_go(struct request *req)
 {
-    if (req->is_taken_on)
+    if (req->pipeline->is_taken_on)
         atomic_fetch_sub(&req->core->n_taken_on, 1);
-    req->is_taken_on = false;
+    req->pipeline->is_taken_on = false;
 }
 
 static void asked(void *arg, int rc, uint64_t index)
 {
     struct request *req = arg;
     (void)index;
-    req->asked = rc == OK ? ASKED_LEADS : ASKED_LEADS_NOT;
+    req->pipeline->asked = rc == OK ? ASKED_LEADS : ASKED_LEADS_NOT;
     req->resume(req);
 }
 
@@ -100,15 +93,15 @@ static void asked(void *arg, int rc, uint64_t index)
 static enum step_result stand_as_leader(struct request *req)
 {
     struct cluster *cluster = req->core->cluster;
-    if (req->asked == ASKED_NOT) {
+    if (req->pipeline->asked == ASKED_NOT) {
         req->epoch = core_epoch(req->core);
         if (cluster_leads(cluster, req->epoch))
             return NEXT;
         cluster_read(cluster, req->epoch, asked, req);
         return WAIT;
     }
-    bool leads = req->asked == ASKED_LEADS;
-    req->asked = ASKED_NOT;
+    bool leads = req->pipeline->asked == ASKED_LEADS;
+    req->pipeline->asked = ASKED_NOT;
     return leads ? NEXT : FAIL;
 }
 
@@ -147,19 +140,14 @@ enum step_result step_begin(struct request *req)
     return rc == OK ? NEXT : failed(req, rc);
 }
 
-const struct route *request_routes(const struct request *req)
-{
-    const struct engine *engine = req->mount->engine;
-    return engine->routes_of != NULL ? engine->routes_of(req) : engine->routes;
-}
-
 /* Help is about a path, whatever can be done there. */
 static void match_help(struct request *req)
 {
     static const enum operation any[] = {OP_READ, OP_UPDATE, OP_LIST, OP_DELETE};
-    req->route_rc = ERR_NOTFOUND;
-    for (size_t i = 0; i < sizeof any / sizeof any[0] && req->route_rc != OK; i++)
-        req->route_rc = router_match(request_routes(req), req->mount_relative, any[i], &req->route, &req->captures);
+    req->pipeline->route_rc = ERR_NOTFOUND;
+    for (size_t i = 0; i < sizeof any / sizeof any[0] && req->pipeline->route_rc != OK; i++)
+        req->pipeline->route_rc =
+            router_match(request_routes(req), req->mount_relative, any[i], &req->route, &req->captures);
 }
 
 /* Only looks: what it found wrong is said after the caller has proved that it may know (authorize). */
@@ -172,7 +160,7 @@ enum step_result step_route(struct request *req)
         return failed(req, rc);
     req->mount = mount_table_find(req->mounts, req->path);
     if (req->mount == NULL || req->mount->engine == NULL || req->mount->is_tainted) {
-        req->route_rc = ERR_NOTFOUND;
+        req->pipeline->route_rc = ERR_NOTFOUND;
         return NEXT;
     }
     size_t below = strlen(req->mount->path);
@@ -180,9 +168,9 @@ enum step_result step_route(struct request *req)
     if (req->operation == OP_HELP)
         match_help(req);
     else
-        req->route_rc =
+        req->pipeline->route_rc =
             router_match(request_routes(req), req->mount_relative, req->operation, &req->route, &req->captures);
-    if (req->route_rc == OK && (req->route->flags & req->opened) != 0)
+    if (req->pipeline->route_rc == OK && (req->route->flags & req->opened) != 0)
         req->extra_flags |= ROUTE_UNAUTH;
     return NEXT;
 }
@@ -202,7 +190,7 @@ enum step_result step_read(struct request *req)
     int rc = req->read_body(req->body_type, req->body, req->body_len, &data, &req->err);
     req->read_body = NULL;
     if (rc != OK) {
-        req->is_unaudited = true; /* nobody knows what it would have asked for */
+        req->pipeline->is_unaudited = true; /* nobody knows what it would have asked for */
         return failed(req, rc);
     }
     json_decref(req->data);
@@ -227,12 +215,12 @@ static enum step_result authenticate(struct request *req)
     if (has_flag(req, ROUTE_UNAUTH))
         return NEXT;
     /* What needs no token is refused without one, too. */
-    if (req->route == NULL && req->route_rc == ERR_UNSUPPORTED &&
+    if (req->route == NULL && req->pipeline->route_rc == ERR_UNSUPPORTED &&
         route_has_path(request_routes(req), req->mount_relative, ROUTE_UNAUTH))
         return failed(req, fail(req, ERR_UNSUPPORTED, "unsupported operation"));
     if (req->client_token == NULL || req->client_token[0] == '\0')
         return failed(req, fail(req, ERR_DENIED, "permission denied"));
-    if (!req->use_is_taken)
+    if (!req->pipeline->use_is_taken)
         rc = take_token(req);
     if (rc == OK)
         rc = request_follow_subject(req);
@@ -281,7 +269,7 @@ static int say_no_route(struct request *req)
 {
     if (req->mount == NULL || req->mount->engine == NULL || req->mount->is_tainted)
         return fail(req, ERR_NOTFOUND, "no handler for route \"%s\". route entry not found.", req->path);
-    if (req->route_rc == ERR_UNSUPPORTED)
+    if (req->pipeline->route_rc == ERR_UNSUPPORTED)
         return fail(req, ERR_UNSUPPORTED, "1 error occurred:\n\t* unsupported operation\n\n");
     return fail(req, ERR_NOTFOUND, "1 error occurred:\n\t* unsupported path\n\n");
 }

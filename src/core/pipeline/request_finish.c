@@ -8,7 +8,11 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "core/commit/commit.h"
 #include "core/context/core_private.h"
+#include "core/pipeline/metrics_routes.h"
+#include "core/records/audit/audit.h"
+#include "core/records/lease/lease.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_storage.h"
@@ -64,7 +68,7 @@ enum step_result step_settle(struct request *req)
         req->err = (struct err){.code = req->rc};
     if (req->rc == OK || req->txn == NULL)
         return NEXT;
-    bool counts_use = req->token != NULL && req->token->num_uses != 0 && !req->use_is_taken;
+    bool counts_use = req->token != NULL && req->token->num_uses != 0 && !req->pipeline->use_is_taken;
     bool has_guessed = req->login.is_refused || req->login.wrong_factors != NULL;
     drop_result(req);
     txn_free(req->txn);
@@ -86,7 +90,7 @@ enum step_result step_settle(struct request *req)
 static void committed(void *arg, int rc)
 {
     struct request *req = arg;
-    req->commit_rc = rc;
+    req->pipeline->commit_rc = rc;
     req->resume(req);
 }
 
@@ -116,8 +120,8 @@ enum step_result step_commit(struct request *req)
         return NEXT;
     }
     (void)failpoint("request.before_commit");
-    req->is_committing = req->may_be_durable = true;
-    req->step++;
+    req->pipeline->is_committing = req->may_be_durable = true;
+    req->pipeline->step++;
     commit_submit(req->core->commit, req->epoch, request_client(req), batch, committed, req);
     return WAIT;
 }
@@ -126,8 +130,8 @@ enum step_result step_commit(struct request *req)
  * fails. */
 static enum step_result take_commit_result(struct request *req)
 {
-    req->is_committing = false;
-    int rc = req->commit_rc;
+    req->pipeline->is_committing = false;
+    int rc = req->pipeline->commit_rc;
     storage_quota_end(req, rc == OK);
     if (rc == ERR_CONFLICT || rc == ERR_NOTLEADER || rc == ERR_NOSPACE)
         req->may_be_durable = false;
@@ -144,7 +148,7 @@ static enum step_result take_commit_result(struct request *req)
 
 enum step_result step_confirm(struct request *req)
 {
-    if (req->is_committing && take_commit_result(req) == AGAIN)
+    if (req->pipeline->is_committing && take_commit_result(req) == AGAIN)
         return AGAIN;
     (void)failpoint("request.after_commit");
     quotas_take_over(req);
@@ -157,9 +161,9 @@ enum step_result step_confirm(struct request *req)
 
 enum step_result step_audit_response(struct request *req)
 {
-    if (is_bare(req) || has_flag(req, ROUTE_NO_AUDIT) || req->is_unaudited || req->redirect != NULL)
+    if (is_bare(req) || has_flag(req, ROUTE_NO_AUDIT) || req->pipeline->is_unaudited || req->redirect != NULL)
         return NEXT;
-    if (!req->is_audited && req->rc != ERR_INTERNAL && core_standing(req->core) == CORE_ACTIVE) {
+    if (!req->pipeline->is_audited && req->rc != ERR_INTERNAL && core_standing(req->core) == CORE_ACTIVE) {
         /* Refused before its turn: the refusal is on record all the same. */
         struct err said = req->err;
         if (audit_log_request(req) == OK)
@@ -183,8 +187,8 @@ enum step_result step_audit_response(struct request *req)
 /* Whether anything may have come of it: what it wrote, a use of its token, or what was done elsewhere. */
 static bool may_have_effect(const struct request *req)
 {
-    bool has_called_out = req->is_handled && has_flag(req, ROUTE_BLOCKS);
-    return req->may_be_durable || req->has_committed || req->use_is_taken || has_called_out;
+    bool has_called_out = req->pipeline->is_handled && has_flag(req, ROUTE_BLOCKS);
+    return req->may_be_durable || req->has_committed || req->pipeline->use_is_taken || has_called_out;
 }
 
 bool request_was_untouched(const struct request *req)

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "core/records/list/list_filter.h"
 #include "raft/cluster.h"
 #include "base/json.h"
 #include "base/format.h"
@@ -23,12 +24,12 @@
 
 enum step_result step_audit_request(struct request *req)
 {
-    if (req->is_audited || has_flag(req, ROUTE_NO_AUDIT) || is_bare(req))
+    if (req->pipeline->is_audited || has_flag(req, ROUTE_NO_AUDIT) || is_bare(req))
         return NEXT;
     int rc = audit_log_request(req);
     if (rc != OK)
         return failed(req, rc);
-    req->is_audited = true;
+    req->pipeline->is_audited = true;
     return NEXT;
 }
 
@@ -39,7 +40,7 @@ static int take_use(struct request *req)
     if (rc == OK)
         rc = request_commit(req);
     if (rc == OK) {
-        req->use_is_taken = true;
+        req->pipeline->use_is_taken = true;
         json_incref((json_t *)req->token->record); /* request_free() lets go of it */
     }
     req->has_committed = false;
@@ -68,9 +69,9 @@ static int check_members(struct request *req)
 static void handle(struct request *req)
 {
     int rc = OK;
-    req->n_early_headers = req->n_headers;
-    req->is_handled = true;
-    if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0 && !req->use_is_taken)
+    req->pipeline->n_early_headers = req->n_headers;
+    req->pipeline->is_handled = true;
+    if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0 && !req->pipeline->use_is_taken)
         rc = take_use(req);
     if (rc == OK)
         rc = check_members(req);
@@ -130,7 +131,7 @@ static enum step_result handle_elsewhere(struct request *req)
     struct core *core = req->core;
     const char *whose = request_of_tenant(req, req->namespace, req->mount->uuid);
     struct pool *pool = core->pool;
-    req->client = request_client(req);
+    req->pipeline->client = request_client(req);
     if (is_for_strangers(req)) {
         pool = core->login_pool;
         if ((req->rc = request_check_queue(req, pool, whose)) != OK)
@@ -139,9 +140,9 @@ static enum step_result handle_elsewhere(struct request *req)
         pool = core->rescue_pool;
         whose = req->route->path;
     }
-    req->step++;
+    req->pipeline->step++;
     txn_release(req->txn); /* its turn may come late */
-    pool_run_in_turn(pool, whose, req->client, handle_blocking, req);
+    pool_run_in_turn(pool, whose, req->pipeline->client, handle_blocking, req);
     return WAIT;
 }
 
@@ -161,6 +162,8 @@ enum step_result step_grant(struct request *req)
     if (req->rc == ERR_CONFLICT && !req->has_committed)
         return AGAIN;
     if (req->rc == OK && req->auth.is_set)
+        req->rc = login_check_address(req, req->auth.login_cidrs);
+    if (req->rc == OK && req->auth.is_set)
         req->rc = token_create_login(req);
     if (req->rc == OK)
         req->rc = lockout_forget(req);
@@ -170,7 +173,7 @@ enum step_result step_grant(struct request *req)
 /* Not before: the handler may be about what lies in it. */
 enum step_result step_leave(struct request *req)
 {
-    if (req->rc == OK && !req->use_is_taken) /* then it has left before the handler ran */
+    if (req->rc == OK && !req->pipeline->use_is_taken) /* then it has left before the handler ran */
         req->rc = token_leave(req, req->token);
     return NEXT;
 }

@@ -3,7 +3,6 @@
  * request_long.c — requests that take longer than others may be made to wait. They begin anew on threads of their own,
  * where each client's are done in turn with the others', and none has all threads.
  */
-#include <arpa/inet.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -20,63 +19,22 @@
 #define STRANGERS_VALUES    1000
 #define STRANGERS_QUEUE_MAX 500 /* of one address, for one mount: more than some seconds of hashing */
 
-/* ---- Whose it is ---- */
-
-/* Whoever has an address of IPv6 has all of its network. */
-static const char *network_of(struct request *req, const char *address)
-{
-    struct in6_addr v6;
-    char network[INET6_ADDRSTRLEN];
-    if (address == NULL || inet_pton(AF_INET6, address, &v6) != 1)
-        return address != NULL ? address : "";
-    memset(&v6.s6_addr[8], 0, 8);
-    return arena_strdup(&req->arena, inet_ntop(AF_INET6, &v6, network, sizeof network));
-}
-
-/* A tenant is a namespace at the top with all below it: more of those can be had for the asking. */
-static size_t tenant_length(const struct namespace *namespace)
-{
-    return strcspn(namespace->path, "/");
-}
-
-const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text)
-{
-    if (namespace_is_top(namespace))
-        return arena_strdup(&req->arena, text);
-    return arena_join(&req->arena, arena_strndup(&req->arena, namespace->path, tenant_length(namespace)), TURNS_OF,
-                      text, NULL);
-}
-
-uint64_t request_tenant(const struct request *req)
-{
-    return req->token != NULL ? turns_tenant(req->token->namespace->path, tenant_length(req->token->namespace)) : 0;
-}
-
-/* With all tokens of an entity one is one client, and so are all who come from an address without a good one. */
-const char *request_client(struct request *req)
-{
-    const struct token *token = req->token;
-    if (token == NULL)
-        return network_of(req, req->remote_addr);
-    return request_of_tenant(req, token->namespace, token->entity_id[0] != '\0' ? token->entity_id : token->hash);
-}
-
 /* ---- Where it goes on ---- */
 
 static void run_long(void *arg)
 {
     struct request *req = arg;
     const struct core *core = req->core;
-    (void)failpoint(req->long_pool == core->long_pool   ? "request.long"
-                    : req->long_pool == core->work_pool ? "request.work"
-                                                        : "request.long_apart");
+    (void)failpoint(req->pipeline->long_pool == core->long_pool   ? "request.long"
+                    : req->pipeline->long_pool == core->work_pool ? "request.work"
+                                                                  : "request.long_apart");
     request_run(req);
 }
 
 /* There it stays until it is answered: to put a long answer on record, and to send it, takes long too. */
 static void resume_long(struct request *req)
 {
-    pool_run_in_turn(req->long_pool, req->long_for, req->client, run_long, req);
+    pool_run_in_turn(req->pipeline->long_pool, req->pipeline->long_for, req->pipeline->client, run_long, req);
 }
 
 void request_go_on_apart(struct request *req)
@@ -84,12 +42,6 @@ void request_go_on_apart(struct request *req)
     req->is_long = true;
     req->resume = resume_long;
     req->resume(req);
-}
-
-int request_in_time(struct request *req)
-{
-    bool is_late = clock_steady_ms() - req->started_ms > REQUEST_MS_MAX;
-    return is_late ? fail(req, ERR_TIMEOUT, "%s", err_default_text(ERR_TIMEOUT)) : OK;
 }
 
 /*
@@ -100,19 +52,21 @@ static void choose_threads(struct request *req)
 {
     struct core *core = req->core;
     bool is_strangers = has_flag(req, ROUTE_UNAUTH);
-    req->client = request_client(req);
+    req->pipeline->client = request_client(req);
     if (req->waits_outside) {
-        req->long_pool = is_strangers ? core->login_pool : core->pool;
-        req->long_for = request_of_tenant(req, req->namespace, req->mount->uuid);
+        req->pipeline->long_pool = is_strangers ? core->login_pool : core->pool;
+        req->pipeline->long_for = request_of_tenant(req, req->namespace, req->mount->uuid);
     } else {
-        req->long_pool = is_strangers ? core->strangers_pool : req->takes_time ? core->work_pool : core->long_pool;
-        req->long_for = req->client;
+        req->pipeline->long_pool = is_strangers      ? core->strangers_pool
+                                   : req->takes_time ? core->work_pool
+                                                     : core->long_pool;
+        req->pipeline->long_for = req->pipeline->client;
     }
 }
 
 int request_check_queue(struct request *req, struct pool *pool, const char *whose)
 {
-    if (!has_flag(req, ROUTE_UNAUTH) || pool_queued(pool, whose, req->client) < STRANGERS_QUEUE_MAX)
+    if (!has_flag(req, ROUTE_UNAUTH) || pool_queued(pool, whose, req->pipeline->client) < STRANGERS_QUEUE_MAX)
         return OK;
     return fail(req, ERR_UNAVAILABLE, "too many %s wait", has_flag(req, ROUTE_LOGIN) ? "logins" : "such requests");
 }
@@ -120,7 +74,7 @@ int request_check_queue(struct request *req, struct pool *pool, const char *whos
 enum step_result request_begin_long(struct request *req)
 {
     choose_threads(req);
-    int rc = request_check_queue(req, req->long_pool, req->long_for);
+    int rc = request_check_queue(req, req->pipeline->long_pool, req->pipeline->long_for);
     return rc == OK ? LONG : failed(req, rc);
 }
 
@@ -149,24 +103,6 @@ bool request_was_long(const struct request *req)
         return false;
     uint64_t mark = mark_of(req), noted = atomic_load(&long_lists[(mark >> 16) % LISTS]);
     return (mark ^ noted) <= UINT16_MAX && (uint16_t)(mark - noted) < LATELY_S;
-}
-
-/* ---- What handlers say ---- */
-
-int request_takes_time(struct request *req)
-{
-    if (req->is_long || has_flag(req, ROUTE_BLOCKS))
-        return OK;
-    req->takes_time = true;
-    return ERR_BUSY;
-}
-
-int request_waits_outside(struct request *req)
-{
-    if (req->waits_outside || has_flag(req, ROUTE_BLOCKS))
-        return OK;
-    req->takes_time = req->waits_outside = true;
-    return ERR_BUSY;
 }
 
 /* ---- Bodies ---- */

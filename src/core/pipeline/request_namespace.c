@@ -17,11 +17,6 @@
 #include "storage/txn/txn.h"
 #include "core/records/namespace/namespace_former.h"
 
-const char *request_whole_path(struct request *req, const char *path)
-{
-    return namespace_is_top(req->namespace) ? path : arena_join(&req->arena, req->namespace->path, path, NULL);
-}
-
 /* Below these, clients expect the same refusal for every path and method, whether there is a route or not. */
 static bool is_of_server(const char *path)
 {

@@ -5,7 +5,42 @@
 #ifndef COFFER_CORE_REQUEST_PRIVATE_H
 #define COFFER_CORE_REQUEST_PRIVATE_H
 
-#include "core/engine/request.h"
+#include <sys/queue.h>
+
+#include "core/pipeline/pipeline.h"
+#include "core/records/request/request_run.h"
+
+struct pool;
+struct wrapped;
+
+/* A request that passes through the steps, with what only they know of it. */
+struct pipeline {
+    struct request request;
+
+    /* Kept however often the request begins anew. */
+    int step;                       /* index in the table of steps */
+    int64_t started_wall_ns;        /* of one from outside; for the eye */
+    LIST_ENTRY(pipeline) in_flight; /* in_flight.h's */
+    bool is_in_flight;
+    bool use_is_taken; /* the token's use is committed: it may have ended, and is kept, not looked up again */
+    int commit_rc;
+    bool is_committing;
+    bool is_taken_on;       /* counted among those that end before leadership is handed over */
+    bool is_handled;        /* the handler was run */
+    bool is_audited;        /* the request entry was written */
+    bool is_counted;        /* by a quota */
+    bool is_unaudited;      /* refused in a way that does not go on record */
+    size_t n_early_headers; /* of the reply: those from before the handler ran, which stay when it runs anew */
+    struct pool *long_pool; /* where a long request runs, */
+    const char *long_for;   /* as the work of this mount or client, */
+    const char *client;     /* in turn with other clients' */
+
+    /* Cleared by request_forget(). */
+    enum { ASKED_NOT, ASKED_LEADS, ASKED_LEADS_NOT } asked; /* what the other nodes said of its leading */
+    int route_rc;                                           /* why there is no route */
+    struct token *wrapping;                                 /* of ROUTE_WRAPPING: the token that the request is about */
+    const struct wrapped *rewraps;                          /* the answer was wrapped before; see wrapping.h */
+};
 
 /*
  * A step returns NEXT, or WAIT when something else will resume the request, or FAIL with req->rc set: then the
@@ -21,7 +56,7 @@ enum step_result step_standing(struct request *req);
 enum step_result step_begin(struct request *req);
 enum step_result step_enter(struct request *req); /* request_namespace.c */
 enum step_result step_route(struct request *req);
-enum step_result step_limit(struct request *req); /* quota.c */
+enum step_result step_limit(struct request *req); /* request_limit.c */
 enum step_result step_read(struct request *req);
 enum step_result step_log_in(struct request *req); /* inline_login.c */
 enum step_result step_authenticate(struct request *req);
@@ -41,6 +76,9 @@ enum step_result step_commit(struct request *req);
 enum step_result step_confirm(struct request *req);
 enum step_result step_audit_response(struct request *req);
 enum step_result step_respond(struct request *req);
+
+/* request_reset(), and the same for what the steps have found. */
+void request_forget(struct request *req);
 
 /* It does not hold up a hand-over of leadership any more. */
 void request_let_go(struct request *req);
@@ -65,45 +103,14 @@ enum step_result request_weigh_body(struct request *req);
 int request_check_values(struct request *req, size_t n);
 /* ERR_UNAVAILABLE when too much of a stranger's waits for those threads. */
 int request_check_queue(struct request *req, struct pool *pool, const char *whose);
-/* Who takes turns with others for this request: an entity, a token, or an address. Of the arena. */
-const char *request_client(struct request *req);
 
 /* request_namespace.c: once its caller is known: into the namespace of the token or lease that it is about. */
 int request_follow_subject(struct request *req) MUST_CHECK;
-
-/* request_run.c: a new snapshot, to read and write what is of the request's namespace. */
-int request_begin_txn(struct request *req) MUST_CHECK;
-/*
- * Before a commit that would make the store grow: ERR_NOSPACE when there is little room on the disk, ERR_BUSY beyond a
- * quota. Else it is counted: storage_quota_end() must follow.
- */
-int request_check_room(struct request *req);
-/* list_filter.c: leaves out what the asker may not see, where his policies want that. Else they cost nothing. */
-int list_filter_names(struct request *req, struct names *names) MUST_CHECK;
-/* After the handler. */
-int list_filter_reply(struct request *req) MUST_CHECK;
-/* Whether something with a flag answers at a path, by whatever operation. */
-bool route_has_path(const struct route *routes, const char *path, unsigned flag);
-/* The routes of the request's mount. */
-const struct route *request_routes(const struct request *req);
-/* Forgets what the handler did and what the steps found; the client's words stay. */
-void request_forget(struct request *req);
 
 static inline enum step_result failed(struct request *req, int rc)
 {
     req->rc = rc;
     return FAIL;
-}
-
-static inline bool has_flag(const struct request *req, unsigned flag)
-{
-    return req->route != NULL && ((req->route->flags | req->extra_flags) & flag) != 0;
-}
-
-/* What answers while sealed, without a token: no step before `handle` has anything to say about it. */
-static inline bool is_bare(const struct request *req)
-{
-    return has_flag(req, ROUTE_LOCAL) && has_flag(req, ROUTE_UNAUTH);
 }
 
 #endif

@@ -7,36 +7,9 @@
  */
 #include <stdatomic.h>
 
-#include "base/turns.h"
 #include "core/context/core_private.h"
 #include "core/pipeline/request_private.h"
 #include "target/target.h"
-
-static int may_go(void *arg)
-{
-    return request_still_leading(arg);
-}
-
-static bool may_park(void *arg)
-{
-    const struct request *req = arg;
-    return !req->is_internal && !req->has_committed && (req->is_long || has_flag(req, ROUTE_BLOCKS));
-}
-
-struct target_caller *request_caller(struct request *req)
-{
-    if (req->caller != NULL)
-        return req->caller;
-    const char *client =
-        req->is_internal ? request_of_tenant(req, req->namespace, req->mount->uuid) : request_client(req);
-    req->caller = arena_alloc(&req->arena, sizeof *req->caller);
-    *req->caller = (struct target_caller){.client = turns_client(client),
-                                          .priority = req->operation == OP_REVOKE ? TARGET_REVOKE : TARGET_REQUEST,
-                                          .may_go = may_go,
-                                          .may_park = may_park,
-                                          .arg = req};
-    return req->caller;
-}
 
 /* The request is better off at the next leader. */
 static bool is_cancelled(void *arg)
@@ -61,8 +34,8 @@ static enum step_result park(struct request *req)
 {
     const struct target_parking parking = {
         .deadline_ms = req->started_ms + TARGET_WAIT_MS_MAX, .is_cancelled = is_cancelled, .resume = resume};
-    req->n_headers = req->n_early_headers;
-    req->is_handled = false; /* so a refusal does not say that the request may have been done */
+    req->n_headers = req->pipeline->n_early_headers;
+    req->pipeline->is_handled = false; /* so a refusal does not say that the request may have been done */
     req->is_parked = true;
     txn_release(req->txn);
     int rc = target_park(req->caller, &parking, &req->err);

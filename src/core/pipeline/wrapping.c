@@ -29,7 +29,7 @@ struct parcel {
 
 static int64_t ttl_of(const struct request *req)
 {
-    const struct wrapped *before = req->rewraps;
+    const struct wrapped *before = req->pipeline->rewraps;
     if (before == NULL)
         return req->wrap_ttl_s;
     return req->wrap_ttl_s > 0 && req->wrap_ttl_s < before->ttl_s ? req->wrap_ttl_s : before->ttl_s;
@@ -53,21 +53,22 @@ static bool is_due(const struct request *req)
 /* What is inside and can be looked up, or revoked, without taking it out. */
 static const char *accessor_of(struct request *req)
 {
-    if (req->rewraps != NULL)
-        return req->rewraps->accessor;
+    if (req->pipeline->rewraps != NULL)
+        return req->pipeline->rewraps->accessor;
     if (req->auth_reply != NULL)
         return json_str(req->auth_reply, "accessor", "");
-    return strcmp(req->mount->type, "approle") == 0 ? json_str(reply_tree(req), "secret_id_accessor", "") : "";
+    const char *member = req->mount->engine->wrapped_accessor;
+    return member != NULL ? json_str(reply_tree(req), member, "") : "";
 }
 
 static json_t *info_of(struct request *req, int status)
 {
     char now[40];
     clock_format_rfc3339(request_time_ns(req), now, sizeof now);
-    json_t *info =
-        json_pack("{s:I, s:s, s:s, s:i, s:s}", "creation_ttl", (json_int_t)ttl_of(req) * 1000000000, "creation_time",
-                  now, "creation_path", req->rewraps != NULL ? req->rewraps->creation_path : req->path, "status",
-                  status, "accessor", accessor_of(req));
+    json_t *info = json_pack("{s:I, s:s, s:s, s:i, s:s}", "creation_ttl", (json_int_t)ttl_of(req) * 1000000000,
+                             "creation_time", now, "creation_path",
+                             req->pipeline->rewraps != NULL ? req->pipeline->rewraps->creation_path : req->path,
+                             "status", status, "accessor", accessor_of(req));
     if (req->content_type != NULL)
         json_object_set_new(info, "content_type", json_string(req->content_type));
     return info;
@@ -246,8 +247,8 @@ static int not_valid(struct request *req)
 /* In the namespace of the token, whoever asks. */
 static int get_kept(struct request *req, const char *name, json_t **ret_value)
 {
-    const struct namespace *was = namespace_visit_of(req, req->wrapping->hash);
-    int rc = cubbyhole_get(req, req->wrapping->hash, name, ret_value);
+    const struct namespace *was = namespace_visit_of(req, req->pipeline->wrapping->hash);
+    int rc = cubbyhole_get(req, req->pipeline->wrapping->hash, name, ret_value);
     namespace_visit(req, was);
     return rc;
 }
@@ -255,10 +256,10 @@ static int get_kept(struct request *req, const char *name, json_t **ret_value)
 static int find(struct request *req, const char *text)
 {
     json_t *info;
-    int rc = token_lookup(req, text, &req->wrapping);
+    int rc = token_lookup(req, text, &req->pipeline->wrapping);
     if (rc != OK)
         return rc == ERR_DENIED ? not_valid(req) : rc;
-    const json_t *policies = req->wrapping->policies;
+    const json_t *policies = req->pipeline->wrapping->policies;
     rc = json_array_size(policies) == 1 && json_list_has(policies, POLICY) ? get_kept(req, "wrapinfo", &info)
                                                                            : ERR_NOTFOUND;
     if (rc == OK)
@@ -300,8 +301,8 @@ int wrapping_describe(struct request *req, struct wrapped *ret_wrapped)
 /* Of a caller that is the wrapping token itself, this request is the one use; it has ended it already. */
 static int end_token(struct request *req)
 {
-    bool is_caller = req->token != NULL && strcmp(req->token->hash, req->wrapping->hash) == 0;
-    return is_caller ? OK : token_revoke(req, req->wrapping);
+    bool is_caller = req->token != NULL && strcmp(req->token->hash, req->pipeline->wrapping->hash) == 0;
+    return is_caller ? OK : token_revoke(req, req->pipeline->wrapping);
 }
 
 int wrapping_open(struct request *req, struct wrapped *ret_wrapped)
@@ -319,6 +320,6 @@ int wrapping_open(struct request *req, struct wrapped *ret_wrapped)
 
 void wrapping_again(struct request *req, const struct wrapped *wrapped)
 {
-    req->rewraps = arena_dup(&req->arena, wrapped, sizeof *wrapped);
+    req->pipeline->rewraps = arena_dup(&req->arena, wrapped, sizeof *wrapped);
     reply_copy(req, wrapped->status, wrapped->content_type, wrapped->body);
 }

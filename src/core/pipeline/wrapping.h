@@ -37,13 +37,13 @@ struct wrapped {
 /* ERR_INVALID, for those that ask for what cannot be wrapped. Of the client's wish alone: before the handler runs. */
 int wrapping_check(struct request *req) MUST_CHECK;
 /*
- * The wrapping token that a request is about: the parameter `token`, or else the caller. Sets req->wrapping. ERR_DENIED
- * when none is given; ERR_INVALID "wrapping token is not valid or does not exist".
+ * The wrapping token that a request is about: the parameter `token`, or else the caller. Sets req->pipeline->wrapping.
+ * ERR_DENIED when none is given; ERR_INVALID "wrapping token is not valid or does not exist".
  */
 int wrapping_find(struct request *req) MUST_CHECK;
 /* What it was made for, without what is inside (body is NULL). */
 int wrapping_describe(struct request *req, struct wrapped *ret_wrapped) MUST_CHECK;
-/* Takes out what is inside; with this, req->wrapping has ended. */
+/* Takes out what is inside; with this, req->pipeline->wrapping has ended. */
 int wrapping_open(struct request *req, struct wrapped *ret_wrapped) MUST_CHECK;
 /* The answer is this, which was wrapped before; wrapped again for at most its own time, and known by its own path. */
 void wrapping_again(struct request *req, const struct wrapped *wrapped);

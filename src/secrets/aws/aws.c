@@ -5,7 +5,7 @@
 
 #include "aws/kept.h"
 #include "base/json.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "secrets/aws/aws_private.h"
 
 static int rotate_root(struct request *req)
@@ -73,6 +73,12 @@ static int aws_renew(struct request *req, const json_t *data, struct renew_terms
     return rc;
 }
 
+static const struct unsupported unsupported[] = {
+    {"static-roles/*", PARAMETERS("assume_role_arn", "external_id"),
+     "mount the engine once more, with credentials for the other account", NULL},
+    {0},
+};
+
 const struct engine aws_engine = {
     .type = "aws",
     .kind = ENGINE_SECRET,
@@ -84,4 +90,5 @@ const struct engine aws_engine = {
     .extend = aws_user_lease_extend,
     .forget = aws_kept_clear,
     .import = &aws_importer,
+    .unsupported = unsupported,
 };

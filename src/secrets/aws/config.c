@@ -3,8 +3,8 @@
 
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/records/lease/lease.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "core/engine/settings.h"
 #include "core/engine/root_rotation.h"
 #include "secrets/aws/aws_private.h"

@@ -15,9 +15,8 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
-#include "core/records/token/token.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "secrets/aws/aws_private.h"
 #include "base/template.h"
 
@@ -37,7 +36,7 @@ const struct field aws_creds_fields[] = {
 int aws_name_for(struct request *req, const json_t *config, const char *role_name, const char *type,
                  const char **ret_name)
 {
-    const char *display_name = req->token != NULL ? req->token->display_name : "";
+    const char *display_name = request_display_name(req);
     const struct template_field fields[] = AWS_TEMPLATE_FIELDS(type, display_name, role_name);
     size_t max = strcmp(type, "STS") == 0 ? SESSION_NAME_MAX : USER_NAME_MAX;
     struct err err = {0};

@@ -12,8 +12,8 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "secrets/aws/aws_private.h"
 
 #define PERIOD_S_MIN 60
@@ -164,7 +164,7 @@ static int create(struct request *req, const char *name, json_t *role)
     if (rc != OK)
         return give_up(req, name, role, rc);
     rc = lease_activate(req);
-    req->lease = NULL; /* nobody else has to know of it */
+    lease_hide(req); /* nobody else has to know of it */
     return rc;
 }
 
@@ -222,14 +222,13 @@ int aws_static_list(struct request *req)
 int aws_static_delete(struct request *req)
 {
     const char *name = capture(req, "name");
-    struct lease *lease;
     json_t *role;
     int rc = aws_static_load(req, name, 0, &role);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     rc = aws_static_let_go(req, role);
-    if (rc == OK && lease_get(req, json_str(role, "lease", ""), &lease) == OK)
-        rc = lease_remove(req, lease);
+    if (rc == OK)
+        rc = lease_forget(req, json_str(role, "lease", ""));
     return rc == OK ? mount_delete(req, path_of(req, name)) : rc;
 }
 

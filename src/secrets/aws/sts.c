@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/template.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "secrets/aws/aws_private.h"
 
 #define TTL_DEFAULT_S       3600

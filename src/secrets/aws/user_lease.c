@@ -9,7 +9,7 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "secrets/aws/aws_private.h"
 
 static int open_client(struct request *req, struct aws_client **ret_client)

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"

@@ -8,9 +8,6 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace.h"
-#include "core/records/namespace/namespace_rules.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
@@ -102,7 +99,7 @@ static int take_slot(struct request *req, const char *name, const json_t *config
 {
     const struct target_spec spec = {
         .key = key_of(req, name),
-        .label = arena_join(&req->arena, req->namespace->path, req->mount->path, "config/", name, NULL),
+        .label = arena_join(&req->arena, request_whole_path(req, req->mount->path), "config/", name, NULL),
         .slots_max = open_max(config)};
     *ret = (struct database){.driver = sql_driver_find(json_str(config, "plugin_name", "")),
                              .hashes_passwords = database_hashes_passwords(config),
@@ -166,8 +163,7 @@ static int log_in_with_latest(struct database *database, const char *name, const
 {
     struct request *req = database->req;
     struct latest latest = {.name = name};
-    int rc = request_run_engine(req->core, req->epoch, req->namespace->id, req->mount->uuid, OP_READ, load_latest,
-                                &latest, NULL);
+    int rc = request_run_separately(req, OP_READ, load_latest, &latest, NULL);
     bool is_rotated = rc == OK && is_same(latest.config, config, "connection_url") &&
                       is_same(latest.config, config, "username") &&
                       !(is_same(latest.config, config, "password") && is_same(latest.config, config, "next_password"));

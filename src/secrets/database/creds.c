@@ -9,9 +9,9 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "core/engine/password_store.h"
-#include "core/records/token/token.h"
+#include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 #include "base/template.h"
 
@@ -27,7 +27,7 @@ struct order {
 static int choose_name(struct request *req, const struct sql_driver *driver, struct order *order)
 {
     const struct template_field fields[] = {
-        {"DisplayName", req->token != NULL ? req->token->display_name : ""}, {"RoleName", order->role_name}, {0}};
+        {"DisplayName", request_display_name(req)}, {"RoleName", order->role_name}, {0}};
     const char *template = json_str(order->config, "username_template", "");
     struct err err = {0};
     int rc = template_name(template[0] != '\0' ? template : driver->username_template, fields, driver->username_max,
@@ -109,10 +109,10 @@ static int lock(struct request *req, struct database *database, const struct ord
 
 static int make_user(struct request *req, const struct database *database, const struct order *order)
 {
-    const struct statement_values values = {.username = order->username,
-                                            .password = buf_str((struct buf *)&order->password),
-                                            .expires_s =
-                                                json_flag(req->lease->data, "expires", false) ? lease_fix_end(req) : 0};
+    const struct statement_values values = {
+        .username = order->username,
+        .password = buf_str((struct buf *)&order->password),
+        .expires_s = json_flag(lease_pending_data(req), "expires", false) ? lease_fix_end(req) : 0};
     struct err err = {0};
     int rc = statements_run(database, json_list_at(order->role, "creation_statements"), &values, &err);
     if (rc == OK)

@@ -49,6 +49,16 @@ static int revoke_lease(struct request *req, const json_t *data)
     return root_rotation_is_timer(data) ? database_rotate_when_due(req, data) : database_revoke(req, data);
 }
 
+static const struct unsupported unsupported[] = {
+    {"config/*", PARAMETERS("skip_static_role_import_rotation"),
+     "a static role changes the password when it is created", NULL},
+    {"config/*", PARAMETERS("self_managed", "auth_type", "service_account_json", "use_private_ip", "use_psc"),
+     "Coffer logs in at connection_url, with username and password or a certificate", NULL},
+    {"static-roles/*", PARAMETERS("skip_import_rotation", "password", "self_managed_password"),
+     "a static role changes the password when it is created", NULL},
+    {0},
+};
+
 const struct engine database_engine = {
     .type = "database",
     .kind = ENGINE_SECRET,
@@ -60,4 +70,5 @@ const struct engine database_engine = {
     .extend = database_extend,
     .tidy = database_tidy,
     .import = &database_importer,
+    .unsupported = unsupported,
 };

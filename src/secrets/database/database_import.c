@@ -5,7 +5,6 @@
  */
 #include "import/import.h"
 #include "base/json.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/database/database_private.h"

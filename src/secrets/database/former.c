@@ -5,9 +5,7 @@
  */
 #include "base/json.h"
 #include "base/log.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
-#include "core/records/namespace/namespace.h"
+#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
@@ -17,13 +15,6 @@
 static const char *path_of(struct request *req, const char *name)
 {
     return arena_printf(&req->arena, "former-config/%s", name);
-}
-
-static int count_users(struct request *req, const char *name, size_t max, size_t *ret_n)
-{
-    struct err err = {0};
-    int rc = lease_count_at(req->core, req->epoch, req->namespace->id, req->mount->path, name, max, ret_n, &err);
-    return rc == OK ? OK : fail_with(req, &err);
 }
 
 /* The answer has no body, as clients know it: so no warning either. */
@@ -50,7 +41,7 @@ int database_config_delete(struct request *req)
     if (rc != OK || !is_there)
         return rc;
     database_disconnect(req, name);
-    rc = count_users(req, name, COUNT_MAX, &n);
+    rc = lease_count_at(req, name, COUNT_MAX, &n);
     if (rc == OK && n > 0)
         rc = keep_aside(req, name, n);
     if (rc == OK)
@@ -92,7 +83,7 @@ int database_tidy(struct request *req)
     request_own(req, names);
     json_array_foreach(names, i, name)
     {
-        rc = count_users(req, json_string_value(name), 1, &n);
+        rc = lease_count_at(req, json_string_value(name), 1, &n);
         if (rc == OK && n == 0)
             rc = mount_delete(req, path_of(req, json_string_value(name)));
         if (rc != OK)

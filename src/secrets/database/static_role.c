@@ -12,8 +12,8 @@
 #include "base/failpoint.h"
 #include "base/glob.h"
 #include "base/json.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "core/engine/schedule.h"
 #include "secrets/database/database_private.h"
 
@@ -228,7 +228,7 @@ static int create_now(struct request *req, const char *name, const json_t *confi
     rc = mount_put(req, path_of(req, name), role);
     if (rc == OK)
         rc = lease_activate(req);
-    req->lease = NULL; /* nobody else has to know of it */
+    lease_hide(req); /* nobody else has to know of it */
     return rc;
 }
 
@@ -243,7 +243,7 @@ int database_static_take_over(struct request *req, const char *name, json_t *rol
         rc = mount_put(req, path_of(req, name), role);
     if (rc == OK)
         rc = lease_activate_at_once(req);
-    req->lease = NULL; /* nobody else has to know of it */
+    lease_hide(req); /* nobody else has to know of it */
     return rc;
 }
 

@@ -8,7 +8,7 @@
  *   "longest"                0, which makes an older version that leads during an upgrade move that end, too
  */
 #include "base/json.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "secrets/database/database_private.h"
 
 static int open_for(struct request *req, const json_t *data, struct database *ret)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -193,6 +192,8 @@ bool kv_path_is_dir(const char *path)
     return path[0] == '\0' || path[strlen(path) - 1] == '/';
 }
 
+static const struct type_alias aliases[] = {{"kv-v1", "1"}, {"kv-v2", "2"}, {"generic", NULL}, {0}};
+
 const struct engine kv_engine = {
     .type = "kv",
     .kind = ENGINE_SECRET,
@@ -202,4 +203,5 @@ const struct engine kv_engine = {
     .upgrade = kv_upgrade,
     .count = count,
     .import = &kv_importer,
+    .aliases = aliases,
 };

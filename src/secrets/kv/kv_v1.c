@@ -4,7 +4,6 @@
  */
 #include "base/duration.h"
 #include "base/json.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 

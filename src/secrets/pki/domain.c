@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/glob.h"
-#include "core/records/identity/holder.h"
-#include "core/records/token/token.h"
+#include "core/engine/identity.h"
+#include "core/engine/request.h"
 #include "secrets/pki/pki_private.h"
 
 #define LABEL_MAX    63 /* RFC 1035, 2.3.4 */

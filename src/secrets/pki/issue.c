@@ -3,8 +3,8 @@
 #include <openssl/pem.h>
 #include <string.h>
 
+#include "core/engine/lease.h"
 #include "crypto/pem.h"
-#include "core/records/lease/lease.h"
 #include "secrets/pki/pki_private.h"
 
 /*

@@ -194,6 +194,17 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"*generate/*", UNSUPPORTED_EXTERNAL_KEYS},
+    {"root/rotate/*", UNSUPPORTED_EXTERNAL_KEYS},
+    {"intermediate/cross-sign", UNSUPPORTED_EXTERNAL_KEYS},
+    {"roles/:name", PARAMETERS("serial_number_source"), "restrict them with allowed_serial_numbers", "json-csr"},
+    {"issuer/:issuer_ref", PARAMETERS("enable_time_checks"), "an expired issuer is reported in a warning", NULL},
+    {"*sign-self-issued", PARAMETERS("require_matching_certificate_algorithms"), "the algorithms are not compared",
+     NULL},
+    {0},
+};
+
 const struct engine pki_engine = {
     .type = "pki",
     .kind = ENGINE_SECRET,
@@ -204,4 +215,5 @@ const struct engine pki_engine = {
     .tidy = acme_tidy_nonces,
     .forget = kept_forget,
     .import = &pki_importer,
+    .unsupported = unsupported,
 };

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "core/records/lease/lease.h"
-#include "core/records/mount/mount.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "secrets/pki/pki_private.h"
 #include "storage/txn/names.h"
 
@@ -229,12 +229,9 @@ static int start_rounds(struct request *req, json_t *settings)
 
 static int end_rounds(struct request *req, json_t *settings)
 {
-    struct lease *lease;
-    int rc = lease_get(req, json_str(settings, "lease", ""), &lease);
+    int rc = lease_forget(req, json_str(settings, "lease", ""));
     json_object_del(settings, "lease");
-    if (rc == ERR_INVALID)
-        return OK;
-    return rc == OK ? lease_remove(req, lease) : rc;
+    return rc;
 }
 
 /* ---- Requests ---- */

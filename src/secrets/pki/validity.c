@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "core/records/mount/mount.h"
+#include "core/engine/request.h"
 #include "secrets/pki/pki_private.h"
 
 #define NOT_BEFORE_DURATION_S 30 /* clocks that are behind */

@@ -4,10 +4,9 @@
 #include <string.h>
 
 #include "base/encoding.h"
-#include "core/records/identity/holder.h"
+#include "core/engine/identity.h"
+#include "core/engine/request.h"
 #include "core/engine/template.h"
-#include "core/records/mount/mount.h"
-#include "core/records/token/token.h"
 #include "secrets/ssh/ssh_private.h"
 
 /* ---- The key ---- */
@@ -52,7 +51,7 @@ static int value_of_signing(void *arg, const char *name, const char **ret_value)
 {
     const struct signing *signing = arg;
     struct request *req = signing->req;
-    *ret_value = strcmp(name, "token_display_name") == 0 ? req->token->display_name
+    *ret_value = strcmp(name, "token_display_name") == 0 ? request_display_name(req)
                  : strcmp(name, "role_name") == 0        ? capture(req, "role")
                  : strcmp(name, "public_key_hash") == 0
                      ? signing->key_hash
@@ -85,8 +84,8 @@ static int take_key_id(struct request *req, struct ssh_order *order)
     hex_encode(hash, sizeof hash, hex);
     struct signing signing = {req, hex};
     if (format[0] == '\0')
-        format = req->token->display_name[0] != '\0' ? "vault-{{token_display_name}}-{{public_key_hash}}"
-                                                     : "vault-{{public_key_hash}}";
+        format = request_display_name(req)[0] != '\0' ? "vault-{{token_display_name}}-{{public_key_hash}}"
+                                                      : "vault-{{public_key_hash}}";
     order->key_id = given;
     return given[0] == '\0' ? fill_in_key_id(&signing, format, &order->key_id) : OK;
 }
@@ -114,7 +113,7 @@ int ssh_fill_in(struct request *req, const json_t *role, const char *name, const
     json_t *one;
     size_t i;
     *ret_text = json_str(role, name, "");
-    if (!json_flag(role, is_template, false) || req->token->entity_id[0] == '\0')
+    if (!json_flag(role, is_template, false) || request_entity_id(req)[0] == '\0')
         return OK;
     bool may_have_commas = json_flag(role, "allow_commas_in_identity_templates", false),
          may_have_stars = json_flag(role, "allow_wildcards_in_identity_templates", false);
@@ -250,7 +249,7 @@ static int fill_in_extensions(struct request *req, struct ssh_order *order)
     json_object_foreach((json_t *)order->extensions, name, value)
     {
         bool is_template = strstr(json_string_value(value), "{{") != NULL;
-        if (is_template && req->token->entity_id[0] == '\0') {
+        if (is_template && request_entity_id(req)[0] == '\0') {
             reply_warn(req,
                        "the extension %s is left out: it is a template, and the token does not belong to an entity",
                        name);

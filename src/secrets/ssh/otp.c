@@ -10,7 +10,7 @@
 #include "base/cidr.h"
 #include "base/encoding.h"
 #include "base/secret.h"
-#include "core/records/lease/lease.h"
+#include "core/engine/lease.h"
 #include "secrets/ssh/ssh_private.h"
 
 #define ANY_ADDRESS "config/zeroaddress"

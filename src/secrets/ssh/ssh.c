@@ -53,6 +53,11 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"config/ca", UNSUPPORTED_EXTERNAL_KEYS},
+    {0},
+};
+
 const struct engine ssh_engine = {
     .type = "ssh",
     .kind = ENGINE_SECRET,
@@ -61,4 +66,5 @@ const struct engine ssh_engine = {
     .revoke = ssh_otp_revoke,
     .no_leases_by_renew = true,
     .import = &ssh_importer,
+    .unsupported = unsupported,
 };

@@ -22,7 +22,10 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/node.h"
 #include "core/node/snapshot/snapshot.h"
+#include "core/pipeline/pipeline.h"
+#include "core/records/request/request_run.h"
 #include "http_client.h"
 
 #include <cmocka.h> /* last: it makes `fail` a macro, which is a function of ours */

@@ -5,9 +5,10 @@
 
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/records/request/request_run.h"
 
 #define LIFE_MS (INT64_C(90) * 86400 * 1000)
 

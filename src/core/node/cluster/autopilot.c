@@ -2,8 +2,9 @@
 #include "core/node/cluster/autopilot.h"
 
 #include "base/json.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 #define RECORD "core/autopilot"
 

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 
 #define HAND_OVER_MS 2000
 
@@ -20,9 +20,9 @@ void core_drain(struct core *core, enum core_drain why)
     if (core == NULL)
         return;
     if (why == CORE_STOPS)
-        atomic_store(&core->draining, why);
+        atomic_store(&core->node->draining, why);
     else
-        atomic_compare_exchange_strong(&core->draining, &keeps_on, why);
+        atomic_compare_exchange_strong(&core->node->draining, &keeps_on, why);
     int64_t end = clock_steady_ms() + core->options.drain_ms;
     while (could_be_asked(core) && clock_steady_ms() < end)
         usleep(10000);
@@ -31,12 +31,12 @@ void core_drain(struct core *core, enum core_drain why)
 void core_drain_end(struct core *core)
 {
     int steps_down = CORE_STEPS_DOWN;
-    atomic_compare_exchange_strong(&core->draining, &steps_down, CORE_KEEPS_ON);
+    atomic_compare_exchange_strong(&core->node->draining, &steps_down, CORE_KEEPS_ON);
 }
 
 enum core_drain core_draining(const struct core *core)
 {
-    return (enum core_drain)atomic_load(&core->draining);
+    return (enum core_drain)atomic_load(&core->node->draining);
 }
 
 int core_hand_over(struct core *core, const char *node_id, struct err *err)

@@ -26,7 +26,7 @@
 #include "base/secret.h"
 #include "core/node/cluster/discover.h"
 #include "core/node/cluster/join_private.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 
@@ -59,19 +59,19 @@ json_t *joining_seal_config(const struct joining *joining)
 static void let_go(struct core *core, struct joining *joining)
 {
     joining->is_under_way = true;
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
 }
 
 static void take_up(struct core *core, struct joining *joining)
 {
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     joining->is_under_way = false;
 }
 
 bool joining_standing(struct core *core, char *ret, size_t size)
 {
     uint64_t bytes;
-    if (core->joining == NULL || !core->joining->is_under_way)
+    if (core->node->joining == NULL || !core->node->joining->is_under_way)
         return false;
     if (cluster_is_receiving(core->cluster, &bytes))
         snprintf(ret, size, "receiving the cluster's data, %.1f MB so far", (double)bytes / 1e6);
@@ -108,26 +108,26 @@ static bool put_awaited(struct core *core, struct buf *ret)
 bool joining_tell(struct core *core, struct buf *ret)
 {
     char standing[64];
-    if (core->joining == NULL)
+    if (core->node->joining == NULL)
         return put_awaited(core, ret);
     if (joining_standing(core, standing, sizeof standing))
         buf_puts(ret, standing);
     else
         buf_printf(ret, "waiting for the unseal keys of the cluster of %s",
-                   json_str(core->joining->params, "leader_api_addr", ""));
+                   json_str(core->node->joining->params, "leader_api_addr", ""));
     return true;
 }
 
 void core_set_joining(struct core *core, struct joining *joining)
 {
-    joining_free(core->joining);
-    core->joining = joining;
+    joining_free(core->node->joining);
+    core->node->joining = joining;
     atomic_store(&core->is_joining, joining != NULL);
 }
 
 static bool is_ending(const struct core *core)
 {
-    return core_draining(core) == CORE_STOPS || atomic_load(&core->auto_stopping);
+    return core_draining(core) == CORE_STOPS || atomic_load(&core->node->auto_stopping);
 }
 
 /* ---- Whom to ask ---- */
@@ -138,7 +138,7 @@ typedef int node_attempt(struct core *core, const json_t *node, void *arg, struc
 static int may_search(void *arg)
 {
     const struct core *core = arg;
-    return is_ending(core) || atomic_load(&core->retry_stopping) ? ERR_UNAVAILABLE : OK;
+    return is_ending(core) || atomic_load(&core->node->retry_stopping) ? ERR_UNAVAILABLE : OK;
 }
 
 /* Until one succeeds; this node may be among them. Otherwise ERR_INVALID, with the reason of each. */
@@ -266,7 +266,7 @@ static int join_through(struct core *core, const json_t *params, bool is_configu
     if (rc != OK)
         return rc;
     json_t *seal = json_map_at(data, "seal_config");
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     rc = check_seal(core, seal, err);
     if (rc == OK && core_check_initialized(core))
         rc = err_set(err, ERR_INVALID, "raft storage is already initialized");
@@ -281,7 +281,7 @@ static int join_through(struct core *core, const json_t *params, bool is_configu
         log_info("core", "joining the cluster of %s%s", json_str(params, "leader_api_addr", ""),
                  seal_is_auto(core) ? "" : " once the unseal keys have been entered");
     }
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     json_decref(data);
     return rc;
 }
@@ -432,7 +432,8 @@ static void *retry_join(void *arg)
 {
     struct core *core = arg;
     pthread_setname_np(pthread_self(), "retry_join");
-    for (int round = 0; !atomic_load(&core->retry_stopping) && core_standing(core) == CORE_UNINITIALIZED; round++) {
+    for (int round = 0; !atomic_load(&core->node->retry_stopping) && core_standing(core) == CORE_UNINITIALIZED;
+         round++) {
         json_t *target;
         size_t i;
         json_array_foreach(core->options.retry_join, i, target)
@@ -444,7 +445,7 @@ static void *retry_join(void *arg)
             if (round % 15 == 0)
                 log_info("core", "cannot join yet: %s. Retrying", err_text(&err));
         }
-        for (int ms = 0; ms < 2000 && !atomic_load(&core->retry_stopping); ms += 50)
+        for (int ms = 0; ms < 2000 && !atomic_load(&core->node->retry_stopping); ms += 50)
             usleep(50000);
     }
     return NULL;
@@ -455,15 +456,15 @@ void join_retry_start(struct core *core)
     struct buf standing = BUF_INIT;
     if (put_awaited(core, &standing)) {
         log_info("core", "joining a cluster: %s", buf_str(&standing));
-        core->retry_running = pthread_create(&core->retry_thread, NULL, retry_join, core) == 0;
+        core->node->retry_running = pthread_create(&core->node->retry_thread, NULL, retry_join, core) == 0;
     }
     buf_close(&standing);
 }
 
 void join_retry_stop(struct core *core)
 {
-    atomic_store(&core->retry_stopping, true);
-    if (core->retry_running)
-        pthread_join(core->retry_thread, NULL);
-    core->retry_running = false;
+    atomic_store(&core->node->retry_stopping, true);
+    if (core->node->retry_running)
+        pthread_join(core->node->retry_thread, NULL);
+    core->node->retry_running = false;
 }

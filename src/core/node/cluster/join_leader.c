@@ -15,7 +15,7 @@
 #include "base/pool.h"
 #include "base/secret.h"
 #include "core/node/cluster/join_private.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
@@ -168,9 +168,9 @@ static int admit(struct request *req, const json_t *params, const json_t *join, 
 {
     struct err err = {0};
     const char *authority = json_str(join, "authority", "");
-    pthread_mutex_lock(&req->core->seal_mutex);
+    pthread_mutex_lock(&req->core->node->seal_mutex);
     int rc = join_trust(req->core, join, &err); /* again, if it could not be done at unsealing */
-    pthread_mutex_unlock(&req->core->seal_mutex);
+    pthread_mutex_unlock(&req->core->node->seal_mutex);
     if (rc == OK)
         rc = make_place(req->core, params, authority, ret_data, &err);
     if (rc != OK)

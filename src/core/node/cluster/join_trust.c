@@ -8,7 +8,7 @@
 #include "base/pool.h"
 #include "core/node/cluster/authority.h"
 #include "core/node/cluster/join_private.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 
 int join_trust(struct core *core, const json_t *join, struct err *err)
 {
@@ -49,10 +49,10 @@ void join_trust_stored(struct core *core)
 static void look_again(void *arg)
 {
     struct core *core = arg;
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     if (!barrier_is_sealed(core->barrier))
         join_trust_stored(core);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
 }
 
 void join_trust_again(struct core *core)

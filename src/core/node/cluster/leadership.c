@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/failpoint.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 
 /* Vault's Go client retries at the target of a redirect until its timeout, which is 60 s by default. */
 #define RECENT_MS 90000
@@ -19,19 +19,19 @@ static int64_t recent_until_ms(void)
 void leadership_note_start(struct core *core)
 {
     if (core_check_initialized(core))
-        atomic_store(&core->led_recently_until_ms, recent_until_ms());
+        atomic_store(&core->node->led_recently_until_ms, recent_until_ms());
 }
 
 /* Standbys redirect to a node from its election on, which is before it has the role CLUSTER_LEADER. */
 void leadership_note(struct core *core, const struct cluster_status *status)
 {
     if (status->role == CLUSTER_LEADER || strcmp(status->leader_id, core->options.node_id) == 0)
-        atomic_store(&core->led_recently_until_ms, LEADS_NOW);
-    else if (atomic_load(&core->led_recently_until_ms) == LEADS_NOW)
-        atomic_store(&core->led_recently_until_ms, recent_until_ms());
+        atomic_store(&core->node->led_recently_until_ms, LEADS_NOW);
+    else if (atomic_load(&core->node->led_recently_until_ms) == LEADS_NOW)
+        atomic_store(&core->node->led_recently_until_ms, recent_until_ms());
 }
 
 bool leadership_is_recent(const struct core *core)
 {
-    return clock_steady_ms() < atomic_load(&core->led_recently_until_ms);
+    return clock_steady_ms() < atomic_load(&core->node->led_recently_until_ms);
 }

@@ -21,8 +21,10 @@
 #include "base/cond.h"
 #include "base/pool.h"
 #include "core/context/core.h"
+#include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 

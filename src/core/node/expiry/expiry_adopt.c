@@ -11,6 +11,7 @@
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/txn.h"
 

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/pool.h"
 #include "core/context/core.h"
+#include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/context/metrics.h"

@@ -11,6 +11,7 @@
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 

@@ -8,7 +8,9 @@
 #include "base/format.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/namespace_end.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace_private.h"
@@ -25,42 +27,11 @@
 
 /* ---- Records ---- */
 
-/* What all namespaces of a realm have in common. */
-static const char *common_root(struct request *req, const char *realm)
-{
-    return realm[0] != '\0' ? arena_join(&req->arena, "/own/", realm, "/", NULL) : "/";
-}
-
-int namespace_record_path(struct request *req, const char *id, const char **ret_path)
-{
-    const char *realm = namespace_realm(req, id);
-    int rc = namespace_has_seal(id) ? realm_parent(req, realm, &realm) : OK;
-    if (rc == OK)
-        *ret_path = arena_join(&req->arena, common_root(req, realm), REGISTRY, id, NULL);
-    return rc;
-}
-
-const char *namespace_child_path(struct request *req, const char *parent_id, const char *name)
-{
-    return arena_join(&req->arena, common_root(req, namespace_realm(req, parent_id)), "core/namespace/in/", parent_id,
-                      "/", name, NULL);
-}
-
-const char *namespace_below_path(struct request *req, const char *realm, const char *id)
-{
-    return arena_join(&req->arena, "/core/namespace/below/", realm, "/", id, NULL);
-}
-
 static int get_record(struct request *req, const char *id, json_t **ret_record)
 {
     const char *path;
     int rc = namespace_record_path(req, id, &path);
     return rc == OK ? txn_get(req->txn, path, ret_record) : rc;
-}
-
-const char *namespace_ending_path(struct request *req, const char *id)
-{
-    return arena_join(&req->arena, "/core/namespace/ending/", id, NULL);
 }
 
 static int put(struct request *req, const char *path, json_t *value)
@@ -83,31 +54,6 @@ int namespace_child(struct request *req, const char *name, const json_t **ret_re
     request_own(req, record);
     *ret_record = record;
     return OK;
-}
-
-/* below: "" or the path to a descendant, whose children these are. */
-static int add_children(struct request *req, const char *id, const char *below, bool is_deep, struct names *names)
-{
-    struct names *children = names_new(NULL, 0);
-    json_t *entry;
-    int rc = txn_names(req->txn, namespace_child_path(req, id, ""), children);
-    for (size_t i = 0; i < names_count(children) && rc == OK; i++) {
-        const char *path = arena_join(&req->arena, below, names_at(children, i), "/", NULL);
-        names_add(names, path);
-        if (is_deep && (rc = txn_get(req->txn, namespace_child_path(req, id, names_at(children, i)), &entry)) == OK) {
-            request_own(req, entry);
-            rc = add_children(req, json_str(entry, "id", ""), path, true, names);
-            if (rc == ERR_SEALED) /* its own are not known */
-                rc = OK;
-        }
-    }
-    names_free(children);
-    return rc;
-}
-
-int namespace_names(struct request *req, bool is_deep, struct names *names)
-{
-    return add_children(req, req->namespace->id, "", is_deep, names);
 }
 
 bool namespace_is_reserved(const char *name)
@@ -138,15 +84,6 @@ json_t *namespace_info(const struct request *req, const json_t *record)
 }
 
 /* ---- Names ---- */
-
-bool namespace_name_is_reserved(const char *name, size_t len)
-{
-    static const char *const reserved[] = {"", ".", "..", "root", "sys", "audit", "auth", "cubbyhole", "identity"};
-    for (size_t i = 0; i < sizeof reserved / sizeof reserved[0]; i++)
-        if (strlen(reserved[i]) == len && strncmp(reserved[i], name, len) == 0)
-            return true;
-    return false;
-}
 
 /* A policy could not name what has a wildcard, or braces, in it. */
 static int check_name(struct request *req, const char *name)

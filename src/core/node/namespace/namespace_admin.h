@@ -7,14 +7,10 @@
 
 #include "core/records/namespace/namespace.h"
 
-struct names;
 struct realm_order;
 
 /* What is stored of a child, the request's; its id is in it. ERR_NOTFOUND without a sentence. */
 int namespace_child(struct request *req, const char *name, const json_t **ret_record) MUST_CHECK;
-/* Adds the names of the children, as directories, to names (storage/txn/names.h); with is_deep, of all below as paths.
- */
-int namespace_names(struct request *req, bool is_deep, struct names *names) MUST_CHECK;
 /* Whether a name begins a path of the API, or means another namespace. */
 bool namespace_is_reserved(const char *name);
 /* As clients see one; a new reference. "sealed" is in it only when it has a seal of its own. */

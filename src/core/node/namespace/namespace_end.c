@@ -7,7 +7,9 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/namespace_end.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount/mount_private.h"
@@ -17,6 +19,7 @@
 #include "core/records/quota/quota_leases.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
 #define WIPE_RECORDS 500 /* in one transaction */

@@ -3,18 +3,21 @@
  * namespace_jobs.c — deletions in the background. A namespace has one job at most, however often it is deleted, and the
  * job takes its turn as work of the namespace's tenant.
  *
- * core->deletions, by the namespace's ID: "running" (or queued), "again" (asked for meanwhile), "error" (the last one).
+ * core->node->deletions, by the namespace's ID: "running" (or queued), "again" (asked for meanwhile), "error" (the last
+ * one).
  */
 #include <stdlib.h>
 
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/namespace_end.h"
+#include "core/node/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/quota/quota.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
 #define JOBS_NAME "namespace-deletions"
@@ -27,15 +30,15 @@ struct job {
 /* False: it has a job already, which will try once more. */
 static bool claim(struct core *core, const char *id)
 {
-    pthread_mutex_lock(&core->mutex);
-    if (core->deletions == NULL)
-        core->deletions = json_object();
-    if (json_object_get(core->deletions, id) == NULL)
-        json_object_set_new(core->deletions, id, json_object());
-    json_t *state = json_object_get(core->deletions, id);
+    pthread_mutex_lock(&core->node->mutex);
+    if (core->node->deletions == NULL)
+        core->node->deletions = json_object();
+    if (json_object_get(core->node->deletions, id) == NULL)
+        json_object_set_new(core->node->deletions, id, json_object());
+    json_t *state = json_object_get(core->node->deletions, id);
     bool is_running = json_flag(state, "running", false);
     json_object_set_new(state, is_running ? "again" : "running", json_true());
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     return !is_running;
 }
 
@@ -43,14 +46,14 @@ static bool claim(struct core *core, const char *id)
 static bool settle(const struct job *job, const char *error)
 {
     struct core *core = job->core;
-    pthread_mutex_lock(&core->mutex);
-    bool is_again = json_flag(json_object_get(core->deletions, job->id), "again", false);
+    pthread_mutex_lock(&core->node->mutex);
+    bool is_again = json_flag(json_object_get(core->node->deletions, job->id), "again", false);
     if (error == NULL && !is_again)
-        json_object_del(core->deletions, job->id);
+        json_object_del(core->node->deletions, job->id);
     else
-        json_object_set_new(core->deletions, job->id,
+        json_object_set_new(core->node->deletions, job->id,
                             json_pack("{s:b, s:o*}", "running", is_again, "error", json_string(error)));
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     return is_again;
 }
 
@@ -111,8 +114,8 @@ void namespace_finish_deletions(void *core)
 json_t *namespace_deletion_error(const struct request *req, const char *id)
 {
     struct core *core = req->core;
-    pthread_mutex_lock(&core->mutex);
-    json_t *error = json_copy(json_object_get(json_object_get(core->deletions, id), "error"));
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    json_t *error = json_copy(json_object_get(json_object_get(core->node->deletions, id), "error"));
+    pthread_mutex_unlock(&core->node->mutex);
     return error;
 }

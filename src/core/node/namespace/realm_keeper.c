@@ -23,9 +23,9 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
-#include "core/records/namespace/realm_private.h"
+#include "core/node/namespace/realm_seal_private.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 
@@ -138,10 +138,10 @@ void realm_check(struct core *core)
 /* Requests that ran when a namespace was sealed may have kept something of it since. */
 static void drop_again(struct core *core)
 {
-    long long due_ms = atomic_load(&core->drop_again_ms);
+    long long due_ms = atomic_load(&core->node->drop_again_ms);
     if (due_ms == 0 || clock_steady_ms() < due_ms)
         return;
-    if (atomic_compare_exchange_strong(&core->drop_again_ms, &due_ms, 0))
+    if (atomic_compare_exchange_strong(&core->node->drop_again_ms, &due_ms, 0))
         core_drop_caches(core);
 }
 
@@ -292,11 +292,11 @@ void realm_on_note(void *ctx, const char *node_id, const void *bytes, size_t len
     note->len = len;
     memcpy(note->bytes, bytes, len);
     snprintf(note->node_id, sizeof note->node_id, "%s", node_id);
-    pthread_mutex_lock(&core->mutex);
-    bool is_stopping = core->is_stopping;
+    pthread_mutex_lock(&core->node->mutex);
+    bool is_stopping = core->node->is_stopping;
     if (!is_stopping)
         pool_run(core->rescue_pool, take_note, note);
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_unlock(&core->node->mutex);
     if (is_stopping)
         free(note);
 }

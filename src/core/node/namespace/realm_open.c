@@ -8,14 +8,16 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
+#include "core/records/mount/mount.h"
 #include "core/records/quota/quota_leases.h"
-#include "core/pipeline/request_private.h"
-#include "core/records/namespace/realm_private.h"
+#include "core/engine/internal.h"
+#include "core/node/namespace/realm_seal_private.h"
 #include "core/records/namespace/realm_usage.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/usage.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/txn_realm.h"
 
@@ -23,7 +25,7 @@
 
 static struct realm_shares *find_shares(struct core *core, const char *realm)
 {
-    struct realm_shares *given = core->realm_shares;
+    struct realm_shares *given = core->node->realm_shares;
     while (given != NULL && strcmp(given->realm, realm) != 0)
         given = given->next;
     return given;
@@ -31,7 +33,7 @@ static struct realm_shares *find_shares(struct core *core, const char *realm)
 
 void realm_drop_shares(struct core *core, const char *realm)
 {
-    for (struct realm_shares **link = &core->realm_shares, *given; (given = *link) != NULL;) {
+    for (struct realm_shares **link = &core->node->realm_shares, *given; (given = *link) != NULL;) {
         if (realm != NULL && strcmp(given->realm, realm) != 0) {
             link = &given->next;
             continue;
@@ -57,8 +59,8 @@ static struct shares *shares_for(struct core *core, const char *realm)
     given = must_have(calloc(1, sizeof *given));
     snprintf(given->realm, sizeof given->realm, "%s", realm);
     given->shares = shares_new("invalid key: ");
-    given->next = core->realm_shares;
-    core->realm_shares = given;
+    given->next = core->node->realm_shares;
+    core->node->realm_shares = given;
     return given->shares;
 }
 
@@ -220,7 +222,7 @@ bool realm_close(struct core *core, const char *realm)
     barrier_seal(barrier_realm(core->barrier, realm));
     ceremony_forget(core, realm);
     core_drop_caches(core);
-    atomic_store(&core->drop_again_ms, clock_steady_ms() + REQUEST_MS_MAX + 1000);
+    atomic_store(&core->node->drop_again_ms, clock_steady_ms() + REQUEST_MS_MAX + 1000);
     return true;
 }
 
@@ -278,4 +280,14 @@ int realm_seal(struct request *req, const char *realm)
         run_later(req, "after-sealing", usage_count);
     }
     return rc == OK ? OK : fail_with(req, &err);
+}
+
+void realm_lock(struct core *core)
+{
+    pthread_mutex_lock(&core->node->realm_mutex);
+}
+
+void realm_unlock(struct core *core)
+{
+    pthread_mutex_unlock(&core->node->realm_mutex);
 }

@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
-#include "core/records/namespace/realm_private.h"
+#include "core/node/namespace/realm_seal_private.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn.h"

@@ -3,10 +3,11 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
-#include "core/records/namespace/realm_private.h"
+#include "core/node/namespace/realm_seal_private.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn_realm.h"
 
 #define WIPE_RECORDS 500 /* in one transaction */

@@ -6,7 +6,8 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
 #include "core/node/seal/seal_private.h"
@@ -28,7 +29,7 @@ void ceremony_free(struct ceremony *ceremony)
 
 struct ceremony *ceremony_find(struct request *req, enum ceremony_kind kind)
 {
-    struct ceremony **link = &req->core->ceremonies[kind], *ceremony;
+    struct ceremony **link = &req->core->node->ceremonies[kind], *ceremony;
     const char *realm = realm_of(req);
     while ((ceremony = *link) != NULL && (ceremony->epoch != req->epoch || strcmp(ceremony->realm, realm) != 0)) {
         if (ceremony->epoch == req->epoch) {
@@ -48,14 +49,14 @@ struct ceremony *ceremony_begin(struct request *req, enum ceremony_kind kind)
     ceremony->given = shares_new("");
     ceremony->keys = secret_alloc(2 * BARRIER_KEY_SIZE);
     snprintf(ceremony->realm, sizeof ceremony->realm, "%s", realm_of(req));
-    ceremony->next = req->core->ceremonies[kind];
-    req->core->ceremonies[kind] = ceremony;
+    ceremony->next = req->core->node->ceremonies[kind];
+    req->core->node->ceremonies[kind] = ceremony;
     return ceremony;
 }
 
 struct ceremony *ceremony_take(struct request *req, enum ceremony_kind kind)
 {
-    struct ceremony *ceremony = ceremony_find(req, kind), **link = &req->core->ceremonies[kind];
+    struct ceremony *ceremony = ceremony_find(req, kind), **link = &req->core->node->ceremonies[kind];
     if (ceremony == NULL)
         return NULL;
     while (*link != ceremony)
@@ -66,16 +67,16 @@ struct ceremony *ceremony_take(struct request *req, enum ceremony_kind kind)
 
 void ceremony_cancel(struct request *req, enum ceremony_kind kind)
 {
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     ceremony_free(ceremony_take(req, kind));
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
 }
 
 void ceremony_forget(struct core *core, const char *realm)
 {
-    pthread_mutex_lock(&core->ceremony_mutex);
+    pthread_mutex_lock(&core->node->ceremony_mutex);
     for (int kind = 0; kind < CEREMONIES; kind++) {
-        for (struct ceremony **link = &core->ceremonies[kind], *ceremony; (ceremony = *link) != NULL;) {
+        for (struct ceremony **link = &core->node->ceremonies[kind], *ceremony; (ceremony = *link) != NULL;) {
             if (realm != NULL && strcmp(ceremony->realm, realm) != 0) {
                 link = &ceremony->next;
                 continue;
@@ -84,16 +85,16 @@ void ceremony_forget(struct core *core, const char *realm)
             ceremony_free(ceremony);
         }
     }
-    pthread_mutex_unlock(&core->ceremony_mutex);
+    pthread_mutex_unlock(&core->node->ceremony_mutex);
 }
 
 int ceremony_seal(struct request *req, json_t **ret_seal)
 {
     if (realm_of(req)[0] != '\0')
         return realm_read_config(req, realm_of(req), ret_seal);
-    pthread_mutex_lock(&req->core->seal_mutex);
+    pthread_mutex_lock(&req->core->node->seal_mutex);
     json_t *seal = seal_config(req->core);
-    pthread_mutex_unlock(&req->core->seal_mutex);
+    pthread_mutex_unlock(&req->core->node->seal_mutex);
     if (seal == NULL)
         return fail(req, ERR_INVALID, "Vault is not initialized");
     int rc = OK;
@@ -101,7 +102,7 @@ int ceremony_seal(struct request *req, json_t **ret_seal)
         rc = fail(req, ERR_INVALID, "the cluster was initialized without recovery keys, so nobody can authorize this");
     else if (seal_migrates(req->core, seal))
         rc = fail(req, ERR_INVALID, "the cluster's seal is \"%s\", and the active node is configured for \"%s\"",
-                  json_str(seal, "type", ""), req->core->seal->name);
+                  json_str(seal, "type", ""), req->core->node->seal->name);
     if (rc != OK) {
         json_decref(seal);
         return rc;

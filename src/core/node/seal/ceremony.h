@@ -45,7 +45,7 @@ struct ceremony {
     json_t *backup; /* what is to be kept, once it was told and until that is committed */
 };
 
-/* ---- Under core->ceremony_mutex ---- */
+/* ---- Under core->node->ceremony_mutex ---- */
 
 /* That which runs in the request's epoch, or NULL. */
 struct ceremony *ceremony_find(struct request *req, enum ceremony_kind kind);

@@ -7,7 +7,8 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
 #include "core/node/seal/recipients.h"
@@ -15,6 +16,7 @@
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/seal/shares.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
 unsigned char *rekey_new_key(const struct ceremony *ceremony)
@@ -65,9 +67,9 @@ int rekey_status(struct request *req, enum ceremony_kind kind)
         rc = ceremony_seal(req, &seal);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     reply_data(req, describe(ceremony_find(req, kind), seal));
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     json_decref(seal);
     return OK;
 }
@@ -146,9 +148,9 @@ static int begin(struct request *req, enum ceremony_kind kind)
     struct wish wish = read_wish(req, splits);
     int rc = check_wish(req, splits, &wish);
     if (rc == OK) {
-        pthread_mutex_lock(&req->core->ceremony_mutex);
+        pthread_mutex_lock(&req->core->node->ceremony_mutex);
         rc = start(req, kind, &wish);
-        pthread_mutex_unlock(&req->core->ceremony_mutex);
+        pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     }
     json_decref(wish.pgp_fingerprints);
     return rc;
@@ -173,13 +175,13 @@ int rekey_cancel(struct request *req, enum ceremony_kind kind)
     int rc = rekey_check_kind(req, kind);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     struct ceremony *ceremony = ceremony_find(req, kind);
     if (ceremony != NULL && nonce[0] != '\0' && strcmp(nonce, shares_nonce(ceremony->given)) != 0)
         rc = fail(req, ERR_INVALID, "invalid request: the nonce is not that of the rekey in progress");
     else
         ceremony_free(ceremony_take(req, kind));
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     return rc;
 }
 
@@ -376,9 +378,9 @@ int rekey_update(struct request *req, enum ceremony_kind kind)
         rc = ceremony_seal(req, &seal);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     rc = take_share(req, kind, seal, &taken, &backup);
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     json_decref(seal);
     return rc == OK ? settle(req, kind, taken, backup) : rc;
 }
@@ -387,9 +389,9 @@ int rekey_update(struct request *req, enum ceremony_kind kind)
 
 bool rekey_lacks_recovery(struct request *req)
 {
-    pthread_mutex_lock(&req->core->seal_mutex);
+    pthread_mutex_lock(&req->core->node->seal_mutex);
     json_t *seal = seal_config(req->core);
-    pthread_mutex_unlock(&req->core->seal_mutex);
+    pthread_mutex_unlock(&req->core->node->seal_mutex);
     bool lacks = is_auto(req) && seal != NULL && json_int(seal, "threshold", 0) < 1;
     json_decref(seal);
     return lacks;
@@ -408,7 +410,7 @@ int rekey_first_recovery(struct request *req)
     if (rc != OK)
         return rc;
     req->extra_flags |= ROUTE_FINAL; /* unlike the beginning of others */
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     struct ceremony *ceremony = ceremony_find(req, kind);
     if (ceremony != NULL) {
         ceremony->is_first = true;
@@ -420,7 +422,7 @@ int rekey_first_recovery(struct request *req)
         json_object_set_new(reply_tree(req), "n", json_integer(ceremony->shares));
         json_object_set_new(reply_tree(req), "t", json_integer(ceremony->threshold));
     }
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     if (rc == OK)
         return settle(req, kind, taken, backup);
     ceremony_cancel(req, kind);

@@ -3,7 +3,7 @@
  * rekey_verify.c — whether the new shares have arrived: enough of them must be given back.
  */
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/rekey.h"
 #include "core/node/seal/rekey_private.h"
@@ -23,13 +23,13 @@ int rekey_verify_status(struct request *req, enum ceremony_kind kind)
     int rc = rekey_check_kind(req, kind);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     struct ceremony *ceremony = ceremony_find(req, kind);
     if (ceremony != NULL)
         reply_data(req, describe_verification(ceremony));
     else
         rc = fail(req, ERR_INVALID, "no rekey configuration found");
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     return rc;
 }
 
@@ -46,9 +46,9 @@ int rekey_verify_restart(struct request *req, enum ceremony_kind kind)
     int rc = rekey_check_kind(req, kind);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     restart_verification(ceremony_find(req, kind));
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     return rekey_verify_status(req, kind);
 }
 
@@ -98,9 +98,9 @@ int rekey_verify_update(struct request *req, enum ceremony_kind kind)
         rc = ceremony_check_fields(req);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     rc = take_new_share(req, kind, &taken);
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     if (taken != NULL)
         rc = rekey_put_in_force(req, kind, taken);
     ceremony_free(taken);

@@ -8,10 +8,11 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/recipients.h"
 #include "core/node/seal/shares.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
 #define ENCODED_MAX 512
@@ -44,10 +45,10 @@ int root_token_status(struct request *req)
     int rc = ceremony_seal(req, &seal);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     const struct ceremony *ceremony = ceremony_find(req, CEREMONY_ROOT_TOKEN);
     reply_data(req, describe(req, ceremony, ceremony != NULL ? shares_count(ceremony->given) : 0, seal, "", ""));
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     json_decref(seal);
     return OK;
 }
@@ -109,9 +110,9 @@ int root_token_init(struct request *req)
         return rc;
     rc = read_pgp_key(req, &pgp_keys, &pgp_fingerprints);
     if (rc == OK) {
-        pthread_mutex_lock(&req->core->ceremony_mutex);
+        pthread_mutex_lock(&req->core->node->ceremony_mutex);
         rc = begin(req, seal, pgp_keys, pgp_fingerprints);
-        pthread_mutex_unlock(&req->core->ceremony_mutex);
+        pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     }
     json_decref(seal);
     return rc;
@@ -198,9 +199,9 @@ int root_token_update(struct request *req)
         rc = ceremony_seal(req, &seal);
     if (rc != OK)
         return rc;
-    pthread_mutex_lock(&req->core->ceremony_mutex);
+    pthread_mutex_lock(&req->core->node->ceremony_mutex);
     rc = take_share(req, seal, &taken);
-    pthread_mutex_unlock(&req->core->ceremony_mutex);
+    pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     if (taken != NULL)
         rc = generate(req, taken, seal);
     ceremony_free(taken);

@@ -4,7 +4,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
 #include "storage/txn/txn_realm.h"

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/node/cluster/authority.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
 #include "core/node/seal/rotate.h"

@@ -17,13 +17,16 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/node/cluster/authority.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
+#include "core/records/audit/audit.h"
+#include "core/records/mount/mount.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
 #include "core/node/seal/rotate.h"
 #include "core/node/seal/seal.h"
 #include "core/node/usage.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 
 #define LOOK_MS     60000

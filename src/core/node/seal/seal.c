@@ -10,7 +10,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/version.h"
@@ -21,12 +21,12 @@
 
 bool seal_is_auto(const struct core *core)
 {
-    return core->seal->decrypt != NULL;
+    return core->node->seal->decrypt != NULL;
 }
 
 const char *seal_name(const struct core *core)
 {
-    return core->seal->name;
+    return core->node->seal->name;
 }
 
 json_t *seal_config(struct core *core)
@@ -40,8 +40,8 @@ json_t *seal_config(struct core *core)
         txn_free(txn);
     }
     buf_close(&text);
-    if (config == NULL && core->joining != NULL)
-        config = joining_seal_config(core->joining);
+    if (config == NULL && core->node->joining != NULL)
+        config = joining_seal_config(core->node->joining);
     return config;
 }
 
@@ -64,10 +64,10 @@ static int check_settings(const struct core *core, struct err *err)
 int seal_configure(struct core *core, struct err *err)
 {
     const char *type = json_str(json_array_get(core->options.seals, 0), "type", "shamir");
-    core->seal = seal_type_find(type);
+    core->node->seal = seal_type_find(type);
     /* Its settings are not looked at: when it is not needed any more, its key may be gone. */
-    core->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
-    if (core->seal == NULL)
+    core->node->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
+    if (core->node->seal == NULL)
         return err_set(err, ERR_INVALID, "there is no seal of type \"%.64s\"", type);
     return check_settings(core, err);
 }
@@ -106,7 +106,7 @@ static int open_barrier(struct core *core, const unsigned char unseal_key[BARRIE
     buf_close(&keyring);
     buf_close(&wrapped);
     if (rc == OK) {
-        core->was_opened = true;
+        core->node->was_opened = true;
         join_trust_stored(core);
         log_info("core", "unsealed");
         cluster_set_sealed(core->cluster, false);
@@ -117,15 +117,15 @@ static int open_barrier(struct core *core, const unsigned char unseal_key[BARRIE
 
 static void forget_shares(struct core *core)
 {
-    shares_free(core->unsealing);
-    core->unsealing = NULL;
+    shares_free(core->node->unsealing);
+    core->node->unsealing = NULL;
 }
 
 int seal_open(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err)
 {
     int rc = OK;
-    if (core->joining != NULL && !core_check_initialized(core))
-        rc = joining_finish(core, core->joining, unseal_key, err);
+    if (core->node->joining != NULL && !core_check_initialized(core))
+        rc = joining_finish(core, core->node->joining, unseal_key, err);
     if (rc == OK)
         rc = open_barrier(core, unseal_key, err);
     if (rc == OK) {
@@ -196,7 +196,7 @@ static int open_by_recovery_key(struct core *core, const json_t *config, const u
 static int finish_unsealing(struct core *core, const json_t *config, struct err *err)
 {
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    int rc = shares_combine(core->unsealing, key, err);
+    int rc = shares_combine(core->node->unsealing, key, err);
     if (rc == OK && seal_opens_itself(config)) {
         rc = check_recovery(config, key, err);
         if (rc == OK)
@@ -215,12 +215,12 @@ static int finish_unsealing(struct core *core, const json_t *config, struct err 
 static int take_share(struct core *core, const json_t *config, const char *text, bool *ret_is_open, struct err *err)
 {
     bool is_new;
-    if (core->unsealing == NULL)
-        core->unsealing = shares_new("invalid key: ");
-    int rc = shares_add(core->unsealing, text, &is_new, err);
-    if (rc != OK && shares_count(core->unsealing) == 0)
+    if (core->node->unsealing == NULL)
+        core->node->unsealing = shares_new("invalid key: ");
+    int rc = shares_add(core->node->unsealing, text, &is_new, err);
+    if (rc != OK && shares_count(core->node->unsealing) == 0)
         forget_shares(core);
-    if (rc == OK && shares_count(core->unsealing) >= json_int(config, "threshold", 1)) {
+    if (rc == OK && shares_count(core->node->unsealing) >= json_int(config, "threshold", 1)) {
         rc = finish_unsealing(core, config, err);
         *ret_is_open = rc == OK;
     }
@@ -230,7 +230,7 @@ static int take_share(struct core *core, const json_t *config, const char *text,
 int seal_unseal(struct core *core, const char *text, bool migrates, struct err *err)
 {
     bool is_open = false;
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     json_t *config = seal_config(core);
     int rc = config == NULL ? err_set(err, ERR_INVALID, "Vault is not initialized") : OK;
     if (rc == OK)
@@ -241,7 +241,7 @@ int seal_unseal(struct core *core, const char *text, bool migrates, struct err *
             rc = take_share(core, config, text, &is_open, err);
     }
     json_decref(config);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     if (is_open)
         core_wait_settled(core, SETTLE_MS);
     return rc;
@@ -249,23 +249,23 @@ int seal_unseal(struct core *core, const char *text, bool migrates, struct err *
 
 int seal_reset(struct core *core, struct err *err)
 {
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     int rc =
         barrier_is_sealed(core->barrier) ? joining_check(core, err) : err_set(err, ERR_INVALID, "vault is unsealed");
     if (rc == OK)
         forget_shares(core);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     return rc;
 }
 
 int seal_seal(struct core *core, struct err *err)
 {
     (void)err;
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     if (!barrier_is_sealed(core->barrier))
         core_seal_now(core);
     seal_migrate_hold(core, NULL);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     return OK;
 }
 
@@ -288,12 +288,12 @@ json_t *seal_cluster(struct core *core)
 json_t *seal_status(struct core *core)
 {
     struct buf joining = BUF_INIT;
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     json_t *config = seal_config(core);
-    const struct shares *given = core->unsealing;
+    const struct shares *given = core->node->unsealing;
     bool is_sealed = barrier_is_sealed(core->barrier), is_auto = seal_is_auto(core);
     json_t *status = json_pack(
-        "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->seal->name, "initialized",
+        "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->node->seal->name, "initialized",
         config != NULL, "sealed", is_sealed, "t", (json_int_t)json_int(config, "threshold", 0), "n",
         (json_int_t)json_int(config, "shares", 0), "progress", given != NULL ? shares_count(given) : 0, "nonce",
         given != NULL ? shares_nonce(given) : "", "version", COFFER_VERSION, "build_date", version_date(), "migration",
@@ -302,7 +302,7 @@ json_t *seal_status(struct core *core)
         json_object_set_new(status, "recovery_seal_type", json_string("shamir"));
     if (joining_tell(core, &joining))
         json_object_set_new(status, "joining", json_string(buf_str(&joining)));
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     buf_close(&joining);
     json_t *health = seal_health(core);
     if (json_array_size(health) > 0)

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
@@ -68,7 +68,7 @@ static int decrypt_by_configured(struct core *core, const json_t *config, unsign
     if (seals.n == 1)
         return seal_copy_decrypt(&seals.all[0], config, ret_key, ret_is_old, err);
     return err_set(err, ERR_INVALID, "the cluster's seal is \"%.32s\", and this node is configured for \"%s\"",
-                   json_str(config, "type", ""), core->seal->name);
+                   json_str(config, "type", ""), core->node->seal->name);
 }
 
 int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret_key[BARRIER_KEY_SIZE],
@@ -77,8 +77,8 @@ int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret
     int rc = decrypt_by_configured(core, config, ret_key, ret_is_old, err);
     if (rc == OK || !seal_has_former(core, config))
         return rc;
-    const struct seal former = {json_str(core->options.old_seal, "name", core->old_seal->name), core->old_seal,
-                                core->options.old_seal};
+    const struct seal former = {json_str(core->options.old_seal, "name", core->node->old_seal->name),
+                                core->node->old_seal, core->options.old_seal};
     if (ret_is_old != NULL)
         *ret_is_old = true;
     return seal_copy_decrypt(&former, config, ret_key, NULL, err);
@@ -90,7 +90,7 @@ int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret
  */
 static int open_with(struct core *core, const unsigned char key[BARRIER_KEY_SIZE], bool was_opened, struct err *err)
 {
-    if (!barrier_is_sealed(core->barrier) || core->was_opened != was_opened)
+    if (!barrier_is_sealed(core->barrier) || core->node->was_opened != was_opened)
         return OK;
     int rc = joining_check(core, err);
     return rc == OK ? seal_open(core, key, err) : rc;
@@ -98,17 +98,17 @@ static int open_with(struct core *core, const unsigned char key[BARRIER_KEY_SIZE
 
 int seal_auto_open(struct core *core, struct err *err)
 {
-    bool is_old, was_opened = core->was_opened;
+    bool is_old, was_opened = core->node->was_opened;
     int rc = joining_check(core, err);
-    if (rc == OK && core->joining != NULL && !core_check_initialized(core))
-        rc = joining_fetch_seal(core, core->joining, err);
+    if (rc == OK && core->node->joining != NULL && !core_check_initialized(core))
+        rc = joining_fetch_seal(core, core->node->joining, err);
     if (rc != OK)
         return rc;
     json_t *config = seal_config(core);
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    pthread_mutex_unlock(&core->seal_mutex); /* others are answered, however long that takes */
+    pthread_mutex_unlock(&core->node->seal_mutex); /* others are answered, however long that takes */
     rc = seal_auto_decrypt(core, config, key, &is_old, err);
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     if (rc == OK) {
         seal_note_old(core, config, is_old);
         rc = open_with(core, key, was_opened, err);
@@ -133,23 +133,23 @@ static bool needs_people(struct core *core)
 static bool try_to_open(struct core *core, int *pause_ms)
 {
     struct err err = {0};
-    pthread_mutex_lock(&core->seal_mutex);
-    bool is_open = core->was_opened;
+    pthread_mutex_lock(&core->node->seal_mutex);
+    bool is_open = core->node->was_opened;
     if (!is_open && core_standing(core) == CORE_SEALED && !needs_people(core)) {
         is_open = seal_auto_open(core, &err) == OK;
         if (!is_open)
             log_warn("core", "cannot unseal yet: %s. Retrying", err_text(&err));
         *pause_ms = *pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : *pause_ms * 2;
     }
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     return is_open;
 }
 
 static void try_until_open(struct core *core)
 {
     int pause_ms = PAUSE_FIRST_MS;
-    while (!atomic_load(&core->auto_stopping) && !try_to_open(core, &pause_ms))
-        for (int ms = 0; ms < pause_ms && !atomic_load(&core->auto_stopping); ms += 50)
+    while (!atomic_load(&core->node->auto_stopping) && !try_to_open(core, &pause_ms))
+        for (int ms = 0; ms < pause_ms && !atomic_load(&core->node->auto_stopping); ms += 50)
             usleep(50000);
 }
 
@@ -164,28 +164,28 @@ void seal_auto_start(struct core *core)
 {
     const struct seals seals = seals_configured(core);
     for (size_t i = 0; i < seals.n; i++)
-        core->seal_keepers[i] = seal_keeper_start(seals.all[i].type, seals.all[i].settings);
-    core->seal_keepers[SEALS_MAX] = seal_keeper_start(core->old_seal, core->options.old_seal);
+        core->node->seal_keepers[i] = seal_keeper_start(seals.all[i].type, seals.all[i].settings);
+    core->node->seal_keepers[SEALS_MAX] = seal_keeper_start(core->node->old_seal, core->options.old_seal);
     if (!seal_is_auto(core))
         return;
-    core->seal_monitor = seal_monitor_start(core);
-    core->auto_running = pthread_create(&core->auto_thread, NULL, unseal_by_itself, core) == 0;
+    core->node->seal_monitor = seal_monitor_start(core);
+    core->node->auto_running = pthread_create(&core->node->auto_thread, NULL, unseal_by_itself, core) == 0;
 }
 
 void seal_auto_stop(struct core *core)
 {
-    atomic_store(&core->auto_stopping, true);
-    pthread_mutex_lock(&core->seal_mutex);
-    bool was_running = core->auto_running;
-    core->auto_running = false;
-    pthread_mutex_unlock(&core->seal_mutex);
+    atomic_store(&core->node->auto_stopping, true);
+    pthread_mutex_lock(&core->node->seal_mutex);
+    bool was_running = core->node->auto_running;
+    core->node->auto_running = false;
+    pthread_mutex_unlock(&core->node->seal_mutex);
     if (was_running)
-        pthread_join(core->auto_thread, NULL);
+        pthread_join(core->node->auto_thread, NULL);
     for (size_t i = 0; i <= SEALS_MAX; i++) {
-        seal_keeper_stop(core->seal_keepers[i]);
-        core->seal_keepers[i] = NULL;
+        seal_keeper_stop(core->node->seal_keepers[i]);
+        core->node->seal_keepers[i] = NULL;
     }
-    seal_monitor_stop(core->seal_monitor);
+    seal_monitor_stop(core->node->seal_monitor);
 }
 
 /* ---- After the state was replaced ---- */
@@ -193,9 +193,9 @@ void seal_auto_stop(struct core *core)
 static void unseal_again(void *arg)
 {
     struct core *core = arg;
-    pthread_mutex_lock(&core->seal_mutex);
-    core->was_opened = !barrier_is_sealed(core->barrier); /* somebody may have been quicker */
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
+    core->node->was_opened = !barrier_is_sealed(core->barrier); /* somebody may have been quicker */
+    pthread_mutex_unlock(&core->node->seal_mutex);
     try_until_open(core);
 }
 

@@ -12,7 +12,8 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
+#include "core/records/mount/mount.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/node/seal/recipients.h"
@@ -20,6 +21,7 @@
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/seal/shares.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
 enum { UNSEAL, ROOT, RECOVERY, KEYS };
@@ -236,7 +238,7 @@ static int check_new(struct core *core, struct err *err)
 
 static int init(struct core *core, struct birth *birth, json_t **ret_result, struct err *err)
 {
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     int rc = check_new(core, err); /* still */
     if (rc == OK) {
         rc = create(core, birth, ret_result, err);
@@ -246,7 +248,7 @@ static int init(struct core *core, struct birth *birth, json_t **ret_result, str
     }
     if (rc == OK)
         open_again(core);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     return rc;
 }
 

@@ -13,7 +13,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
@@ -124,7 +124,7 @@ static void *run(void *arg)
 
 json_t *seal_health(struct core *core)
 {
-    struct seal_monitor *monitor = core->seal_monitor;
+    struct seal_monitor *monitor = core->node->seal_monitor;
     json_t *list = json_array(), *result;
     const char *name;
     if (monitor == NULL)

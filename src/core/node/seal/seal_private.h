@@ -41,7 +41,7 @@ void recovery_mark(const unsigned char recovery_key[BARRIER_KEY_SIZE], char ret_
  * recovery key, and there are "recovery" (recovery_mark's) and "stored" (see seal_copies.h). A new reference; NULL when
  * the cluster is not initialized. Under seal_mutex, unless it is known to be. */
 json_t *seal_config(struct core *core);
-/* Finds the configured types and checks their settings; sets core->seal. */
+/* Finds the configured types and checks their settings; sets core->node->seal. */
 int seal_configure(struct core *core, struct err *err) MUST_CHECK;
 /* Whether a key, put together from people's shares, is the one that they hold: Vault's sentences. */
 int seal_check_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE],

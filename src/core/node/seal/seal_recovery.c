@@ -19,10 +19,11 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
+#include "core/records/request/request_run.h"
 
 #define PURPOSE     "coffer unseal key for the recovery key"
 #define X25519_SIZE 32

@@ -13,11 +13,12 @@
 #include "base/pool.h"
 #include "base/secret.h"
 #include "core/node/cluster/authority.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
+#include "core/records/request/request_run.h"
 
 int seal_put_text(struct request *req, enum txn_clear record, json_t *value)
 {
@@ -252,9 +253,9 @@ static int renew(struct core *core, uint64_t epoch, bool only_if_old, bool *ret_
     json_t *config = seal_config(core);
     int rc = seal_present_unseal_key(core, epoch, config, keys, &is_old, err);
     is_old = is_old || (rc == OK && copies_are_behind(core, epoch, config));
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     seal_note_old(core, config, rc != OK || is_old);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     *ret_is_done = rc == OK && (is_old || !only_if_old);
     if (*ret_is_done)
         rc = seal_replace_unseal_key(core, epoch, &renewal, err);
@@ -302,20 +303,20 @@ static void catch_up(struct core *core, uint64_t epoch)
 
 void seal_catch_up(struct core *core, uint64_t epoch)
 {
-    if (atomic_exchange(&core->is_catching_up, true))
+    if (atomic_exchange(&core->node->is_catching_up, true))
         return;
     catch_up(core, epoch);
-    atomic_store(&core->is_catching_up, false);
+    atomic_store(&core->node->is_catching_up, false);
 }
 
 static void catch_up_if_behind(void *arg)
 {
     struct core *core = arg;
     uint64_t epoch = core_epoch(core);
-    pthread_mutex_lock(&core->seal_mutex);
+    pthread_mutex_lock(&core->node->seal_mutex);
     json_t *config = seal_config(core);
     bool is_behind = seal_is_behind(core, config);
-    pthread_mutex_unlock(&core->seal_mutex);
+    pthread_mutex_unlock(&core->node->seal_mutex);
     json_decref(config);
     if (epoch != 0 && is_behind)
         seal_catch_up(core, epoch);

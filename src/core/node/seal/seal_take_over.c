@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/rotate.h"
 #include "core/node/seal/seal.h"
@@ -18,8 +18,8 @@ static struct seal find_seal(const struct core *core, const char *type)
     for (size_t i = 0; i < seals.n; i++)
         if (strcmp(seals.all[i].type->name, type) == 0)
             return seals.all[i];
-    bool is_disabled = core->old_seal != NULL && strcmp(core->old_seal->name, type) == 0;
-    return (struct seal){.type = is_disabled ? core->old_seal : NULL, .settings = core->options.old_seal};
+    bool is_disabled = core->node->old_seal != NULL && strcmp(core->node->old_seal->name, type) == 0;
+    return (struct seal){.type = is_disabled ? core->node->old_seal : NULL, .settings = core->options.old_seal};
 }
 
 int seal_open_foreign(const struct core *core, const char *type, const char *key_id, const struct buf *sealed,

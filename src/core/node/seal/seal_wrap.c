@@ -6,7 +6,7 @@
 
 #include "base/encoding.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal_private.h"
 
 #define NONCE 12

@@ -8,12 +8,14 @@
 #include "base/failpoint.h"
 #include "base/file.h"
 #include "base/json.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
+#include "core/pipeline/in_flight.h"
+#include "core/pipeline/pipeline.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/quota/quota_storage.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/txn/batch.h"
 
@@ -45,17 +47,19 @@ int beside_remove_left(const char *data_dir, struct err *err)
 static struct core *core_for(const struct core *core, struct store *store)
 {
     struct core *own = must_have(calloc(1, sizeof *own));
+    own->node = must_have(calloc(1, sizeof *own->node));
+    own->hooks = core->hooks;
     own->options = core->options;
-    own->seal = core->seal;
-    own->old_seal = core->old_seal;
+    own->node->seal = core->node->seal;
+    own->node->old_seal = core->node->old_seal;
     own->barrier = core->barrier;
     own->cluster = core->cluster;
     own->store = store;
     own->quotas = quotas_new();
     own->lease_quotas = lease_quotas_new(own);
     own->storage_quotas = storage_quotas_new(own);
-    in_flight_init(&own->in_flight);
-    pthread_mutex_init(&own->mutex, NULL);
+    own->in_flight = in_flight_new();
+    pthread_mutex_init(&own->node->mutex, NULL);
     own->mount_cache = mount_cache_new();
     return own;
 }
@@ -67,10 +71,11 @@ static void core_for_free(struct core *own)
     quotas_free(own->quotas);
     lease_quotas_free(own->lease_quotas);
     storage_quotas_free(own->storage_quotas);
-    in_flight_close(&own->in_flight);
+    in_flight_free(own->in_flight);
     mount_cache_free(own->mount_cache);
     store_close(own->store);
-    pthread_mutex_destroy(&own->mutex);
+    pthread_mutex_destroy(&own->node->mutex);
+    free(own->node);
     free(own);
 }
 
@@ -198,7 +203,7 @@ int beside_commit(struct beside *beside, struct err *err)
 static bool claim(struct core *core)
 {
     bool expected = false;
-    return atomic_compare_exchange_strong(&core->is_restoring, &expected, true);
+    return atomic_compare_exchange_strong(&core->node->is_restoring, &expected, true);
 }
 
 int beside_begin(struct core *core, struct beside **ret_beside, struct err *err)
@@ -235,7 +240,7 @@ void beside_free(struct beside *beside)
     core_for_free(beside->own);
     (void)!beside_remove_left(core->options.data_dir, NULL);
     free(beside);
-    atomic_store(&core->is_restoring, false);
+    atomic_store(&core->node->is_restoring, false);
 }
 
 int beside_swap(struct beside *beside, uint64_t epoch, struct err *err)

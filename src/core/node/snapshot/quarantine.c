@@ -7,10 +7,12 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/json_text.h"
-#include "core/context/core_private.h"
+#include "core/node/namespace/realm_seal.h"
+#include "core/node/node_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/barrier/realm.h"
 #include "storage/snapshot/restore.h"
@@ -41,36 +43,6 @@ void quarantine_put_begin(struct core *core, struct buf *entry)
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
     buf_close(&text);
-}
-
-static int read_until(struct txn *txn, int64_t *ret_until_s)
-{
-    struct buf text = BUF_INIT;
-    json_t *record = NULL;
-    int rc = txn_get_clear(txn, TXN_CLEAR_QUARANTINE, &text);
-    *ret_until_s = 0;
-    if (rc == OK && (rc = json_parse((char *)text.data, text.len, &record, NULL)) == OK)
-        *ret_until_s = json_int(record, "until", 0);
-    json_decref(record);
-    buf_close(&text);
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
-int quarantine_until(struct request *req, int64_t *ret_until_s)
-{
-    int rc = read_until(req->txn, ret_until_s);
-    return rc == OK ? OK : fail(req, rc, "the record of the quarantine cannot be read: %s", err_default_text(rc));
-}
-
-int64_t quarantine_of_state(struct core *core)
-{
-    struct txn *txn;
-    int64_t until_s = 0;
-    if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)
-        return 0;
-    (void)!read_until(txn, &until_s);
-    txn_free(txn);
-    return until_s;
 }
 
 /* ---- What is in it ---- */

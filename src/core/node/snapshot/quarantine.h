@@ -20,6 +20,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "core/records/lease/quarantine_record.h"
 
 struct core;
 struct request;
@@ -30,11 +31,6 @@ void quarantine_put_begin(struct core *core, struct buf *entry);
 int quarantine_begin(struct request *req) MUST_CHECK;
 /* Begins one if this node was recovered with peers.json and no leader has done so. Before it becomes active; waits. */
 int quarantine_after_recovery(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
-
-/* The time up to which nothing ends by itself, in seconds of the cluster's time; 0 when there is no quarantine. */
-int quarantine_until(struct request *req, int64_t *ret_until_s) MUST_CHECK;
-/* The same, of any node that is initialized, for health and status; also 0 when it cannot be read. */
-int64_t quarantine_of_state(struct core *core);
 
 /*
  * What is in quarantine, in the order of its ends. after: a cursor that an earlier call gave, or "". ret_data (a new

@@ -8,9 +8,10 @@
  */
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/records/request/request_run.h"
 #include "raft/recovered.h"
 #include "storage/snapshot/restore.h"
 

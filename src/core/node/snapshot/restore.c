@@ -17,7 +17,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/snapshot/restore.h"
@@ -268,7 +268,7 @@ static int swap(struct collecting *collecting, struct err *err)
 static bool claim(struct core *core)
 {
     bool expected = false;
-    return atomic_compare_exchange_strong(&core->is_restoring, &expected, true);
+    return atomic_compare_exchange_strong(&core->node->is_restoring, &expected, true);
 }
 
 static int replace_state(struct collecting *collecting, struct err *err)
@@ -290,7 +290,7 @@ int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range 
     int rc = snapshot_verify(core, source, force, NULL, err);
     if (rc == OK)
         rc = replace_state(&collecting, err);
-    atomic_store(&core->is_restoring, false);
+    atomic_store(&core->node->is_restoring, false);
     return rc;
 }
 
@@ -311,6 +311,6 @@ void snapshot_abandon_old(struct core *core, uint64_t epoch)
     (void)!store_view_restoring(view, &begin);
     store_view_end(view);
     /* Asked afterwards: what is being collected now is either of a restore that runs, or of one that has ended. */
-    if (!atomic_load(&core->is_restoring))
+    if (!atomic_load(&core->node->is_restoring))
         abandon(core, epoch, begin);
 }

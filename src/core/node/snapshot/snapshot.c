@@ -14,7 +14,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/snapshot_private.h"

@@ -14,9 +14,10 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot_auto_private.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
 #define LOOK_MS  1000  /* so often it looks whether anything is due: configurations come and go */

@@ -14,7 +14,7 @@ int snapshot_read(const struct file_range *source, const struct snapshot_visitor
                   struct snapshot_contents *ret_contents, uint64_t *ret_records, struct err *err) MUST_CHECK;
 
 /*
- * Has the state of a store take the place of the cluster's. core->is_restoring is the caller's. Errors as
+ * Has the state of a store take the place of the cluster's. core->node->is_restoring is the caller's. Errors as
  * snapshot_restore().
  */
 int snapshot_adopt(struct core *core, uint64_t epoch, struct store *store, struct err *err) MUST_CHECK;

@@ -321,3 +321,11 @@ int holder_fill(struct request *req, const char *text, const char *unwanted, con
     struct asker asker = {req, unwanted};
     return template_fill(&req->arena, text, value_of_asker, &asker, ret_filled);
 }
+
+int holder_has_alias(struct request *req, const char *alias, bool *ret_has)
+{
+    const char *id;
+    int rc = registry_find(req, ENTITY_ALIAS, req->mount->accessor, alias, &id);
+    *ret_has = rc == OK;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}

@@ -11,6 +11,7 @@
 #include <jansson.h>
 
 #include "base/err.h"
+#include "core/engine/identity.h"
 
 struct request;
 struct mount;
@@ -45,10 +46,5 @@ int holder_groups(struct request *req, const json_t *entity, json_t **ret_direct
  * an array; NULL when the entity has no such thing. The request's.
  */
 int holder_value(struct request *req, const char *entity_id, const char *name, const json_t **ret_value) MUST_CHECK;
-/*
- * template_fill() with what is of whoever asks. What somebody is called must not widen what he may have: a value with
- * one of the unwanted characters in it is none, and ret_filled NULL.
- */
-int holder_fill(struct request *req, const char *text, const char *unwanted, const char **ret_filled) MUST_CHECK;
 
 #endif

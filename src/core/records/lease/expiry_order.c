@@ -17,8 +17,8 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
-#include "core/node/snapshot/quarantine.h"
 #include "storage/txn/txn.h"
 
 #define DAY_S        86400

@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lease.h — what was handed out, until when, and how it is taken back.
- *
- * A lease exists in the log before its secret exists outside: lease_begin() writes it as pending, with all that
- * revocation needs; request_commit() makes that durable; the secret is made; lease_activate() makes it count.
- * A pending lease whose request failed, or whose leader is gone, is revoked like any other.
+ * lease.h — what was handed out, until when, and how it is taken back. core/engine/lease.h has the engines' part.
  *
  *   lease/id/<lease id>                  the record (the id is a path: a prefix is a directory)
  *   lease/expiry/<day>/<minute>/<entry>  → lease id, or token hash: the order in which things end
@@ -22,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "core/engine/request.h"
+#include "core/engine/lease.h"
 
 #define LEASE_FAILING_ATTEMPTS 6
 
@@ -54,68 +50,12 @@ struct lease {
     json_t *record;     /* what is stored; owns all of the above */
 };
 
-struct lease_terms {
-    const char *place; /* which of those that the mount reaches it is at, say a database: one that is down holds up only
-                          its own leases. NULL: there is but one */
-    int64_t ttl_s;     /* 0: the mount's default */
-    int64_t max_ttl_s; /* 0: the mount's */
-    bool renewable;
-    bool is_own; /* the mount's own work, no secret for who asks: it hangs on no token */
-    /* Likewise; and lease_come_again() keeps it: who revokes all below a prefix passes it by, unless the mount is being
-     * disabled. */
-    bool comes_round;
-};
-
-/*
- * Handlers of ROUTE_BLOCKS: writes a pending lease; request_commit() is to follow. Takes over the reference to data.
- * ERR_DENIED, ERR_INVALID: the token that the lease would hang on is gone, or ends with this request.
- */
-int lease_begin(struct request *req, const struct lease_terms *terms, json_t *data) MUST_CHECK;
-/* The secret is there: the lease counts from now, and stands in the answer. Commits. */
-int lease_activate(struct request *req) MUST_CHECK;
-/*
- * For a secret that the request's own writes make, in any handler: both count, or neither. Follows lease_begin() in
- * place of the above.
- */
-int lease_activate_at_once(struct request *req) MUST_CHECK;
-/* Nothing is left outside, for certain: takes the pending lease back. Commits; so it holds if the request fails. */
-int lease_cancel(struct request *req) MUST_CHECK;
-/* Something may be outside: the worker is to revoke the lease. Commits; the lease does not stand in the answer. */
-int lease_abandon(struct request *req) MUST_CHECK;
-/*
- * In revoke(), for what comes round, like the change of a password: it was done, and is to be done again so much later.
- * The lease counts anew until then. It ends when revoke() does not say this any more.
- */
-void lease_come_again(struct request *req, int64_t in_s);
-/*
- * The two ends of that for a record, as a static role, which keeps the lease's id as "lease" and is to be stored then.
- * Both take over the reference to data; terms->comes_round is set. The first is lease_begin(); the second has revoke()
- * called now, by another lease if somebody had the former forgotten by force.
- */
-int lease_begin_rounds(struct request *req, const struct lease_terms *terms, json_t *data, json_t *record) MUST_CHECK;
-int lease_look_again(struct request *req, const struct lease_terms *terms, json_t *data, json_t *record) MUST_CHECK;
 /*
  * The mount goes into another namespace, and the lease `id` with it, if it is one of those. record: what keeps that id
  * there, and is told the new one; or NULL, and if it keeps another by now: then nothing needs the lease any more.
  */
 int lease_take_along(struct request *req, const struct mount *mount, const struct namespace *to, const char *id,
                      json_t *record) MUST_CHECK;
-/*
- * In revoke(), where what is new may show late: it was not there. A lease that is young is then revoked again, until
- * what it stands for would certainly show.
- */
-void lease_not_there(struct request *req);
-/* In revoke(): the credential no longer works, and the engine's clean_up() is to remove the rest. */
-void lease_needs_cleanup(struct request *req);
-/*
- * Before lease_activate(), for a target that can end a credential by itself: the time to tell it, in seconds since 1970
- * by the wall clock. That is a few seconds after the lease's end, however late the lease is activated.
- */
-int64_t lease_fix_end(struct request *req);
-/* Before lease_activate(): adds to the engine's data what is known only now. Takes over the reference. */
-void lease_add_data(struct request *req, const char *name, json_t *value);
-/* The secret lives for exactly this long (STS): sets the lease's end before lease_activate(). */
-void lease_set_ttl(struct request *req, int64_t ttl_s);
 
 /* ERR_INVALID "invalid lease" / "lease not found". */
 int lease_get(struct request *req, const char *id, struct lease **ret_lease) MUST_CHECK;
@@ -150,13 +90,6 @@ int lease_revoke_now(struct core *core, uint64_t epoch, const char *id, bool for
  */
 int lease_revoke_in_turn(struct request *req, const struct lease *lease) MUST_CHECK;
 
-/* Whether there is any lease whose id begins with prefix ("aws/"). */
-int lease_is_any_below(struct request *req, const char *prefix, bool *ret_is) MUST_CHECK;
-/* How many secrets are out at a place (see lease_terms) below a prefix; it stops counting at max. Waits. */
-int lease_count_at(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, const char *place,
-                   size_t max, size_t *ret_n, struct err *err) MUST_CHECK;
-/* Warns who changes that by which a mount's leases are revoked (a field of its configuration), if it has any. */
-int lease_warn_of_change(struct request *req, const char *field) MUST_CHECK;
 /*
  * lease_revoke_now() for all whose ids begin with prefix ("aws/"). Waits, but returns at the first that fails. Unless
  * they are forced, all are handed to the worker first, which goes on with the others.
@@ -186,14 +119,7 @@ int lease_retry_failing(struct request *req) MUST_CHECK;
 int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid, const char *target) MUST_CHECK;
 int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid) MUST_CHECK;
 
-/* ---- The worker (expiry.c): runs while this node is active ---- */
-
-struct expiry;
-struct expiry *expiry_start(struct core *core, uint64_t epoch);
-void expiry_stop(struct expiry *expiry);
-/* Something ends sooner than was known. Any thread. */
-void expiry_wake(struct expiry *expiry);
-struct expiry_standing;
-void expiry_standing(struct expiry *expiry, struct expiry_standing *ret);
+/* A lease's secret will not reach anybody: has it revoked soon. */
+void core_abandon_lease(struct core *core, const char *lease_id);
 
 #endif

@@ -9,6 +9,7 @@
 #include "core/context/core_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 #define TRY_AGAIN_US 100000
 

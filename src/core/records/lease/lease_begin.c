@@ -11,6 +11,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota_leases.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "core/engine/ttl.h"
 
@@ -210,4 +211,22 @@ int lease_abandon(struct request *req)
     if (rc == OK)
         req->lease = NULL;
     return rc;
+}
+
+const json_t *lease_pending_data(const struct request *req)
+{
+    return req->lease->data;
+}
+
+int lease_is_pending(struct request *req, bool *ret_is)
+{
+    struct lease *lease;
+    int rc = lease_get(req, req->lease->id, &lease);
+    *ret_is = rc == OK && lease->state == LEASE_PENDING;
+    return rc == ERR_INVALID ? OK : rc;
+}
+
+void lease_hide(struct request *req)
+{
+    req->lease = NULL;
 }

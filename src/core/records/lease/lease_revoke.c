@@ -31,6 +31,7 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 #include "target/target.h"
 

@@ -7,6 +7,7 @@
  */
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
 #include "target/target.h"
 
 #define AT_ONCE 4

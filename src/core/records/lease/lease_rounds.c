@@ -66,3 +66,12 @@ int lease_take_along(struct request *req, const struct mount *mount, const struc
     rc = lease_remove(req, lease);
     return rc == OK && strcmp(json_str(record, "lease", ""), id) == 0 ? renew_within(req, to, lease, record) : rc;
 }
+
+int lease_forget(struct request *req, const char *id)
+{
+    struct lease *lease;
+    int rc = lease_get(req, id, &lease);
+    if (rc == ERR_INVALID)
+        return OK;
+    return rc == OK ? lease_remove(req, lease) : rc;
+}

@@ -15,6 +15,7 @@
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/txn/leaves.h"
 #include "storage/txn/txn.h"

@@ -10,6 +10,7 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/leaves.h"
 #include "storage/txn/txn.h"
 
@@ -85,15 +86,15 @@ static int count_some(struct request *req, void *arg)
     return OK;
 }
 
-int lease_count_at(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, const char *place,
-                   size_t max, size_t *ret_n, struct err *err)
+int lease_count_at(struct request *req, const char *place, size_t max, size_t *ret_n)
 {
-    struct count count = {.prefix = prefix, .place = place};
+    struct count count = {.prefix = req->mount->path, .place = place};
+    struct err err = {0};
     int rc = OK;
     while (rc == OK && !count.is_done && count.n < max)
-        rc = request_run_within(core, epoch, namespace_id, count_some, &count, err);
+        rc = request_run_within(req->core, req->epoch, req->namespace->id, count_some, &count, &err);
     *ret_n = count.n < max ? count.n : max;
-    return rc;
+    return rc == OK ? OK : fail_with(req, &err);
 }
 
 int lease_warn_of_change(struct request *req, const char *field)

@@ -14,7 +14,7 @@
 #include "core/records/lease/orphans_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/node/namespace/namespace_admin.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/leaves.h"
 
 #define LEASES_AT_ONCE 1000

@@ -9,10 +9,11 @@
 
 #include "base/json.h"
 #include "base/log.h"
+#include "core/records/list/list_filter.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
 #include "storage/txn/names.h"
 
 #define NAMES_AT_ONCE 1000 /* between two looks at the clock; their paths are in memory together */

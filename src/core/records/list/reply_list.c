@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "base/json_text.h"
+#include "core/records/list/list_filter.h"
 #include "core/records/mount/mount.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
 #include "storage/txn/names.h"
 
 const struct field list_fields[] = {LIST_FIELDS, {0}};

@@ -13,28 +13,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "core/engine/engine.h"
-
-struct mount {
-    const char *path;     /* "aws/", "auth/approle/", "sys/" */
-    const char *type;     /* as the engine's */
-    const char *uuid;     /* its storage is under logical/<uuid>/ */
-    const char *accessor; /* "aws_1a2b3c4d" */
-    const char *description;
-    const struct engine *engine; /* NULL when this binary does not have it */
-    int64_t default_lease_ttl_s; /* 0: the system's */
-    int64_t max_lease_ttl_s;
-    json_t *options;       /* object or NULL */
-    bool has_null_options; /* they were given, as null, and are shown so */
-    json_t *config;        /* the rest of config, as given */
-    bool local, seal_wrap, has_outer_entropy;
-    bool is_tainted;   /* being disabled, or moved: answers nothing but revocation */
-    bool is_disabled;  /* the former of these */
-    bool is_upgrading; /* its data is being converted: the engine's upgrade() */
-    bool is_below;     /* it is of another namespace than the top */
-    bool is_elsewhere; /* it is on its way here from another namespace, or has left for one: only mount_table_by_uuid()
-                        * finds it */
-};
+#include "core/engine/mount.h"
 
 struct mount_table;
 
@@ -97,8 +76,5 @@ const char *mount_listed_path(const struct mount *mount);
 const char *mount_shown_type(const struct mount *mount);
 /* Vault's MountInfo; a new reference. */
 json_t *mount_info(const struct mount *mount);
-/* The mount's own values or else the system's. The default may be above the maximum, which bounds what is granted. */
-int64_t mount_default_ttl_s(const struct request *req, const struct mount *mount);
-int64_t mount_max_ttl_s(const struct request *req, const struct mount *mount);
 
 #endif

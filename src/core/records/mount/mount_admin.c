@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
+#include "core/engine/internal.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_rules.h"
@@ -58,7 +59,34 @@ static int check_new_config(struct request *req, enum engine_kind kind, const js
                 kind == ENGINE_AUTH ? "auth" : "mount");
 }
 
-/* "kv-v2" is kv with an option; and a version is for kv alone. */
+/* The engine's own type for one of its aliases, which may set options.version; any other type as it is. */
+static const char *resolve_alias(const struct core *core, const char *type, json_t *options)
+{
+    for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
+        for (const struct type_alias *alias = (*engine)->aliases; alias != NULL && alias->type != NULL; alias++) {
+            if (strcmp(alias->type, type) != 0)
+                continue;
+            if (alias->version != NULL)
+                json_object_set_new(options, "version", json_string(alias->version));
+            return (*engine)->type;
+        }
+    return type;
+}
+
+/* Only engines that can upgrade their data have versions of it. */
+static int check_has_versions(struct request *req, const char *type)
+{
+    const char *types = "";
+    for (const struct engine *const *engine = req->core->options.engines; *engine != NULL; engine++) {
+        if ((*engine)->upgrade == NULL)
+            continue;
+        if (strcmp((*engine)->type, type) == 0)
+            return OK;
+        types = arena_join(&req->arena, types, types[0] != '\0' ? " or " : "", (*engine)->type, NULL);
+    }
+    return fail(req, ERR_INVALID, "options.version is only for secrets engines of type %s, not %s", types, type);
+}
+
 static int read_type(struct request *req, enum engine_kind kind, const char *type, const json_t *params,
                      json_t *options, const struct engine **ret_engine)
 {
@@ -66,14 +94,10 @@ static int read_type(struct request *req, enum engine_kind kind, const char *typ
     const char *key;
     json_t *value;
     json_object_foreach((json_t *)given, key, value) json_object_set(options, key, value);
-    if (strcmp(type, "kv-v1") == 0 || strcmp(type, "kv-v2") == 0) {
-        json_object_set_new(options, "version", json_string(type + 4));
-        type = "kv";
-    } else if (strcmp(type, "generic") == 0) {
-        type = "kv";
-    }
-    if (strcmp(type, "kv") != 0 && json_object_get(options, "version") != NULL)
-        return fail(req, ERR_INVALID, "options.version is only for secrets engines of type kv, not %s", type);
+    type = resolve_alias(req->core, type, options);
+    int rc = json_object_get(options, "version") != NULL ? check_has_versions(req, type) : OK;
+    if (rc != OK)
+        return rc;
     if (core_engine(req->core, ENGINE_SYSTEM, type) != NULL)
         return fail(req, ERR_INVALID, "mount type of \"%s\" is not mountable", type);
     if (kind == ENGINE_AUTH && strcmp(type, "token") == 0)

@@ -21,6 +21,7 @@
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/leaves.h"
 
 #define COPY_RECORDS 500 /* in one transaction, */
@@ -52,28 +53,11 @@ int mount_check_moves(struct request *req)
 
 /* ---- While it leaves ---- */
 
-static const char *left_path(struct request *req, const char *uuid)
-{
-    return arena_join(&req->arena, "core/mount-left/", uuid, NULL);
-}
-
-int mount_check_stays(struct request *req)
-{
-    static const unsigned char none[BARRIER_TAG_SIZE];
-    unsigned char tag[BARRIER_TAG_SIZE];
-    if (!req->has_committed) /* else it relies on the table of mounts */
-        return OK;
-    int rc = txn_tag(req->txn, left_path(req, req->mount->uuid), tag);
-    if (rc == OK && memcmp(tag, none, sizeof none) != 0)
-        return fail(req, ERR_UNAVAILABLE, "the mount has been moved to another namespace in the meantime");
-    return rc;
-}
-
 static int freeze(struct request *req, void *arg)
 {
     const struct mount_moving *job = arg;
     json_t *nothing = json_object();
-    int rc = txn_put(req->txn, left_path(req, job->uuid), nothing);
+    int rc = txn_put(req->txn, mount_left_path(req, job->uuid), nothing);
     json_decref(nothing);
     return rc;
 }
@@ -215,7 +199,7 @@ int mount_carry_give_up(struct request *req, const struct mount_moving *job)
 {
     const char *path;
     int rc = settle(req, job, false, &path);
-    return rc == OK || rc == ERR_NOTFOUND ? txn_delete(req->txn, left_path(req, job->uuid)) : rc;
+    return rc == OK || rc == ERR_NOTFOUND ? txn_delete(req->txn, mount_left_path(req, job->uuid)) : rc;
 }
 
 /* ---- Wiping what is left here ---- */
@@ -301,5 +285,5 @@ int mount_carry_forget(struct request *req, const struct mount_moving *job)
     if (mount_record_row(record, job->from, &at) != NULL)
         json_array_remove(json_object_get(record, "mounts"), at);
     rc = mount_record_store(req, record);
-    return rc == OK ? txn_delete(req->txn, left_path(req, job->uuid)) : rc;
+    return rc == OK ? txn_delete(req->txn, mount_left_path(req, job->uuid)) : rc;
 }

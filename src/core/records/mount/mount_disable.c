@@ -11,10 +11,12 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/records/lease/lease.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 #include "target/target.h"
 
 #define WIPE_RECORDS 500 /* of a mount's storage in one transaction */

@@ -15,6 +15,7 @@
 #include "core/records/namespace/namespace_rules.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 #define TRY_AGAIN_US 500000
 

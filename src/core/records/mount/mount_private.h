@@ -87,7 +87,5 @@ int mount_carry_forget(struct request *req, const struct mount_moving *job) MUST
 
 /* Whether it is on its way from another namespace, or has left for one. */
 bool mount_row_is_elsewhere(const json_t *row);
-/* ERR_UNAVAILABLE, said: the request's mount has left, and what is written to it would stay behind. */
-int mount_check_stays(struct request *req) MUST_CHECK;
 
 #endif

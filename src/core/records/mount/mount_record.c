@@ -20,6 +20,7 @@
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 #define TOGETHER_MAX 100 /* rows in one record */
 #define MARK_LENGTH  12

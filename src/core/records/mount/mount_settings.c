@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/json.h"
 #include "core/context/core_private.h"
+#include "core/engine/internal.h"
 #include "core/records/identity/registry.h"
 #include "core/records/mount/mount_private.h"
 #include "core/engine/field.h"

@@ -8,8 +8,10 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 struct search {
     bool (*fits)(const struct mount *mount);

@@ -17,6 +17,7 @@
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 
 #define PAUSE_MS_MAX 60000 /* after a step that failed; it begins with a second and doubles */
 

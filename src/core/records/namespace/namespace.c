@@ -10,6 +10,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/engine/request.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/txn.h"
 

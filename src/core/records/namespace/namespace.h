@@ -31,6 +31,7 @@
 #include "base/err.h"
 
 struct core;
+struct names;
 struct request;
 
 #define NAMESPACE_ID_LENGTH 6
@@ -121,5 +122,9 @@ int namespace_enter_id(struct request *req, const char *id) MUST_CHECK;
  */
 void namespace_each(struct core *core, uint64_t epoch,
                     void (*fn)(struct core *core, uint64_t epoch, const char *namespace_id, void *arg), void *arg);
+
+/* Adds the names of the children, as directories, to names (storage/txn/names.h); with is_deep, of all below as paths.
+ */
+int namespace_names(struct request *req, bool is_deep, struct names *names) MUST_CHECK;
 
 #endif

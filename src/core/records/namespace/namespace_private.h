@@ -30,12 +30,4 @@ const char *namespace_below_path(struct request *req, const char *realm, const c
 /* What begins a path of the API, or means another namespace. */
 bool namespace_name_is_reserved(const char *name, size_t len);
 
-/* namespace_end.c: revokes the leases of one that is marked as ending, and wipes it. Waits. */
-int namespace_end(struct core *core, uint64_t epoch, const char *id, struct err *err) MUST_CHECK;
-
-/* namespace_jobs.c: has namespace_end() run in the background. */
-void namespace_start_deletion(struct request *req, const char *id);
-/* Why the last attempt to delete it failed, as a new reference; NULL if it has not. */
-json_t *namespace_deletion_error(const struct request *req, const char *id);
-
 #endif

@@ -8,12 +8,12 @@
 #ifndef COFFER_CORE_NAMESPACE_RULES_H
 #define COFFER_CORE_NAMESPACE_RULES_H
 
-#include "base/host_access.h"
+#include <stdbool.h>
+
+#include "base/err.h"
 
 struct request;
 
-/* What its mounts may use of the machine. Valid after the request has ended, too. */
-struct host_access namespace_host_access(const struct request *req);
 /* Whether it may get a mount of this type. */
 int namespace_check_mount_type(struct request *req, bool is_auth, const char *type) MUST_CHECK;
 /* Whether it may get one more child. */

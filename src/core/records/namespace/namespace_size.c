@@ -3,7 +3,6 @@
 
 #include "base/buf.h"
 #include "base/json_text.h"
-#include "core/node/namespace/namespace_admin.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm_usage.h"

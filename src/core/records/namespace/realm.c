@@ -23,16 +23,6 @@ struct barrier *realm_barrier(struct request *req)
     return realm[0] != '\0' ? barrier_realm_make(req->core->barrier, realm) : req->core->barrier;
 }
 
-void realm_lock(struct core *core)
-{
-    pthread_mutex_lock(&core->realm_mutex);
-}
-
-void realm_unlock(struct core *core)
-{
-    pthread_mutex_unlock(&core->realm_mutex);
-}
-
 /* ---- The record ---- */
 
 static const char *record_path(struct request *req, const char *realm)

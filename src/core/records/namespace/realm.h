@@ -26,17 +26,6 @@
 struct core;
 struct request;
 
-/* What a new seal is to be. */
-struct realm_order {
-    int shares, threshold;
-    const json_t *pgp_keys;          /* NULL: the shares are told in clear */
-    const unsigned char *unseal_key; /* an imported one, whose shares people hold already; NULL: a new one */
-};
-
-/* A stanza, as HCL or JSON: seal "shamir" { shares = 5 threshold = 3 }. The keys are borrowed. ERR_INVALID, said. */
-int realm_read_order(struct request *req, const char *text, const json_t *pgp_keys,
-                     struct realm_order *ret_order) MUST_CHECK;
-
 /* The realm of the request's namespace, "" for none, and its barrier, or the cluster's. */
 const char *realm_of(struct request *req);
 struct barrier *realm_barrier(struct request *req);
@@ -45,61 +34,7 @@ struct barrier *realm_barrier(struct request *req);
 bool realm_is_unknown(struct request *req, const char *realm);
 /* The realm in which the namespace that has this seal is registered. Of the arena; "" also when it is gone. */
 int realm_parent(struct request *req, const char *realm, const char **ret_parent) MUST_CHECK;
-
-/*
- * Nobody else opens or seals one meanwhile: from before realm_make() until what it wrote is committed or dropped, and
- * realm_close() was called.
- */
-void realm_lock(struct core *core);
-void realm_unlock(struct core *core);
-/*
- * A new one, whose keys this node has for now, so that the transaction can write there. ret_id is of the arena;
- * ret_shares: an array of texts. ERR_INVALID, said.
- */
-int realm_make(struct request *req, const struct realm_order *order, const char **ret_id,
-               json_t **ret_shares) MUST_CHECK;
-/* Wipes its keys on this node; whether there were any. */
-bool realm_close(struct core *core, const char *realm);
-
 /* What is stored of its seal: {"type","shares","threshold"}; a new reference. */
 int realm_read_config(struct request *req, const char *realm, json_t **ret_config) MUST_CHECK;
-/* Of the request's realm: whether a key is its unseal key. ERR_INVALID. */
-int realm_check_key(struct request *req, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err) MUST_CHECK;
-/* Puts another one in force. */
-struct seal_renewal;
-int realm_write_unseal_key(struct request *req, const struct seal_renewal *renewal) MUST_CHECK;
-
-/* As clients are told. */
-int realm_status(struct request *req, const char *realm, json_t **ret_status) MUST_CHECK;
-/* Of ROUTE_BLOCKS handlers. Takes one share; opens the realm with the last one that is needed. ERR_INVALID, said. */
-int realm_unseal(struct request *req, const char *realm, const char *share) MUST_CHECK;
-void realm_forget_shares(struct request *req, const char *realm);
-/* The same: seals it and all realms within it, on all nodes. */
-int realm_seal(struct request *req, const char *realm) MUST_CHECK;
-
-/* ---- realm_wipe.c: for namespaces that end ---- */
-
-/* Deletes all that the realm of a namespace has, and the realms within it, sealed or not. Waits. */
-int realm_wipe(struct core *core, uint64_t epoch, const char *namespace_id, struct err *err) MUST_CHECK;
-/* After that: as if it had never been. */
-int realm_forget(struct request *req, const char *realm) MUST_CHECK;
-
-/* ---- realm_restore.c: a restore leaves unsealed only those that are unsealed now ---- */
-
-/* Adds them to the record that the restore puts in place with the state (core/node/snapshot/quarantine.h). */
-void realm_note_unsealed(struct core *core, json_t *quarantine);
-/* For request_run_internal(), before a node becomes active: seals the others in their records, and removes the note. */
-int realm_settle_restore(struct request *req, void *arg) MUST_CHECK;
-
-/* ---- realm_keeper.c ---- */
-
-/* Brings the keys that this node has in line with its state. */
-void realm_check(struct core *core);
-/* The thread that does so, and asks others for what is missing. */
-struct realm_keeper *realm_keeper_start(struct core *core);
-/* NULL is fine. */
-void realm_keeper_stop(struct realm_keeper *keeper);
-/* cluster_options.on_note; ctx is the core. */
-void realm_on_note(void *ctx, const char *node_id, const void *note, size_t len);
 
 #endif

@@ -8,6 +8,7 @@
 #include "core/records/namespace/namespace_size.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm_private.h"
+#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn.h"

@@ -7,6 +7,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/oidc/issuer.h"
+#include "core/records/request/request_run.h"
 #include "crypto/jwt.h"
 
 /* Makes the request one to its namespace's identity mount. */

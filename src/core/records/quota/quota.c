@@ -13,10 +13,9 @@
 #include "core/context/core_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
-#include "core/engine/field.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/quota/quota_storage.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
 #include "storage/txn/txn.h"
 
 #define RECORD_PATH "/core/quotas" /* of all namespaces */
@@ -187,7 +186,7 @@ void quotas_take_over(struct request *req)
         quotas_follow(req->core);
 }
 
-/* ---- The step ---- */
+/* ---- Counting a request ---- */
 
 /* A path of the list, or below one that ends in '/'. */
 static bool is_exempt(const struct quotas *quotas, const char *path)
@@ -250,7 +249,7 @@ static void put_headers(struct request *req, const struct quota_verdict *verdict
 }
 
 /* With the lock held for reading. */
-static int check(struct quotas *quotas, struct request *req, const char *path, const char *role)
+static int check(struct quotas *quotas, struct request *req, const char *path, const char *role, bool *ret_is_unaudited)
 {
     const struct quota_rule *rule = is_exempt(quotas, path) ? NULL : find_rule(quotas, req, path, role);
     if (rule == NULL || req->remote_addr == NULL)
@@ -260,15 +259,30 @@ static int check(struct quotas *quotas, struct request *req, const char *path, c
         put_headers(req, &verdict);
     if (verdict.is_allowed)
         return OK;
-    req->is_unaudited = !json_flag(quotas->config, "enable_rate_limit_audit_logging", false);
+    *ret_is_unaudited = !json_flag(quotas->config, "enable_rate_limit_audit_logging", false);
     return fail(req, ERR_BUSY, "request path \"%s\": rate limit quota exceeded", req->asked_path);
+}
+
+bool quotas_limit_rates(const struct quotas *quotas)
+{
+    return atomic_load(&quotas->n_rules) > 0;
+}
+
+int quota_take(struct request *req, const char *path, const char *role, bool *ret_is_unaudited)
+{
+    struct quotas *quotas = req->core->quotas;
+    pthread_rwlock_rdlock(&quotas->lock);
+    int rc = check(quotas, req, path, role, ret_is_unaudited);
+    pthread_rwlock_unlock(&quotas->lock);
+    return rc;
 }
 
 /* ---- Which role a login is for: that is in its body ---- */
 
 /* What begins a login with a browser names the role, and is limited; what ends it does not. */
-static bool depends_on_role(struct quotas *quotas, struct request *req)
+bool quota_depends_on_role(struct request *req)
 {
+    struct quotas *quotas = req->core->quotas;
     bool depends = false;
     if (!has_flag(req, ROUTE_UNAUTH) || req->operation != OP_UPDATE || req->mount->engine->login_role == NULL)
         return false;
@@ -278,40 +292,4 @@ static bool depends_on_role(struct quotas *quotas, struct request *req)
         depends = quotas->rules[i].role[0] != '\0' && quota_path_fits(quotas->rules[i].path, path) != 0;
     pthread_rwlock_unlock(&quotas->lock);
     return depends;
-}
-
-/* "": of none that there is. What is wrong with the login is said when it is made. */
-static const char *find_role(struct request *req)
-{
-    const char *role = "";
-    int rc = field_convert(req);
-    if (rc == OK)
-        rc = req->mount->engine->login_role(req, &role);
-    req->err = (struct err){0};
-    return rc == OK ? role : "";
-}
-
-/* Before the token is looked at, and once for a request, however often it is run. */
-enum step_result step_limit(struct request *req)
-{
-    struct quotas *quotas = req->core->quotas;
-    if (req->is_counted || has_flag(req, ROUTE_LOCAL) || atomic_load(&quotas->n_rules) == 0)
-        return NEXT;
-    req->is_counted = true;
-    bool has_role = depends_on_role(quotas, req);
-    enum step_result result = has_role ? step_read(req) : NEXT; /* what cannot be read is counted, too */
-    if (result == LONG) {                                       /* there it is read, and counted */
-        req->is_counted = false;
-        return LONG;
-    }
-    const char *role = has_role && result == NEXT ? find_role(req) : "";
-    if (req->takes_time) { /* the role is found there; a request that is turned away is not counted */
-        req->is_counted = false;
-        return request_begin_long(req);
-    }
-    const char *path = request_guarded_path(req);
-    pthread_rwlock_rdlock(&quotas->lock);
-    int rc = check(quotas, req, path, role);
-    pthread_rwlock_unlock(&quotas->lock);
-    return rc == OK ? result : failed(req, rc);
 }

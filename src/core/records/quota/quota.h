@@ -38,6 +38,16 @@ int quota_record_store(struct request *req, const json_t *record) MUST_CHECK;
 /* A mount gets another path, and its rules with it. to: NULL: it is gone, and so are they. */
 int quota_record_move(struct request *req, const char *from, const char *to) MUST_CHECK;
 
+/* Whether there is any rate limit. Takes no lock. */
+bool quotas_limit_rates(const struct quotas *quotas);
+/* Whether the request is a login at a path where some rule is for one role. */
+bool quota_depends_on_role(struct request *req);
+/*
+ * Counts a request to a whole path; role is "" for none. ERR_BUSY, with a message: then ret_is_unaudited says whether
+ * the refusal is left out of the audit log.
+ */
+int quota_take(struct request *req, const char *path, const char *role, bool *ret_is_unaudited) MUST_CHECK;
+
 /* ---- For tests and for the step: one address's count by one rule ---- */
 
 struct quota_rule {

@@ -169,8 +169,9 @@ static void take_back(struct lease_quotas *quotas, const struct batch_count *cou
     }
 }
 
-bool lease_quotas_admit(struct lease_quotas *quotas, const struct batch *batch)
+static bool admit_batch(void *ctx, const struct batch *batch)
 {
+    struct lease_quotas *quotas = ctx;
     size_t n, taken = 0;
     const struct batch_count *counts = batch_counted(batch, &n);
     if (n == 0)
@@ -184,8 +185,9 @@ bool lease_quotas_admit(struct lease_quotas *quotas, const struct batch *batch)
     return taken == n;
 }
 
-void lease_quotas_take_back(struct lease_quotas *quotas, const struct batch *batch)
+static void take_back_batch(void *ctx, const struct batch *batch)
 {
+    struct lease_quotas *quotas = ctx;
     size_t n;
     const struct batch_count *counts = batch_counted(batch, &n);
     pthread_rwlock_rdlock(&quotas->lock);
@@ -450,13 +452,20 @@ void lease_quotas_sync(struct lease_quotas *quotas, const json_t *rows, bool is_
     pthread_rwlock_unlock(&quotas->lock);
 }
 
-void lease_quotas_recount(struct lease_quotas *quotas)
+static void recount(void *ctx)
 {
+    struct lease_quotas *quotas = ctx;
     pthread_rwlock_wrlock(&quotas->lock);
     forget_counts(quotas);
     quotas->generation++;
     start_counting(quotas);
     pthread_rwlock_unlock(&quotas->lock);
+}
+
+struct commit_admission lease_quotas_admission(struct lease_quotas *quotas)
+{
+    return (struct commit_admission){
+        .admit = admit_batch, .take_back = take_back_batch, .recount = recount, .ctx = quotas};
 }
 
 void lease_quotas_refresh(struct lease_quotas *quotas)

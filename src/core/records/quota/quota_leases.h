@@ -15,9 +15,9 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "core/commit/commit.h"
 #include "core/engine/request.h"
 
-struct batch;
 struct lease_quotas;
 struct lease_quotas *lease_quotas_new(struct core *core);
 void lease_quotas_free(struct lease_quotas *quotas);
@@ -45,13 +45,7 @@ int64_t lease_quota_count(const struct request *req, const char *name);
 /* How many there are, whatever the rules; false, and nothing set, while that is not known. */
 bool lease_quotas_total(struct lease_quotas *quotas, int64_t *ret_leases, int64_t *ret_tokens);
 
-/* ---- For the committer's thread ---- */
-
-/* Counts what comes and goes with a batch; false, and nothing is counted, when there is no room for it. */
-bool lease_quotas_admit(struct lease_quotas *quotas, const struct batch *batch);
-/* A batch that was let in did not happen. */
-void lease_quotas_take_back(struct lease_quotas *quotas, const struct batch *batch);
-/* Or perhaps it did: counts anew what there is, as for a new leader. */
-void lease_quotas_recount(struct lease_quotas *quotas);
+/* For commit_start(): counts the leases that come and go with each batch. */
+struct commit_admission lease_quotas_admission(struct lease_quotas *quotas);
 
 #endif

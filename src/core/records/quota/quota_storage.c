@@ -11,7 +11,8 @@
 #include "base/pool.h"
 #include "core/context/core_private.h"
 #include "core/records/namespace/namespace_size.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
 #define REST_MIN_MS  1000 /* between two measurements, */

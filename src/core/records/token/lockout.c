@@ -9,6 +9,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "core/context/core_private.h"
+#include "core/engine/internal.h"
 
 #define ALIAS_MAX 256 /* kept of a name, to be shown */
 
@@ -19,13 +20,9 @@ struct rules {
     bool is_off;
 };
 
-bool lockout_has(const char *type)
+bool lockout_has(const struct engine *engine)
 {
-    static const char *const types[] = {"userpass", "approle", "ldap"};
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (strcmp(type, types[i]) == 0)
-            return true;
-    return false;
+    return engine != NULL && engine->lockout != LOCKOUT_NONE;
 }
 
 static void apply(const json_t *config, struct rules *rules)
@@ -55,7 +52,7 @@ static struct rules rules_for(const struct request *req, const char *type, const
 static struct rules rules_of(const struct request *req, const struct mount *mount)
 {
     struct rules rules = rules_for(req, mount->type, mount->config);
-    rules.is_off |= !lockout_has(mount->type) || json_flag(req->core->options.user_lockout, "disable", false);
+    rules.is_off |= !lockout_has(mount->engine) || json_flag(req->core->options.user_lockout, "disable", false);
     return rules;
 }
 
@@ -116,7 +113,7 @@ int lockout_tune(struct request *req, const json_t *given, json_t *row)
         return fail(req, ERR_INVALID, "unable to convert given user lockout config information");
     if (json_object_size(given) == 0)
         return OK;
-    if (!lockout_has(type))
+    if (!lockout_has(core_engine(req->core, ENGINE_AUTH, type)))
         return fail(req, ERR_INVALID, "tuning of user lockout configuration for auth type \"%s\" not allowed", type);
     struct rules rules = rules_for(req, type, config);
     int rc = read_given(req, given, &rules);
@@ -273,7 +270,7 @@ int lockout_unlock(struct request *req, const struct mount *mount, const char *a
     const struct mount *own = req->mount;
     const char *mac;
     json_t *count;
-    bool is_folded = strcmp(mount->type, "approle") != 0; /* a role_id is kept as it is */
+    bool is_folded = mount->engine == NULL || mount->engine->lockout != LOCKOUT_EXACT;
     int rc = mac_of(req, is_folded ? arena_lower(&req->arena, alias) : alias, &mac);
     req->mount = mount;
     for (int exists = 0; rc == OK && exists <= 1; exists++) {

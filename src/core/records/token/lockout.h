@@ -22,8 +22,8 @@
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 
-/* Whether there is such a thing at all for an auth method of this type: userpass, approle, ldap. */
-bool lockout_has(const char *type);
+/* Whether there is such a thing at all for an auth method, which may be NULL. */
+bool lockout_has(const struct engine *engine);
 
 /*
  * Takes over into a mount's row ("type", "config") what a client says of it, as what is kept and shown: user_lockout_…,

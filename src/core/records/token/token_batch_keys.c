@@ -6,7 +6,6 @@
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
-#include "core/node/seal/rotate.h"
 #include "storage/barrier/realm.h"
 
 #define RECORD "/core/batch-tokens"
@@ -52,8 +51,7 @@ int batch_keys_begin(struct request *req, const char *realm)
     return store_term(req, realm, 0);
 }
 
-int batch_keys_revoke(struct request *req)
+int batch_keys_require_next(struct request *req)
 {
-    int rc = store_term(req, realm_of(req), barrier_term(realm_barrier(req)) + 1);
-    return rc == OK ? rotate_now(req) : rc;
+    return store_term(req, realm_of(req), barrier_term(realm_barrier(req)) + 1);
 }

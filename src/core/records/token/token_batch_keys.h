@@ -28,7 +28,7 @@ struct batch_keys {
 int batch_keys_find(struct request *req, const char *namespace_id, struct batch_keys *ret_keys) MUST_CHECK;
 /* Has a new realm use its own keys. */
 int batch_keys_begin(struct request *req, const char *realm) MUST_CHECK;
-/* Of a ROUTE_BLOCKS handler: rotates the key of the request's realm, and refuses the tokens of older ones. Commits. */
-int batch_keys_revoke(struct request *req) MUST_CHECK;
+/* Refuses the tokens of all keys that the request's realm has so far. Rotate its key in the same transaction. */
+int batch_keys_require_next(struct request *req) MUST_CHECK;
 
 #endif

@@ -14,6 +14,7 @@
 #include "core/records/identity/member.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mfa/mfa.h"
+#include "core/records/mount/mount.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/token/token_batch.h"
 #include "core/records/token/token_batch_keys.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/secret.h"
-#include "core/records/namespace/namespace_rules.h"
+#include "core/engine/request.h"
 #include "secrets/pki/acme/acme.h"
 
 #define GOOD_FOR_S      86400

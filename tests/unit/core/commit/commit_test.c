@@ -8,7 +8,6 @@
 #include "base/format.h"
 #include "core/commit/commit_private.h"
 #include "core/context/metrics.h"
-#include "core/records/quota/quota_leases.h"
 #include "raft/cluster.h"
 #include "storage/txn/batch_private.h"
 
@@ -90,24 +89,24 @@ static void end_entry(int number, int rc)
 
 static int n_counted, n_recounts;
 
-bool lease_quotas_admit(struct lease_quotas *quotas, const struct batch *batch)
+static bool admit(void *ctx, const struct batch *batch)
 {
-    (void)quotas;
+    (void)ctx;
     (void)batch;
     n_counted++;
     return true;
 }
 
-void lease_quotas_take_back(struct lease_quotas *quotas, const struct batch *batch)
+static void take_back(void *ctx, const struct batch *batch)
 {
-    (void)quotas;
+    (void)ctx;
     (void)batch;
     n_counted--;
 }
 
-void lease_quotas_recount(struct lease_quotas *quotas)
+static void recount(void *ctx)
 {
-    (void)quotas;
+    (void)ctx;
     n_recounts++;
 }
 
@@ -125,7 +124,8 @@ static int setup(void **state)
 
 static struct commit *start(void)
 {
-    return commit_start(NULL, fixture->store, &metrics, NULL);
+    const struct commit_admission admission = {.admit = admit, .take_back = take_back, .recount = recount};
+    return commit_start(NULL, fixture->store, &metrics, admission);
 }
 
 /* What puts a text at a path, having read what was there. */

@@ -3,13 +3,17 @@
  * request_run.c — committing on a thread that may wait: in the middle of a blocking handler, and for the node's own
  * work.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
+#include "core/commit/commit.h"
 #include "core/context/core_private.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota_storage.h"
-#include "core/pipeline/request_private.h"
+#include "core/engine/internal.h"
+#include "core/records/request/request_run.h"
 
 int request_still_leading(struct request *req)
 {
@@ -83,7 +87,8 @@ int request_commit(struct request *req)
 
 static struct request *internal_request(struct core *core, uint64_t epoch)
 {
-    struct request *req = request_new(core);
+    struct request *req = must_have(calloc(1, sizeof *req));
+    request_init(req, core);
     req->is_internal = true;
     req->path = "";
     req->data = json_object();
@@ -120,10 +125,13 @@ int request_run_within(struct core *core, uint64_t epoch, const char *namespace_
 {
     struct request *req = internal_request(core, epoch);
     int rc;
-    while ((rc = try_once(req, namespace_id, fn, arg)) == ERR_CONFLICT)
-        request_forget(req);
+    while ((rc = try_once(req, namespace_id, fn, arg)) == ERR_CONFLICT) {
+        request_reset(req);
+        req->token = NULL;
+    }
     take_error(req, rc, err);
-    request_free(req);
+    request_close(req);
+    free(req);
     return rc;
 }
 
@@ -164,6 +172,13 @@ int request_run_engine(struct core *core, uint64_t epoch, const char *namespace_
     req->operation = operation;
     int rc = try_once(req, namespace_id, call_engine, &call);
     take_error(req, rc, err);
-    request_free(req);
+    request_close(req);
+    free(req);
     return rc;
+}
+
+int request_run_separately(const struct request *req, enum operation operation,
+                           int (*fn)(struct request *req, void *arg), void *arg, struct err *err)
+{
+    return request_run_engine(req->core, req->epoch, req->namespace->id, req->mount->uuid, operation, fn, arg, err);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* core.c — opening and closing, and what others may ask about the core. Who is active is decided in lifecycle.c. */
-#include "core/context/core.h"
+/* node.c — opening and closing. Who is active is decided in lifecycle.c. */
+#include "core/node/node.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -13,15 +13,19 @@
 #include "base/format.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "core/engine/internal.h"
 #include "core/node/closing.h"
 #include "core/node/cluster/leadership.h"
-#include "core/context/core_private.h"
+#include "core/node/node_private.h"
 #include "core/node/data_dir.h"
+#include "core/pipeline/in_flight.h"
+#include "core/pipeline/metrics_routes.h"
+#include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/quota/quota_storage.h"
-#include "core/records/namespace/realm_private.h"
+#include "core/node/namespace/realm_seal_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/seal/shares.h"
@@ -35,82 +39,15 @@
 #define STATE_DIR        "state"
 #define INIT_MARK        "init-unfinished"
 
-/* ---- Standing ---- */
-
-bool core_check_initialized(struct core *core)
-{
-    if (atomic_load(&core->is_initialized))
-        return true;
-    struct txn *txn;
-    struct buf seal = BUF_INIT;
-    if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)
-        return false;
-    bool found = txn_get_clear(txn, TXN_CLEAR_KEYRING, &seal) == OK;
-    buf_close(&seal);
-    txn_free(txn);
-    if (found)
-        atomic_store(&core->is_initialized, true);
-    return found;
-}
-
-enum core_standing core_standing(struct core *core)
-{
-    if (atomic_load(&core->epoch) != 0)
-        return CORE_ACTIVE;
-    if (!barrier_is_sealed(core->barrier))
-        return CORE_STANDBY;
-    return core_check_initialized(core) || atomic_load(&core->is_joining) ? CORE_SEALED : CORE_UNINITIALIZED;
-}
-
-uint64_t core_epoch(struct core *core)
-{
-    return atomic_load(&core->epoch);
-}
-
 int64_t core_active_since_ns(struct core *core)
 {
-    return atomic_load(&core->active_since_ns);
-}
-
-int64_t core_time_ns(struct core *core)
-{
-    return cluster_time_ns(core->cluster);
-}
-
-int64_t core_time_ms(struct core *core)
-{
-    return core_time_ns(core) / 1000000;
-}
-
-struct cluster *core_cluster(struct core *core)
-{
-    return core->cluster;
-}
-
-struct barrier *core_barrier(struct core *core)
-{
-    return core->barrier;
-}
-
-const struct core_options *core_options(const struct core *core)
-{
-    return &core->options;
-}
-
-const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type)
-{
-    for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
-        if ((*engine)->kind == kind && strcmp((*engine)->type, type) == 0)
-            return *engine;
-    return NULL;
+    return atomic_load(&core->node->active_since_ns);
 }
 
 void core_reload(struct core *core)
 {
     audit_reopen(core->audit);
 }
-
-/* ---- Opening and closing ---- */
 
 /* sys/ as ROUTE_LOCAL needs it, when there is no table to read because the node is sealed or new. */
 static const struct mount *bare_system_mount(const struct core *core)
@@ -126,19 +63,21 @@ static struct core *core_new(const struct core_options *options)
     struct core *core = must_have(calloc(1, sizeof *core));
     long n_cores = sysconf(_SC_NPROCESSORS_ONLN);
     int n_threads = 2 * (n_cores > WORK_CORES_MIN ? (int)n_cores : WORK_CORES_MIN); /* one client gets half of them */
+    core->node = must_have(calloc(1, sizeof *core->node));
+    core->hooks = &lifecycle_hooks;
     core->options = *options;
     json_incref(core->options.audit);
-    core->lock_fd = -1;
+    core->node->lock_fd = -1;
     if (core->options.default_lease_ttl_s == 0)
         core->options.default_lease_ttl_s = DEFAULT_TTL_S;
     if (core->options.max_lease_ttl_s == 0)
         core->options.max_lease_ttl_s = DEFAULT_TTL_S;
-    pthread_mutex_init(&core->mutex, NULL);
-    pthread_mutex_init(&core->seal_mutex, NULL);
+    pthread_mutex_init(&core->node->mutex, NULL);
+    pthread_mutex_init(&core->node->seal_mutex, NULL);
     core->mount_cache = mount_cache_new();
-    pthread_mutex_init(&core->ceremony_mutex, NULL);
-    pthread_mutex_init(&core->realm_mutex, NULL);
-    cond_init(&core->changed);
+    pthread_mutex_init(&core->node->ceremony_mutex, NULL);
+    pthread_mutex_init(&core->node->realm_mutex, NULL);
+    cond_init(&core->node->changed);
     core->barrier = barrier_new();
     core->pool = pool_new("blocking", BLOCKING_THREADS);
     core->login_pool = pool_new("login", BLOCKING_THREADS);
@@ -150,7 +89,7 @@ static struct core *core_new(const struct core_options *options)
     core->quotas = quotas_new();
     core->lease_quotas = lease_quotas_new(core);
     core->storage_quotas = storage_quotas_new(core);
-    in_flight_init(&core->in_flight);
+    core->in_flight = in_flight_new();
     core->system_mount = bare_system_mount(core);
     return core;
 }
@@ -216,9 +155,9 @@ static int open_cluster(struct core *core, struct err *err)
 
 static void end_pools(struct core *core)
 {
-    pthread_mutex_lock(&core->mutex);
-    core->is_stopping = true; /* already so, unless it could not be opened */
-    pthread_mutex_unlock(&core->mutex);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_stopping = true; /* already so, unless it could not be opened */
+    pthread_mutex_unlock(&core->node->mutex);
     commit_halt(core->commit);
     pool_free(core->pool);
     pool_free(core->login_pool);
@@ -239,28 +178,29 @@ void core_close_files(struct core *core)
     lease_quotas_free(core->lease_quotas);
     storage_quotas_free(core->storage_quotas);
     metrics_free_routes(&core->metrics);
-    in_flight_close(&core->in_flight);
+    in_flight_free(core->in_flight);
     barrier_free(core->barrier);
     if (core->store != NULL)
         store_close(core->store);
     mount_cache_free(core->mount_cache);
-    seal_monitor_free(core->seal_monitor);
-    shares_free(core->unsealing);
+    seal_monitor_free(core->node->seal_monitor);
+    shares_free(core->node->unsealing);
     seal_migrate_hold(core, NULL);
-    json_decref(core->old_stored);
-    json_decref(core->usage);
-    json_decref(core->deletions);
+    json_decref(core->node->old_stored);
+    json_decref(core->node->usage);
+    json_decref(core->node->deletions);
     ceremony_forget(core, NULL);
     realm_drop_shares(core, NULL);
-    joining_free(core->joining);
-    if (core->lock_fd >= 0)
-        close(core->lock_fd);
-    pthread_mutex_destroy(&core->mutex);
-    pthread_mutex_destroy(&core->seal_mutex);
-    pthread_mutex_destroy(&core->ceremony_mutex);
-    pthread_mutex_destroy(&core->realm_mutex);
-    pthread_cond_destroy(&core->changed);
+    joining_free(core->node->joining);
+    if (core->node->lock_fd >= 0)
+        close(core->node->lock_fd);
+    pthread_mutex_destroy(&core->node->mutex);
+    pthread_mutex_destroy(&core->node->seal_mutex);
+    pthread_mutex_destroy(&core->node->ceremony_mutex);
+    pthread_mutex_destroy(&core->node->realm_mutex);
+    pthread_cond_destroy(&core->node->changed);
     free((struct mount *)core->system_mount);
+    free(core->node);
     free(core);
 }
 
@@ -283,7 +223,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     if (rc == OK)
         warn_of_network(options->data_dir);
     if (rc == OK)
-        rc = file_lock_dir(options->data_dir, &core->lock_fd, err);
+        rc = file_lock_dir(options->data_dir, &core->node->lock_fd, err);
     if (rc == OK)
         rc = clear_unfinished_init(core, err);
     if (rc == OK)
@@ -305,9 +245,9 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
         return rc;
     }
     cluster_set_sealed(core->cluster, true);
-    core->commit = commit_start(core->cluster, core->store, &core->metrics, core->lease_quotas);
+    core->commit = commit_start(core->cluster, core->store, &core->metrics, lease_quotas_admission(core->lease_quotas));
     lifecycle_start(core);
-    core->realm_keeper = realm_keeper_start(core);
+    core->node->realm_keeper = realm_keeper_start(core);
     join_retry_start(core);
     seal_auto_start(core);
     *ret_core = core;
@@ -326,7 +266,7 @@ void core_end_work(struct core *core, int drain_ms)
     join_retry_stop(core);
     seal_auto_stop(core);
     core_await_requests(core, drain_ms);
-    realm_keeper_stop(core->realm_keeper);
+    realm_keeper_stop(core->node->realm_keeper);
     lifecycle_stop(core);
     end_pools(core);
 }

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * internal.h — what the engine floor has for the floors above it. Engines do not include this.
+ */
+#ifndef COFFER_CORE_ENGINE_INTERNAL_H
+#define COFFER_CORE_ENGINE_INTERNAL_H
+
+#include "core/engine/request.h"
+
+/* From core_options.engines; NULL if there is none. */
+const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type);
+/* The routes of the request's mount. */
+const struct route *request_routes(const struct request *req);
+/* Whether something with a flag answers at a path, by whatever operation. */
+bool route_has_path(const struct route *routes, const char *path, unsigned flag);
+
+/* Nothing is answered yet. */
+void reply_drop(struct request *req);
+/* Whether there is a body; without, the status is 204. */
+bool reply_has_body(const struct request *req);
+
+/* ERR_UNAVAILABLE, said: the request's mount has left, and what is written to it would stay behind. */
+int mount_check_stays(struct request *req) MUST_CHECK;
+/* The record that says so. Owned by the arena. */
+const char *mount_left_path(struct request *req, const char *uuid);
+
+static inline bool has_flag(const struct request *req, unsigned flag)
+{
+    return req->route != NULL && ((req->route->flags | req->extra_flags) & flag) != 0;
+}
+
+/* What answers while sealed, without a token: no step before `handle` has anything to say about it. */
+static inline bool is_bare(const struct request *req)
+{
+    return has_flag(req, ROUTE_LOCAL) && has_flag(req, ROUTE_UNAUTH);
+}
+
+#endif

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease.h — leases, as an engine makes and revokes them.
+ *
+ * A lease exists in the log before its secret exists outside: lease_begin() writes it as pending, with all that
+ * revocation needs; request_commit() makes that durable; the secret is made; lease_activate() makes it count.
+ * A pending lease whose request failed, or whose leader is gone, is revoked like any other.
+ */
+#ifndef COFFER_CORE_ENGINE_LEASE_H
+#define COFFER_CORE_ENGINE_LEASE_H
+
+#include "core/engine/request.h"
+
+struct lease_terms {
+    const char *place; /* which of those that the mount reaches it is at, say a database: one that is down holds up only
+                          its own leases. NULL: there is but one */
+    int64_t ttl_s;     /* 0: the mount's default */
+    int64_t max_ttl_s; /* 0: the mount's */
+    bool renewable;
+    bool is_own; /* the mount's own work, no secret for who asks: it hangs on no token */
+    /* Likewise; and lease_come_again() keeps it: who revokes all below a prefix passes it by, unless the mount is being
+     * disabled. */
+    bool comes_round;
+};
+
+/*
+ * Handlers of ROUTE_BLOCKS: writes a pending lease; request_commit() is to follow. Takes over the reference to data.
+ * ERR_DENIED, ERR_INVALID: the token that the lease would hang on is gone, or ends with this request.
+ */
+int lease_begin(struct request *req, const struct lease_terms *terms, json_t *data) MUST_CHECK;
+/* The secret is there: the lease counts from now, and stands in the answer. Commits. */
+int lease_activate(struct request *req) MUST_CHECK;
+/*
+ * For a secret that the request's own writes make, in any handler: both count, or neither. Follows lease_begin() in
+ * place of the above.
+ */
+int lease_activate_at_once(struct request *req) MUST_CHECK;
+/* Nothing is left outside, for certain: takes the pending lease back. Commits; so it holds if the request fails. */
+int lease_cancel(struct request *req) MUST_CHECK;
+/* Something may be outside: the worker is to revoke the lease. Commits; the lease does not stand in the answer. */
+int lease_abandon(struct request *req) MUST_CHECK;
+/*
+ * In revoke(), for what comes round, like the change of a password: it was done, and is to be done again so much later.
+ * The lease counts anew until then. It ends when revoke() does not say this any more.
+ */
+void lease_come_again(struct request *req, int64_t in_s);
+/*
+ * The two ends of that for a record, as a static role, which keeps the lease's id as "lease" and is to be stored then.
+ * Both take over the reference to data; terms->comes_round is set. The first is lease_begin(); the second has revoke()
+ * called now, by another lease if somebody had the former forgotten by force.
+ */
+int lease_begin_rounds(struct request *req, const struct lease_terms *terms, json_t *data, json_t *record) MUST_CHECK;
+int lease_look_again(struct request *req, const struct lease_terms *terms, json_t *data, json_t *record) MUST_CHECK;
+/*
+ * In revoke(), where what is new may show late: it was not there. A lease that is young is then revoked again, until
+ * what it stands for would certainly show.
+ */
+void lease_not_there(struct request *req);
+/* In revoke(): the credential no longer works, and the engine's clean_up() is to remove the rest. */
+void lease_needs_cleanup(struct request *req);
+/*
+ * Before lease_activate(), for a target that can end a credential by itself: the time to tell it, in seconds since 1970
+ * by the wall clock. That is a few seconds after the lease's end, however late the lease is activated.
+ */
+int64_t lease_fix_end(struct request *req);
+/* Before lease_activate(): adds to the engine's data what is known only now. Takes over the reference. */
+void lease_add_data(struct request *req, const char *name, json_t *value);
+/* The secret lives for exactly this long (STS): sets the lease's end before lease_activate(). */
+void lease_set_ttl(struct request *req, int64_t ttl_s);
+/* After lease_begin(): the engine's data of that lease; borrowed. */
+const json_t *lease_pending_data(const struct request *req);
+/* After lease_begin(): whether it is still pending, as it is stored now. If not, somebody has revoked it. */
+int lease_is_pending(struct request *req, bool *ret_is) MUST_CHECK;
+/* Leaves the request's lease out of the answer; a failure of the request no longer revokes it. */
+void lease_hide(struct request *req);
+
+/* Deletes a lease without revoking it, such as the timer of a role that is deleted. OK if there is none. */
+int lease_forget(struct request *req, const char *id) MUST_CHECK;
+/* How many secrets of the request's mount are out at a place (see lease_terms); it stops counting at max. Waits. */
+int lease_count_at(struct request *req, const char *place, size_t max, size_t *ret_n) MUST_CHECK;
+/* Whether there is any lease whose id begins with prefix ("aws/"). */
+int lease_is_any_below(struct request *req, const char *prefix, bool *ret_is) MUST_CHECK;
+/* Warns who changes that by which a mount's leases are revoked (a field of its configuration), if it has any. */
+int lease_warn_of_change(struct request *req, const char *field) MUST_CHECK;
+
+#endif

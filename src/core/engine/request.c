@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request.c — what a handler may ask of its request.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "core/context/core_private.h"
+#include "core/engine/internal.h"
+
+const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type)
+{
+    for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
+        if ((*engine)->kind == kind && strcmp((*engine)->type, type) == 0)
+            return *engine;
+    return NULL;
+}
+
+const struct route *request_routes(const struct request *req)
+{
+    const struct engine *engine = req->mount->engine;
+    return engine->routes_of != NULL ? engine->routes_of(req) : engine->routes;
+}
+
+void request_own(struct request *req, json_t *value)
+{
+    if (req->n_owned % 16 == 0) {
+        req->owned = must_have(realloc(req->owned, (req->n_owned + 16) * sizeof(json_t *)));
+    }
+    req->owned[req->n_owned++] = value;
+}
+
+int64_t request_time_ns(const struct request *req)
+{
+    return core_time_ns(req->core);
+}
+
+int64_t request_clock_s(const struct request *req)
+{
+    return cluster_clocks_ns(req->core->cluster) / 1000000000;
+}
+
+uint8_t request_format(const struct request *req)
+{
+    return cluster_format(req->core->cluster);
+}
+
+int request_mac(const struct request *req, const char *purpose, const char *text, unsigned char ret_mac[32])
+{
+    return barrier_mac(req->core->barrier, purpose, text, strlen(text), ret_mac);
+}
+
+int request_in_time(struct request *req)
+{
+    bool is_late = clock_steady_ms() - req->started_ms > REQUEST_MS_MAX;
+    return is_late ? fail(req, ERR_TIMEOUT, "%s", err_default_text(ERR_TIMEOUT)) : OK;
+}
+
+int request_takes_time(struct request *req)
+{
+    return has_flag(req, ROUTE_BLOCKS) ? OK : request_role_takes_time(req);
+}
+
+int request_waits_outside(struct request *req)
+{
+    if (req->waits_outside || has_flag(req, ROUTE_BLOCKS))
+        return OK;
+    req->takes_time = req->waits_outside = true;
+    return ERR_BUSY;
+}
+
+int request_role_takes_time(struct request *req)
+{
+    if (req->is_long)
+        return OK;
+    req->takes_time = true;
+    return ERR_BUSY;
+}

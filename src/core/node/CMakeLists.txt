@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+coffer_layer(coffer_core_node SOURCES
+    data_dir.c lifecycle.c metrics.c node.c usage.c version.c
+    cluster/authority.c cluster/autopilot.c cluster/discover.c cluster/drain.c cluster/join.c cluster/join_ask.c cluster/join_leader.c
+    cluster/join_trust.c cluster/leadership.c
+    expiry/expiry.c expiry/expiry_adopt.c expiry/expiry_queue.c expiry/expiry_tokens.c
+    namespace/namespace_admin.c namespace/namespace_end.c namespace/namespace_jobs.c namespace/realm_keeper.c namespace/realm_make.c
+    namespace/realm_open.c namespace/realm_order.c namespace/realm_restore.c namespace/realm_wipe.c
+    seal/ceremony.c seal/hsm.c seal/recipients.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c seal/rotate_root.c seal/rotator.c
+    seal/seal.c seal/seal_auto.c seal/seal_awskms.c seal/seal_copies.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_monitor.c
+    seal/seal_pkcs11.c seal/seal_recovery.c seal/seal_renew.c seal/seal_setting.c seal/seal_static.c seal/seal_take_over.c seal/seal_transit.c
+    seal/seal_type.c seal/seal_wrap.c seal/shares.c
+    snapshot/beside.c snapshot/quarantine.c snapshot/quarantine_recovery.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_auto.c
+    snapshot/snapshot_auto_work.c snapshot/snapshot_local.c snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c
+    LINK coffer_core_pipeline coffer_aws coffer_http_client coffer_archive)
+target_include_directories(coffer_core_node SYSTEM PRIVATE ${P11_INCLUDE})
+# The date of the last commit, not of the build: the same source gives the same program.
+execute_process(COMMAND ${CMAKE_COMMAND} -E env TZ=UTC git -C ${CMAKE_SOURCE_DIR} log -1 --format=%cd
+    --date=format-local:%Y-%m-%dT%H:%M:%SZ OUTPUT_VARIABLE COFFER_BUILD_DATE OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+if(DEFINED ENV{SOURCE_DATE_EPOCH}) # the same, where the source lies without its history
+    string(TIMESTAMP COFFER_BUILD_DATE "%Y-%m-%dT%H:%M:%SZ" UTC)
+elseif(NOT COFFER_BUILD_DATE)
+    set(COFFER_BUILD_DATE "unknown")
+endif()
+set_source_files_properties(version.c PROPERTIES COMPILE_DEFINITIONS COFFER_BUILD_DATE="${COFFER_BUILD_DATE}")

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * expiry.h — the worker that ends leases and tokens. It runs while this node is active.
+ */
+#ifndef COFFER_CORE_NODE_EXPIRY_EXPIRY_H
+#define COFFER_CORE_NODE_EXPIRY_EXPIRY_H
+
+#include "core/node/node.h"
+
+struct expiry;
+struct expiry *expiry_start(struct core *core, uint64_t epoch);
+void expiry_stop(struct expiry *expiry);
+/* Something ends sooner than was known. Any thread. */
+void expiry_wake(struct expiry *expiry);
+void expiry_standing(struct expiry *expiry, struct expiry_standing *ret);
+
+#endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * namespace_end.h — deleting a namespace in the background.
+ */
+#ifndef COFFER_CORE_NODE_NAMESPACE_NAMESPACE_END_H
+#define COFFER_CORE_NODE_NAMESPACE_NAMESPACE_END_H
+
+#include <jansson.h>
+
+#include "core/records/namespace/namespace_private.h"
+
+/* namespace_end.c: revokes the leases of one that is marked as ending, and wipes it. Waits. */
+int namespace_end(struct core *core, uint64_t epoch, const char *id, struct err *err) MUST_CHECK;
+
+/* namespace_jobs.c: has namespace_end() run in the background. */
+void namespace_start_deletion(struct request *req, const char *id);
+/* Why the last attempt to delete it failed, as a new reference; NULL if it has not. */
+json_t *namespace_deletion_error(const struct request *req, const char *id);
+
+#endif

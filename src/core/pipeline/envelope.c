@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * envelope.c — the body of an answer: the envelope that clients expect around the data, or the errors.
+ */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/json_text.h"
+#include "core/pipeline/request_private.h"
+#include "core/records/lease/lease.h"
+
+static void put_data(struct buf *out, struct request *req)
+{
+    if (req->reply_json.len > 0)
+        buf_put(out, req->reply_json.data, req->reply_json.len);
+    else
+        json_put(out, req->reply);
+}
+
+/* For ROUTE_INJECT: what is in the data stands beside it, too, but for what would take a member's place. */
+static void add_injected(struct buf *out, struct request *req)
+{
+    static const char *const taken[] = {"auth",      "data",       "lease_duration", "lease_id",
+                                        "renewable", "request_id", "warnings",       "wrap_info"};
+    const char *name;
+    json_t *value;
+    json_object_foreach(reply_tree(req), name, value)
+    {
+        bool is_taken = false;
+        for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
+            is_taken = is_taken || strcmp(taken[i], name) == 0;
+        if (!is_taken)
+            json_add(out, name, value);
+    }
+}
+
+static void put_envelope(struct buf *out, struct request *req)
+{
+    bool is_wrapped = req->wrap_info != NULL; /* then nothing else is told, not even which request it was */
+    const struct lease *lease = is_wrapped ? NULL : req->lease;
+    int64_t duration_s = lease != NULL ? lease->ttl_s : is_wrapped ? 0 : req->lease_duration_s;
+    buf_puts(out, "{");
+    json_add(out, "auth", req->auth_reply);
+    json_put_name(out, "data");
+    put_data(out, req);
+    json_add_int(out, "lease_duration", duration_s);
+    json_add_text(out, "lease_id", lease != NULL ? lease->id : "");
+    json_add_bool(out, "renewable", lease != NULL && lease->renewable);
+    json_add_text(out, "request_id", is_wrapped ? "" : req->id);
+    json_add(out, "warnings", req->warnings);
+    json_add(out, "wrap_info", req->wrap_info);
+    if (req->route != NULL && (req->route->flags & ROUTE_INJECT))
+        add_injected(out, req);
+    buf_puts(out, "}");
+}
+
+/* A refusal by policy or token has the form of a list of errors, as clients match on it. */
+static void put_errors(struct buf *out, struct request *req)
+{
+    bool may_be_silent = req->rc == ERR_NOTFOUND || req->rc == ERR_UNSUPPORTED;
+    bool is_silent = may_be_silent && req->err.text[0] == '\0';
+    json_t *text =
+        is_silent ? NULL
+                  : json_string(err_text(&req->err)); /* NULL also when it is no UTF-8, as what others said may be */
+    buf_puts(out, "{\"errors\":[");
+    if (text != NULL)
+        json_put(out, text);
+    buf_puts(out, "]}");
+    json_decref(text);
+}
+
+static char *format_line(struct request *req, void (*put)(struct buf *out, struct request *req))
+{
+    struct buf line = BUF_INIT;
+    buf_reserve(&line, 512 + req->reply_json.len);
+    put(&line, req);
+    buf_puts(&line, "\n");
+    return buf_detach(&line);
+}
+
+char *request_body(struct request *req, int *ret_status)
+{
+    if (req->redirect != NULL) {
+        *ret_status = 307;
+        return NULL;
+    }
+    if (req->rc != OK) {
+        *ret_status = err_http_status(req->rc); /* whatever the handler wanted to answer */
+        return format_line(req, put_errors);
+    }
+    if (req->text != NULL) {
+        char *text = req->text;
+        req->text = NULL;
+        *ret_status = req->http_status != 0 ? req->http_status : 200;
+        return text;
+    }
+    bool has_body = reply_has_body(req);
+    *ret_status = req->http_status != 0 ? req->http_status : has_body ? 200 : 204;
+    if (!has_body)
+        return NULL;
+    bool is_plain = req->is_plain || (req->route != NULL && (req->route->flags & ROUTE_PLAIN));
+    char *text = format_line(req, is_plain && req->wrap_info == NULL ? put_data : put_envelope);
+    if (req->is_long)
+        buf_close(&req->reply_json); /* not both in memory while it is sent */
+    return text;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_limit.c — the step that applies rate limits (core/records/quota/quota.h).
+ */
+#include "core/context/core_private.h"
+#include "core/engine/field.h"
+#include "core/pipeline/request_private.h"
+#include "core/records/quota/quota.h"
+
+/* "": of none that there is. What is wrong with the login is said when it is made. */
+static const char *find_role(struct request *req)
+{
+    const char *role = "";
+    int rc = field_convert(req);
+    if (rc == OK)
+        rc = req->mount->engine->login_role(req, &role);
+    req->err = (struct err){0};
+    return rc == OK ? role : "";
+}
+
+/* Before the token is looked at, and once for a request, however often it is run. */
+enum step_result step_limit(struct request *req)
+{
+    if (req->pipeline->is_counted || has_flag(req, ROUTE_LOCAL) || !quotas_limit_rates(req->core->quotas))
+        return NEXT;
+    req->pipeline->is_counted = true;
+    bool has_role = quota_depends_on_role(req);
+    enum step_result result = has_role ? step_read(req) : NEXT; /* what cannot be read is counted, too */
+    if (result == LONG) {                                       /* there it is read, and counted */
+        req->pipeline->is_counted = false;
+        return LONG;
+    }
+    const char *role = has_role && result == NEXT ? find_role(req) : "";
+    if (req->takes_time) { /* the role is found there; a request that is turned away is not counted */
+        req->pipeline->is_counted = false;
+        return request_begin_long(req);
+    }
+    int rc = quota_take(req, request_guarded_path(req), role, &req->pipeline->is_unaudited);
+    return rc == OK ? result : failed(req, rc);
+}

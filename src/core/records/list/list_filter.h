@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * list_filter.h — leaves out of a list what the caller may not see.
+ */
+#ifndef COFFER_CORE_RECORDS_LIST_LIST_FILTER_H
+#define COFFER_CORE_RECORDS_LIST_LIST_FILTER_H
+
+#include "core/engine/request.h"
+
+/* Where policies ask for it. Else they cost nothing. */
+int list_filter_names(struct request *req, struct names *names) MUST_CHECK;
+/* After the handler. */
+int list_filter_reply(struct request *req) MUST_CHECK;
+
+#endif

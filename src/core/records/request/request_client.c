@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_client.c — on whose behalf a request runs: its token, its tenant, and its turn at a target.
+ */
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "base/turns.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
+#include "core/records/token/token.h"
+#include "target/target.h"
+
+const char *request_display_name(const struct request *req)
+{
+    return req->token != NULL ? req->token->display_name : "";
+}
+
+const char *request_entity_id(const struct request *req)
+{
+    return req->token != NULL ? req->token->entity_id : "";
+}
+
+const char *request_namespace_id(const struct request *req)
+{
+    return req->namespace->id;
+}
+
+const char *request_whole_path(struct request *req, const char *path)
+{
+    return namespace_is_top(req->namespace) ? path : arena_join(&req->arena, req->namespace->path, path, NULL);
+}
+
+/* ---- Taking turns ---- */
+
+/* Whoever has an address of IPv6 has all of its network. */
+static const char *network_of(struct request *req, const char *address)
+{
+    struct in6_addr v6;
+    char network[INET6_ADDRSTRLEN];
+    if (address == NULL || inet_pton(AF_INET6, address, &v6) != 1)
+        return address != NULL ? address : "";
+    memset(&v6.s6_addr[8], 0, 8);
+    return arena_strdup(&req->arena, inet_ntop(AF_INET6, &v6, network, sizeof network));
+}
+
+/* A tenant is a namespace at the top with all below it: more of those can be had for the asking. */
+static size_t tenant_length(const struct namespace *namespace)
+{
+    return strcspn(namespace->path, "/");
+}
+
+const char *request_of_tenant(struct request *req, const struct namespace *namespace, const char *text)
+{
+    if (namespace_is_top(namespace))
+        return arena_strdup(&req->arena, text);
+    return arena_join(&req->arena, arena_strndup(&req->arena, namespace->path, tenant_length(namespace)), TURNS_OF,
+                      text, NULL);
+}
+
+uint64_t request_tenant(const struct request *req)
+{
+    return req->token != NULL ? turns_tenant(req->token->namespace->path, tenant_length(req->token->namespace)) : 0;
+}
+
+/* With all tokens of an entity one is one client, and so are all who come from an address without a good one. */
+const char *request_client(struct request *req)
+{
+    const struct token *token = req->token;
+    if (token == NULL)
+        return network_of(req, req->remote_addr);
+    return request_of_tenant(req, token->namespace, token->entity_id[0] != '\0' ? token->entity_id : token->hash);
+}
+
+static int may_go(void *arg)
+{
+    return request_still_leading(arg);
+}
+
+static bool may_park(void *arg)
+{
+    const struct request *req = arg;
+    return !req->is_internal && !req->has_committed && (req->is_long || has_flag(req, ROUTE_BLOCKS));
+}
+
+struct target_caller *request_caller(struct request *req)
+{
+    if (req->caller != NULL)
+        return req->caller;
+    const char *client =
+        req->is_internal ? request_of_tenant(req, req->namespace, req->mount->uuid) : request_client(req);
+    req->caller = arena_alloc(&req->arena, sizeof *req->caller);
+    *req->caller = (struct target_caller){.client = turns_client(client),
+                                          .priority = req->operation == OP_REVOKE ? TARGET_REVOKE : TARGET_REQUEST,
+                                          .may_go = may_go,
+                                          .may_park = may_park,
+                                          .arg = req};
+    return req->caller;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_state.c — setting up a request, and releasing what it holds.
+ */
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
+#include "storage/txn/names.h"
+#include "target/target.h"
+
+void request_init(struct request *req, struct core *core)
+{
+    req->core = core;
+    req->namespace = &namespace_top;
+    req->asked_namespace = "";
+    arena_init(&req->arena);
+    req->body_file.fd = req->reply_file.fd = -1;
+    random_public_uuid(req->id);
+    req->started_ms = clock_steady_ms();
+    req->arrived_us = clock_steady_us();
+    atomic_fetch_add(&core->n_requests, 1);
+}
+
+/* The references that are among what is forgotten. */
+static void let_go(struct request *req)
+{
+    json_t *const values[] = {
+        req->captures,      req->fields,           req->warnings,        req->auth_reply,          req->wrapped_auth,
+        req->wrap_info,     req->auth.policies,    req->auth.metadata,   req->auth.alias_metadata, req->auth.groups,
+        req->auth.internal, req->auth.bound_cidrs, req->auth.login_cidrs};
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
+        json_decref(values[i]);
+    txn_free(req->txn);
+    mount_table_unref(req->mounts);
+    names_free(req->names);
+    reply_drop(req);
+    if (req->reply_file.fd >= 0)
+        close(req->reply_file.fd);
+    while (req->n_owned > 0)
+        json_decref(req->owned[--req->n_owned]);
+}
+
+void request_reset(struct request *req)
+{
+    let_go(req);
+    memset((char *)req + offsetof(struct request, mount), 0, sizeof *req - offsetof(struct request, mount));
+    req->reply_file.fd = -1;
+    if (req->operation == OP_CREATE)
+        req->operation = OP_UPDATE;
+}
+
+void request_close(struct request *req)
+{
+    if (req->caller != NULL)
+        target_caller_close(req->caller);
+    let_go(req);
+    json_decref(req->data);
+    json_decref(req->inline_login);
+    json_decref(req->given_once);
+    free(req->owned);
+    arena_close(&req->arena);
+    atomic_fetch_sub(&req->core->n_requests, 1);
+    secret_wipe(req, sizeof *req);
+}
