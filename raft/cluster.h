@@ -82,6 +82,7 @@ struct cluster_options {
 
 /*
  * Opens the log and, if this node is a member of a cluster already, takes part from now on.
+ * If the store is not readable (store_open_even_damaged()), waits for the state of another member.
  * Errors: ERR_CORRUPT, naming the file; ERR_IO; ERR_INVALID for options, or a port that is in use.
  */
 int cluster_open(const struct cluster_options *options, struct cluster **ret_cluster, struct err *err) MUST_CHECK;
@@ -153,7 +154,8 @@ struct cluster_member {
     bool voter;
     bool non_voter; /* and is not to become one */
     bool non_leader;
-    bool slow; /* cluster_is_slow(), as it last said */
+    bool slow;    /* cluster_is_slow(), as it last said */
+    bool damaged; /* cluster_is_damaged(), as it last said */
     bool leader;
     bool self;
     bool sealed;           /* as it last said */
@@ -220,6 +222,16 @@ void cluster_set_hindered(struct cluster *cluster, bool is_hindered);
  * leadership over. Cheap, and never waits.
  */
 bool cluster_is_slow(struct cluster *cluster);
+
+/* ---- The integrity of the state. All cheap. ---- */
+
+/* Whether this node's state is damaged, or differs from the majority's. It is out of service until it has another's. */
+bool cluster_is_damaged(struct cluster *cluster);
+/* Since the start: states taken for that reason; passes of the scrubber; slices that this node, as leader, found equal.
+ */
+uint64_t cluster_repairs(struct cluster *cluster);
+uint64_t cluster_scrubs(struct cluster *cluster);
+uint64_t cluster_comparisons(struct cluster *cluster);
 
 /* ---- Time ---- */
 

@@ -52,6 +52,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.node_id }} is far slower than those of the other nodes, or hangs."
+      - alert: CofferStateDamaged
+        expr: max by (node_id) (coffer_raft_state_damaged) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The state of {{ $labels.node_id }} is damaged, and has not been repaired yet."
+      - alert: CofferStateRepaired
+        expr: increase(coffer_raft_state_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced a damaged state. Check its disk and memory."
       - alert: CofferSealUnavailable
         expr: coffer_seal_healthy == 0
         for: 15m

@@ -58,6 +58,7 @@ static void on_settle(uv_prepare_t *settle)
     struct cluster *cluster = settle->data;
     if (cluster->closing)
         return;
+    cluster_repair_watch(cluster);
     cluster_apply_settle(cluster);
     if (cluster->driver != NULL) {
         uint64_t now = cluster_now(), due = driver_deadline(cluster->driver);
@@ -94,6 +95,8 @@ static void on_tick(uv_timer_t *tick)
     struct cluster *cluster = tick->data;
     cluster_time_tick(cluster);
     cluster_peers_tick(cluster);
+    cluster_repair_tick(cluster);
+    cluster_digest_tick(cluster);
     cluster_add_tick(cluster);
     cluster_change_progress(cluster);
     random_stir();
@@ -231,6 +234,37 @@ static int start_threads(struct cluster *cluster)
     return cluster->thread_started ? OK : ERR_INTERNAL;
 }
 
+static int start_workers(struct cluster *cluster)
+{
+    const struct {
+        struct worker *worker;
+        void (*run)(struct cluster *, struct task *);
+    } workers[] = {
+        {&cluster->writer, cluster_write_tasks},   {&cluster->applier, cluster_apply_tasks},
+        {&cluster->watcher, cluster_disk_watch},   {&cluster->mover, cluster_move_watch},
+        {&cluster->scrubber, cluster_scrub_watch}, {&cluster->digester, cluster_digest_tasks},
+    };
+    int rc = OK;
+    for (size_t i = 0; i < sizeof workers / sizeof workers[0] && rc == OK; i++)
+        rc = worker_start(workers[i].worker, cluster, workers[i].run);
+    return rc;
+}
+
+static int start_serving(struct cluster *cluster, struct err *err)
+{
+    atomic_store(&cluster->spare_bytes, cluster_disk_spare(cluster));
+    task_queue_put(&cluster->watcher.queue, &cluster->watch, NULL);
+    task_queue_put(&cluster->mover.queue, &cluster->move, NULL);
+    task_queue_put(&cluster->scrubber.queue, &cluster->scrub, NULL);
+    int rc = identity_exists(cluster->raft_dir) ? cluster_open_net(cluster, err) : OK;
+    if (rc != OK)
+        return rc;
+    cluster->standing_changed = true;
+    on_settle(&cluster->settle);
+    return start_threads(cluster);
+}
+
+/* A state that cannot be read explains whatever else fails. */
 static int open_all(struct cluster *cluster, struct err *err)
 {
     int rc = open_disk(cluster, err);
@@ -239,27 +273,15 @@ static int open_all(struct cluster *cluster, struct err *err)
     if (rc == OK)
         rc = cluster_check_identity(cluster, err);
     if (rc == OK)
-        rc = worker_start(&cluster->writer, cluster, cluster_write_tasks);
-    if (rc == OK)
-        rc = worker_start(&cluster->applier, cluster, cluster_apply_tasks);
-    if (rc == OK)
-        rc = worker_start(&cluster->watcher, cluster, cluster_disk_watch);
-    if (rc == OK)
-        rc = worker_start(&cluster->mover, cluster, cluster_move_watch);
+        rc = start_workers(cluster);
     if (rc == OK)
         rc = cluster_advise_repair(cluster_start_driver(cluster, err), err);
+    if (rc != OK)
+        return store_damage(cluster->options.store, err) != OK ? ERR_CORRUPT : rc;
+    rc = cluster_repair_start(cluster, err);
     if (rc == OK)
-        task_queue_put(&cluster->watcher.queue, &cluster->watch, NULL);
-    if (rc == OK)
-        task_queue_put(&cluster->mover.queue, &cluster->move, NULL);
-    if (rc == OK && identity_exists(cluster->raft_dir))
-        rc = cluster_open_net(cluster, err);
-    if (rc == OK) {
-        cluster->standing_changed = true;
-        on_settle(&cluster->settle);
-        rc = start_threads(cluster);
-    }
-    return rc;
+        rc = start_serving(cluster, err);
+    return rc == OK ? cluster_repair_await(cluster, err) : rc;
 }
 
 int cluster_open(const struct cluster_options *options, struct cluster **ret_cluster, struct err *err)
@@ -322,6 +344,9 @@ static void run_stop(struct cluster *cluster, struct task *task)
     atomic_store(&cluster->lead_epoch, 0);
     /* What the driver lent to the applier it takes back when it is stopped. */
     worker_stop(&cluster->applier);
+    free(cluster->digest.waiting);
+    worker_stop(&cluster->digester);
+    worker_stop(&cluster->scrubber);
     worker_stop(&cluster->watcher);
     worker_stop(&cluster->mover);
     if (cluster->driver != NULL)

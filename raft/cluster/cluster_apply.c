@@ -11,6 +11,7 @@
 #include "storage/snapshot/restore.h"
 
 #define RETRY_MS      200
+#define REPLAY_STEP   256         /* entries */
 #define AT_ONCE       8           /* entries */
 #define AT_ONCE_BYTES (16u << 10) /* of some dozens of writes */
 
@@ -20,6 +21,7 @@ struct apply_task {
     struct entry *const *entries; /* lent by the driver */
     size_t n;
     struct store_import *import;
+    struct slice_task *slice;
     uint64_t index; /* the answer, or what the log is to begin with */
 };
 
@@ -35,6 +37,55 @@ static void answer(struct cluster *cluster, struct apply_task *apply, void (*run
 {
     apply->task.run = run;
     cluster_post(cluster, &apply->task);
+}
+
+/* ---- A view at exactly one index, for a digest ---- */
+
+static void end_waiting(struct cluster *cluster)
+{
+    free(cluster->digest.waiting);
+    cluster->digest.waiting = NULL;
+    atomic_fetch_sub(&cluster->digest.n_waiting, 1);
+}
+
+static void offer_view(struct cluster *cluster)
+{
+    struct slice_task *slice = cluster->digest.waiting;
+    struct store_position position;
+    if (slice == NULL)
+        return;
+    store_position(cluster->options.store, &position, NULL);
+    if (position.index < slice->index)
+        return;
+    if (position.index == slice->index && store_view_begin(cluster->options.store, &slice->view, NULL) == OK) {
+        cluster->digest.waiting = NULL;
+        if (!task_queue_put(&cluster->digester.queue, &slice->task, NULL))
+            abort(); /* the applier is stopped before the digester */
+    }
+    end_waiting(cluster);
+}
+
+static void work_slice(struct cluster *cluster, struct apply_task *apply)
+{
+    if (cluster->digest.waiting != NULL)
+        end_waiting(cluster);
+    cluster->digest.waiting = apply->slice;
+    offer_view(cluster);
+    free(apply);
+}
+
+void cluster_apply_slice(struct cluster *cluster, struct slice_task *slice)
+{
+    atomic_fetch_add(&cluster->digest.n_waiting, 1);
+    submit(cluster, (struct apply_task){.work = work_slice, .slice = slice});
+}
+
+/* How many of these entries are to be applied before a view is offered. */
+static size_t until_view(const struct cluster *cluster, const struct store_entry *entries, size_t n)
+{
+    const struct slice_task *slice = cluster->digest.waiting;
+    bool is_among = slice != NULL && slice->index >= entries[0].index && slice->index < entries[n - 1].index;
+    return is_among ? (size_t)(slice->index - entries[0].index + 1) : n;
 }
 
 /* ---- Entries ---- */
@@ -71,6 +122,7 @@ struct store_entry cluster_store_entry(const struct entry *entry)
 static void run_applied(struct cluster *cluster, struct task *task)
 {
     struct apply_task *apply = (struct apply_task *)task;
+    cluster_repair_watch(cluster); /* first: the entries may have been left out */
     if (cluster->driver != NULL)
         driver_applied(cluster->driver, apply->index);
     free(apply);
@@ -84,15 +136,15 @@ static void note_position(struct cluster *cluster)
     cluster_note_applied(cluster, &position);
 }
 
-/* False when it was told to stop before there was room. */
+/* False when it was told to stop before there was room. A damaged state gets no entries: its repair applies them. */
 static bool apply_all(struct cluster *cluster, const struct store_entry *entries, size_t n)
 {
     struct err err = {0};
     bool was_stuck = false;
-    for (;;) {
+    while (!store_is_damaged(cluster->options.store)) {
         int rc = failpoint("raft.before_apply") ? err_set(&err, ERR_NOSPACE, "a test pretends that the disk is full")
                                                 : store_apply(cluster->options.store, entries, n, &err);
-        if (rc == OK)
+        if (rc == OK || store_is_damaged(cluster->options.store))
             break;
         if (rc != ERR_NOSPACE)
             cluster_die("cannot apply committed entries: %s", err_text(&err));
@@ -125,7 +177,12 @@ static void work_entries(struct cluster *cluster, struct apply_task *apply)
         entries[i] = cluster_store_entry(apply->entries[i]);
     uint64_t restored = store_restored_index(cluster->options.store);
     cluster_move_hold_back(cluster);
-    bool is_applied = apply_all(cluster, entries, apply->n);
+    bool is_applied = true;
+    for (size_t done = 0, n; done < apply->n && is_applied; done += n) {
+        n = until_view(cluster, entries + done, apply->n - done);
+        is_applied = apply_all(cluster, entries + done, n);
+        offer_view(cluster);
+    }
     free(entries);
     if (store_restored_index(cluster->options.store) != restored)
         tell_replaced(cluster); /* before anybody is answered */
@@ -158,8 +215,8 @@ static bool apply_at_once(struct cluster *cluster, struct entry *const *entries,
         bytes += entries[i]->len;
     }
     if (n > AT_ONCE || bytes > AT_ONCE_BYTES || atomic_load(&cluster->captures) > 0 ||
-        cluster_move_is_behind(cluster) || failpoint("raft.before_apply") ||
-        !store_apply_at_once(cluster->options.store, few, n))
+        atomic_load(&cluster->digest.n_waiting) > 0 || cluster_is_damaged(cluster) || cluster_move_is_behind(cluster) ||
+        failpoint("raft.before_apply") || !store_apply_at_once(cluster->options.store, few, n))
         return false;
     (void)failpoint("raft.after_apply");
     store_position(cluster->options.store, &position, NULL);
@@ -187,6 +244,7 @@ void cluster_apply_note(struct cluster *cluster)
 
 void cluster_apply_entries(struct cluster *cluster, struct entry *const *entries, size_t n)
 {
+    cluster->given = entries[n - 1]->index;
     if (apply_at_once(cluster, entries, n))
         return;
     submit(cluster,
@@ -203,6 +261,8 @@ static void work_install(struct cluster *cluster, struct apply_task *apply)
         cluster_die("cannot install a snapshot: %s", err_text(&err));
     note_position(cluster);
     tell_replaced(cluster);
+    cluster_repair_replaced(cluster);
+    offer_view(cluster);
     cluster_import_over(cluster);
     cluster_write_reset(cluster, apply->index);
     free(apply);
@@ -211,6 +271,39 @@ static void work_install(struct cluster *cluster, struct apply_task *apply)
 void cluster_apply_install(struct cluster *cluster, struct store_import *import, uint64_t first)
 {
     submit(cluster, (struct apply_task){.work = work_install, .import = import, .index = first});
+}
+
+/* The driver trims the log by what was durable in the former state: so this one must be durable as far. */
+static int catch_up(struct cluster *cluster, uint64_t last, struct err *err)
+{
+    struct store *store = cluster->options.store;
+    struct store_position position;
+    int rc = OK;
+    for (store_position(store, &position, NULL); rc == OK && position.index < last;
+         store_position(store, &position, NULL)) {
+        uint64_t until = last - position.index > REPLAY_STEP ? position.index + REPLAY_STEP : last;
+        rc = cluster_replay_to(cluster->journal, store, until, err);
+        if (rc == OK && (until == last || cluster_move_is_behind(cluster)))
+            rc = store_sync(store, err);
+    }
+    return rc;
+}
+
+static void work_repair(struct cluster *cluster, struct apply_task *apply)
+{
+    struct err err = {0};
+    if (store_import_finish(apply->import, &err) != OK || catch_up(cluster, apply->index, &err) != OK)
+        cluster_die("cannot repair the state: %s", err_text(&err));
+    note_position(cluster);
+    tell_replaced(cluster);
+    cluster_repair_replaced(cluster);
+    cluster_import_over(cluster);
+    free(apply);
+}
+
+void cluster_apply_repair(struct cluster *cluster, struct store_import *import, uint64_t applied)
+{
+    submit(cluster, (struct apply_task){.work = work_repair, .import = import, .index = applied});
 }
 
 struct capture_task {
@@ -235,7 +328,13 @@ static int encode_header(const struct cluster_capture *capture, struct cluster *
     args->conf_index = position.configuration_index;
     buf_put_u64(ret, cluster->id);
     buf_put_u64(ret, capture->to);
-    message_encode(&message, NULL, FORMAT_FIRST, ret);
+    if (capture->term == CAPTURE_FOR_REPAIR) {
+        buf_put_u8(ret, SNAPSHOT_FOR_REPAIR);
+        buf_put_u64(ret, position.index);
+        buf_put_u64(ret, position.term);
+    } else {
+        message_encode(&message, NULL, FORMAT_FIRST, ret);
+    }
     raft_configuration_close(&args->conf);
     return OK;
 }
@@ -245,7 +344,9 @@ static void work_capture(struct cluster *cluster, struct apply_task *apply)
 {
     struct cluster_capture *capture = ((struct capture_task *)apply)->capture;
     struct err err = {0};
-    int rc = store_view_begin(cluster->options.store, &capture->view, &err);
+    int rc = store_damage(cluster->options.store, &err);
+    if (rc == OK)
+        rc = store_view_begin(cluster->options.store, &capture->view, &err);
     if (rc == OK)
         rc = encode_header(capture, cluster, &capture->header);
     if (rc != OK) {

@@ -46,18 +46,15 @@ static bool is_open(void *arg)
 /* Not where the disk is all but full: what it would need is kept for handing over and for what frees room. */
 static bool goes_on(void *arg)
 {
-    return is_open(arg) && cluster_room(arg) != CLUSTER_ROOM_SCARCE;
+    return is_open(arg) && !cluster_is_damaged(arg) && cluster_room(arg) != CLUSTER_ROOM_SCARCE;
 }
 
-/* What of a large file was not checked at the start. Whoever finds damage, others must lead, and have the data. */
+/* What of a large file was not checked at the start. The loop sees to damage. */
 static bool check_rest(struct cluster *cluster)
 {
     const struct store_patience patience = {is_open, cluster};
-    struct err err = {0};
-    int rc = store_check_rest(cluster->options.store, &patience, &err);
-    if (rc != OK && rc != ERR_UNAVAILABLE)
-        cluster_die("%s", err_text(&err));
-    return rc == OK;
+    struct store *store = cluster->options.store;
+    return !store_is_damaged(store) && store_check_rest(store, &patience, NULL) == OK;
 }
 
 /* Why nothing came of it; ending is a reason of its own. */

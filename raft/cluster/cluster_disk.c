@@ -178,6 +178,7 @@ void cluster_disk_check(struct cluster *cluster)
     }
     if (worst != before)
         tell(cluster, worst, dir, &of_worst);
+    atomic_store(&cluster->spare_bytes, cluster_disk_spare(cluster));
     journal_tend(cluster->journal, worst == CLUSTER_ROOM_ENOUGH);
 }
 
@@ -189,6 +190,15 @@ bool cluster_disk_has(struct cluster *cluster, uint64_t bytes)
         return false;
     uint64_t mark = marks.free < marks.at.low ? 2 * marks.at.scarce : marks.at.low + marks.reserve;
     return marks.free > bytes + mark;
+}
+
+/* Half of the second mark stays free for the log. */
+uint64_t cluster_disk_spare(struct cluster *cluster)
+{
+    struct marks marks;
+    if (!read_marks(store_dir(cluster->options.store), &marks))
+        return UINT64_MAX;
+    return marks.free > marks.at.scarce / 2 ? marks.free - marks.at.scarce / 2 : 0;
 }
 
 /* The watcher's thread: its one task lasts as long as the cluster. */

@@ -101,14 +101,28 @@ static void take_part(struct cluster *cluster, uint64_t from, struct reader *rea
     assembly->from = 0;
 }
 
+static bool is_other_member(const struct cluster *cluster, uint64_t id)
+{
+    return id != cluster->id && driver_member(cluster->driver, id) != NULL;
+}
+
+/* All other types are the driver's. */
+static void (*const receivers[])(struct cluster *cluster, uint64_t from, struct reader *reader) = {
+    [FRAME_PART] = take_part,
+    [FRAME_STATE_WANTED] = cluster_repair_asked,
+    [FRAME_DIGEST_ASK] = cluster_digest_asked,
+    [FRAME_DIGEST] = cluster_digest_answered,
+    [FRAME_DIGEST_DIFFERS] = cluster_digest_differs,
+};
+
 void cluster_frame_take(struct cluster *cluster, const char *node_id, uint8_t type, const void *payload, size_t len)
 {
     struct reader reader = reader_of(payload, len);
     uint64_t from = reader_u64(&reader), to = reader_u64(&reader);
     if (reader.failed || to != cluster->id || !cluster_may_speak_as(cluster, node_id, from))
         return;
-    if (type == FRAME_PART && driver_hears(cluster->driver, from))
-        take_part(cluster, from, &reader);
-    else if (type != FRAME_PART)
+    if (type >= sizeof receivers / sizeof receivers[0] || receivers[type] == NULL)
         driver_receive(cluster->driver, from, type, reader.at, (size_t)(reader.end - reader.at));
+    else if (driver_hears(cluster->driver, from) && (type == FRAME_PART || is_other_member(cluster, from)))
+        receivers[type](cluster, from, &reader);
 }

@@ -127,6 +127,8 @@ static int move_piece(struct cluster *cluster)
     bool is_done = false;
     size_t n = moving->piece > 0 ? moving->piece : PIECE;
     int rc = store_move(cluster->options.store, n, &is_done, &err);
+    if (rc == ERR_CORRUPT && store_is_damaged(cluster->options.store))
+        return RETRY_MS;
     if (rc != OK && rc != ERR_NOSPACE)
         cluster_die("cannot write the state to disk: %s", err_text(&err));
     if (rc != OK || is_done || n >= PIECE) /* what only a small piece finds is no room yet */
@@ -146,6 +148,8 @@ static int look(struct cluster *cluster)
     struct cluster_moving *moving = &cluster->moving;
     struct store_memory memory;
     struct store_position position;
+    if (store_is_damaged(cluster->options.store))
+        return LOOK_MS;
     tell_synced(cluster);
     if (moving->is_running)
         return move_piece(cluster);
@@ -178,12 +182,14 @@ bool cluster_move_has_much(struct cluster *cluster)
 
 /* ---- When it cannot keep up ---- */
 
-/* As a share of the room between the two marks. */
+/* As a share of the room between the two marks. Nobody waits for a damaged state, which is not moved. */
 static double fullness(struct cluster *cluster)
 {
     struct store_memory memory;
     store_memory(cluster->options.store, &memory);
-    return memory.waiting <= DUE ? 0 : (double)(memory.waiting - DUE) / (FULL - DUE);
+    return memory.waiting <= DUE || store_is_damaged(cluster->options.store)
+               ? 0
+               : (double)(memory.waiting - DUE) / (FULL - DUE);
 }
 
 bool cluster_move_is_behind(struct cluster *cluster)

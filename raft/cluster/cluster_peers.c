@@ -4,7 +4,7 @@
  * node that joins and was not told who the members are. FRAME_STATUS: number u64 ‖ traits u8 ‖ ms that it is sealed, or
  * unsealed, u64 ‖ cluster address block ‖ API address block ‖ the program's version block ‖ its wall clock u64 ‖
  * cluster time as it knows it u64, both in nanoseconds; 0 if it does not ‖ the newest form that it reads u8
- * (base/format.h).
+ * (base/format.h) ‖ with TRAIT_COMPARES, how large a state its disk could take u64.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +17,7 @@
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/member.h"
 
+#define SILENT_MS         (3 * CLUSTER_STATUS_MS)
 #define COMPLAIN_MS       60000
 #define COMPLAIN_AFTER_MS 10000
 
@@ -42,9 +43,14 @@ struct cluster_peer *cluster_peer_make(struct cluster *cluster, const char *node
     if (cluster->n_peers - members >= CLUSTER_MEMBERS_MAX || cluster->n_peers >= CLUSTER_PEERS_MAX)
         return NULL;
     peer = &cluster->peers[cluster->n_peers++];
-    *peer = (struct cluster_peer){.traits.sealed = true, .heard = cluster_now()};
+    *peer = (struct cluster_peer){.traits.sealed = true, .heard = cluster_now(), .room = UINT64_MAX};
     snprintf(peer->node_id, sizeof peer->node_id, "%s", node_id);
     return peer;
+}
+
+bool cluster_peer_has_sound_state(const struct cluster_peer *peer)
+{
+    return peer->is_member && peer->compares && !peer->traits.damaged && cluster_now() < peer->heard + SILENT_MS;
 }
 
 const char *cluster_node_of(struct cluster *cluster, uint64_t id)
@@ -138,13 +144,22 @@ static void forget_strangers(struct cluster *cluster)
 #define TRAIT_NON_LEADER 2
 #define TRAIT_CRAMPED    4
 #define TRAIT_SLOW       8
+#define TRAIT_DAMAGED    16
+#define TRAIT_COMPARES   32
+
+/* Older versions know nothing of damage, but prefer others to a node that is cramped. */
+static uint8_t own_traits(struct cluster *cluster)
+{
+    return (cluster->sealed ? TRAIT_SEALED : 0) | (cluster->options.non_leader ? TRAIT_NON_LEADER : 0) |
+           (cluster->cramped ? TRAIT_CRAMPED : 0) | (atomic_load(&cluster->is_slow) ? TRAIT_SLOW : 0) |
+           (cluster_is_damaged(cluster) ? TRAIT_DAMAGED | TRAIT_CRAMPED : 0) | TRAIT_COMPARES;
+}
 
 static void tell(struct cluster *cluster, const char *node_id)
 {
     struct buf frame = BUF_INIT;
     buf_put_u64(&frame, cluster->id);
-    buf_put_u8(&frame, (cluster->sealed ? TRAIT_SEALED : 0) | (cluster->options.non_leader ? TRAIT_NON_LEADER : 0) |
-                           (cluster->cramped ? TRAIT_CRAMPED : 0) | (atomic_load(&cluster->is_slow) ? TRAIT_SLOW : 0));
+    buf_put_u8(&frame, own_traits(cluster));
     buf_put_u64(&frame, cluster_now() - cluster->sealed_since);
     buf_put_block(&frame, cluster->cluster_addr, strlen(cluster->cluster_addr));
     buf_put_block(&frame, cluster->api_addr, strlen(cluster->api_addr));
@@ -152,6 +167,7 @@ static void tell(struct cluster *cluster, const char *node_id)
     buf_put_u64(&frame, (uint64_t)clock_wall_ns());
     buf_put_u64(&frame, atomic_load(&cluster->time.is_known) ? (uint64_t)cluster_time_ns(cluster) : 0);
     buf_put_u8(&frame, format_newest());
+    buf_put_u64(&frame, atomic_load(&cluster->spare_bytes));
     if (cluster->net != NULL && !cluster->net_closing)
         net_send(cluster->net, node_id, FRAME_STATUS, frame.data, frame.len);
     buf_close(&frame);
@@ -205,7 +221,9 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->traits = (struct driver_traits){.sealed = (traits & TRAIT_SEALED) != 0,
                                           .non_leader = (traits & TRAIT_NON_LEADER) != 0,
                                           .cramped = (traits & TRAIT_CRAMPED) != 0,
-                                          .slow = (traits & TRAIT_SLOW) != 0};
+                                          .slow = (traits & TRAIT_SLOW) != 0,
+                                          .damaged = (traits & TRAIT_DAMAGED) != 0};
+    told->compares = (traits & TRAIT_COMPARES) != 0;
     told->heard = cluster_now();
     told->sealed_since = sealed_for < told->heard ? told->heard - sealed_for : 1;
     bool has_texts = get_text(&reader, told->addr, sizeof told->addr) &&
@@ -217,6 +235,7 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->knows_time = time_ns != 0;
     told->time_ns = time_ns - clock_boot_ns();
     told->traits.format = reader_u8(&reader);
+    told->room = told->compares ? reader_u64(&reader) : UINT64_MAX;
     /* What follows was added by a version that is newer. */
     if (!has_texts || reader.failed || told->id == 0)
         return ERR_CORRUPT;
@@ -228,7 +247,8 @@ static bool is_news(const struct cluster_peer *before, const struct cluster_peer
     return before->id != now->id || strcmp(before->addr, now->addr) != 0 ||
            strcmp(before->api_addr, now->api_addr) != 0 || before->traits.sealed != now->traits.sealed ||
            before->traits.non_leader != now->traits.non_leader || before->traits.cramped != now->traits.cramped ||
-           before->traits.slow != now->traits.slow || before->traits.format != now->traits.format;
+           before->traits.slow != now->traits.slow || before->traits.damaged != now->traits.damaged ||
+           before->traits.format != now->traits.format;
 }
 
 /* Another disk under a member's name is another node: its turn comes when it is added. */
@@ -255,6 +275,7 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
     *peer = told;
     cluster_time_heard(cluster, peer);
     cluster_slow_heard(peer, before.traits.slow);
+    cluster_repair_heard(peer, before.traits.damaged);
     if (strcmp(before.addr, told.addr) != 0)
         cluster_peers_dial(cluster);
     if (is_news(&before, &told) || !atomic_load(&cluster->time.is_known))
@@ -321,7 +342,9 @@ static void on_link(void *ctx, const char *node_id, bool is_up, const char *api_
         return;
     if (is_up)
         tell(cluster, node_id);
-    const struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
+    struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
+    if (peer != NULL && is_up) /* whatever kept the state from reaching it may be over */
+        peer->send_at = peer->failed_sends = 0;
     if (peer != NULL && peer->id != 0)
         (is_up ? driver_link_up : driver_link_down)(cluster->driver, peer->id);
 }

@@ -4,7 +4,8 @@
  *
  * Five kinds of threads: callers; the loop, which alone touches driver, net and peers; the writer and the applier,
  * which write to the journal and apply to the store what the loop does not do itself; the mover, which brings to the
- * store's file what was applied. They hand each other tasks.
+ * store's file what was applied. They hand each other tasks. In the background the watcher, the scrubber and the
+ * digester look after the disk and the state.
  */
 #ifndef COFFER_RAFT_CLUSTER_PRIVATE_H
 #define COFFER_RAFT_CLUSTER_PRIVATE_H
@@ -20,6 +21,7 @@
 #include "raft/driver/member.h"
 #include "raft/journal/journal.h"
 #include "raft/net/net.h"
+#include "storage/state/integrity.h"
 
 #define CLUSTER_PEERS_MAX  (2 * CLUSTER_MEMBERS_MAX)
 #define CLUSTER_STATUS_MS  1000  /* each node tells its peers how it is so often at least */
@@ -109,11 +111,16 @@ struct cluster_peer {
     bool is_member;
     uint64_t heard; /* when it was last heard, as driver_ops.now counts */
     bool has_clock;
-    int64_t clock_ns;    /* its wall clock is ahead of our clock_boot_ns() by so much */
-    bool knows_time;     /* the cluster's, and that it */
-    int64_t time_ns;     /* is ahead of our clock_boot_ns() by so much */
-    struct call *adding; /* waits to learn its number */
-    bool answered;       /* since then */
+    int64_t clock_ns;      /* its wall clock is ahead of our clock_boot_ns() by so much */
+    bool knows_time;       /* the cluster's, and that it */
+    int64_t time_ns;       /* is ahead of our clock_boot_ns() by so much */
+    struct call *adding;   /* waits to learn its number */
+    bool answered;         /* since then */
+    bool compares;         /* its version compares and repairs states */
+    uint64_t room;         /* bytes of a state that its disk could take; UINT64_MAX if it does not say */
+    unsigned failed_sends; /* of the state to it, in a row */
+    uint64_t send_at;      /* the next attempt waits until then */
+    uint64_t room_complain_at;
 };
 
 /* A long frame that is coming in. */
@@ -147,6 +154,50 @@ struct cluster_moving {
 struct cluster_note {
     EVP_MAC_CTX *sums; /* NULL: nothing was noted yet */
     int fd;
+};
+
+/* cluster_repair.c; the loop's, but for the first two */
+struct cluster_repairing {
+    atomic_bool is_damaged;
+    atomic_ullong repairs;
+    uint64_t ask_at, complain_at;
+    uint64_t hopeless_since; /* all members are damaged; 0: they are not */
+    unsigned asked;          /* how often */
+};
+
+/* cluster_digest.c */
+struct slice_task {
+    struct task task;
+    uint64_t leader, round, index;
+    unsigned char from[STORE_KEY_SIZE];
+    uint32_t bytes;
+    struct store_view *view; /* at exactly that index */
+    struct store_slice result;
+};
+
+struct digest_answer {
+    uint64_t id;
+    unsigned char digest[STORE_DIGEST_SIZE];
+};
+
+struct digest_round {
+    uint64_t number; /* random; 0: none is under way */
+    uint64_t index, began;
+    unsigned char from[STORE_KEY_SIZE];
+    bool is_repeated; /* the slice differed in the round before */
+    unsigned n_asked, n_answers;
+    struct digest_answer answers[CLUSTER_MEMBERS_MAX];
+};
+
+/* The loop's, unless said otherwise. */
+struct cluster_digest {
+    struct digest_round round; /* as the leader */
+    uint64_t asked, answered;  /* the last rounds in which this node was, and has */
+    uint64_t answered_index, complain_at;
+    unsigned char next[STORE_KEY_SIZE];
+    atomic_ullong comparisons;
+    struct slice_task *waiting; /* the applier's: for its index */
+    atomic_uint n_waiting;      /* that one, and those on their way to the applier */
 };
 
 /* cluster_time.c */
@@ -184,6 +235,7 @@ struct cluster {
     bool standing_changed;
     bool log_full, state_full;
     uint64_t applied_at_once; /* the last of the entries that the driver is yet to be told of; 0: none */
+    uint64_t given;           /* the last entry that the driver has had applied */
     bool owes_note;           /* of them, in the file that says how far the state is (cluster_replay.c) */
     bool sealed, cramped;
     uint64_t sealed_since; /* or unsealed */
@@ -199,8 +251,12 @@ struct cluster {
     uint64_t complained;                   /* when the log last said who calls and is no member */
     uint64_t refused, refused_since;       /* when one was last refused, and since when that goes on */
     /* workers */
-    struct worker writer, applier, watcher, mover;
-    struct task watch, move;
+    struct worker writer, applier, watcher, mover, scrubber, digester;
+    struct task watch, move, scrub;
+    struct cluster_repairing repair;
+    struct cluster_digest digest;
+    atomic_ullong scrubs;
+    atomic_ullong spare_bytes; /* cluster_disk_spare(), at the last look */
     atomic_size_t n_unwritten; /* tasks of the writer: while it has none, the loop may write the journal */
     atomic_bool is_log_slow;   /* the last write was */
     struct cluster_moving moving;
@@ -213,8 +269,9 @@ struct cluster {
     atomic_bool is_slow;         /* by the driver's word */
     atomic_ullong blocked_since; /* the loop waits for the disk since then; 0: it does not */
     /* snapshots */
-    pthread_mutex_t import_lock; /* guards the two below */
+    pthread_mutex_t import_lock; /* guards the three below */
     bool importing;
+    char importing_from[CLUSTER_NODE_ID_MAX];
     uint64_t imported; /* bytes */
     /* channels */
     pthread_mutex_t channel_lock;
@@ -258,6 +315,11 @@ void cluster_apply_note(struct cluster *cluster);
 /* As the store takes it; the data stays the entry's. */
 struct store_entry cluster_store_entry(const struct entry *entry);
 void cluster_apply_install(struct cluster *cluster, struct store_import *import, uint64_t first);
+/* Replaces a damaged state, and applies the log to it up to `applied`. */
+void cluster_apply_repair(struct cluster *cluster, struct store_import *import, uint64_t applied);
+/* Takes the task over, and gives it to the digester with a view at its index, unless that is missed. */
+void cluster_apply_slice(struct cluster *cluster, struct slice_task *slice);
+#define CAPTURE_FOR_REPAIR 0 /* in place of a term: the peer has asked for it, and not the driver */
 /* Takes a view of the state, with its position, for a peer. */
 void cluster_apply_capture(struct cluster *cluster, uint64_t to, uint64_t term);
 /* Tells the driver whether a disk is full. */
@@ -304,6 +366,8 @@ void cluster_peers_tick(struct cluster *cluster);
 void cluster_peers_tell(struct cluster *cluster);
 struct cluster_peer *cluster_peer_by_node(struct cluster *cluster, const char *node_id);
 struct cluster_peer *cluster_peer_make(struct cluster *cluster, const char *node_id);
+/* Whether it is a member that is there, compares and repairs states, and is not damaged. */
+bool cluster_peer_has_sound_state(const struct cluster_peer *peer);
 /* The node that bears a number, or NULL. */
 const char *cluster_node_of(struct cluster *cluster, uint64_t id);
 int cluster_open_net(struct cluster *cluster, struct err *err);
@@ -320,6 +384,8 @@ void cluster_disk_watch(struct cluster *cluster, struct task *tasks);
 void cluster_disk_check(struct cluster *cluster);
 /* Whether so much more can be written to the state's disk, for a while. */
 bool cluster_disk_has(struct cluster *cluster, uint64_t bytes);
+/* How large a state that disk could take beside the present one. Any thread. */
+uint64_t cluster_disk_spare(struct cluster *cluster);
 /* A write found no room: gives up what is kept for that case. Any thread. */
 void cluster_disk_give_up(struct cluster *cluster);
 
@@ -328,6 +394,35 @@ void cluster_disk_give_up(struct cluster *cluster);
 void cluster_diverged(struct cluster *cluster, const char *why) __attribute__((noreturn));
 /* At the start: ERR_CORRUPT if that has happened. */
 int cluster_check_diverged(const struct cluster *cluster, struct err *err) MUST_CHECK;
+
+/* ---- cluster_repair.c ---- */
+/* Once the driver is started. ERR_CORRUPT for a damaged state that no other node could replace. */
+int cluster_repair_start(struct cluster *cluster, struct err *err) MUST_CHECK;
+/* Once the loop runs: waits for a state, if the store has none that can be read. ERR_CORRUPT when none comes. */
+int cluster_repair_await(struct cluster *cluster, struct err *err) MUST_CHECK;
+/* Takes the node out of service if the store has found damage. Cheap. */
+void cluster_repair_watch(struct cluster *cluster);
+void cluster_repair_differs(struct cluster *cluster, const char *why);
+void cluster_repair_tick(struct cluster *cluster);
+void cluster_repair_heard(const struct cluster_peer *peer, bool was_damaged);
+void cluster_repair_asked(struct cluster *cluster, uint64_t from, struct reader *reader);
+/* A state has come, of this index and term. False: it is of no use, and stays the caller's. */
+bool cluster_repair_take(struct cluster *cluster, struct store_import *import, uint64_t index, uint64_t term);
+/* On the applier's thread: a peer's state is in place. */
+void cluster_repair_replaced(struct cluster *cluster);
+
+/* ---- cluster_scrub.c ---- */
+void cluster_scrub_watch(struct cluster *cluster, struct task *tasks);
+
+/* ---- cluster_digest.c ---- */
+void cluster_digest_tick(struct cluster *cluster);
+void cluster_digest_tasks(struct cluster *cluster, struct task *tasks);
+/* For FRAME_DIGEST_ASK, FRAME_DIGEST and FRAME_DIGEST_DIFFERS. */
+void cluster_digest_asked(struct cluster *cluster, uint64_t from, struct reader *reader);
+void cluster_digest_answered(struct cluster *cluster, uint64_t from, struct reader *reader);
+void cluster_digest_differs(struct cluster *cluster, uint64_t from, struct reader *reader);
+/* The state was replaced: a verdict on the former one is void. */
+void cluster_digest_forget(struct cluster *cluster);
 
 /* ---- cluster_slow.c ---- */
 /* Lets callers and peers know at once what the driver says of the disk. */
@@ -374,6 +469,7 @@ struct cluster_capture {
     struct store_view *view;
     struct buf header;
 };
+#define SNAPSHOT_FOR_REPAIR UINT8_MAX /* in a header, where a message has its version */
 void cluster_snapshot_captured(struct cluster *cluster, struct task *task);
 int cluster_snapshot_write(void *ctx, void *snapshot, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
                            struct err *err);
@@ -381,6 +477,8 @@ void cluster_snapshot_sent(void *ctx, const char *node_id, void *snapshot, int r
 int cluster_snapshot_begin(void *ctx, const char *node_id, const void *header, size_t len, void **ret_sink);
 int cluster_snapshot_chunk(void *ctx, void *sink, const void *chunk, size_t len);
 void cluster_snapshot_end(void *ctx, void *sink, int rc);
+/* Whether a state is coming in. Ends the transfer if its sender has fallen silent. */
+bool cluster_snapshot_is_coming(struct cluster *cluster);
 /* The import is over: another may begin. */
 void cluster_import_over(struct cluster *cluster);
 

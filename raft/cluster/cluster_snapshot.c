@@ -1,18 +1,71 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Snapshots: out as a view of the store, in as an import beside it, one at a time. Header: from u64 ‖ to u64 ‖
- * message.h. */
+/*
+ * Snapshots: out as a view of the store, in as an import beside it, one at a time. Header: from u64 ‖ to u64 ‖
+ * message.h; or, for a repair (cluster_repair.c), from u64 ‖ to u64 ‖ SNAPSHOT_FOR_REPAIR u8 ‖ index u64 ‖ term u64.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/message.h"
 
+#define PAUSE_MS        5000 /* doubled with each failure after the first */
+#define PAUSE_MAX_MS    300000
+#define PAUSE_DOUBLINGS 6
+#define COMPLAIN_MS     60000
+#define SILENT_MS       5000
+
+/* ---- Whether to send ---- */
+
+/* The copy has full pages, and is no larger than the pages in use here. 0 if that is not known. */
+static uint64_t state_size(struct cluster *cluster)
+{
+    struct store_stats stats;
+    struct store_memory memory;
+    store_memory(cluster->options.store, &memory);
+    return store_stats(cluster->options.store, &stats) == OK ? stats.bytes_used + memory.waiting + memory.moving : 0;
+}
+
+static bool has_room(struct cluster *cluster, struct cluster_peer *peer)
+{
+    uint64_t size = state_size(cluster);
+    if (peer->room >= size)
+        return true;
+    if (cluster_now() >= peer->room_complain_at) {
+        peer->room_complain_at = cluster_now() + COMPLAIN_MS;
+        log_error("raft", "node %s needs the whole state, which takes %llu MiB, but has disk space for only %llu MiB",
+                  peer->node_id, (unsigned long long)(size >> 20) + 1, (unsigned long long)peer->room >> 20);
+    }
+    return false;
+}
+
+static bool is_ready_for(struct cluster *cluster, const char *node_id)
+{
+    struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
+    return peer == NULL || failpoint("bug.sends_state_at_any_price") ||
+           (cluster_now() >= peer->send_at && has_room(cluster, peer));
+}
+
+static void note_outcome(struct cluster_peer *peer, int rc)
+{
+    peer->failed_sends = rc == OK ? 0 : peer->failed_sends + 1;
+    if (peer->failed_sends < 2)
+        return;
+    uint64_t pause = peer->failed_sends > PAUSE_DOUBLINGS ? PAUSE_MAX_MS : PAUSE_MS << (peer->failed_sends - 1);
+    peer->send_at = cluster_now() + pause;
+    log_warn("raft", "sending the state to %s has failed %u times. The next attempt is in %llu s", peer->node_id,
+             peer->failed_sends, (unsigned long long)pause / 1000);
+}
+
 /* ---- Sending ---- */
 
-static void free_capture(struct cluster *cluster, struct cluster_capture *capture)
+static void end_capture(struct cluster *cluster, struct cluster_capture *capture)
 {
+    if (cluster->driver != NULL && capture->term != CAPTURE_FOR_REPAIR)
+        driver_snapshot_sent(cluster->driver, capture->to);
     if (capture->view != NULL)
         store_view_end(capture->view);
     buf_close(&capture->header);
@@ -25,7 +78,8 @@ static bool is_current(struct cluster *cluster, const struct cluster_capture *ca
 {
     struct driver_standing standing;
     driver_standing(cluster->driver, &standing);
-    return standing.leader == cluster->id && standing.term == capture->term;
+    return !cluster_is_damaged(cluster) &&
+           (capture->term == CAPTURE_FOR_REPAIR || (standing.leader == cluster->id && standing.term == capture->term));
 }
 
 void cluster_snapshot_captured(struct cluster *cluster, struct task *task)
@@ -33,14 +87,12 @@ void cluster_snapshot_captured(struct cluster *cluster, struct task *task)
     struct cluster_capture *capture = (struct cluster_capture *)task;
     const char *node_id = cluster->driver == NULL ? NULL : cluster_node_of(cluster, capture->to);
     if (capture->view != NULL && node_id != NULL && is_current(cluster, capture) && cluster->net != NULL &&
-        !cluster->net_closing &&
+        !cluster->net_closing && is_ready_for(cluster, node_id) &&
         net_send_snapshot(cluster->net, node_id, capture->header.data, capture->header.len, capture)) {
         log_info("raft", "sending the state to %s", node_id);
         return;
     }
-    if (cluster->driver != NULL)
-        driver_snapshot_sent(cluster->driver, capture->to);
-    free_capture(cluster, capture);
+    end_capture(cluster, capture);
 }
 
 int cluster_snapshot_write(void *ctx, void *snapshot, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
@@ -54,10 +106,11 @@ void cluster_snapshot_sent(void *ctx, const char *node_id, void *snapshot, int r
 {
     struct cluster *cluster = ctx;
     struct cluster_capture *capture = snapshot;
+    struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
     log_info("raft", "the state %s to %s", rc == OK ? "was sent" : "was not sent", node_id);
-    if (cluster->driver != NULL)
-        driver_snapshot_sent(cluster->driver, capture->to);
-    free_capture(cluster, capture);
+    if (peer != NULL)
+        note_outcome(peer, rc);
+    end_capture(cluster, capture);
 }
 
 /* ---- Receiving ---- */
@@ -77,13 +130,15 @@ void cluster_import_over(struct cluster *cluster)
     pthread_mutex_unlock(&cluster->import_lock);
 }
 
-static bool claim_import(struct cluster *cluster)
+static bool claim_import(struct cluster *cluster, const char *node_id)
 {
     pthread_mutex_lock(&cluster->import_lock);
     bool is_free = !cluster->importing;
     cluster->importing = true;
-    if (is_free)
+    if (is_free) {
         cluster->imported = 0;
+        snprintf(cluster->importing_from, sizeof cluster->importing_from, "%s", node_id);
+    }
     pthread_mutex_unlock(&cluster->import_lock);
     return is_free;
 }
@@ -97,15 +152,37 @@ bool cluster_is_receiving(struct cluster *cluster, uint64_t *ret_bytes)
     return is_receiving;
 }
 
-/* Whether it is for this node's disk, and well formed. */
+bool cluster_snapshot_is_coming(struct cluster *cluster)
+{
+    pthread_mutex_lock(&cluster->import_lock);
+    bool is_coming = cluster->importing;
+    const struct cluster_peer *sender = cluster_peer_by_node(cluster, cluster->importing_from);
+    pthread_mutex_unlock(&cluster->import_lock);
+    if (is_coming && sender != NULL && cluster_now() >= sender->heard + SILENT_MS && cluster->net != NULL)
+        net_keep_snapshots_of(cluster->net, "");
+    return is_coming;
+}
+
+static bool read_repair(struct reader reader, uint64_t *ret_index, uint64_t *ret_term)
+{
+    bool is_repair = reader_u8(&reader) == SNAPSHOT_FOR_REPAIR;
+    *ret_index = reader_u64(&reader);
+    *ret_term = reader_u64(&reader);
+    return is_repair && reader_done(&reader);
+}
+
+/* Whether it is for this node's disk, well formed, and, if it is for a repair, still needed. */
 static bool check_header(struct cluster *cluster, const void *header, size_t len, uint64_t *ret_from)
 {
     struct message message;
     struct reader reader = reader_of(header, len);
     *ret_from = reader_u64(&reader);
-    uint64_t to = reader_u64(&reader);
-    if (reader.failed || to != cluster->id || *ret_from == 0 ||
-        message_decode(reader.at, (size_t)(reader.end - reader.at), &message) != OK)
+    uint64_t to = reader_u64(&reader), index, term;
+    if (reader.failed || to != cluster->id || *ret_from == 0)
+        return false;
+    if (read_repair(reader, &index, &term))
+        return cluster_is_damaged(cluster);
+    if (message_decode(reader.at, (size_t)(reader.end - reader.at), &message) != OK)
         return false;
     bool is_good = message.raft.type == RAFT_INSTALL_SNAPSHOT;
     message_close(&message);
@@ -119,7 +196,7 @@ int cluster_snapshot_begin(void *ctx, const char *node_id, const void *header, s
     uint64_t from;
     if (!check_header(cluster, header, len, &from))
         return ERR_CORRUPT;
-    if (!claim_import(cluster))
+    if (!claim_import(cluster, node_id))
         return ERR_BUSY;
     struct sink *sink = must_have(calloc(1, sizeof *sink));
     int rc = store_import_begin(cluster->options.store, &sink->import, &err);
@@ -141,7 +218,10 @@ int cluster_snapshot_chunk(void *ctx, void *sink, const void *chunk, size_t len)
 {
     struct cluster *cluster = ctx;
     struct err err = {0};
-    int rc = store_import_chunk(((struct sink *)sink)->import, chunk, len, &err);
+    /* A sender of an older version does not know how much room there is, and others may have taken it since. */
+    int rc = cluster_disk_spare(cluster) < len && !failpoint("bug.sends_state_at_any_price")
+                 ? err_set(&err, ERR_NOSPACE, "there is not enough disk space for a second copy of the state")
+                 : store_import_chunk(((struct sink *)sink)->import, chunk, len, &err);
     pthread_mutex_lock(&cluster->import_lock);
     cluster->imported += len;
     pthread_mutex_unlock(&cluster->import_lock);
@@ -157,12 +237,23 @@ static void free_sink(struct sink *sink)
     free(sink);
 }
 
+/* False: the import is still the sink's. */
+static bool hand_on(struct cluster *cluster, struct sink *sink)
+{
+    uint64_t index, term;
+    if (cluster->driver == NULL || !cluster_may_speak_as(cluster, sink->node_id, sink->from))
+        return false;
+    if (read_repair(reader_of(sink->message.data, sink->message.len), &index, &term))
+        return driver_member(cluster->driver, sink->from) != NULL &&
+               cluster_repair_take(cluster, sink->import, index, term);
+    driver_snapshot_received(cluster->driver, sink->from, sink->message.data, sink->message.len, sink->import);
+    return true;
+}
+
 static void run_received(struct cluster *cluster, struct task *task)
 {
     struct sink *sink = (struct sink *)task;
-    if (cluster->driver != NULL && cluster_may_speak_as(cluster, sink->node_id, sink->from)) {
-        driver_snapshot_received(cluster->driver, sink->from, sink->message.data, sink->message.len, sink->import);
-    } else {
+    if (!hand_on(cluster, sink)) {
         store_import_abort(sink->import);
         cluster_import_over(cluster);
     }

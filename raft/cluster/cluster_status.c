@@ -50,6 +50,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed_for_ms = age_of(cluster->sealed_since);
         ret->non_leader = cluster->options.non_leader;
         ret->slow = driver_is_slow(cluster->driver);
+        ret->damaged = cluster_is_damaged(cluster);
         ret->clock_skew_ms = cluster_clock_skew_ms(cluster);
     } else if (peer != NULL && peer->id == server->id) {
         copy_text(ret->api_addr, sizeof ret->api_addr, peer->api_addr);
@@ -58,6 +59,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed_for_ms = age_of(peer->sealed_since);
         ret->non_leader = peer->traits.non_leader;
         ret->slow = peer->traits.slow;
+        ret->damaged = peer->traits.damaged;
         if (peer->has_clock)
             ret->clock_skew_ms = (clock_boot_ns() + peer->clock_ns - cluster_time_ns(cluster)) / 1000000;
     }
@@ -184,7 +186,7 @@ void cluster_publish(struct cluster *cluster)
 
         cluster_peers_refresh(cluster);
         find_leader(cluster, standing.leader, &next);
-        if (next.leader_id[0] != '\0' && cluster->net != NULL)
+        if (next.leader_id[0] != '\0' && cluster->net != NULL && !cluster_is_damaged(cluster))
             net_keep_snapshots_of(cluster->net, next.leader_id);
     }
     next.knows_time = atomic_load(&cluster->time.is_known);

@@ -97,7 +97,8 @@ bool driver_is_sole_voter(const struct driver *driver)
 
 bool driver_leads(const struct driver *driver)
 {
-    return driver->raft.state == RAFT_LEADER && driver->term_start != 0 && driver->applied >= driver->term_start;
+    return driver->raft.state == RAFT_LEADER && driver->term_start != 0 && driver->applied >= driver->term_start &&
+           !driver->damaged;
 }
 
 /* ---- Stopping ---- */
@@ -146,7 +147,7 @@ static unsigned patience(const struct driver *driver)
 /*
  * When this node may stand for election at the earliest. Who is not to lead waits until the others have had time to
  * elect one of them; then it stands all the same, for it may be the only one that has all of the log. Who cannot write
- * its log, or has lost a part of it, asks again later.
+ * its log, has lost a part of it, or has a damaged state asks again later.
  */
 static uint64_t stands_from(const struct driver *driver)
 {
@@ -154,7 +155,7 @@ static uint64_t stands_from(const struct driver *driver)
     unsigned timeouts = patience(driver);
     /* The timeout is drawn by lot, so that two do not stand in step. */
     uint64_t late = timeouts > 0 ? start + timeouts * (raft_timeout(&driver->raft) - start) : 0;
-    if ((driver->log_stuck || driver->lost.index != 0) && driver->raft.state == RAFT_FOLLOWER)
+    if (driver->damaged || ((driver->log_stuck || driver->lost.index != 0) && driver->raft.state == RAFT_FOLLOWER))
         late = driver_now(driver) + driver->options.heartbeat_ms;
     return late > driver->rests_until ? late : driver->rests_until;
 }

@@ -44,8 +44,7 @@ struct raft_server;
 struct member;
 struct driver;
 
-/* What a frame between nodes is; net.h carries the byte. FRAME_STATUS, FRAME_PART and FRAME_NOTE are not the driver's.
- */
+/* What a frame between nodes is; net.h carries the byte. Those of cluster_*.c are not the driver's. */
 enum frame_type {
     FRAME_RAFT = 1, /* message.h */
     /* leader: term u64 ‖ round u64 ‖ its time u64 ‖ releases u64: are you still in my term, and for how long?
@@ -66,6 +65,10 @@ enum frame_type {
     FRAME_COMPARED,      /* whether they are */
     FRAME_AHEAD,         /* to a leader: I have entries of a later term than yours */
     FRAME_STILL_LEADING, /* and yet a majority follows me */
+    FRAME_STATE_WANTED,  /* cluster_repair.c */
+    FRAME_DIGEST_ASK,    /* cluster_digest.c, as the next two */
+    FRAME_DIGEST,
+    FRAME_DIGEST_DIFFERS,
 };
 
 /* A finished request, named by the token that it was begun with. why: a sentence that goes with the code, or NULL. */
@@ -180,6 +183,7 @@ struct driver_traits {
     bool non_leader;
     bool cramped;   /* can hardly write any more */
     bool slow;      /* driver_is_slow() */
+    bool damaged;   /* driver_set_damaged() */
     uint8_t format; /* the newest that it reads (base/format.h); 0 until it said */
 };
 void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_traits *traits);
@@ -193,6 +197,11 @@ void driver_set_autopilot(struct driver *driver, const struct cluster_autopilot 
  * one that is fitter, and it stands for election only when none of the others has.
  */
 void driver_set_cramped(struct driver *driver, bool is_cramped);
+/*
+ * Whether this node's state cannot be trusted. Meanwhile it takes no requests, hands leadership over, and neither
+ * stands nor votes. It goes on writing its log and trims none of it: the state that replaces its own may be older.
+ */
+void driver_set_damaged(struct driver *driver, bool is_damaged);
 
 /* ---- Requests: another code than OK is the answer; OK means that ops.done will tell. ---- */
 

@@ -147,10 +147,10 @@ bool driver_is_online(const struct driver *driver, uint64_t id)
  */
 static unsigned unfitness(const struct driver_traits *traits)
 {
-    return 8u * traits->sealed + 4u * traits->slow + 2u * traits->non_leader + traits->cramped;
+    return 16u * traits->damaged + 8u * traits->sealed + 4u * traits->slow + 2u * traits->non_leader + traits->cramped;
 }
 
-#define UNFIT_MOST 15
+#define UNFIT_MOST 15 /* of a successor: never a damaged one */
 
 /* A leader asks this node to take over, which ends its rest: the leader found nobody better. */
 void driver_lead_offered(struct driver *driver, uint64_t leader)
@@ -200,6 +200,8 @@ static int check_successor(struct driver *driver, uint64_t to, struct err *err)
     const struct driver_traits *traits = &driver_peer(driver, to)->traits;
     if (!driver_is_online(driver, to))
         return err_set(err, ERR_UNAVAILABLE, "that node does not answer");
+    if (traits->damaged)
+        return err_set(err, ERR_UNAVAILABLE, "the state of that node is being repaired");
     if (traits->non_leader)
         return err_set(err, ERR_INVALID, "that node is configured not to lead (non_leader)");
     if (traits->sealed && !driver->sealed)
@@ -260,6 +262,8 @@ static struct driver_traits own_traits(const struct driver *driver)
 /* Why this node should not lead; NULL when it may. A sealed one cannot serve, one without room cannot acknowledge. */
 static const char *reason_against(const struct driver *driver)
 {
+    if (driver->damaged)
+        return "the state is damaged";
     if (driver->log_stuck)
         return "there is no disk space left for the log";
     if (holds_others_up(driver))
@@ -279,7 +283,7 @@ static void hand_over(struct driver *driver)
     if (reason == NULL || driver->transfer.running || now < driver->handed_over + 2 * driver->options.election_ms)
         return;
     const struct driver_traits traits = own_traits(driver);
-    uint64_t to = best_successor(driver, driver->log_stuck ? UNFIT_MOST : unfitness(&traits) - 1);
+    uint64_t to = best_successor(driver, driver->log_stuck || driver->damaged ? UNFIT_MOST : unfitness(&traits) - 1);
     if (to == 0)
         return;
     driver->handed_over = now;
@@ -310,6 +314,21 @@ void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_
 void driver_set_cramped(struct driver *driver, bool is_cramped)
 {
     driver->cramped = is_cramped;
+    if (driver->raft.state == RAFT_LEADER)
+        hand_over(driver);
+}
+
+/* A leader that nobody has relieved serves again as at the start of its term: once all of its log is applied. */
+void driver_set_damaged(struct driver *driver, bool is_damaged)
+{
+    driver->damaged = is_damaged;
+    if (driver->raft.state == RAFT_LEADER)
+        driver->term_start = tail_last(&driver->tail);
+    driver->ops->changed(driver->ctx);
+    if (!is_damaged)
+        return;
+    give_up_behind(driver, driver->applied);
+    driver_read_lost(driver, ERR_NOTLEADER);
     if (driver->raft.state == RAFT_LEADER)
         hand_over(driver);
 }

@@ -169,7 +169,7 @@ void driver_compact(struct driver *driver)
     uint64_t keep_bytes = options->keep_bytes / (driver->raft.configuration.n > 1 ? 1 : LONE_PART);
     bool is_long = driver->tail.count > options->keep_entries + options->keep_entries / 4 + 8;
     bool is_big = driver->tail.bytes > keep_bytes + keep_bytes / 4;
-    if ((!is_long && !is_big) || driver->sync_running || driver->installing || driver->broken)
+    if ((!is_long && !is_big) || driver->sync_running || driver->installing || driver->broken || driver->damaged)
         return;
     uint64_t keep_from = tail_keep_from(&driver->tail, tail_last(&driver->tail), options->keep_entries, keep_bytes);
     if (keep_from <= driver->tail.first || is_held(driver, keep_from))

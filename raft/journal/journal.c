@@ -279,10 +279,11 @@ struct entry *journal_read(struct journal *journal, uint64_t index)
     bool is_read = read_head(journal, index, head, &record);
     if (is_read) {
         entry = entry_new(index, record.term, record.type, NULL, record.len);
-        is_read = segments_read(&journal->segments, record.position + RECORD_HEAD, entry->data, record.len);
+        is_read = segments_read(&journal->segments, record.position + RECORD_HEAD, entry->data, record.len) &&
+                  record_is_whole(journal->read_sums, head, entry->data, record.len);
     }
     pthread_mutex_unlock(&journal->segments.lock);
-    if (is_read && record_is_whole(journal->read_sums, head, entry->data, record.len))
+    if (is_read)
         return entry;
     entry_unref(entry);
     return NULL;

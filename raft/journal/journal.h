@@ -9,7 +9,7 @@
  * Each sum is over the one before and the entry; what a power failure cuts short is told from damage (journal_scan.c).
  * The vote needs no room on the disk when it changes, and neither does the log as long as its files have some.
  *
- * Threads: one writes at a time; journal_read() may be called by one other, and journal_tend() by a third.
+ * Threads: one writes at a time; journal_read() may be called by any, and journal_tend() by one other.
  */
 #ifndef COFFER_RAFT_JOURNAL_H
 #define COFFER_RAFT_JOURNAL_H

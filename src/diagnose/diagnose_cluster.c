@@ -65,6 +65,8 @@ static void report_server(struct report *report, const json_t *health)
         report_add(report, VERDICT_WARN, "Check Free Space Of The Server", "free disk space is %s", room);
     if (json_flag(health, "disk_slow", false))
         report_add(report, VERDICT_WARN, "Check Disk Speed Of The Server", "its disk is slow, or hangs");
+    if (json_flag(health, "state_damaged", false))
+        report_add(report, VERDICT_WARN, "Check State Of The Server", "damaged: waiting for that of another node");
     int64_t skew_ms = json_int(health, "clock_skew_ms", 0);
     report_add(report, llabs(skew_ms) > SKEW_WARN_S * 1000 ? VERDICT_WARN : VERDICT_OK, "Check Clock Skew",
                "its clock is %lld ms %s the cluster's time", llabs(skew_ms), skew_ms < 0 ? "behind" : "ahead of");

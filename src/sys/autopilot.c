@@ -139,6 +139,8 @@ static json_t *describe_server(const struct cluster_member *member, uint64_t las
     json_object_set_new(server, "non_leader", json_boolean(member->non_leader));
     if (member->slow)
         json_object_set_new(server, "disk_slow", json_true());
+    if (member->damaged)
+        json_object_set_new(server, "state_damaged", json_true());
     return server;
 }
 

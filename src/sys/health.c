@@ -55,10 +55,13 @@ static int status_code(struct request *req, enum core_standing standing, int *re
     return OK;
 }
 
-/* Whether the disk keeps an unsealed node both from serving requests and from passing them on. */
+/* Whether the disk keeps an unsealed node both from serving requests and from passing them on, or has damaged its
+ * state. */
 static bool is_stalled(struct core *core, enum core_standing standing)
 {
     struct cluster_status status;
+    if (cluster_is_damaged(core_cluster(core)))
+        return true;
     if (!cluster_is_slow(core_cluster(core)))
         return false;
     if (standing == CORE_ACTIVE)
@@ -102,6 +105,8 @@ int sys_health(struct request *req)
     json_object_set_new(data, "disk_space", json_string(rooms[cluster_room(core_cluster(req->core))]));
     if (cluster_is_slow(core_cluster(req->core)))
         json_object_set_new(data, "disk_slow", json_true());
+    if (cluster_is_damaged(core_cluster(req->core)))
+        json_object_set_new(data, "state_damaged", json_true());
     if (!is_sealed && quarantine_of_state(req->core) != 0)
         json_object_set_new(data, "quarantine", json_true());
     if (!is_sealed) {

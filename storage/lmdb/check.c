@@ -10,7 +10,7 @@
 
 #include "storage/lmdb/check_private.h"
 
-#define NO_PAGE UINT64_MAX
+#define DIRECT_ALIGN 4096
 
 int check_damaged(const struct check *check, uint64_t page, const char *what)
 {
@@ -18,19 +18,42 @@ int check_damaged(const struct check *check, uint64_t page, const char *what)
                    what);
 }
 
-int check_read(const struct check *check, uint64_t offset, void *ret, size_t size)
+/* Whether a failed read means that the data is lost. File systems with checksums use the last two. */
+static bool is_of_medium(int code)
+{
+    return code == EIO || code == ENODATA || code == EBADMSG || code == EUCLEAN;
+}
+
+/* At least `size` bytes, into room for `room`. */
+static int read_at_least(const struct check *check, uint64_t offset, void *ret, size_t size, size_t room)
 {
     for (size_t done = 0; done < size;) {
-        ssize_t n = pread(check->fd, (char *)ret + done, size - done, (off_t)(offset + done));
+        ssize_t n = pread(check->fd, (char *)ret + done, room - done, (off_t)(offset + done));
         if (n < 0 && errno == EINTR)
             continue;
+        if (n < 0 && errno == EINVAL && (fcntl(check->fd, F_GETFL) & O_DIRECT) && fcntl(check->fd, F_SETFL, 0) == 0)
+            continue; /* this file system wants another alignment */
         if (n < 0)
-            return err_set(check->err, ERR_IO, "cannot read %s: %s", check->path, strerror(errno));
+            return err_set(check->err, check->is_direct && !is_of_medium(errno) ? ERR_UNAVAILABLE : ERR_IO,
+                           "cannot read %s: %s", check->path, strerror(errno));
         if (n == 0)
             return err_set(check->err, ERR_CORRUPT, "%s is damaged: it ends too early", check->path);
         done += (size_t)n;
     }
     return OK;
+}
+
+int check_read(const struct check *check, uint64_t offset, void *ret, size_t size)
+{
+    if (!check->is_direct || size == 0)
+        return read_at_least(check, offset, ret, size, size);
+    size_t skip = offset % DIRECT_ALIGN, room = (skip + size + DIRECT_ALIGN - 1) / DIRECT_ALIGN * DIRECT_ALIGN;
+    unsigned char *blocks = must_have(aligned_alloc(DIRECT_ALIGN, room));
+    int rc = read_at_least(check, offset - skip, blocks, skip + size, room);
+    if (rc == OK)
+        memcpy(ret, blocks + skip, size);
+    free(blocks);
+    return rc;
 }
 
 /* Notes that a run of pages is used (or free): each may be so once. */
@@ -280,11 +303,15 @@ static int check_tree(struct check *check, const char *name, const struct databa
 
 /* ---- The whole ---- */
 
+int check_own_trees(struct check *check, const struct meta *meta)
+{
+    int rc = check_tree(check, "", &meta->main);
+    return rc == OK ? check_tree(check, NULL, &meta->free) : rc;
+}
+
 static int check_newest(struct check *check, const struct meta *meta)
 {
-    int rc = check_tree(check, NULL, &meta->free);
-    if (rc == OK)
-        rc = check_tree(check, "", &meta->main);
+    int rc = check_own_trees(check, meta);
     for (int i = 0; i < check->n_named && rc == OK; i++) {
         struct database *claim = &check->named[i].database;
         rc = claim->pad == 0 && (claim->flags & ~DB_INTEGER_KEYS) == 0 ? check_tree(check, check->named[i].name, claim)
@@ -308,6 +335,12 @@ static void show_previous(struct check *check, const struct meta *meta)
     free(previous.used);
 }
 
+void check_make_room(struct check *check)
+{
+    check->used = must_have(calloc(check->pages / 8 + 1, 1));
+    check->sizes = must_have(calloc(check->page_size / 2, sizeof check->sizes[0]));
+}
+
 static int check_file(struct check *check, uint64_t *ret_txnid)
 {
     struct meta newest, previous;
@@ -316,8 +349,7 @@ static int check_file(struct check *check, uint64_t *ret_txnid)
         return rc;
     check->pages = newest.last_page + 1;
     check->txnid = newest.txnid;
-    check->used = must_have(calloc(check->pages / 8 + 1, 1));
-    check->sizes = must_have(calloc(check->page_size / 2, sizeof check->sizes[0]));
+    check_make_room(check);
     rc = check_newest(check, &newest);
     if (rc != OK)
         return rc;

@@ -67,4 +67,29 @@ int lmdb_later_check(struct lmdb_later *later, const char *database, const struc
 /* After all: whether the databases hold as much as they claim. */
 int lmdb_later_end(struct lmdb_later *later, struct err *err) MUST_CHECK;
 
+/* ---- A file that is in use (online.c). A read transaction must keep the pages as they are. Errors: as above. ---- */
+
+struct database;
+struct meta;
+
+struct lmdb_online {
+    const char *path; /* for messages */
+    int fd;           /* may have O_DIRECT */
+    size_t page_size;
+    uint64_t pages; /* no page in use has this number, or a higher one */
+    int (*visit)(void *arg, const struct lmdb_record *record);
+    void *arg;
+};
+
+/* Nothing may be committed meanwhile. */
+int lmdb_online_metas(const struct lmdb_online *file, struct meta *ret_newest, struct err *err) MUST_CHECK;
+/* The free list and the unnamed database. */
+int lmdb_online_own(const struct lmdb_online *file, const struct meta *meta, struct err *err) MUST_CHECK;
+/*
+ * The leaves of a named database from that of `key` on, and the branches above them, until about so many pages (at
+ * least one) are read. Sets `key` to where the next call should begin; to zeros at the end.
+ */
+int lmdb_online_range(const struct lmdb_online *file, const char *name, const struct database *database, size_t pages,
+                      struct lmdb_bound *key, struct err *err) MUST_CHECK;
+
 #endif

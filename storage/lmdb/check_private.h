@@ -9,6 +9,7 @@
 #include "storage/lmdb/check.h"
 #include "storage/lmdb/page.h"
 
+#define NO_PAGE       UINT64_MAX
 #define DEPTH_MAX     32
 #define DATABASES_MAX 16
 #define NAME_MAX_LEN  64
@@ -25,6 +26,7 @@ struct check {
     size_t page_size;
     uint64_t pages; /* those that the meta page counts */
     uint64_t txnid;
+    bool is_direct; /* fd may have O_DIRECT, so reads must be aligned */
     bool is_previous;
     bool is_partial;     /* leaves of named databases are only counted as used */
     unsigned char *used; /* a bit a page */
@@ -50,6 +52,10 @@ struct tree {
 /* Opens the file and checks it. To be closed in any case. Errors: as lmdb_check(). */
 int check_open(struct check *check, uint64_t *ret_txnid) MUST_CHECK;
 void check_close(struct check *check);
+/* Once the page size and the number of pages are known. */
+void check_make_room(struct check *check);
+/* The free list and the unnamed database, which names the others. */
+int check_own_trees(struct check *check, const struct meta *meta) MUST_CHECK;
 int check_read(const struct check *check, uint64_t offset, void *ret, size_t size) MUST_CHECK;
 /* meta.c: the meta pages of the newest state and of the one before it; finds out the page size. */
 int check_metas(struct check *check, struct meta *ret_newest, struct meta *ret_previous) MUST_CHECK;

@@ -31,23 +31,29 @@ struct guard {
 
 /* ---- Records ---- */
 
-static int check_record(void *arg, const struct lmdb_record *record)
+bool guard_record_fits(EVP_MAC_CTX *checksum, const struct lmdb_record *record)
 {
-    struct guard *guard = arg;
     const MDB_val stored = {.mv_size = record->data_len, .mv_data = (void *)record->data};
     const void *value;
     size_t len;
-    uint64_t sum = 0, txnid;
+    uint64_t sum;
+    if (!env_value(&stored, &value, &len))
+        return false;
+    memcpy(&sum, record->data, sizeof sum);
+    return be64toh(sum) == record_checksum(checksum, record->key, record->key_len, value, len);
+}
+
+static int check_record(void *arg, const struct lmdb_record *record)
+{
+    struct guard *guard = arg;
+    uint64_t txnid;
     struct store_position position;
-    bool fits = env_value(&stored, &value, &len);
-    if (fits) {
-        memcpy(&sum, record->data, sizeof sum);
-        fits = be64toh(sum) == record_checksum(guard->checksum, record->key, record->key_len, value, len);
-    }
-    if (!fits)
+    if (!guard_record_fits(guard->checksum, record))
         return record->is_previous ? ERR_CORRUPT
                                    : err_set(&guard->err, ERR_CORRUPT,
                                              "%s is damaged: a record does not fit its checksum", guard->path);
+    const char *value = (const char *)record->data + STORE_CHECKSUM_SIZE;
+    size_t len = record->data_len - STORE_CHECKSUM_SIZE;
     if (record->is_previous && record->key_len == strlen(POSITION_KEY) &&
         memcmp(record->key, POSITION_KEY, record->key_len) == 0 && position_parse(value, len, &position, &txnid))
         guard->is_outdated = txnid == record->txnid + 2;
@@ -56,16 +62,26 @@ static int check_record(void *arg, const struct lmdb_record *record)
 
 /* ---- Opening ---- */
 
-static void mark_path(const struct guard *guard, char ret[STORE_PATH_MAX + 16])
+static void mark_path(const char *dir, char ret[STORE_PATH_MAX + 16])
 {
-    snprintf(ret, STORE_PATH_MAX + 16, "%s/" MARK, guard->dir);
+    snprintf(ret, STORE_PATH_MAX + 16, "%s/" MARK, dir);
+}
+
+void guard_mark(const char *dir, const char *why)
+{
+    char mark[STORE_PATH_MAX + 16];
+    mark_path(dir, mark);
+    if (why == NULL)
+        unlink(mark);
+    else
+        (void)!file_replace(mark, why, strlen(why), 0600, NULL);
 }
 
 static bool is_for_later(const struct guard *guard)
 {
     struct stat info;
     char mark[STORE_PATH_MAX + 16];
-    mark_path(guard, mark);
+    mark_path(guard->dir, mark);
     bool is_large = failpoint("store.check_later") || (stat(guard->path, &info) == 0 && info.st_size >= LARGE);
     return is_large && !file_exists(mark);
 }
@@ -92,12 +108,10 @@ static struct guard *guard_new(const char *dir)
 
 int guard_open(const char *dir, struct guard **ret_guard, struct err *err)
 {
-    char mark[STORE_PATH_MAX + 16];
     struct guard *guard = guard_new(dir);
     int rc = check_file(guard, is_for_later(guard));
-    mark_path(guard, mark);
     if (rc == OK && guard->later == NULL)
-        unlink(mark);
+        guard_mark(dir, NULL);
     if (rc != OK && err != NULL)
         *err = guard->err;
     if (rc != OK || guard->later == NULL) {
@@ -154,15 +168,13 @@ static const char *name_of(const struct store_env *env, MDB_dbi table)
 static int check_group(struct guard *guard, const char *table, const struct lmdb_bound *key, bool before,
                        struct lmdb_bound *ret_low, struct lmdb_bound *ret_high)
 {
-    char mark[STORE_PATH_MAX + 16];
     ret_low->len = ret_high->len = 0;
     if (guard->err.code != OK || guard->later == NULL)
         return guard->err.code;
     int rc = lmdb_later_check(guard->later, table, key, before, ret_low, ret_high, &guard->err);
     if (rc == OK)
         return OK;
-    mark_path(guard, mark);
-    (void)!file_replace(mark, err_text(&guard->err), strlen(err_text(&guard->err)), 0600, NULL);
+    guard_mark(guard->dir, err_text(&guard->err));
     return guard->err.code = rc;
 }
 

@@ -11,6 +11,7 @@
 #define COFFER_STORAGE_GUARD_H
 
 #include <lmdb.h>
+#include <openssl/evp.h>
 
 #include "storage/state/compact.h"
 #include "storage/lmdb/check.h"
@@ -26,6 +27,10 @@ int guard_check_whole(const char *dir, struct err *err) MUST_CHECK;
 int guard_pin(struct guard *guard, MDB_env *mdb) MUST_CHECK;
 /* Before the environment is closed. NULL is fine. */
 void guard_free(struct guard *guard);
+
+/* Leaves the mark that has the next start check everything; NULL removes it. */
+void guard_mark(const char *dir, const char *why);
+bool guard_record_fits(EVP_MAC_CTX *checksum, const struct lmdb_record *record);
 
 enum guard_reach {
     GUARD_KEY,    /* where the key is, or would be */

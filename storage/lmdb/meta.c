@@ -7,7 +7,6 @@
 #define MAGIC     0xBEEFC0DEu
 #define VERSION   1
 #define PAGE_MIN  512u
-#define PAGE_MAX  32768u
 #define PAGES_MAX (UINT64_C(1) << 28) /* 1 TiB of 4 KiB */
 
 static bool is_power_of_two(uint64_t n)
@@ -26,7 +25,7 @@ static bool all_zero(const unsigned char *bytes, size_t size)
 /* The page at `offset` must be the i-th meta page, with nothing in it but what LMDB puts there. */
 static int read_meta(struct check *check, uint64_t i, size_t page_size, struct meta *ret)
 {
-    unsigned char page[PAGE_MAX];
+    unsigned char page[PAGE_SIZE_MAX];
     int rc = check_read(check, i * page_size, page, page_size);
     if (rc != OK)
         return rc;
@@ -51,7 +50,7 @@ static int read_page_size(const struct check *check, size_t *ret_size)
     int rc = check_read(check, sizeof(struct page_head), &meta, sizeof meta);
     if (rc != OK)
         return rc;
-    if (!is_power_of_two(meta.free.pad) || meta.free.pad < PAGE_MIN || meta.free.pad > PAGE_MAX)
+    if (!is_power_of_two(meta.free.pad) || meta.free.pad < PAGE_MIN || meta.free.pad > PAGE_SIZE_MAX)
         return check_damaged(check, 0, "the page size");
     *ret_size = meta.free.pad;
     return OK;

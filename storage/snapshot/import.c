@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "storage/state/compact_private.h"
 #include "storage/barrier/crypto.h"
+#include "storage/lmdb/guard.h"
 #include "storage/snapshot/restore_private.h"
 #include "storage/snapshot/snapshot.h"
 
@@ -150,6 +151,8 @@ static void take_place(struct store *store, struct store_env *env, struct versio
     env_take_place(env, store);
     store->version = version;
     store->moving = NULL;
+    atomic_store(&store->is_damaged, false);
+    atomic_store(&store->is_unreadable, false);
     pthread_mutex_unlock(&store->lock);
     version_unref(former);
     version_unref(moving);
@@ -167,6 +170,7 @@ static void adopt(struct store *store, struct store_import *import)
     atomic_store(&store->needed_index, 0);
     atomic_store(&store->durable_index, import->position.index);
     view_drop_spares(store);
+    guard_mark(store->dir, NULL);
     compaction_void(store->compaction);
 }
 

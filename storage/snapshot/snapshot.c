@@ -83,7 +83,7 @@ int store_digest(struct store_view *view, unsigned char ret[32], struct err *err
     EVP_MD_CTX *digest = snapshot_digest_new();
     EVP_MAC_CTX *checksum = checksum_new();
     unsigned char result[SNAPSHOT_DIGEST_SIZE];
-    int rc = scan_state(view, checksum, digest_record, digest, err);
+    int rc = scan_state(view, NULL, checksum, digest_record, digest, err);
     if (rc == OK) /* what a restore under way has collected */
         rc = scan_file(view, !view->live, checksum, digest_record, digest, err);
     snapshot_digest_end(digest, store_view_index(view), result);
@@ -208,7 +208,7 @@ int store_export(struct store_view *view, int (*emit)(void *arg, const void *chu
     struct export export = {.checksum = checksum_new(), .digest = snapshot_digest_new(), .emit = emit, .arg = arg};
     int rc = export_head(&export, view);
     if (rc == OK)
-        rc = scan_state(view, export.checksum, export_record, &export, err);
+        rc = scan_state(view, NULL, export.checksum, export_record, &export, err);
     if (rc == OK)
         rc = export_restore(&export, view, err);
     if (rc == OK)

@@ -4,6 +4,7 @@
  * goes to the file at once (restore.h): it may bring more than memory holds, and ends by putting another table in the
  * place of the state.
  */
+#include "base/failpoint.h"
 #include "base/format.h"
 #include "storage/lmdb/guard.h"
 #include "storage/snapshot/restore.h"
@@ -86,6 +87,8 @@ static int apply_entry(struct changed *changed, struct version *version, const s
         return rc;
     if (entry->kind == STORE_ENTRY_BATCH) {
         note_command(&version->position, entry);
+        if (failpoint("store.lose_entry")) /* so that this node's state differs from the others' */
+            return OK;
         rc = entry_walk(entry->data, entry->len, apply_op, &(struct applying){changed, version});
         return rc == OK ? OK : refuse(entry, rc, err);
     }

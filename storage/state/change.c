@@ -4,6 +4,8 @@
 
 #include "base/failpoint.h"
 #include "base/file.h"
+#include "storage/lmdb/guard.h"
+#include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
 /*
@@ -46,12 +48,24 @@ static int commit(struct change *change)
     return code;
 }
 
+/* Whether a write failed because of the file, and not because of what was to be written. */
+static int note_if_damaged(const struct change *change, int rc, struct err *err)
+{
+    struct err found = {0};
+    if (guard_error(change->env, &found) != OK ||
+        (change->code != MDB_KEYEXIST && env_error(NULL, change->code, change->store->dir, &found) == ERR_CORRUPT))
+        return damage_note(change->store, change->env, &found, err);
+    return rc;
+}
+
 static int change_once(struct store *store, int (*write)(struct change *change, void *arg, struct err *err), void *arg,
                        bool *ret_is_short, struct err *err)
 {
     struct change change = {.store = store, .env = atomic_load(&store->env)};
     if (atomic_load(&store->has_failed))
         return err_set(err, ERR_IO, "%s could not be written earlier", store->dir);
+    if (store_damage(store, err) != OK)
+        return ERR_CORRUPT;
     change.code = mdb_txn_begin(change.env->mdb, NULL, 0, &change.txn);
     if (change.code != 0)
         return env_error(NULL, change.code, store->dir, err);
@@ -64,7 +78,7 @@ static int change_once(struct store *store, int (*write)(struct change *change, 
     version_unref(change.version);
     if (change.code == EIO && ret_is_short != NULL)
         *ret_is_short = true;
-    return change.code != 0 ? env_error(store->dir, change.code, store->dir, err) : rc;
+    return note_if_damaged(&change, change.code != 0 ? env_error(store->dir, change.code, store->dir, err) : rc, err);
 }
 
 /*

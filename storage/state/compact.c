@@ -10,6 +10,7 @@
 #include "base/failpoint.h"
 #include "base/file.h"
 #include "storage/state/compact_private.h"
+#include "storage/state/integrity.h"
 #include "storage/barrier/crypto.h"
 #include "storage/snapshot/restore.h"
 
@@ -138,7 +139,7 @@ static int copy_key(struct compaction *compaction, struct store_view *view, cons
     MDB_val name = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)key};
     const void *value;
     size_t len;
-    int rc = view_get_filed(view, key, &value, &len);
+    int rc = view_get_filed(view, key, compaction->checksum, &value, &len);
     if (rc == ERR_NOTFOUND)
         return drop(compaction, name);
     return rc == OK ? put(compaction, name, value, len, 0) : err_set(compaction->err, rc, "a record cannot be read");
@@ -235,6 +236,8 @@ static int replace(struct compaction *compaction)
     int rc = atomic_load(&store->has_failed)
                  ? err_set(compaction->err, ERR_IO, "%s could not be written earlier", store->dir)
                  : check_void(compaction);
+    if (rc == OK)
+        rc = store_damage(store, compaction->err);
     if (rc == OK)
         rc = copy_noted(compaction, &compaction->noted);
     if (rc == OK)

@@ -19,8 +19,8 @@ struct store_patience {
 
 /*
  * Checks what was not when the store was opened, at half speed if there is patience; at once when nothing is left.
- * ERR_CORRUPT, naming the file: then the process should end, for nothing can be read of the store any more, and the
- * next one will check all of it first. ERR_UNAVAILABLE when it was not to go on; ERR_IO.
+ * ERR_CORRUPT, naming the file: the store is damaged (integrity.h), and nothing can be read of it any more.
+ * ERR_UNAVAILABLE when it was not to go on.
  */
 int store_check_rest(struct store *store, const struct store_patience *patience, struct err *err) MUST_CHECK;
 

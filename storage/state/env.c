@@ -93,6 +93,17 @@ static int open_databases(struct store_env *env, unsigned flags)
     return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
 }
 
+static int find_page_size(struct store_env *env)
+{
+    MDB_stat stat;
+    int code = mdb_env_stat(env->mdb, &stat);
+    if (code != 0)
+        return code;
+    env->page_size = stat.ms_psize;
+    env->aligned_page_size = stat.ms_psize <= sysconf(_SC_PAGESIZE) ? stat.ms_psize : 0;
+    return 0;
+}
+
 /* NOTLS: a read transaction belongs to a view, not to a thread. */
 static int open_with(const char *dir, unsigned flags, struct guard *guard, struct store_env **ret_env, struct err *err)
 {
@@ -105,6 +116,8 @@ static int open_with(const char *dir, unsigned flags, struct guard *guard, struc
     atomic_init(&env->refs, 1);
     env->witness_fd = -1;
     int code = lmdb_open(dir, &wish, &env->mdb);
+    if (code == 0)
+        code = find_page_size(env);
     if (code == 0)
         code = guard_pin(guard, env->mdb);
     if (code == 0)

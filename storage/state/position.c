@@ -5,8 +5,7 @@
 
 #include "storage/state/store_private.h"
 
-#define FORMAT            3
-#define CONFIGURATION_KEY "configuration"
+#define FORMAT 3
 
 /*
  * While records are being moved to the file this stands where the newest form of an applied entry is at other times; so

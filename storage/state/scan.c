@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* scan.c — records in the order of their keys: those of the file, and on top of them what memory holds. */
-#include <endian.h>
 #include <string.h>
 
 #include "storage/lmdb/guard.h"
+#include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
 /* ---- The file ---- */
@@ -14,7 +14,9 @@ struct walk {
     MDB_dbi table;
     MDB_cursor *cursor;
     struct lmdb_bound checked; /* guard_step() */
-    MDB_val key, stored;       /* where it is */
+    struct filed at;
+    const unsigned char *page; /* of that record */
+    bool is_partial;           /* it did not begin with the first record */
     int rc;                    /* OK: there is a record; ERR_NOTFOUND at the end; ERR_CORRUPT; ERR_IO */
     size_t n;                  /* records that it came by */
 };
@@ -22,41 +24,60 @@ struct walk {
 /* To be closed if all went well. */
 static int walk_open(struct walk *walk, struct store_view *view, unsigned table)
 {
-    *walk =
-        (struct walk){.view = view, .table = view->env->tables[table], .key = {.mv_size = 0, .mv_data = (void *)""}};
+    *walk = (struct walk){.view = view, .table = view->env->tables[table], .at.key.mv_data = (void *)""};
     return env_error(NULL, mdb_cursor_open(view->txn, walk->table, &walk->cursor), "a directory", NULL);
+}
+
+/* A damaged page could hide records. */
+static int check_arrival(struct walk *walk)
+{
+    const unsigned char *page = filed_page(walk->view, walk->at.key.mv_data), *before = walk->page;
+    walk->page = page;
+    if (walk->at.key.mv_size != STORE_KEY_SIZE)
+        return filed_error(walk->view, ERR_CORRUPT);
+    return page != before ? filed_check_page(walk->view, &walk->at) : OK;
 }
 
 /* On from the key, or to the first one from there on. */
 static void walk_move(struct walk *walk, MDB_cursor_op op)
 {
-    walk->rc = guard_step(walk->view->env, walk->table, walk->key.mv_data, walk->key.mv_size, &walk->checked);
-    if (walk->rc == OK)
-        walk->rc = env_error(NULL, mdb_cursor_get(walk->cursor, &walk->key, &walk->stored, op), "a directory", NULL);
-    if (walk->rc == OK && walk->key.mv_size != STORE_KEY_SIZE)
-        walk->rc = ERR_CORRUPT;
+    struct filed *at = &walk->at;
+    int rc = guard_step(walk->view->env, walk->table, at->key.mv_data, at->key.mv_size, &walk->checked);
+    if (rc == OK)
+        rc = env_error(NULL, mdb_cursor_get(walk->cursor, &at->key, &at->stored, op), "a directory", NULL);
+    walk->rc = rc == OK ? check_arrival(walk) : filed_error(walk->view, rc);
     walk->n += walk->rc == OK;
+}
+
+/* To the first record from this key on, with none hidden before it. */
+static void walk_seek(struct walk *walk, const unsigned char key[STORE_KEY_SIZE])
+{
+    struct filed found;
+    walk->rc = filed_find(walk->view, key, &found);
+    walk->at.key = (MDB_val){.mv_size = STORE_KEY_SIZE, .mv_data = (void *)key};
+    if (walk->rc == OK || walk->rc == ERR_NOTFOUND)
+        walk_move(walk, MDB_SET_RANGE);
+}
+
+/* Before a walk is ended by the key that it has come to: a damaged one would end it early. */
+static int walk_check_key(struct walk *walk)
+{
+    return walk->rc == OK ? filed_check_key(walk->view, &walk->at) : OK;
 }
 
 /* checksum NULL: not checked. */
 static int walk_value(const struct walk *walk, EVP_MAC_CTX *checksum, const void **ret_value, size_t *ret_len)
 {
-    uint64_t sum = 0;
-    if (!env_value(&walk->stored, ret_value, ret_len))
-        return ERR_CORRUPT;
-    memcpy(&sum, walk->stored.mv_data, sizeof sum);
-    bool fits = checksum == NULL ||
-                be64toh(sum) == record_checksum(checksum, walk->key.mv_data, walk->key.mv_size, *ret_value, *ret_len);
-    return fits ? OK : ERR_CORRUPT;
+    return filed_value(walk->view, &walk->at, checksum, ret_value, ret_len);
 }
 
 /* An older copy of a page fits in every other way: what was written to it since is missing. */
 static int check_count(const struct walk *walk, struct err *err)
 {
     MDB_stat stat;
-    if (mdb_stat(walk->view->txn, walk->table, &stat) == 0 && stat.ms_entries == walk->n)
+    if (walk->is_partial || (mdb_stat(walk->view->txn, walk->table, &stat) == 0 && stat.ms_entries == walk->n))
         return OK;
-    return err_set(err, ERR_CORRUPT, "%s is damaged: records are missing", walk->view->store->dir);
+    return damage_found(walk->view, "records are missing", err);
 }
 
 /* Says why the walk, or what was done with its records, came to its end. */
@@ -64,8 +85,8 @@ static int scan_ended(const struct walk *walk, int rc, struct err *err)
 {
     if (rc == ERR_NOTFOUND)
         return check_count(walk, err);
-    if (walk->rc == OK)
-        return err_set(err, rc, "%s is damaged: a record does not fit its checksum", walk->view->store->dir);
+    if (rc == ERR_CORRUPT && store_damage(walk->view->store, err) != OK)
+        return rc;
     return guard_error(walk->view->env, err) != OK
                ? rc
                : err_set(err, rc, "the state cannot be read: %s", err_default_text(rc));
@@ -84,7 +105,7 @@ int scan_file(struct store_view *view, unsigned table, EVP_MAC_CTX *checksum,
         rc = walk_value(&walk, checksum, &value, &len);
         if (rc != OK)
             break;
-        visited = visit(arg, &walk.key, value, len);
+        visited = visit(arg, &walk.at.key, value, len);
         if (visited != OK)
             break;
     }
@@ -131,7 +152,7 @@ static bool is_same(const unsigned char *a, const unsigned char *b)
 static bool take_lowest(struct merge *merge, int *ret_rc)
 {
     const struct walk *walk = &merge->walk;
-    merge->key = walk->rc == OK ? walk->key.mv_data : NULL;
+    merge->key = walk->rc == OK ? walk->at.key.mv_data : NULL;
     for (int i = 0; i < MEMORIES; i++)
         merge->key = lower(merge->key, merge->memory[i].record != NULL ? merge->memory[i].key : NULL);
     *ret_rc = merge->key == NULL ? ERR_NOTFOUND : OK;
@@ -154,7 +175,7 @@ static void step(struct merge *merge)
     for (int i = 0; i < MEMORIES; i++)
         if (merge->memory[i].record != NULL && is_same(merge->memory[i].key, key))
             memtable_next(&merge->memory[i]);
-    if (merge->walk.rc == OK && is_same(merge->walk.key.mv_data, key))
+    if (merge->walk.rc == OK && is_same(merge->walk.at.key.mv_data, key))
         walk_move(&merge->walk, MDB_NEXT);
 }
 
@@ -180,8 +201,7 @@ static int merge_next(struct merge *merge)
 static int merge_seek(struct merge *merge, const unsigned char key[STORE_KEY_SIZE])
 {
     const struct store_view *view = merge->walk.view;
-    merge->walk.key = (MDB_val){.mv_size = STORE_KEY_SIZE, .mv_data = (void *)key};
-    walk_move(&merge->walk, MDB_SET_RANGE);
+    walk_seek(&merge->walk, key);
     memtable_seek(&view->version->records, key, &merge->memory[PRESENT]);
     if (view->moving != NULL)
         memtable_seek(&view->moving->records, key, &merge->memory[MOVING]);
@@ -217,6 +237,8 @@ static int scan(struct store_view *view, const unsigned char dir[STORE_DIR_SIZE]
         if (visited == OK)
             rc = merge_next(&merge);
     }
+    if (rc == OK && visited == OK)
+        rc = walk_check_key(&merge.walk);
     merge_close(&merge);
     return visited != OK ? visited : rc == ERR_NOTFOUND ? OK : rc;
 }
@@ -243,6 +265,8 @@ int store_view_next(struct store_view *view, const unsigned char dir[STORE_DIR_S
     if (rc != OK)
         return rc;
     rc = merge_enter(&merge, dir, after);
+    if (rc == OK)
+        rc = walk_check_key(&merge.walk);
     bool found = rc == OK && is_in(&merge, dir);
     if (found)
         memcpy(ret_key, merge.key, STORE_KEY_SIZE);
@@ -250,7 +274,7 @@ int store_view_next(struct store_view *view, const unsigned char dir[STORE_DIR_S
     return found || rc != OK ? rc : ERR_NOTFOUND;
 }
 
-int scan_state(struct store_view *view, EVP_MAC_CTX *checksum,
+int scan_state(struct store_view *view, const unsigned char *from, EVP_MAC_CTX *checksum,
                int (*visit)(void *arg, const MDB_val *key, const void *value, size_t len), void *arg, struct err *err)
 {
     static const unsigned char lowest[STORE_KEY_SIZE];
@@ -258,7 +282,8 @@ int scan_state(struct store_view *view, EVP_MAC_CTX *checksum,
     int rc = merge_open(&merge, view, checksum), visited = OK;
     if (rc != OK)
         return err_set(err, rc, "the state cannot be read: %s", err_default_text(rc));
-    rc = merge_seek(&merge, lowest);
+    merge.walk.is_partial = from != NULL && !is_same(from, lowest);
+    rc = merge_seek(&merge, from != NULL ? from : lowest);
     while (rc == OK && visited == OK) {
         const MDB_val key = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)merge.key};
         visited = visit(arg, &key, merge.value, merge.len);

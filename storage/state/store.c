@@ -22,6 +22,7 @@
 #include "storage/lmdb/open.h"
 #include "storage/snapshot/restore.h"
 #include "storage/snapshot/restore_private.h"
+#include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
 /* ---- Opening ---- */
@@ -131,7 +132,69 @@ static int open_state(struct store *store, struct err *err)
     return rc == OK ? load_position(store, path, err) : rc;
 }
 
-int store_open(const char *dir, struct store **ret_store, struct err *err)
+/* ---- Opening a damaged one ---- */
+
+struct remains {
+    EVP_MAC_CTX *checksum;
+    struct version *version;
+    bool has_position;
+};
+
+static bool is_named(const struct lmdb_record *record, const char *name)
+{
+    return record->key_len == strlen(name) && memcmp(record->key, name, record->key_len) == 0;
+}
+
+/* The store's own records come first. */
+static int take_remains(void *arg, const struct lmdb_record *record)
+{
+    struct remains *remains = arg;
+    uint64_t txnid;
+    if (record->database[0] != '\0' || record->is_previous || !guard_record_fits(remains->checksum, record))
+        return ERR_CORRUPT;
+    const char *value = (const char *)record->data + STORE_CHECKSUM_SIZE;
+    size_t len = record->data_len - STORE_CHECKSUM_SIZE;
+    if (is_named(record, POSITION_KEY))
+        remains->has_position = position_parse(value, len, &remains->version->position, &txnid);
+    else if (is_named(record, CONFIGURATION_KEY))
+        buf_put(&remains->version->configuration, value, len);
+    return OK;
+}
+
+static bool read_remains(struct store *store)
+{
+    char path[STORE_PATH_MAX + 16];
+    uint64_t txnid;
+    struct remains remains = {.checksum = store->checksum, .version = version_next(&(struct version){0}, false)};
+    snprintf(path, sizeof path, "%s/data.mdb", store->dir);
+    (void)!lmdb_check(path, take_remains, &remains, &txnid, NULL);
+    version_unref(store->version);
+    store->version = remains.version;
+    if (remains.version->position.format > format_newest()) /* or a move was under way: position.c */
+        remains.version->position.format = format_newest();
+    return remains.has_position && remains.version->configuration.len > 0;
+}
+
+/* An empty file without a name stands in for the damaged one, which LMDB must not see. */
+static bool stand_in(struct store *store, const struct err *damage)
+{
+    char dir[STORE_PATH_MAX + 16];
+    struct store_env *env = NULL;
+    snprintf(dir, sizeof dir, "%s/" COMPACT_DIR, store->dir);
+    store_set_damaged(store, err_text(damage));
+    atomic_store(&store->is_unreadable, true);
+    if (!read_remains(store) || env_create(dir, &env, NULL) != OK)
+        return false;
+    file_remove_tree(dir, NULL);
+    env_unref(atomic_exchange(&store->env, env));
+    store->file = (struct file_position){.at = store->version->position};
+    atomic_store(&store->durable_index, store->file.at.index);
+    return true;
+}
+
+/* ---- Either ---- */
+
+static int open_store(const char *dir, bool even_damaged, struct store **ret_store, struct err *err)
 {
     if (strlen(dir) >= STORE_PATH_MAX)
         return err_set(err, ERR_INVALID, "the path %.64s… is too long", dir);
@@ -143,12 +206,24 @@ int store_open(const char *dir, struct store **ret_store, struct err *err)
     pthread_mutex_init(&store->lock, NULL);
     pthread_mutex_init(&store->apply_lock, NULL);
     pthread_mutex_init(&store->disk_lock, NULL);
-    int rc = open_state(store, err);
-    if (rc == OK)
-        *ret_store = store;
-    else
+    struct err why = {0};
+    int rc = open_state(store, &why);
+    if (rc != OK && !(rc == ERR_CORRUPT && even_damaged && stand_in(store, &why))) {
         store_close(store);
-    return rc;
+        return err_set(err, rc, "%s", err_text(&why));
+    }
+    *ret_store = store;
+    return OK;
+}
+
+int store_open(const char *dir, struct store **ret_store, struct err *err)
+{
+    return open_store(dir, false, ret_store, err);
+}
+
+int store_open_even_damaged(const char *dir, struct store **ret_store, struct err *err)
+{
+    return open_store(dir, true, ret_store, err);
 }
 
 const char *store_dir(const struct store *store)
@@ -160,7 +235,8 @@ void store_close(struct store *store)
 {
     if (store == NULL)
         return;
-    if (store->version != NULL) /* else it was never open; what is not written now is in the log */
+    if (store->version != NULL &&
+        !store_is_damaged(store)) /* else it was never open; what is not written now is in the log */
         (void)!store_sync(store, NULL);
     view_drop_spares(store);
     env_close_former(store);
@@ -202,7 +278,10 @@ int store_check_rest(struct store *store, const struct store_patience *patience,
     pthread_mutex_lock(&store->lock);
     struct store_env *env = env_ref(atomic_load(&store->env));
     pthread_mutex_unlock(&store->lock);
+    struct err found = {0};
     int rc = guard_rest(env, patience, err);
+    if (guard_error(env, &found) != OK)
+        rc = damage_note(store, env, &found, err);
     env_unref(env);
     return rc;
 }

@@ -30,6 +30,7 @@
 #define COMPACT_DIR         "compact"
 #define STORE_PATH_MAX      4096
 #define STORE_CHECKSUM_SIZE 8
+#define INTACT_KEYS         32768
 
 /* ---- env.c: one open environment; the store and every view of it hold a reference ---- */
 
@@ -38,7 +39,9 @@ struct store_env {
     MDB_dbi own, tables[2];
     unsigned live;       /* of the tables, the one that is the state; changed with store->lock and disk_lock held */
     struct guard *guard; /* what is not checked yet; NULL: nothing (guard.h) */
-    int witness_fd;      /* of the data file, for file_lost_writes() */
+    size_t page_size;
+    size_t aligned_page_size; /* the same, or 0 if pages do not begin at multiples of it in memory */
+    int witness_fd;           /* of the data file, for file_lost_writes() */
     atomic_uint refs;
     struct store_env *next; /* in store->former */
 };
@@ -94,7 +97,8 @@ struct file_position {
 /* Writes where the file is (with the transaction's id, which must be the file's last) and, unless NULL, the members. */
 int position_write(MDB_txn *txn, const struct store_env *env, EVP_MAC_CTX *checksum,
                    const struct file_position *position, const struct buf *configuration) MUST_CHECK;
-#define POSITION_KEY "position"
+#define POSITION_KEY      "position"
+#define CONFIGURATION_KEY "configuration"
 /* ret_position->format may say that more is said elsewhere: position_read() */
 bool position_parse(const void *value, size_t len, struct store_position *ret_position, uint64_t *ret_txnid) MUST_CHECK;
 /* ret_txnid and ret_configuration may be NULL. ERR_CORRUPT; ERR_IO. */
@@ -109,6 +113,8 @@ struct store_view {
     MDB_txn *txn;
     unsigned live;                    /* of the environment's tables, the one that is the state */
     struct version *version, *moving; /* references, as long as it is in use; moving may be NULL */
+    MDB_cursor *cursors[2];           /* for lookup.c, one for each table; NULL until it is needed, as is the next */
+    EVP_MAC_CTX *checksum;
 };
 
 /* A view that waits to be used again by a thread of this slot: making one anew costs ten times as much. */
@@ -132,10 +138,13 @@ struct store {
     struct version *version;
     struct version *moving;   /* NULL: nothing is on its way to the file */
     struct store_env *former; /* a list; with the store's reference each */
+    struct err damage;
+    atomic_bool is_damaged, is_unreadable; /* integrity.h */
     atomic_bool has_failed;
     atomic_ullong durable_index, restored_index;
     atomic_ullong needed_index; /* before that is applied the file holds no state of one index */
     struct changed changed;
+    _Atomic uint64_t intact_keys[INTACT_KEYS]; /* fingerprints: filed_check_key() */
     struct spare spares[THREAD_SLOTS];
 };
 
@@ -177,16 +186,41 @@ int move_all(struct store *store, bool always, struct err *err) MUST_CHECK;
 int scan_file(struct store_view *view, unsigned table, EVP_MAC_CTX *checksum,
               int (*visit)(void *arg, const MDB_val *key, const void *value, size_t len), void *arg,
               struct err *err) MUST_CHECK;
-/* The same for the state's records, with what is in memory. */
-int scan_state(struct store_view *view, EVP_MAC_CTX *checksum,
+/* The same for the state's records, with what is in memory, from a key on (NULL: all). */
+int scan_state(struct store_view *view, const unsigned char *from, EVP_MAC_CTX *checksum,
                int (*visit)(void *arg, const MDB_val *key, const void *value, size_t len), void *arg,
                struct err *err) MUST_CHECK;
 
+/* ---- damage.c. Both return ERR_CORRUPT. Damage in a file that has been replaced is not remembered. ---- */
+
+int damage_note(struct store *store, const struct store_env *env, const struct err *found, struct err *err);
+int damage_found(const struct store_view *view, const char *what, struct err *err);
+
+/* ---- lookup.c. Where these return ERR_CORRUPT, the damage is noted. ---- */
+
+/* A record as the file has it. */
+struct filed {
+    MDB_val key, stored;
+};
+
+/* ERR_NOTFOUND only if the records beside the key's place are intact. */
+int filed_find(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], struct filed *ret) MUST_CHECK;
+/* checksum NULL: not checked. */
+int filed_value(struct store_view *view, const struct filed *record, EVP_MAC_CTX *checksum, const void **ret_value,
+                size_t *ret_len) MUST_CHECK;
+int filed_check_key(struct store_view *view, const struct filed *record) MUST_CHECK;
+int filed_check_page(struct store_view *view, const struct filed *record) MUST_CHECK;
+const unsigned char *filed_page(const struct store_view *view, const void *at);
+/* Passes on what LMDB or the guard said. */
+int filed_error(struct store_view *view, int rc);
+/* What the file has, whatever is in memory. As store_view_get(); checksum NULL: not checked. */
+int view_get_filed(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], EVP_MAC_CTX *checksum,
+                   const void **ret_value, size_t *ret_len) MUST_CHECK;
+
 /* ---- view.c ---- */
 
-/* What the file has, whatever is in memory. As store_view_get(). */
-int view_get_filed(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], const void **ret_value,
-                   size_t *ret_len) MUST_CHECK;
+/* NULL if memory knows nothing of the key. */
+const struct memtable_record *view_in_memory(const struct store_view *view, const unsigned char key[STORE_KEY_SIZE]);
 /* Ends the views that wait to be used again, which would keep a former environment. */
 void view_drop_spares(struct store *store);
 

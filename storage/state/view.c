@@ -8,13 +8,17 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "storage/lmdb/guard.h"
+#include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
 static void view_free(struct store_view *view)
 {
     if (view == NULL)
         return;
+    for (int i = 0; i < 2; i++)
+        if (view->cursors[i] != NULL)
+            mdb_cursor_close(view->cursors[i]);
+    EVP_MAC_CTX_free(view->checksum);
     mdb_txn_abort(view->txn);
     env_unref(view->env);
     free(view);
@@ -62,6 +66,8 @@ static bool renew(struct store_view *view)
 
 int store_view_begin(struct store *store, struct store_view **ret_view, struct err *err)
 {
+    if (!store_is_readable(store))
+        return err_set(err, ERR_CORRUPT, "%s is damaged", store->dir);
     struct store_view *view = atomic_exchange(&store->spares[thread_slot()].view, NULL);
     while (view == NULL || !renew(view)) {
         view_free(view);
@@ -107,28 +113,18 @@ uint64_t store_changed_index(struct store *store, const unsigned char dir[STORE_
     return atomic_load_explicit(changed_place(&store->changed, dir), memory_order_relaxed);
 }
 
-int view_get_filed(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], const void **ret_value,
-                   size_t *ret_len)
+const struct memtable_record *view_in_memory(const struct store_view *view, const unsigned char key[STORE_KEY_SIZE])
 {
-    MDB_val mdb_key = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)key}, stored;
-    MDB_dbi table = view->env->tables[view->live];
-    int rc = guard_key(view->env, table, key, STORE_KEY_SIZE, GUARD_KEY);
-    if (rc != OK)
-        return rc;
-    int code = mdb_get(view->txn, table, &mdb_key, &stored);
-    if (code != 0)
-        return env_error(NULL, code, "a record", NULL);
-    return env_value(&stored, ret_value, ret_len) ? OK : ERR_CORRUPT;
+    const struct memtable_record *record = memtable_get(&view->version->records, key);
+    return record == NULL && view->moving != NULL ? memtable_get(&view->moving->records, key) : record;
 }
 
 int store_view_get(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], const void **ret_value,
                    size_t *ret_len)
 {
-    const struct memtable_record *record = memtable_get(&view->version->records, key);
-    if (record == NULL && view->moving != NULL)
-        record = memtable_get(&view->moving->records, key);
+    const struct memtable_record *record = view_in_memory(view, key);
     if (record == NULL)
-        return view_get_filed(view, key, ret_value, ret_len);
+        return view_get_filed(view, key, NULL, ret_value, ret_len);
     if (record->is_deleted)
         return ERR_NOTFOUND;
     *ret_value = record->value;

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "storage/txn/batch_private.h"
 #include "storage/txn/kept.h"
+#include "storage/state/integrity.h"
 #include "storage/txn/txn_private.h"
 
 /* ---- Coming and going ---- */
@@ -251,6 +252,8 @@ static int decrypt_found(struct txn *txn, const struct found *found, struct buf 
         generation = barrier_generation(found->barrier);
         rc = barrier_decrypt(found->barrier, found->key, found->stored, found->len, NULL, ret_text);
     } while (rc == ERR_CORRUPT && txn_has_followed(txn, found->barrier, generation));
+    if (rc == ERR_CORRUPT && txn->view != NULL)
+        store_view_verify(txn->view, found->key); /* so that the store learns of it, if its file is the cause */
     return rc;
 }
 

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "storage/state/integrity.h"
 #include "storage/txn/txn_private.h"
 #include "storage/txn/txn_realm.h"
 
@@ -40,6 +41,8 @@ int txn_get_clear_of(struct txn *txn, const char *realm, enum txn_clear record, 
     txn_note_record(txn, key);
     int rc = txn_view_get(txn, key, &value, &len);
     if (rc == OK)
+        rc = store_view_verify(txn->view, key);
+    if (rc == OK)
         buf_put(ret, value, len);
     return rc;
 }
@@ -67,6 +70,8 @@ static int read_keyring(void *arg, struct buf *ret)
         return rc;
     txn_clear_key_of(place->realm, TXN_CLEAR_KEYRING, key);
     rc = store_view_get(view, key, &value, &len);
+    if (rc == OK)
+        rc = store_view_verify(view, key);
     if (rc == OK)
         buf_put(ret, value, len);
     store_view_end(view);

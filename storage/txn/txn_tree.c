@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "storage/txn/batch_private.h"
+#include "storage/state/integrity.h"
 #include "storage/txn/txn_private.h"
 
 /* Names on their way from a directory. */
@@ -46,6 +47,8 @@ static int visit_record(void *arg, const unsigned char *key, const void *value, 
         buf_clear(&scan->name);
         rc = barrier_decrypt_name(scan->barrier, scan->dir, key, value, len, &scan->name);
     } while (rc == ERR_CORRUPT && txn_has_followed(scan->txn, scan->barrier, generation));
+    if (rc == ERR_CORRUPT)
+        store_view_verify(scan->txn->view, key); /* so that the store learns of it, if its file is the cause */
     if (rc != OK)
         return rc;
     add_name(scan, buf_str(&scan->name));

@@ -37,6 +37,7 @@ static const struct row server_rows[] = {
     {"sealed", "Sealed", "Sealed"},
     {"non_leader", "Non Leader", "NonLeader"},
     {"disk_slow", "Disk Slow", "DiskSlow"},
+    {"state_damaged", "State Damaged", "StateDamaged"},
 };
 
 static json_t *server_as_json(const json_t *server)

@@ -4,6 +4,7 @@
  */
 #include "core/context/core_private.h"
 #include "base/clock.h"
+#include "storage/state/integrity.h"
 
 bool core_check_initialized(struct core *core)
 {
@@ -18,7 +19,7 @@ bool core_check_initialized(struct core *core)
     txn_free(txn);
     if (found)
         atomic_store(&core->is_initialized, true);
-    return found;
+    return found || store_is_damaged(core->store); /* a state that cannot be read is not an empty one */
 }
 
 enum core_standing core_standing(struct core *core)

@@ -30,6 +30,7 @@
 #include "core/node/seal/seal_private.h"
 #include "core/node/seal/shares.h"
 #include "core/node/snapshot/beside.h"
+#include "storage/state/integrity.h"
 
 #define BLOCKING_THREADS 64
 #define LONG_THREADS     4 /* so many long answers are made at once, in memory and in time; half of them for one client */
@@ -232,7 +233,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     if (rc == OK)
         rc = file_make_dir(state, 0700, err);
     if (rc == OK)
-        rc = store_open(state, &core->store, err);
+        rc = store_open_even_damaged(state, &core->store, err);
     if (rc == OK)
         leadership_note_start(core);
     if (rc == OK)

@@ -312,6 +312,8 @@ json_t *seal_status(struct core *core)
         json_object_set_new(status, "quarantine", json_true());
     if (cluster_is_slow(core->cluster))
         json_object_set_new(status, "disk_slow", json_true());
+    if (cluster_is_damaged(core->cluster))
+        json_object_set_new(status, "state_damaged", json_true());
     json_decref(config);
     if (!is_sealed) {
         json_t *cluster = seal_cluster(core);

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* damage.c — the store remembers the first damage that anybody finds (integrity.h). */
+#include "storage/lmdb/guard.h"
+#include "storage/state/integrity.h"
+#include "storage/state/store_private.h"
+
+bool store_is_damaged(struct store *store)
+{
+    return atomic_load(&store->is_damaged);
+}
+
+int store_damage(struct store *store, struct err *err)
+{
+    if (!store_is_damaged(store))
+        return OK;
+    pthread_mutex_lock(&store->lock);
+    int rc = store_is_damaged(store) ? err_set(err, ERR_CORRUPT, "%s", err_text(&store->damage)) : OK;
+    pthread_mutex_unlock(&store->lock);
+    return rc;
+}
+
+/* env NULL: whichever file the store has. */
+static bool remember(struct store *store, const struct store_env *env, const char *why)
+{
+    pthread_mutex_lock(&store->lock);
+    bool is_news = !store_is_damaged(store) && (env == NULL || env == atomic_load(&store->env));
+    if (is_news) {
+        err_set(&store->damage, ERR_CORRUPT, "%s", why);
+        atomic_store(&store->is_damaged, true);
+    }
+    pthread_mutex_unlock(&store->lock);
+    return is_news;
+}
+
+void store_set_damaged(struct store *store, const char *why)
+{
+    remember(store, NULL, why);
+}
+
+/* The mark comes first: a single node exits as soon as it sees the damage. */
+int damage_note(struct store *store, const struct store_env *env, const struct err *found, struct err *err)
+{
+    if (!store_is_damaged(store) && env == atomic_load(&store->env))
+        guard_mark(store->dir, err_text(found));
+    remember(store, env, err_text(found));
+    return err_set(err, ERR_CORRUPT, "%s", err_text(found));
+}
+
+int damage_found(const struct store_view *view, const char *what, struct err *err)
+{
+    struct err found = {0};
+    if (guard_error(view->env, &found) == OK)
+        err_set(&found, ERR_CORRUPT, "%s/data.mdb is damaged: %s", view->store->dir, what);
+    return damage_note(view->store, view->env, &found, err);
+}
+
+bool store_is_readable(struct store *store)
+{
+    return !atomic_load(&store->is_unreadable);
+}

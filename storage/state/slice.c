@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* slice.c — the digest of a range of records, for nodes to compare (integrity.h). */
+#include <string.h>
+
+#include "storage/barrier/crypto.h"
+#include "storage/snapshot/snapshot.h"
+#include "storage/state/integrity.h"
+#include "storage/state/store_private.h"
+
+struct slicing {
+    EVP_MD_CTX *digest;
+    size_t bytes, limit;
+    struct store_slice slice;
+};
+
+static int add_record(void *arg, const MDB_val *key, const void *value, size_t len)
+{
+    struct slicing *slicing = arg;
+    if (slicing->bytes >= slicing->limit) {
+        memcpy(slicing->slice.next, key->mv_data, STORE_KEY_SIZE);
+        return ERR_TOO_LARGE; /* ends the scan */
+    }
+    snapshot_digest_record(slicing->digest, key->mv_data, value, len);
+    slicing->bytes += STORE_KEY_SIZE + len;
+    return OK;
+}
+
+int store_digest_slice(struct store_view *view, const unsigned char from[STORE_KEY_SIZE], size_t bytes,
+                       struct store_slice *ret, struct err *err)
+{
+    struct slicing slicing = {.digest = snapshot_digest_new(), .limit = bytes};
+    EVP_MAC_CTX *checksum = checksum_new();
+    int rc = scan_state(view, from, checksum, add_record, &slicing, err);
+    snapshot_digest_end(slicing.digest, store_view_index(view), slicing.slice.digest);
+    EVP_MAC_CTX_free(checksum);
+    if (rc != OK && rc != ERR_TOO_LARGE)
+        return rc;
+    *ret = slicing.slice;
+    return OK;
+}

@@ -1,0 +1,318 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A state that is damaged, or differs from the others', while its node runs: it is found, and repaired from a peer."""
+import contextlib
+import os
+import pathlib
+import struct
+import subprocess
+import threading
+from collections.abc import Iterator
+
+import pytest
+
+from lib import released
+from lib.client import NoAnswer
+from lib.cluster import Cluster
+from lib.node import Node
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+
+PAGE, LEAF, KEY, CHECKSUM = 4096, 2, 32, 8  # storage/lmdb/page.h, storage/state/store_private.h
+SECRET = {"value": "x" * 1900}  # no other record is about as large
+HURRY = {"COFFER_FAILPOINTS": "scrub.hurry=error"}
+REPAIRED = "the state is repaired"
+
+
+def state_file(node: Node) -> pathlib.Path:
+    return node.data_dir / "state/data.mdb"
+
+
+def copies_of_secret(path: pathlib.Path) -> list[tuple[int, bytes]]:
+    """Offset and bytes (key, checksum, value) of the secret's record, also in pages that are no longer used."""
+    data, found = path.read_bytes(), []
+    for page in range(0, len(data), PAGE):
+        flags, lower = struct.unpack_from("<HH", data, page + 10)
+        for slot in range(16, min(lower, PAGE - 2), 2) if flags == LEAF else ():
+            node = page + struct.unpack_from("<H", data, page + slot)[0]
+            size, node_flags, key_size = struct.unpack_from("<IHH", data.ljust(node + 8), node)
+            if (node_flags, key_size) == (0, KEY) and 1900 < size < 2000:
+                found.append((node + 8, data[node + 8:node + 8 + KEY + size]))
+    return found
+
+
+def checksum(key: bytes, value: bytes) -> bytes:
+    secret = b"coffer checksum\0".hex()
+    return subprocess.run(["openssl", "mac", "-binary", "-macopt", f"hexkey:{secret}", "-macopt", "size:8", "SIPHASH"],
+                          input=key + value, capture_output=True, check=True).stdout
+
+
+def flip(path: pathlib.Path, at: int = KEY - 1, unnoticeably: bool = False) -> None:
+    """Flips a bit of the secret's record, by default in its key. unnoticeably: and makes the checksum fit."""
+    copies = wait_for("the secret is in the file", lambda: copies_of_secret(path))
+    with open(path, "r+b", buffering=0) as file:
+        for offset, record in copies:
+            changed = bytearray(record)
+            changed[at] ^= 1
+            if unnoticeably:
+                changed[KEY:KEY + CHECKSUM] = checksum(changed[:KEY], changed[KEY + CHECKSUM:])
+            os.pwrite(file.fileno(), changed, offset)
+
+
+def write_secret(node: Node) -> None:
+    node.root.write("sys/mounts/kv", type="kv").ok(204)
+    node.root.write("kv/secret", **SECRET).ok(204)
+
+
+def with_secret(nodes, size: int = 3, **options) -> Cluster:
+    """The secret is older than the members, and so has gone to every node's file with them."""
+    cluster = nodes.cluster(1, **options).ready()
+    write_secret(cluster.nodes[0])
+    for number in range(2, size + 1):
+        cluster.join(cluster.add_node(f"node{number}"))
+    cluster.wait_voters(size)
+    return cluster
+
+
+def alone_with_secret(nodes, **options) -> Node:
+    node = nodes.node(**options)
+    node.start()
+    write_secret(node.ready())
+    node.restart()
+    node.unseal()
+    node.wait_active()
+    return node
+
+
+def says(node: Node, text: str, times: int = 1) -> None:
+    wait_for(f"{node.name} logs '{text}'", lambda: node.process.text().count(text) >= times, timeout=20)
+
+
+def exits(node: Node) -> str:
+    wait_for(f"{node.name} stops", lambda: not node.process.is_running(), timeout=20)
+    assert node.process.wait() == 1
+    return node.process.text()
+
+
+def serves_secret(cluster: Cluster, node: Node) -> bool:
+    cluster.hand_over(node)
+    return node.root.read("kv/secret").ok(200).data == SECRET
+
+
+def metric(node: Node, name: str) -> float:
+    lines = node.root.read("sys/metrics", format="prometheus").ok(200).raw.decode().splitlines()
+    return next(float(line.split()[-1]) for line in lines if line.startswith(f"coffer_raft_{name} "))
+
+
+def compares(cluster: Cluster, slices: int) -> None:
+    leader = cluster.wait_leader()
+    goal = metric(leader, "state_comparisons_total") + slices
+    wait_for("slices are compared", lambda: metric(leader, "state_comparisons_total") >= goal, timeout=30, every=0.2)
+
+
+@contextlib.contextmanager
+def writing(cluster: Cluster) -> Iterator[list[int]]:
+    """Yields the numbers that are acknowledged."""
+    acknowledged: list[int] = []
+    stop = threading.Event()
+
+    def write(first: int) -> None:
+        client = cluster.root
+        for number in range(first, 10**9, 3):
+            if stop.wait(0.01):
+                return
+            with contextlib.suppress(NoAnswer):
+                if client.write(f"kv/n/{number}", n=number).status == 204:
+                    acknowledged.append(number)
+                else:
+                    client = cluster.root
+    threads = [threading.Thread(target=write, args=(first,)) for first in range(3)]
+    for thread in threads:
+        thread.start()
+    try:
+        yield acknowledged
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+
+
+# ---- Damage ----
+
+@pytest.mark.quick
+def test_a_leader_with_a_damaged_key_never_says_not_found_and_is_repaired_under_load(nodes) -> None:
+    cluster = with_secret(nodes)
+    leader = cluster.wait_leader()
+    with writing(cluster) as acknowledged:
+        flip(state_file(leader))
+
+        def is_repaired() -> bool:
+            assert leader.root.read("kv/secret").status != 404
+            return REPAIRED in leader.process.text()
+        wait_for("it is repaired", is_repaired)
+    assert "handing leadership over: the state is damaged" in leader.process.text()
+    assert serves_secret(cluster, leader)
+    assert set(acknowledged) <= set(map(int, leader.root.list("kv/n").ok(200).data["keys"]))
+    assert metric(leader, "state_repairs_total") == 1
+
+
+def test_a_damaged_node_is_named_and_does_not_vote_and_heals_without_a_leader(nodes, tmp_path: pathlib.Path) -> None:
+    hold = tmp_path / "hold"
+    cluster = with_secret(nodes, env={"COFFER_FAILPOINTS": f"store.import_chunk=hold:{hold}"})
+    leader, (damaged, other) = cluster.wait_leader(), cluster.standbys()
+    hold.touch()
+    flip(state_file(damaged))
+    says(leader, f"the state of node {damaged.name} is damaged")
+    health = damaged.client().read("sys/health", standbyok=True)
+    assert health.status == 503 and health.json["state_damaged"] is True
+    assert "damaged" in damaged.cli("status").stdout
+    wait_for("it is unhealthy", lambda: not leader.root.read("sys/storage/raft/autopilot/state").ok(200).data["healthy"])
+    assert metric(leader, f'state_damaged{{node_id="{damaged.name}"}}') == 1
+    leader.kill()
+    says(damaged, "the state of this node is damaged")  # why it refuses its vote
+    assert other.health() != 200
+    hold.unlink()
+    says(damaged, REPAIRED)
+    assert serves_secret(cluster, damaged)
+
+
+@pytest.mark.parametrize("at", [KEY - 1, 0, KEY + 100], ids=["name", "directory", "value"])
+@pytest.mark.parametrize("method", ["read", "list"])
+def test_a_single_node_that_meets_damage_stops_and_says_why(nodes, at: int, method: str) -> None:
+    node = alone_with_secret(nodes, env={"COFFER_FAILPOINTS": "bug.no_scrub=error"})
+    flip(state_file(node), at if method == "read" or at < KEY else KEY + CHECKSUM)
+    with contextlib.suppress(NoAnswer):
+        assert (node.root.read("kv/secret") if method == "read" else node.root.list("kv")).status == 500
+    log = exits(node)
+    assert "data.mdb is damaged" in log and "no other node to take the state from" in log
+
+
+def test_damage_that_nobody_reads_is_found_but_not_in_pages_that_are_free(nodes) -> None:
+    node = alone_with_secret(nodes, env=HURRY)
+    former = copies_of_secret(state_file(node))[0][1]
+    node.root.write("kv/secret", **SECRET).ok(204)
+    node.restart()
+    node.unseal()
+    node.wait_active()
+    offsets = [offset for offset, record in copies_of_secret(state_file(node)) if record == former]
+    with open(state_file(node), "r+b", buffering=0) as file:
+        assert [os.pwrite(file.fileno(), b"rubbish", offset + 100) for offset in offsets]
+    passes = metric(node, "state_scrubs_total")
+    wait_for("the file is checked", lambda: metric(node, "state_scrubs_total") >= passes + 2)
+    flip(state_file(node), KEY + 100)
+    assert "a record does not fit its checksum" in exits(node)
+
+
+@pytest.mark.needs_root
+def test_damage_on_the_disk_is_found_although_the_page_cache_hides_it(nodes, tmp_path: pathlib.Path) -> None:
+    image, folder = tmp_path / "ext4.img", tmp_path / "ext4"
+    folder.mkdir()
+    with open(image, "wb") as file:
+        file.truncate(64 << 20)
+    for command in (["mkfs.ext4", "-q", "-b", "4096", image], ["mount", "-o", "loop", image, folder]):
+        if subprocess.run(command, capture_output=True, check=False).returncode != 0:
+            pytest.skip("no ext4 can be mounted here")
+    try:
+        node = alone_with_secret(nodes, env=HURRY, data_dir=folder / "data")
+        cached = copies_of_secret(state_file(node))
+        with open(image, "r+b", buffering=0) as file:
+            os.pwrite(file.fileno(), b"rubbish", image.read_bytes().index(cached[-1][1]) + 100)
+        assert copies_of_secret(state_file(node)) == cached
+        assert "a record does not fit its checksum" in exits(node)
+    finally:
+        subprocess.run(["umount", "-l", folder], check=False)
+
+
+def test_a_member_that_starts_with_a_damaged_state_takes_that_of_a_peer(nodes) -> None:
+    cluster = with_secret(nodes)
+    standby = cluster.standbys()[0]
+    wait_for("the secret is in the file", lambda: copies_of_secret(state_file(standby)))
+    standby.kill()
+    flip(state_file(standby))
+    cluster.root.write("kv/later", x="1").ok(204)
+    cluster.revive(standby)
+    assert REPAIRED in standby.process.text()
+    assert serves_secret(cluster, standby) and standby.root.read("kv/later").status == 200
+
+
+# ---- States that differ ----
+
+def test_a_leader_that_differs_from_the_majority_hands_over_and_is_repaired(nodes) -> None:
+    cluster = with_secret(nodes)
+    leader = cluster.wait_leader()
+    with writing(cluster):
+        flip(state_file(leader), unnoticeably=True)
+        says(leader, REPAIRED)
+    assert "differs from that of a majority" in leader.process.text()
+    assert serves_secret(cluster, leader)
+    assert [node for node in cluster.nodes if "receiving the state" in node.process.text()] == [leader]
+
+
+def test_a_sealed_standby_of_an_idle_cluster_that_differs_is_repaired_despite_a_restart(nodes) -> None:
+    cluster = with_secret(nodes)
+    standby = cluster.standbys()[0]
+    standby.stop()
+    flip(state_file(standby), KEY + 100, unnoticeably=True)
+    standby.env["COFFER_FAILPOINTS"] = "raft.no_repair=error"
+    standby.start()
+    says(standby, "differs from that of a majority")
+    wait_for("that is written down", (standby.data_dir / "raft/differs").exists)
+    standby.restart()
+    assert standby.status()["state_damaged"] is True
+    del standby.env["COFFER_FAILPOINTS"]
+    standby.restart()
+    says(standby, REPAIRED)
+    standby.unseal(cluster.keys)
+    assert serves_secret(cluster, standby) and not (standby.data_dir / "raft/differs").exists()
+
+
+def test_without_a_majority_nothing_is_decided_until_all_have_answered_and_then_standbys_stop(nodes) -> None:
+    cluster = with_secret(nodes)
+    leader, (first, second) = cluster.wait_leader(), cluster.standbys()
+    second.stop()
+    flip(state_file(second), KEY + 100, unnoticeably=True)
+    flip(state_file(first), KEY + 200, unnoticeably=True)
+    says(leader, "Which is right is decided when more voters take part")
+    leader.root.write("kv/more", x="1").ok(204)
+    second.launch()
+    for node in (first, second):
+        assert "no majority of the voters agrees" in exits(node)
+    first.launch()
+    assert "raft/diverged" in exits(first)
+
+
+def test_equal_states_raise_no_alarm_whatever_happens_to_them(nodes) -> None:
+    failpoints = "scrub.hurry=error,store.compact_always=error,raft.keep_little=error"
+    cluster = with_secret(nodes, env={"COFFER_FAILPOINTS": failpoints})
+    for number in range(4):  # several slices
+        cluster.root.write(f"kv/large/{number}", x="x" * 400_000).ok(204)
+    snapshot = cluster.root.read("sys/storage/raft/snapshot").ok(200).raw
+    with writing(cluster):
+        cluster.outrun_log()
+        cluster.join(cluster.add_node("node4"), non_voter=True)
+        compares(cluster, 2)
+        cluster.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok(204)
+        cluster.hand_over(cluster.nodes[1])
+        compares(cluster, 4)
+    for node in cluster.nodes:
+        assert "differ" not in node.process.text() and "damaged" not in node.process.text()
+
+
+@pytest.mark.long
+def test_a_node_of_a_released_version_takes_no_part_and_disturbs_no_repair(nodes) -> None:
+    if not released.binary().exists():
+        pytest.skip("the released program is not built: tests/lib/released.py")
+    cluster = nodes.cluster(1, binary=released.binary()).ready()
+    old = cluster.nodes[0]
+    write_secret(old)
+    for name in ("node2", "node3"):
+        cluster.join(cluster.add_node(name, binary=None))
+    cluster.wait_voters(3)
+    _, sound, damaged = cluster.nodes
+    cluster.hand_over(sound)
+    compares(cluster, 2)
+    cluster.hand_over(old)
+    flip(state_file(damaged))
+    says(damaged, REPAIRED)
+    assert f"receiving the state from {sound.name}" in damaged.process.text()
+    assert serves_secret(cluster, damaged)
