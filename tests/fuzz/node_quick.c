@@ -7,20 +7,35 @@
 #include <string.h>
 #include <time.h>
 
-char *__real_crypt_r(const char *phrase, const char *setting, struct crypt_data *data);
-char *__wrap_crypt_r(const char *phrase, const char *setting, struct crypt_data *data);
+#include "base/library.h"
+
+int __real_library_load(struct library *library, struct err *err);
+int __wrap_library_load(struct library *library, struct err *err);
 int __wrap_nanosleep(const struct timespec *duration, struct timespec *remaining);
 EVP_PKEY *__real_EVP_PKEY_Q_keygen(OSSL_LIB_CTX *ctx, const char *properties, const char *type, ...);
 EVP_PKEY *__wrap_EVP_PKEY_Q_keygen(OSSL_LIB_CTX *ctx, const char *properties, const char *type, ...);
 
+static __typeof__(crypt_r) *real_crypt_r;
+
 /* bcrypt with the least cost that there is; the hash says so, and fits again later. */
-char *__wrap_crypt_r(const char *phrase, const char *setting, struct crypt_data *data)
+static char *cheap_crypt_r(const char *phrase, const char *setting, struct crypt_data *data)
 {
     char cheap[64] = "";
     strncpy(cheap, setting, sizeof cheap - 1);
     if (strncmp(cheap, "$2", 2) == 0 && strlen(cheap) > 6)
         memcpy(cheap + 4, "04", 2);
-    return __real_crypt_r(phrase, cheap, data);
+    return real_crypt_r(phrase, cheap, data);
+}
+
+int __wrap_library_load(struct library *library, struct err *err)
+{
+    int rc = __real_library_load(library, err);
+    if (rc == OK && real_crypt_r == NULL && strcmp(library->functions[0].name, "crypt_r") == 0) {
+        __typeof__(crypt_r) **function = (void *)((char *)library->table + library->functions[0].offset);
+        real_crypt_r = *function;
+        *function = cheap_crypt_r;
+    }
+    return rc;
 }
 
 int __wrap_nanosleep(const struct timespec *duration, struct timespec *remaining)

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 # The whole server but for its sockets. Passwords are hashed and keys made quickly, and nobody sleeps (node_quick.c).
 coffer_fuzz(routes SOURCES fuzz_routes.c maker.c node.c node_aws.c node_quick.c LINK coffer_http coffer_builtin)
-target_link_options(fuzz_routes PRIVATE -Wl,--wrap=crypt_r,--wrap=nanosleep,--wrap=EVP_PKEY_Q_keygen)
+target_link_options(fuzz_routes PRIVATE -Wl,--wrap=library_load,--wrap=nanosleep,--wrap=EVP_PKEY_Q_keygen)

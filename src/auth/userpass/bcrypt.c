@@ -1,13 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "auth/userpass/bcrypt.h"
 
+#include <assert.h>
 #include <crypt.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/library.h"
 #include "base/secret.h"
 
 #define COST 10
+
+static struct {
+    __typeof__(crypt_r) *hash;
+    __typeof__(crypt_gensalt_rn) *make_setting;
+} libcrypt;
+
+static const struct library_function functions[] = {{"crypt_r", offsetof(__typeof__(libcrypt), hash)},
+                                                    {"crypt_gensalt_rn", offsetof(__typeof__(libcrypt), make_setting)},
+                                                    {0}};
+
+/* Its licence rules out linking it statically, and distributions differ in its soname. */
+static struct library library = {.soname = "libcrypt.so.2 libcrypt.so.1",
+                                 .package = "libcrypt1",
+                                 .rpm = "libxcrypt",
+                                 .functions = functions,
+                                 .table = &libcrypt};
+
+int bcrypt_load(struct err *err)
+{
+    return library_load(&library, err);
+}
 
 /* A well-formed hash of nothing that anybody knows. */
 static const char nobody[] = "$2b$10$abcdefghijklmnopqrstuuJbc5hQf5Ih1v9kqPTK7ZxYQnV0t3m2e";
@@ -16,7 +40,8 @@ static const char nobody[] = "$2b$10$abcdefghijklmnopqrstuuJbc5hQf5Ih1v9kqPTK7Zx
 static bool compute(const char *password, const char *setting, char ret_hash[BCRYPT_HASH_SIZE])
 {
     struct crypt_data *data = must_have(calloc(1, sizeof *data));
-    const char *hash = crypt_r(password, setting, data);
+    assert(libcrypt.hash != NULL);
+    const char *hash = libcrypt.hash(password, setting, data);
     bool ok = hash != NULL && strlen(hash) == BCRYPT_HASH_SIZE - 1;
     if (ok)
         memcpy(ret_hash, hash, BCRYPT_HASH_SIZE);
@@ -31,7 +56,7 @@ int bcrypt_hash(const char *password, char ret_hash[BCRYPT_HASH_SIZE])
     if (strlen(password) > BCRYPT_PASSWORD_MAX)
         return ERR_INVALID;
     random_bytes(random, sizeof random);
-    if (crypt_gensalt_rn("$2b$", COST, random, sizeof random, setting, sizeof setting) == NULL)
+    if (libcrypt.make_setting("$2b$", COST, random, sizeof random, setting, sizeof setting) == NULL)
         return ERR_INTERNAL;
     return compute(password, setting, ret_hash) ? OK : ERR_INTERNAL;
 }

@@ -77,10 +77,16 @@ static int user_delete(struct request *req)
     return mount_delete(req, user_path(req, user_name(req)));
 }
 
+static int prepare_hashing(struct request *req)
+{
+    struct err err = {0};
+    return bcrypt_load(&err) == OK ? request_takes_time(req) : fail_with(req, &err);
+}
+
 static int hash_password(struct request *req, json_t *user, const char *password)
 {
     char hash[BCRYPT_HASH_SIZE];
-    int rc = request_takes_time(req);
+    int rc = prepare_hashing(req);
     if (rc != OK)
         return rc;
     rc = bcrypt_hash(password, hash);
@@ -179,7 +185,7 @@ static int login(struct request *req)
     json_t *user = NULL;
     if (password[0] == '\0')
         return fail(req, ERR_INTERNAL, "missing password");
-    int rc = request_takes_time(req);
+    int rc = prepare_hashing(req);
     if (rc != OK)
         return rc;
     rc = load_user(req, name, &user);

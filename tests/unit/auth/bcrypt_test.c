@@ -76,6 +76,12 @@ static void test_cost(void **state)
     assert_false(bcrypt_fits("x", costly));
 }
 
+static int load(void **state)
+{
+    (void)state;
+    return bcrypt_load(&(struct err){0});
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -86,5 +92,5 @@ int main(void)
         {"a malformed hash is none", test_malformed, NULL, NULL, NULL},
         {"a hash that costs too much is not computed", test_cost, NULL, NULL, NULL},
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, load, NULL);
 }
