@@ -8,6 +8,9 @@ install(FILES deploy/package/coffer.hcl DESTINATION libexec/coffer)
 install(FILES deploy/coffer.hcl.example DESTINATION share/doc/coffer RENAME coffer.hcl)
 install(FILES README.md docs/deploying.md docs/metrics.md DESTINATION share/doc/coffer)
 install(FILES LICENSE DESTINATION share/doc/coffer RENAME copyright)
+if(COFFER_PORTABLE) # written by deploy/release/build.sh
+    install(FILES ${CMAKE_BINARY_DIR}/THIRD-PARTY-NOTICES DESTINATION share/doc/coffer)
+endif()
 # It names the program by its path, which "cmake --install --prefix" may still change.
 install(CODE "set(PREFIX \"\${CMAKE_INSTALL_PREFIX}\")
     configure_file(${CMAKE_SOURCE_DIR}/deploy/package/coffer.service.in ${CMAKE_BINARY_DIR}/coffer.service @ONLY)")
@@ -30,7 +33,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 # Those that are loaded by their names (src/base/library.h). What is linked is found out, or is this:
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "librnp0, libpq5, libmariadb3, liboath0, libqrencode4, libidn2-0, libpng16-16 | libpng16-16t64, libldap2 | libldap-2.5-0")
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, openssl, passwd")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, openssl, passwd, libcrypt1")
 if(COFFER_PORTABLE)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libc6 (>= 2.34), libssl3 (>= 3.0.0)")
 else()
@@ -52,7 +55,7 @@ set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION /usr/libexec /usr/lib/systemd 
     /usr/share/bash-completion /usr/share/bash-completion/completions /usr/share/fish /usr/share/fish/vendor_completions.d
     /usr/share/zsh /usr/share/zsh/site-functions /usr/share/zsh/vendor-completions)
 set(CPACK_RPM_PACKAGE_REQUIRES_POST shadow-utils)
-set(CPACK_RPM_PACKAGE_REQUIRES "libc.so.6(GLIBC_2.34)(64bit), libssl.so.3(OPENSSL_3.0.0)(64bit), libcrypto.so.3(OPENSSL_3.0.0)(64bit), ca-certificates, openssl, shadow-utils")
+set(CPACK_RPM_PACKAGE_REQUIRES "libc.so.6(GLIBC_2.34)(64bit), libssl.so.3(OPENSSL_3.0.0)(64bit), libcrypto.so.3(OPENSSL_3.0.0)(64bit), ca-certificates, openssl, libxcrypt, shadow-utils")
 set(CPACK_RPM_SPEC_MORE_DEFINE "%define _buildhost localhost
 %define use_source_date_epoch_as_buildtime 1
 %define clamp_mtime_to_source_date_epoch 1

@@ -44,7 +44,7 @@ COPY deploy/install-deps.sh deploy/
 RUN sh deploy/install-deps.sh portable
 COPY . .
 RUN sh deploy/release/build.sh "$(dpkg --print-architecture)" /build && strip /build/coffer && \
-    sh deploy/image/root.sh "$(dpkg --print-architecture)" /build/coffer /image
+    sh deploy/image/root.sh "$(dpkg --print-architecture)" /build/coffer /build/THIRD-PARTY-NOTICES /image
 
 # ---- Coffer ----
 FROM scratch AS coffer

@@ -19,11 +19,11 @@ BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev lib
 DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
 TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
     mariadb-server pgbouncer slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs libjemalloc2"
-PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static"
-RELEASE_PACKAGES="git rpm minisign python3 buildah"
+PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static python3 debian-archive-keyring"
+RELEASE_PACKAGES="git rpm minisign buildah"
 # What is linked in, for the other processor.
 ARM64_PACKAGES="gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libuv1-dev:arm64 libjansson-dev:arm64 liblmdb-dev:arm64 libssl-dev:arm64
-    libexpat1-dev:arm64 zlib1g-dev:arm64 libcrypt-dev:arm64 libyaml-dev:arm64 libc-ares-dev:arm64 libwslay-dev:arm64"
+    libexpat1-dev:arm64 zlib1g-dev:arm64 libyaml-dev:arm64 libc-ares-dev:arm64 libwslay-dev:arm64"
 H2O_BUILD_PACKAGES="dpkg-dev libyaml-dev libwslay-dev zlib1g-dev"
 RAFT_LINE="0.22."     # others are refused at configure time: cmake/libraries.cmake says why
 H2O_VERSION="2.2.5"   # of Debian 12, the last Debian that has it
@@ -212,12 +212,19 @@ install_h2o_files() {
     as_root touch "$H2O_STAMP"
 }
 
+# has_security Packages|Sources
+has_security() {
+    apt-get indextargets --format '$(CREATED_BY) $(RELEASE)' | grep -q "^$1 .*security"
+}
+
 # Before anything else is installed: what is linked in has its security updates, and sources can be had.
 prepare_portable() {
     [ "$CODENAME" = bookworm ] || die "Debian 12 is needed for this: its glibc is old enough for the others"
+    need_root
+    apt_update
     [ -e "$SOURCES_DIR/coffer-source.sources" ] || add_suite coffer-source deb-src bookworm
-    apt-get indextargets --format '$(RELEASE)' | grep -q security ||
-        add_suite coffer-security "deb deb-src" bookworm-security -security
+    has_security Packages || add_suite coffer-security deb bookworm-security -security
+    has_security Sources || add_suite coffer-security-source deb-src bookworm-security -security
     quietly as_root apt-get -q -y upgrade
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Makes a release of the last commit: packages, archives and container images for amd64 and arm64, the list of what is linked
-# in, checksums, and a signature.
+# in with a VEX statement, checksums, and a signature.
 #
 #   sh deploy/release.sh [DIR]      into DIR (default: build/release-VERSION)
 #
@@ -80,7 +80,8 @@ image() {
     say "$1: image"
     name=coffer-$VERSION-image-$1
     mkdir "$WORK/$1.context"
-    logged "$1-files" sh "$WORK/source/deploy/image/root.sh" "$1" "$WORK/coffer-$VERSION-linux-$1/bin/coffer" "$WORK/$1.context/image"
+    logged "$1-files" sh "$WORK/source/deploy/image/root.sh" "$1" "$WORK/coffer-$VERSION-linux-$1/bin/coffer" \
+        "$WORK/$1/THIRD-PARTY-NOTICES" "$WORK/$1.context/image"
     logged "$1-image" containers build --format docker --build-context build="$WORK/$1.context" --target coffer --platform "linux/$1" \
         --timestamp "$SOURCE_DATE_EPOCH" -t "coffer:$VERSION" -f "$WORK/source/deploy/Dockerfile" "$WORK/$1.context"
     logged "$1-push" containers push "coffer:$VERSION" "oci:$WORK/$name:coffer:$VERSION"
@@ -112,8 +113,9 @@ main() {
         archive "$architecture"
         image "$architecture"
     done
-    python3 deploy/release/parts.py "$WORK/$architecture" "$WORK/$architecture/libraries" "$VERSION" "$COMMIT" "$SOURCE_DATE_EPOCH" \
-        >"$OUT/coffer-$VERSION.spdx.json"
+    for kind in spdx vex; do
+        python3 deploy/release/parts.py $kind "$WORK/$architecture" "$VERSION" "$COMMIT" "$SOURCE_DATE_EPOCH" >"$OUT/coffer-$VERSION.$kind.json"
+    done
     sign
     say "$OUT:"
     ls -l "$OUT"

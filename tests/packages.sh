@@ -7,6 +7,8 @@
 #   sh tests/packages.sh DIR trixie         in one release of Debian
 #   sh tests/packages.sh DIR arm64          those for another processor, whose program is run by qemu, in Debian 13
 #   sh tests/packages.sh DIR rpm            the RPM package, by dnf, in Debian 13
+#   sh tests/packages.sh DIR systemd        the package under a real systemd, in Debian 13 (needs systemd-nspawn)
+#   sh tests/packages.sh DIR image          the container image
 #
 # Needs root, debootstrap and unshare. The released package, which is upgraded, is built once and kept in build/bare, too.
 set -eu
@@ -81,12 +83,40 @@ try_rpm() {
     part rpm_removal
 }
 
+# The system boots, runs the script as a unit, and ends with the script's status.
+try_systemd() {
+    release=trixie
+    prepare_root "$(dpkg --print-architecture)"
+    install_package "/coffer.deb systemd postgresql"
+    cp tests/packages/test.service "$DIR/$release/etc/systemd/system/"
+    say "under systemd"
+    SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --quiet --directory "$DIR/$release" --private-network --register=no --keep-unit \
+        --console=passive --rlimit=RLIMIT_MEMLOCK=infinity --system-call-filter=@memlock --boot -- systemd.unit=test.service \
+        >"$DIR/boot.log" 2>&1 || failed=yes
+    cat "$DIR/$release/root/test.log"
+    [ -z "${failed:-}" ] || die "it failed; the system's own output is in $DIR/boot.log"
+}
+
+try_image() {
+    release=image
+    image=$(ls "$packages"/coffer-*-image-"$(dpkg --print-architecture)".tar)
+    rm -rf "${DIR:?}/image" && mkdir -p "$DIR/image/tests/lib"
+    for layer in $(tar -xOf "$image" manifest.json | jq -r '.[0].Layers[]'); do
+        tar -xOf "$image" "$layer" | tar -xz -C "$DIR/image"
+    done
+    cp -R tests/packages "$DIR/image/tests/" && cp tests/lib/machine.sh "$DIR/image/tests/lib/"
+    say "a node"
+    part image
+}
+
 main() {
     packages=$(realpath "$1")
     use_roots
     case ${2:-} in
     arm64) try_emulated arm64; exit ;;
     rpm) try_rpm; exit ;;
+    systemd) try_systemd; exit ;;
+    image) try_image; exit ;;
     esac
     make_released
     for release in ${2:-bookworm trixie}; do

@@ -4,29 +4,47 @@
 # program, and the authorities. Nothing of it is run here: so it may be for another processor, and the same packages give the
 # same files.
 #
-#   sh deploy/image/root.sh ARCHITECTURE COFFER DIR       COFFER is the program; DIR gets the files
+#   sh deploy/image/root.sh ARCHITECTURE COFFER NOTICES DIR       COFFER is the program, with its NOTICES; DIR gets the files
 #
-# Needs root on Debian 12, and busybox-static.
+# The packages are those of Debian 13, whose OpenSSL offers post-quantum key exchange. Needs root on Debian 12, and busybox-static.
 set -eu
 FILES=$(realpath "$(dirname "$0")")
-ARCHITECTURE=$1 COFFER=$2 ROOT=$3
-LIBRARIES="libssl3 libpq5 libmariadb3 libldap-2.5-0 librnp0 liboath0 libqrencode4 libidn2-0 libpng16-16"
-OTHERS="busybox-static openssl ca-certificates tzdata"
+ARCHITECTURE=$1 COFFER=$2 NOTICES=$3 ROOT=$4
+SUITE=trixie
+LIBRARIES="libssl3t64 libcrypt1 libpq5 libmariadb3 libldap2 librnp0 liboath0t64 libqrencode4 libidn2-0 libpng16-16t64"
+OTHERS="busybox-static openssl ca-certificates tzdata zlib1g"
 USER_ID=8200
 WORK=$(mktemp -d)
 trap 'rm -rf "$WORK"' EXIT
 
-# All that these packages need, as on an empty system.
-download() {
-    : >"$WORK/status"
-    mkdir -p "$WORK/archives/partial"
-    # shellcheck disable=SC2086
-    apt-get -q -y --download-only --no-install-recommends -o Dir::State::status="$WORK/status" \
-        -o Dir::Cache::archives="$WORK/archives" -o APT::Sandbox::User=root \
-        -o APT::Architecture="$ARCHITECTURE" -o APT::Architectures="$ARCHITECTURE" install $LIBRARIES $OTHERS >"$WORK/log" 2>&1 || {
+# The suite and its security updates, from the mirrors that this system uses for its own.
+sources() {
+    # shellcheck disable=SC2016
+    apt-get indextargets --format '$(CREATED_BY) $(COMPONENT) $(CODENAME) $(REPO_URI)' | awk -v suite=$SUITE '
+        $1 == "Packages" && $2 == "main" && $3 ~ /^bookworm(-security)?$/ && !seen[$3]++ {
+            sub(/bookworm/, suite, $3)
+            print "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]", $4, $3, "main"
+        }'
+}
+
+# With lists of its own and nothing installed, so that this system stays as it is.
+apt_of_image() {
+    apt-get -q -y -o Dir::Etc::sourcelist="$WORK/sources.list" -o Dir::Etc::sourceparts=- -o Dir::State::lists="$WORK/lists" \
+        -o Dir::State::status="$WORK/status" -o Dir::Cache="$WORK" -o APT::Sandbox::User=root -o APT::Update::Error-Mode=any \
+        -o APT::Architecture="$ARCHITECTURE" -o APT::Architectures="$ARCHITECTURE" "$@" >"$WORK/log" 2>&1 || {
         tail -n 20 "$WORK/log" >&2
         exit 1
     }
+}
+
+# All that these packages need, as on an empty system.
+download() {
+    : >"$WORK/status"
+    mkdir -p "$WORK/archives/partial" "$WORK/lists/partial"
+    sources >"$WORK/sources.list"
+    apt_of_image update
+    # shellcheck disable=SC2086
+    apt_of_image --download-only --no-install-recommends install $LIBRARIES $OTHERS base-files
 }
 
 # Of that only libraries and what was asked for; the rest is there to install packages, which nobody does in an image. Scanners
@@ -42,6 +60,19 @@ unpack() {
         dpkg-deb --fsys-tarfile "$archive" | tar -C "$ROOT" --keep-directory-symlink -x --exclude='./usr/share/man' \
             --exclude='./usr/share/locale' --exclude='./usr/share/lintian' --exclude='./usr/share/doc/*/[!c]*'
         dpkg-deb -f "$archive" >"$ROOT/var/lib/dpkg/status.d/$name"
+    done
+}
+
+# Scanners need the release to know which advisories apply.
+name_release() {
+    dpkg-deb --fsys-tarfile "$WORK/archives"/base-files_*.deb | tar -C "$ROOT" -x ./etc/debian_version ./etc/os-release ./usr/lib/os-release
+}
+
+# A library that is missing would show only when a feature loads it.
+check_libraries() {
+    find "$ROOT/usr/bin" "$ROOT/usr/lib" -type f \( -name '*.so*' -o -perm -100 \) -exec objdump -p {} + 2>/dev/null |
+        awk '$1 == "NEEDED" { print $2 }' | sort -u | while read -r needed; do
+        [ -n "$(find "$ROOT/usr" -name "$needed")" ] || { echo "the image lacks $needed" >&2 && exit 1; }
     done
 }
 
@@ -62,6 +93,7 @@ settle() {
 # Both other servers' directories, too: for their configuration, their data and their logs.
 add_coffer() {
     install "$COFFER" "$ROOT/usr/bin/coffer"
+    install -D -m 0644 -t "$ROOT/usr/share/doc/coffer" "$NOTICES" "$FILES/../../LICENSE"
     ln -s coffer "$ROOT/usr/bin/vault"
     ln -s coffer "$ROOT/usr/bin/bao"
     install "$FILES/docker-entrypoint.sh" "$ROOT/usr/local/bin/docker-entrypoint.sh"
@@ -76,5 +108,7 @@ umask 022
 rm -rf "$ROOT"
 download
 unpack
+name_release
 settle
 add_coffer
+check_libraries

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds the program that runs on every common Linux: it needs glibc 2.34 and OpenSSL 3, everything else is linked in.
 #
-#   sh deploy/release/build.sh ARCHITECTURE DIR      leaves DIR/coffer, DIR/CPackConfig.cmake and, to list it, DIR/libraries
+#   sh deploy/release/build.sh ARCHITECTURE DIR      leaves DIR/coffer, its licence notices, and what cpack and parts.py read
 #
 # "deploy/install-deps.sh portable" has to run before, or "release" for a processor that is not this machine's. COFFER_WRITER is
 # a coffer that runs here then, to write the manual pages.
@@ -40,3 +40,4 @@ check() {
 
 compile
 check
+python3 "$TOP/deploy/release/parts.py" notices "$DIR" >"$DIR/THIRD-PARTY-NOTICES"

@@ -15,9 +15,17 @@ die() {
     exit 1
 }
 
+# newest_of PACKAGE: its version in Debian 12, or among the security updates if that is higher.
+newest_of() {
+    apt-cache madison "$1" | awk '/ bookworm(-security)?\/main Sources$/ { print $3 }' | while read -r version; do
+        dpkg --compare-versions "$version" le "${newest:-0}" || newest=$version
+        echo "$newest"
+    done | tail -n 1
+}
+
 # source_of PACKAGE: apt checks the archive's signature and, by it, every file.
 source_of() {
-    (cd "$DIR" && apt-get -q source "$1/bookworm" && mv "$1"-*/ "$1") >"$DIR/$1.log" 2>&1 ||
+    (cd "$DIR" && apt-get -q source "$1=$(newest_of "$1")" && mv "$1"-*/ "$1") >"$DIR/$1.log" 2>&1 ||
         die "the source of $1 cannot be had: $(tail -n 3 "$DIR/$1.log")"
 }
 
