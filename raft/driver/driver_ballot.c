@@ -93,13 +93,14 @@ bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate)
 {
     bool is_bound = driver_promise_binds(driver),
          may_be = driver_now(driver) < driver->started + driver->options.election_ms;
-    if (driver->damaged)
+    bool is_damaged = driver->damaged && KEEPS_RULE(driver, RULE_DAMAGED_VOTE);
+    if (is_damaged)
         driver_tell_refusal(driver, candidate, "the state of this node is damaged");
     else if (is_bound)
         driver_tell_refusal(driver, candidate, "this node has promised its leader not to vote for another yet");
     else if (may_be)
         driver_tell_refusal(driver, candidate, "this node has just started, and may have promised a leader its vote");
-    return !driver->damaged && !is_bound && !may_be;
+    return !is_damaged && !is_bound && !may_be;
 }
 
 /*

@@ -145,7 +145,8 @@ static bool is_held(struct driver *driver, uint64_t keep_from)
 static void trim(struct driver *driver, uint64_t keep_from)
 {
     struct raft *raft = &driver->raft;
-    uint64_t index = driver->durable;
+    /* A repaired state may be ahead of the entries that were handed to it, even of the whole log. */
+    uint64_t index = KEEPS_RULE(driver, RULE_DURABLE) ? min_u64(driver->durable, driver->applied) : driver->durable;
     if (keep_from > index)
         keep_from = index; /* the last entry that the state holds stays, and with it its term */
     if (index <= driver->compacted || keep_from <= driver->tail.first || raft->configuration_committed_index > index)

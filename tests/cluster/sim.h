@@ -42,6 +42,9 @@ enum sim_bug {
     BUG_VOTES_AFTER_LOSS,
     BUG_TERMS_NOT_COMPARED,
     BUG_ENTRIES_NOT_COMPARED,
+    BUG_SERVES_DAMAGED,
+    BUG_VOTES_DAMAGED,
+    BUG_TRIMS_UNAPPLIED,
 };
 
 /* Faults; a run has a random choice of them. */
@@ -61,6 +64,7 @@ enum sim_fault {
     FAULT_RESTORES = 2048,   /* a snapshot that was taken earlier is put in the state's place */
     FAULT_REMOVED = 4096,    /* who was taken out goes on speaking */
     FAULT_HUNG_DISKS = 8192, /* disks hang for seconds, or take long for each flush, that of the vote too */
+    FAULT_FLIPS = 16384,     /* a bit flips in a running node's state */
 };
 
 struct world;
@@ -96,7 +100,7 @@ struct sim_log {
 };
 
 /* A write under way; done in order within its queue. */
-enum sim_job_kind { JOB_APPEND, JOB_TRIM, JOB_RESET, JOB_APPLY, JOB_SYNC, JOB_INSTALL };
+enum sim_job_kind { JOB_APPEND, JOB_TRIM, JOB_RESET, JOB_APPLY, JOB_SYNC, JOB_INSTALL, JOB_REPAIR };
 struct sim_job {
     struct sim_job *next;
     enum sim_job_kind kind;
@@ -104,7 +108,7 @@ struct sim_job {
     uint64_t first; /* of JOB_TRIM and JOB_RESET */
     struct entry **entries;
     size_t n;
-    struct sim_state state; /* of JOB_INSTALL */
+    struct sim_state state; /* of JOB_INSTALL and JOB_REPAIR */
 };
 struct sim_queue {
     struct sim_job *front, *back;
@@ -128,6 +132,7 @@ struct node {
     struct sim_log log;
     struct sim_state durable;
     uint64_t applied; /* known to be committed: so much of the log is applied at the start */
+    bool is_damaged;  /* its state is */
     /* alive */
     struct driver *driver; /* NULL while it is down */
     unsigned life;         /* counts starts, so that nothing of an earlier life reaches a later one */
@@ -162,7 +167,7 @@ struct canon {
 
 struct sim_stats {
     uint64_t entries, acked, reads, served, elections, crashes, pauses, members, snapshots, transfers, messages, trims;
-    uint64_t restores, trials;
+    uint64_t restores, trials, flips;
 };
 
 struct world {
@@ -200,7 +205,7 @@ struct world {
 
 /* ---- sim_world.c ---- */
 uint32_t sim_random(struct world *world, uint32_t below);
-enum sim_event_kind { EVENT_FRAME, EVENT_SNAPSHOT, EVENT_SNAPSHOT_SENT, EVENT_WRITTEN };
+enum sim_event_kind { EVENT_FRAME, EVENT_SNAPSHOT, EVENT_SNAPSHOT_SENT, EVENT_WRITTEN, EVENT_REPAIR };
 struct sim_event {
     uint64_t due, serial;
     enum sim_event_kind kind;
@@ -302,6 +307,22 @@ bool sim_converged(struct world *world);
 void sim_trial(struct world *world);
 /* Lets so much time pass without new faults. */
 void sim_trial_run(struct world *world, uint64_t ms, bool has_clients);
+/* Whether a write is acknowledged within that time. */
+bool sim_trial_serves_within(struct world *world, uint64_t ms);
+/* Fails the run unless all nodes catch up. */
+void sim_trial_converge(struct world *world, const char *after);
+
+/* ---- sim_damage.c ---- */
+void sim_flip_bits(struct world *world, struct node *leader);
+void sim_damage_at_start(struct node *node);
+/* A peer's state has arrived; one with index 0 stands for none. */
+void sim_damage_offered(struct node *node, const struct sim_state *state);
+/* Replaces the node's state by that one, and applies its log from there. */
+void sim_damage_repair(struct node *node, const struct sim_state *state);
+/* The node's state was replaced. */
+void sim_damage_end(struct node *node);
+/* A trial. */
+void sim_leader_is_damaged(struct world *world, struct node *leader);
 
 /* ---- sim_copies.c: trials with older copies of disks ---- */
 void sim_standby_goes_back(struct world *world, struct node *leader);

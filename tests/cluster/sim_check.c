@@ -170,6 +170,8 @@ void sim_check_serves(struct node *node)
     if (standing.lead_until <= world->now)
         return;
     world->stats.served++;
+    if (node->is_damaged)
+        sim_fail(world, "node %u would answer out of a damaged state", node->number);
     if (node->state.index < world->acked_max)
         sim_fail(world, "node %u would answer out of %llu, but %llu was acknowledged", node->number,
                  (unsigned long long)node->state.index, (unsigned long long)world->acked_max);
@@ -232,7 +234,7 @@ bool sim_converged(struct world *world)
         const struct node *node = sim_node_by_id(world, members.servers[i].id);
         if (node == NULL)
             continue; /* it was given a new disk before it was added: only the operator can put that right */
-        converged = converged && node->driver != NULL && node->state.index == state.index;
+        converged = converged && node->driver != NULL && !node->is_damaged && node->state.index == state.index;
         if (converged && (node->state.hash != state.hash ||
                           memcmp(&node->state.contents, &state.contents, sizeof state.contents) != 0))
             sim_fail(world, "node %u ended with another state", node->number);

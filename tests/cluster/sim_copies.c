@@ -57,14 +57,6 @@ static void write_a_while(struct world *world)
     sim_trial_run(world, 200 + sim_random(world, 1500), true);
 }
 
-static void must_converge(struct world *world, const char *after)
-{
-    for (int i = 0; i < 100 && !world->failed && !sim_converged(world); i++)
-        sim_trial_run(world, 200, false);
-    if (!world->failed && !sim_converged(world))
-        sim_fail(world, "the nodes do not catch up after %s", after);
-}
-
 /* ---- One standby ---- */
 
 static void go_back(struct world *world, struct node *node)
@@ -80,7 +72,7 @@ void sim_standby_goes_back(struct world *world, struct node *leader)
 {
     go_back(world, other_voter(world, leader));
     write_a_while(world);
-    must_converge(world, "a standby came back with an older disk");
+    sim_trial_converge(world, "a standby came back with an older disk");
 }
 
 /* So many voters get nothing that each write needs this one. */
@@ -112,7 +104,7 @@ void sim_leader_dies_after_loss(struct world *world, struct node *leader)
     sim_trial_run(world, 3000, true);
     sim_node_start(leader);
     write_a_while(world);
-    must_converge(world, "a standby lost entries and the leader died");
+    sim_trial_converge(world, "a standby lost entries and the leader died");
 }
 
 /* ---- All of them ---- */

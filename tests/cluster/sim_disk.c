@@ -80,7 +80,7 @@ static uint64_t log_flush_end(struct node *node)
 void sim_job_add(struct node *node, struct sim_queue *queue, struct sim_job *job)
 {
     uint64_t delay = node->disk_delay;
-    if (job->kind == JOB_INSTALL || job->kind == JOB_SYNC)
+    if (job->kind == JOB_INSTALL || job->kind == JOB_REPAIR || job->kind == JOB_SYNC)
         delay += sim_random(node->world, sim_random(node->world, 3) > 0 ? 60 : 900);
     if (job->kind == JOB_APPLY)
         delay = delay / 4 + 1;
@@ -120,7 +120,7 @@ static void log_job_done(struct node *node, const struct sim_job *job)
 static void state_job_done(struct node *node, const struct sim_job *job)
 {
     if (job->kind == JOB_APPLY) {
-        for (size_t i = 0; i < job->n; i++)
+        for (size_t i = 0; i < job->n && !node->is_damaged; i++)
             sim_check_apply(node, job->entries[i]);
         if (sim_random(node->world, 50) == 0)
             node->durable = node->state; /* the disk got round to it by itself */
@@ -128,8 +128,12 @@ static void state_job_done(struct node *node, const struct sim_job *job)
     } else if (job->kind == JOB_SYNC) {
         node->durable = node->state;
         driver_synced(node->driver, node->durable.index);
+    } else if (job->kind == JOB_REPAIR) {
+        sim_damage_repair(node, &job->state);
     } else {
         node->state = node->durable = job->state;
+        if (node->is_damaged)
+            sim_damage_end(node);
         node->world->stats.snapshots++;
         struct sim_job *reset = calloc(1, sizeof *reset);
         reset->kind = JOB_RESET;
@@ -184,6 +188,7 @@ void sim_disk_crash(struct node *node)
 void sim_disk_wipe(struct node *node)
 {
     node->invited = 0;
+    node->is_damaged = false;
     sim_trace(node->world, "node %u has a new disk", node->number);
     node->id = (uint64_t)sim_random(node->world, UINT32_MAX) << 32 | (sim_random(node->world, UINT32_MAX) + 1u);
     node->term = node->vote = 0;

@@ -270,6 +270,8 @@ void sim_faults(struct world *world)
         crash_nodes(world, sim_leader(world));
     if (world->faults & FAULT_HUNG_DISKS)
         hang_disks(world, sim_leader(world));
+    if (world->faults & FAULT_FLIPS)
+        sim_flip_bits(world, sim_leader(world));
     disturb_disks(world);
 }
 

@@ -75,7 +75,7 @@ void sim_send_snapshot(struct node *from, uint64_t to, uint64_t term)
     struct node *node = sim_node_by_id(world, to);
     struct sim_event sent = {
         .kind = EVENT_SNAPSHOT_SENT, .due = world->now + 50, .from = from->number, .from_life = from->life, .id = to};
-    if (node == NULL) { /* it has another disk, and so another number, by now */
+    if (node == NULL || from->is_damaged) { /* NULL: it has another disk, and so another number, by now */
         sim_post(world, sent);
         return;
     }
@@ -111,7 +111,7 @@ static bool wait_for(struct node *node, struct sim_event *event)
 void sim_deliver(struct world *world, struct sim_event *event)
 {
     struct node *from = &world->nodes[event->from], *to = &world->nodes[event->to];
-    bool is_own = event->kind == EVENT_SNAPSHOT_SENT || event->kind == EVENT_WRITTEN;
+    bool is_own = event->kind == EVENT_SNAPSHOT_SENT || event->kind == EVENT_WRITTEN || event->kind == EVENT_REPAIR;
     if (wait_for(is_own ? from : to, event))
         return;
     if (is_own) {
@@ -119,6 +119,8 @@ void sim_deliver(struct world *world, struct sim_event *event)
             return;
         if (event->kind == EVENT_WRITTEN)
             driver_written(from->driver, event->index, event->term);
+        else if (event->kind == EVENT_REPAIR)
+            sim_damage_offered(from, &event->state);
         else
             driver_snapshot_sent(from->driver, event->id);
         return;
@@ -146,6 +148,7 @@ void sim_tell_traits(struct world *world)
         struct node *node = &world->nodes[a];
         struct driver_traits traits = {.sealed = node->sealed,
                                        .non_leader = node->non_leader,
+                                       .damaged = node->is_damaged,
                                        .slow = node->driver != NULL && driver_is_slow(node->driver)};
         for (unsigned b = 0; b < world->n && node->driver != NULL; b++)
             if (a != b)

@@ -65,6 +65,9 @@ static void op_log_append(void *ctx, struct entry *const *entries, size_t n)
 static int op_log_vote(void *ctx, uint64_t term, uint64_t vote)
 {
     struct node *node = ctx;
+    if (node->is_damaged && !node->went_back && vote != 0 && vote != node->id &&
+        (term != node->term || vote != node->vote))
+        sim_fail(node->world, "node %u votes although its state is damaged", node->number);
     node->term = term;
     node->vote = node->world->bug == BUG_VOTE_NOT_PERSISTED ? 0 : vote;
     node->busy_until = sim_flush_end(node, sim_node_now(node));
@@ -159,6 +162,8 @@ static void op_done(void *ctx, void *token, int rc, uint64_t index, const char *
         node->world->changed = node->world->changed || rc == OK;
     } else if (rc == OK) {
         node->world->stats.reads++;
+        if (node->is_damaged)
+            sim_fail(node->world, "node %u reads from a damaged state", node->number);
         if (node->state.index < request->acked)
             sim_fail(node->world, "node %u reads at %llu, but %llu was acknowledged", node->number,
                      (unsigned long long)node->state.index, (unsigned long long)request->acked);
@@ -245,6 +250,12 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_HISTORY_TERMS;
     case BUG_ENTRIES_NOT_COMPARED:
         return RULE_HISTORY_CONTENT;
+    case BUG_SERVES_DAMAGED:
+        return RULE_DAMAGED;
+    case BUG_VOTES_DAMAGED:
+        return RULE_DAMAGED_VOTE;
+    case BUG_TRIMS_UNAPPLIED:
+        return RULE_DURABLE;
     default:
         return 0;
     }
@@ -264,7 +275,7 @@ static void tell_members(struct node *node)
 static void replay(struct node *node)
 {
     node->state = node->durable;
-    if (node->applied <= node->durable.index)
+    if (node->applied <= node->durable.index || node->is_damaged)
         return;
     if (sim_log_at(&node->log, node->durable.index + 1) == NULL || sim_log_at(&node->log, node->applied) == NULL)
         sim_fail(node->world, "the log of node %u lacks what its state needs", node->number);
@@ -311,6 +322,8 @@ void sim_node_start(struct node *node)
               (unsigned long long)disk.applied);
     driver_set_sealed(node->driver, node->sealed);
     driver_set_autopilot(node->driver, &world->autopilot);
+    if (node->is_damaged)
+        sim_damage_at_start(node);
     if (node->invited != 0)
         tell_members(node); /* it asks again until it is in */
     sim_check_leader(node);

@@ -55,6 +55,12 @@ static bool has_hung_disks(const struct world *world)
     return world->bug == BUG_NONE && world->seed % 5 < 2;
 }
 
+/* Likewise. */
+static bool has_flips(const struct world *world)
+{
+    return world->bug == BUG_NONE ? world->seed % 7 < 3 : world->bug >= BUG_SERVES_DAMAGED;
+}
+
 static void make_cluster(struct world *world)
 {
     unsigned voters = sim_random(world, 2) == 0 ? 3 : 5;
@@ -191,6 +197,8 @@ enum sim_outcome sim_run(uint64_t seed, unsigned seconds, enum sim_bug bug, bool
         world->faults |= FAULT_REMOVED;
     if (has_hung_disks(world))
         world->faults |= FAULT_HUNG_DISKS;
+    if (has_flips(world))
+        world->faults |= FAULT_FLIPS;
     set_autopilot(world);
     make_cluster(world);
     for (unsigned i = 0; i < world->n; i++)

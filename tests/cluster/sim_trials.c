@@ -32,9 +32,17 @@ static void rest(struct world *world, uint64_t ms)
     run_for(world, ms, false, false);
 }
 
-static bool serves_within(struct world *world, uint64_t ms)
+bool sim_trial_serves_within(struct world *world, uint64_t ms)
 {
     return run_for(world, ms, true, true);
+}
+
+void sim_trial_converge(struct world *world, const char *after)
+{
+    for (int i = 0; i < 100 && !world->failed && !sim_converged(world); i++)
+        sim_trial_run(world, 200, false);
+    if (!world->failed && !sim_converged(world))
+        sim_fail(world, "the nodes do not catch up after %s", after);
 }
 
 /* The leader, if the cluster can do without it: three voters or more, all there, and all may lead. */
@@ -63,7 +71,7 @@ static void set_flushes(struct world *world, uint64_t ms)
 static void leader_hangs(struct world *world, struct node *leader)
 {
     leader->hung_until = world->now + 60000;
-    if (!serves_within(world, 3000))
+    if (!sim_trial_serves_within(world, 3000))
         sim_fail(world, "nothing is written while the disk of node %u, the leader, hangs", leader->number);
 }
 
@@ -74,7 +82,7 @@ static void election_on_slow_disks(struct world *world, struct node *leader)
     sim_node_crash(leader);
     while (world->stats.elections == elections && world->now < end && !world->failed)
         rest(world, 20);
-    if (world->stats.elections == elections || !serves_within(world, 10000))
+    if (world->stats.elections == elections || !sim_trial_serves_within(world, 10000))
         sim_fail(world, "no leader is elected while flushes take 500 ms");
 }
 
@@ -99,8 +107,9 @@ static void leader_stands_still(struct world *world, struct node *leader)
 void sim_trial(struct world *world)
 {
     static void (*const trials[])(struct world *, struct node *) = {
-        leader_hangs,          election_on_slow_disks,     all_equally_slow,  leader_stands_still,
-        sim_standby_goes_back, sim_leader_dies_after_loss, sim_two_histories, sim_two_histories};
+        leader_hangs,        election_on_slow_disks, all_equally_slow,
+        leader_stands_still, sim_standby_goes_back,  sim_leader_dies_after_loss,
+        sim_two_histories,   sim_two_histories,      sim_leader_is_damaged};
     world->faults = 0;
     rest(world, SETTLE_MS);
     struct node *leader = dispensable_leader(world);
