@@ -154,7 +154,7 @@ static int note_recovery(struct cluster *cluster, struct err *err)
 {
     uint64_t first, next;
     journal_bounds(cluster->journal, &first, &next);
-    return recovered_write(cluster->options.dir, next - 1, err);
+    return failpoint("bug.no_quarantine") ? OK : recovered_write(cluster->options.dir, next - 1, err);
 }
 
 static void report(struct cluster *cluster, const struct raft_configuration *members)

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import struct
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -13,50 +12,14 @@ import pytest
 from lib import released
 from lib.client import NoAnswer
 from lib.cluster import Cluster
+from lib.damage import CHECKSUM, KEY, SECRET, copies_of_secret, flip, state_file
 from lib.node import Node
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
 
-PAGE, LEAF, KEY, CHECKSUM = 4096, 2, 32, 8  # storage/lmdb/page.h, storage/state/store_private.h
-SECRET = {"value": "x" * 1900}  # no other record is about as large
 HURRY = {"COFFER_FAILPOINTS": "scrub.hurry=error"}
 REPAIRED = "the state is repaired"
-
-
-def state_file(node: Node) -> pathlib.Path:
-    return node.data_dir / "state/data.mdb"
-
-
-def copies_of_secret(path: pathlib.Path) -> list[tuple[int, bytes]]:
-    """Offset and bytes (key, checksum, value) of the secret's record, also in pages that are no longer used."""
-    data, found = path.read_bytes(), []
-    for page in range(0, len(data), PAGE):
-        flags, lower = struct.unpack_from("<HH", data, page + 10)
-        for slot in range(16, min(lower, PAGE - 2), 2) if flags == LEAF else ():
-            node = page + struct.unpack_from("<H", data, page + slot)[0]
-            size, node_flags, key_size = struct.unpack_from("<IHH", data.ljust(node + 8), node)
-            if (node_flags, key_size) == (0, KEY) and 1900 < size < 2000:
-                found.append((node + 8, data[node + 8:node + 8 + KEY + size]))
-    return found
-
-
-def checksum(key: bytes, value: bytes) -> bytes:
-    secret = b"coffer checksum\0".hex()
-    return subprocess.run(["openssl", "mac", "-binary", "-macopt", f"hexkey:{secret}", "-macopt", "size:8", "SIPHASH"],
-                          input=key + value, capture_output=True, check=True).stdout
-
-
-def flip(path: pathlib.Path, at: int = KEY - 1, unnoticeably: bool = False) -> None:
-    """Flips a bit of the secret's record, by default in its key. unnoticeably: and makes the checksum fit."""
-    copies = wait_for("the secret is in the file", lambda: copies_of_secret(path))
-    with open(path, "r+b", buffering=0) as file:
-        for offset, record in copies:
-            changed = bytearray(record)
-            changed[at] ^= 1
-            if unnoticeably:
-                changed[KEY:KEY + CHECKSUM] = checksum(changed[:KEY], changed[KEY + CHECKSUM:])
-            os.pwrite(file.fileno(), changed, offset)
 
 
 def write_secret(node: Node) -> None:

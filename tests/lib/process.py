@@ -71,7 +71,10 @@ class Process:
     def pause(self):
         """Returns when all of its threads stand still: on a busy machine some run on for milliseconds."""
         self.signal(signal.SIGSTOP)
-        wait_for("it stands still", lambda: all(self._state(task) == "T" for task in self._tasks()), every=0.001)
+        wait_for("it stands still", self.is_paused, every=0.001)
+
+    def is_paused(self) -> bool:
+        return all(self._state(task) == "T" for task in self._tasks())
 
     def _tasks(self):
         return list(pathlib.Path(f"/proc/{self.proc.pid}/task").iterdir())

@@ -11,6 +11,7 @@ import time
 
 from lib import settings
 
+from . import damage
 from . import load as clients
 from .targets import role_of
 from .world import BUILT
@@ -161,6 +162,7 @@ CHECKS = (
     ("acknowledged writes are there", nothing_lost, ("coffer", "bao")),
     ("leases and users", leases, ("coffer", "bao")),
     ("states", digests, ("coffer",)),
+    ("repairs", damage.check_repairs, ("coffer",)),
     ("epochs", epochs, ("coffer",)),
     ("audit logs", audited, ("coffer", "bao")),
 )

@@ -18,11 +18,8 @@ def take(world: World, node: Node) -> Node:
     copy = world.folder / SPARE / "data"
     shutil.rmtree(copy, ignore_errors=True)
     copy.parent.mkdir(exist_ok=True)
-    node.process.pause()
-    try:
+    with world.standing_still(node):
         subprocess.run(["cp", "-a", node.data_dir, copy], check=True)
-    finally:
-        node.process.resume()
     return node
 
 

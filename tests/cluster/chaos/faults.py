@@ -14,7 +14,7 @@ import typing
 from lib.client import NoAnswer
 from lib.process import wait_for
 
-from . import copies, disks
+from . import copies, damage, disks
 from .network import OUTSIDE, Network
 from .removed import Liar
 from .targets import IAM_RATE, Aws, Postgres
@@ -390,6 +390,9 @@ def all_nodes(world, _choose):
 
 COFFER = ("coffer",)  # what goes through the preload, or concerns the targets
 LASTING = {"where": COFFER, "first_to_heal": True}
+# A repair needs a member with a sound state, and a damaged node does not vote.
+FLIP = {"where": COFFER, "last_to_heal": True,
+        "not_with": ("bit-flip-leader", "bit-flip-standby", "member-replaced", "removed-speaks", "restore")}
 DATA = ("/data/", "/data/raft/", "/data/state/")
 
 FAULTS = {fault.name: fault for fault in (
@@ -428,6 +431,9 @@ FAULTS = {fault.name: fault for fault in (
     Fault("older-disk", on(standby, copies.take), where=COFFER, alone=True, meanwhile=copies.go_back),
     Fault("clone", on(any_node, copies.make_clone), copies.stop_clone, lasts=(0, 2), where=COFFER, alone=True,
           meanwhile=copies.clone_is_refused),
+    Fault("bit-flip-leader", damage.flip(leader_or_any), damage.wait_repaired, **FLIP),
+    Fault("bit-flip-standby", damage.flip(standby), damage.wait_repaired, **FLIP),
+    Fault("state-differs", damage.flip(standby, unnoticeably=True), damage.wait_repaired, where=COFFER, alone=True),
     Fault("clock-leader", set_clock(one(leader_or_any)), reset_clock, where=COFFER),
     Fault("clock-one", set_clock(one(any_node)), reset_clock, where=COFFER),
     # When all start anew at the same wrong hour, nobody is left who could know better.

@@ -19,6 +19,8 @@ from collections.abc import Iterator
 
 import urllib3
 
+from lib.damage import SECRET
+
 from .go_client import GoClient
 from .targets import LEASE_S, Aws, Postgres
 
@@ -127,6 +129,7 @@ class Load:
         while root.write("kv/data/gate", data={"open": "yes"}).status not in (200, 204):
             time.sleep(0.1)  # OpenBao: the engine is still being set up
         root.write("sys/mounts/go", type="kv").ok()
+        root.write("go/secret", **SECRET).ok()
         root.write("sys/audit/file", type="file", options={"file_path": "audit.log"}).ok()
         root.write("sys/policies/acl/reader", policy=READER).ok()
         for target in self.world.targets.values():
@@ -281,6 +284,15 @@ def keep_ledger_in_go(load: Load, session: Session, _number: int) -> Iterator[fl
             if client.write(session.choose.choice(load.world.nodes).address, f"go/{line}"):
                 load.go_ledger.add(line)
         yield 0 if now < load.hurry_until else GO_TICK_S / load.slowdown
+
+
+def read_secret(load: Load, session: Session, _number: int) -> Iterator[float]:
+    """The one in which bits are flipped (damage.py)."""
+    while True:
+        reply = session.ask("GET", "go/secret")
+        if reply.outcome == "ok" and reply.json.get("data") != SECRET:
+            load.world.violated("damage is never served", f"{reply.status} {str(reply.json)[:200]}")
+        yield 0.05
 
 
 # ---- Policies: a token may read, or may not ----
@@ -455,6 +467,6 @@ def check_credential(load, credential):
 
 
 COMMON = (use_registers, use_registers, use_registers, use_registers, keep_ledger, change_policies, use_up_tokens,
-          ask_for_tokens, keep_ledger_in_go, keep_ledger_in_go, keep_ledger_in_go)
+          ask_for_tokens, read_secret, keep_ledger_in_go, keep_ledger_in_go, keep_ledger_in_go)
 WITH_TARGETS = (ask_for_keys, ask_for_keys, check_keys, ask_for_logins, ask_for_logins, check_logins)
 WORKERS = {"coffer": COMMON + WITH_TARGETS, "bao": COMMON}

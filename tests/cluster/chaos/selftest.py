@@ -8,7 +8,7 @@ import sys
 
 from lib import settings
 
-from . import copies, disks
+from . import copies, damage, disks
 
 SEEDS = 5
 SECONDS = 25
@@ -39,12 +39,19 @@ PLANTED = (
     Planted("a slow disk goes unnoticed", "bug.RULE_SLOW=error", "disk-hangs-leader", (disks.SERVES,)),
     Planted("lost entries go unnoticed", "bug.RULE_LOST=error", "older-disk", (copies.CATCHES_UP,)),
     Planted("a clone is accepted", "bug.clone_accepted=error", "clone", (copies.REFUSED,)),
+    Planted("digests are not compared", "bug.digest_ignored=error", "state-differs", (damage.REPAIRED,)),
+    Planted("damage is ignored", "bug.damage_ignored=error", "bit-flip-standby", (damage.REPAIRED,)),
+    Planted("damage looks like a missing key", "bug.miss_unchecked=error,bug.no_scrub=error", "bit-flip-leader",
+            ("damage is never served",)),
 )
 
 # Guards that no fault of the suite reaches: {failpoint: the test that must pass without it, and fail with it}.
 TESTED = {
     "bug.RULE_R11": "cluster/test_slow_disk.py::test_a_leader_is_elected_though_a_flush_takes_longer_than_an_election_timeout",
     "bug.RULE_CATCH_UP": "cluster/test_slow_disk.py::test_a_slow_standby_gets_the_state_once_and_then_catches_up_from_the_log",
+    "bug.sends_state_at_any_price": "cluster/test_no_room.py::test_a_standby_without_room_is_not_sent_the_state_until_it_has_some",
+    "bug.no_scrub": "cluster/test_damaged_state.py::test_damage_that_nobody_reads_is_found_but_not_in_pages_that_are_free",
+    "bug.no_quarantine": "cluster/test_recovery.py::test_a_recovery_puts_expired_leases_in_quarantine_once",
     "bug.peers_file_stays": "cluster/test_recovery.py::test_a_node_does_not_start_with_a_list_that_it_cannot_delete",
     "bug.format_falls_back":
         "cluster/test_recovery.py::test_a_cluster_keeps_its_format_while_a_node_is_down_and_the_others_were_restarted",

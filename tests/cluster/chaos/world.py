@@ -2,12 +2,14 @@
 """What faults happen to: a cluster whose nodes have each a network, a small disk and a clock of their own, and its targets."""
 import collections
 import concurrent.futures
+import contextlib
 import json
 import pathlib
+import signal
 import subprocess
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from lib import settings
 from lib.certs import Authority
@@ -51,6 +53,7 @@ class World:
         self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if server == "coffer"}
         self.cluster = Cluster(folder, self.authority, 0, cls={"coffer": Coffer, "bao": DirectBao}[server])
         self.may_end, self.outsiders = {}, set()
+        self.flips, self.damaged = collections.Counter(), set()  # by node name: bits flipped so far; not repaired yet
         self.timings = collections.defaultdict(list)  # {what: [seconds]}
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * size)
         for name in names:
@@ -216,9 +219,25 @@ class World:
 
     # ---- Looking at what is on the disks ----
 
+    @staticmethod
+    @contextlib.contextmanager
+    def standing_still(node: Node) -> Iterator[None]:
+        """Its files do not change meanwhile. If another fault has stopped it, it stays so."""
+        was_running = False
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it, or one of its threads, is just ending
+            was_running = node.process.is_running() and not node.process.is_paused()
+            if was_running:
+                node.process.signal(signal.SIGSTOP)
+                wait_for("it stands still", lambda: not node.process.is_running() or node.process.is_paused(), every=0.001)
+        try:
+            yield
+        finally:
+            if was_running:
+                node.process.resume()
+
     def take_digests(self):
         """Of nodes that are down: at the same index all must have the same state."""
-        folders = [node.data_dir for node in self.nodes if (node.data_dir / "state").exists()]
+        folders = [node.data_dir for node in self.nodes if (node.data_dir / "state").exists() and node.name not in self.damaged]
         if self.server != "coffer" or not folders:
             return []
         digest = pathlib.Path(settings.coffer_bin()).parent / "tests/cluster/coffer_digest"  # of the same build

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A bit flips in the state's file of a running node: in the key, the checksum or the value of a secret that a client reads."""
+import dataclasses
+import pathlib
+import random
+from collections.abc import Callable
+
+from lib import damage
+from lib.client import NoAnswer
+from lib.node import Node
+from lib.process import wait_for
+
+from .world import World
+
+REPAIRED = "a damaged state is repaired"
+NO_ALARM = "only damaged states are replaced"
+SLACK_S = 10
+BYTES_PER_S = 128 << 10  # a quarter of the pace of the scrubber, and of the comparisons
+
+
+@dataclasses.dataclass(frozen=True)
+class Flip:
+    node: Node
+    records: set[bytes]  # as they are afterwards
+
+
+def records_in(path: pathlib.Path) -> set[bytes]:
+    return {record for _, record in damage.copies_of_secret(path)}
+
+
+def flip(pick: Callable[[World, random.Random], Node], unnoticeably: bool = False) -> Callable[[World, random.Random], Flip]:
+    """unnoticeably: in the value, with a checksum that fits. Only a comparison with the other nodes can find that."""
+    def begin(world: World, choose: random.Random) -> Flip:
+        node, head = pick(world, choose), damage.KEY + damage.CHECKSUM
+        at = choose.randrange(head) if choose.random() < 0.7 and not unnoticeably else head + choose.randrange(1000)
+        world.flips[node.name] += 1
+        world.damaged.add(node.name)
+        path = damage.state_file(node)
+        wait_for("the secret is in the file", lambda: records_in(path))
+        with world.standing_still(node):
+            before = records_in(path)
+            damage.flip(path, at, unnoticeably, choose.randrange(8))
+            return Flip(node, records_in(path) - before)
+    return begin
+
+
+def is_sound(flipped: Flip) -> bool:
+    try:
+        data = damage.state_file(flipped.node).read_bytes()
+        return not any(record in data for record in flipped.records) and not flipped.node.status().get("state_damaged")
+    except (FileNotFoundError, NoAnswer):
+        return False
+
+
+def wait_repaired(world: World, flipped: Flip) -> None:
+    world.mend()
+    limit = SLACK_S + damage.state_file(flipped.node).stat().st_size / BYTES_PER_S
+    world.expect(REPAIRED, f"{flipped.node.name} has a sound state", lambda: is_sound(flipped), limit)
+    world.damaged.discard(flipped.node.name)
+
+
+def check_repairs(world: World, _load: object) -> None:
+    repairs = {node.name: node.process.text().count("the state is repaired") for node in world.nodes}
+    print(f"  {world.flips.total()} flipped bits, {sum(repairs.values())} repairs", flush=True)
+    for name, times in repairs.items():
+        if times > world.flips[name]:
+            world.violated(NO_ALARM, f"{name} was repaired {times} times after {world.flips[name]} flipped bits")
