@@ -93,6 +93,7 @@ def writing(cluster: Cluster) -> Iterator[list[int]]:
     for thread in threads:
         thread.start()
     try:
+        wait_for("writes are acknowledged", lambda: acknowledged)
         yield acknowledged
     finally:
         stop.set()
