@@ -2,7 +2,7 @@
 add_library(storage_fixture STATIC fixture.c)
 target_link_libraries(storage_fixture PUBLIC coffer_storage cmocka)
 
-foreach(test shamir batch txn realm kept basis snapshot restore disk)
+foreach(test shamir batch txn realm kept basis snapshot restore disk integrity)
     coffer_unit_test(storage_${test} ONE_THREAD SOURCES test_${test}.c LINK storage_fixture)
 endforeach()
 coffer_unit_test(storage_power ONE_THREAD SOURCES test_power.c ${CMAKE_SOURCE_DIR}/tests/unit/power/power.c LINK storage_fixture)
@@ -10,6 +10,11 @@ if(COFFER_FAILPOINTS AND TARGET test_storage_power) # the same test notices a pl
     add_test(NAME storage_power_notices COMMAND test_storage_power)
     set_tests_properties(storage_power_notices PROPERTIES WILL_FAIL TRUE TIMEOUT 60 LABELS unit
                          ENVIRONMENT COFFER_FAILPOINTS=bug.position_before_records=error)
+endif()
+if(COFFER_FAILPOINTS AND TARGET test_storage_integrity)
+    add_test(NAME storage_integrity_notices COMMAND test_storage_integrity)
+    set_tests_properties(storage_integrity_notices PROPERTIES WILL_FAIL TRUE TIMEOUT 60 LABELS unit
+                         ENVIRONMENT COFFER_FAILPOINTS=bug.miss_unchecked=error)
 endif()
 foreach(test barrier store damage compact memtable)
     coffer_unit_test(storage_${test} SOURCES test_${test}.c LINK storage_fixture)
