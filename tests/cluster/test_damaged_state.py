@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A state that is damaged, or differs from the others', while its node runs: it is found, and repaired from a peer."""
 import contextlib
+import functools
 import os
 import pathlib
 import subprocess
@@ -47,8 +48,8 @@ def alone_with_secret(nodes, **options) -> Node:
     return node
 
 
-def says(node: Node, text: str, times: int = 1) -> None:
-    wait_for(f"{node.name} logs '{text}'", lambda: node.process.text().count(text) >= times, timeout=20)
+def says(node: Node, text: str) -> None:
+    wait_for(f"{node.name} logs '{text}'", lambda: text in node.process.text(), timeout=20)
 
 
 def exits(node: Node) -> str:
@@ -197,6 +198,29 @@ def test_a_member_that_starts_with_a_damaged_state_takes_that_of_a_peer(nodes) -
     cluster.revive(standby)
     assert REPAIRED in standby.process.text()
     assert serves_secret(cluster, standby) and standby.root.read("kv/later").status == 200
+
+
+def test_a_leader_that_nobody_can_relieve_is_repaired_from_a_non_voter_and_serves_again(nodes) -> None:
+    cluster = with_secret(nodes, size=1)
+    cluster.join(cluster.add_node("node2"), non_voter=True)
+    leader = cluster.nodes[0]
+    with writing(cluster) as acknowledged:
+        flip(state_file(leader))
+        says(leader, REPAIRED)
+        before = len(acknowledged)
+        wait_for("it takes writes again", lambda: len(acknowledged) > before + 5)
+    assert serves_secret(cluster, leader)
+    assert set(acknowledged) <= set(map(int, leader.root.list("kv/n").ok(200).data["keys"]))
+
+
+def test_nodes_that_are_all_damaged_stop_and_say_so(nodes) -> None:
+    cluster = with_secret(nodes, size=2, env={"COFFER_FAILPOINTS": "scrub.hurry=error,raft.no_repair=error"})
+    for node in cluster.nodes:
+        wait_for("the secret is in the file", functools.partial(copies_of_secret, state_file(node)))
+    for node in cluster.nodes:
+        flip(state_file(node))
+    for node in cluster.nodes:
+        assert "no node has a sound state" in exits(node)
 
 
 # ---- States that differ ----
