@@ -9,5 +9,8 @@ coffer_layer(coffer_cli
             output/text_json.c output/text_table.c output/text_yaml.c command/token.c command/transit.c client/token_helper.c
             client/failover.c command/lease_list.c command/lease_orphans.c command/lease_watch.c output/progress.c
             data/dotenv_format.c data/dotenv_parse.c data/unicode.c
+            command/whoami.c help/complete_server.c help/complete_values.c
+            run/aws_cache.c run/aws_credentials.c run/child.c run/descendants.c run/environment.c run/files.c
+            run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

@@ -168,20 +168,28 @@ static int run_command(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+void cli_init(struct cli *cli, const struct command *command)
+{
+    *cli = (struct cli){.command = command, .options = json_object(), .kept = json_array()};
+    arena_init(&cli->arena);
+}
+
+void cli_close(struct cli *cli)
+{
+    api_close(cli);
+    json_decref(cli->kept);
+    json_decref(cli->options);
+    buf_close(&cli->failure);
+    buf_close(&cli->body);
+    arena_close(&cli->arena);
+}
+
 static int run_in_context(const struct command *command, int argc, char **argv)
 {
-    struct cli cli = {.command = command};
-    int code;
-    arena_init(&cli.arena);
-    cli.options = json_object();
-    cli.kept = json_array();
-    code = run_command(&cli, argc, argv);
-    api_close(&cli);
-    json_decref(cli.kept);
-    json_decref(cli.options);
-    buf_close(&cli.failure);
-    buf_close(&cli.body);
-    arena_close(&cli.arena);
+    struct cli cli;
+    cli_init(&cli, command);
+    int code = run_command(&cli, argc, argv);
+    cli_close(&cli);
     return code;
 }
 
@@ -221,6 +229,20 @@ static int refuse_unknown(const struct command *group, const char *word, const s
     return group != NULL ? EXIT_LOCAL : EXIT_NO_COMMAND;
 }
 
+static bool is_agent(const char *word)
+{
+    return strcmp(word, "agent") == 0 || strcmp(word, "proxy") == 0;
+}
+
+static int refuse_agent(const char *word)
+{
+    cli_mistake("There is no command \"%s\".\n\n"
+                "To run a program with secrets in its environment or in files, use \"coffer run\".\n"
+                "For templates or a caching proxy, use OpenBao's \"bao %s\", which works with Coffer.",
+                word, word);
+    return EXIT_NO_COMMAND;
+}
+
 static int print_version(void)
 {
     puts("Coffer v" COFFER_VERSION);
@@ -233,7 +255,7 @@ static int dispatch(int argc, char **argv, const struct cli_foreign *foreign)
     int words;
     command = command_find(argc, argv, &words);
     if (command == NULL)
-        return refuse_unknown(NULL, argv[0], foreign);
+        return is_agent(argv[0]) ? refuse_agent(argv[0]) : refuse_unknown(NULL, argv[0], foreign);
     if (wants_help(argc - words, argv + words)) {
         help_put_command(stdout, command);
         return EXIT_OK;
@@ -318,7 +340,8 @@ int cli_main(int argc, char **argv, const struct cli_foreign *foreign)
     const char *line = getenv("COMP_LINE");
     int code;
     if (line != NULL) {
-        complete_line(stdout, line, foreign);
+        secret_process_init(false);
+        complete_line(stdout, line, argc > 2 ? argv[2] : NULL, foreign);
         return EXIT_OK;
     }
     if (argc > 2 && is_one_of(argv[1], help_words))

@@ -44,6 +44,9 @@ struct cli {
     bool stdin_used;
 };
 
+void cli_init(struct cli *cli, const struct command *command);
+void cli_close(struct cli *cli);
+
 /* Owned by the command from now on; returns it. */
 json_t *cli_keep(struct cli *cli, json_t *value);
 char *cli_printf(struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);

@@ -64,6 +64,7 @@ extern const struct command *const command_tables[];
 
 extern const struct command audit_commands[];
 extern const struct command auth_commands[];
+extern const struct command aws_credentials_commands[];
 extern const struct command debug_commands[];
 extern const struct command import_commands[];
 extern const struct command inspect_commands[];
@@ -82,11 +83,13 @@ extern const struct command raft_commands[];
 extern const struct command autopilot_commands[];
 extern const struct command rekey_commands[];
 extern const struct command generate_root_commands[];
+extern const struct command run_commands[];
 extern const struct command secrets_commands[];
 extern const struct command snapshot_commands[];
 extern const struct command ssh_commands[];
 extern const struct command token_commands[];
 extern const struct command transit_commands[];
+extern const struct command whoami_commands[];
 
 /*
  * The command that the first words name, as many words as fit; NULL when there is none.

@@ -35,6 +35,9 @@ const struct command *const command_tables[] = {
     transit_commands,
     rekey_commands,
     generate_root_commands,
+    run_commands,
+    aws_credentials_commands,
+    whoami_commands,
     NULL,
 };
 

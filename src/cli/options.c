@@ -208,6 +208,14 @@ static bool is_option(const char *arg)
     return arg[0] == '-' && arg[1] && strcmp(arg, "--") != 0;
 }
 
+const struct option_def *option_named_by(const struct command *command, const char *word)
+{
+    if (!is_option(word))
+        return NULL;
+    const char *name = word + (word[1] == '-' ? 2 : 1);
+    return find_option(command, name, strcspn(name, "="));
+}
+
 /* Reads the option at argv[0]; ret_used: how many words it took. */
 static int parse_one(struct cli *cli, int argc, char **argv, int *ret_used, struct err *err)
 {
@@ -362,6 +370,13 @@ int64_t option_number(struct cli *cli, const char *name, int64_t fallback)
 {
     json_t *value = value_of(cli, name);
     return value != NULL ? json_integer_value(value) : fallback;
+}
+
+int64_t option_duration_ms(struct cli *cli, const char *name, int64_t fallback)
+{
+    const char *text = option_text(cli, name);
+    int64_t ns;
+    return text != NULL && duration_parse_ns(text, &ns) == OK ? ns / 1000000 : fallback;
 }
 
 json_t *option_list(struct cli *cli, const char *name)

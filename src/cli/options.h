@@ -19,6 +19,8 @@ extern const struct option_def detailed_option[];
 /* Reads argv (without the command's words) into cli->options, cli->argc and cli->argv. ERR_INVALID, with the sentence.
  */
 int options_parse(struct cli *cli, int argc, char **argv, struct err *err) MUST_CHECK;
+/* The option that a word such as "-name" or "--name=value" is for this command; NULL if it is none. */
+const struct option_def *option_named_by(const struct command *command, const char *word);
 /* Checks -format and sets cli->format. ERR_INVALID, with the sentence. */
 int options_set_format(struct cli *cli, struct err *err) MUST_CHECK;
 
@@ -27,6 +29,7 @@ const char *option_text(struct cli *cli, const char *name);
 bool option_is_set(struct cli *cli, const char *name);
 bool option_flag(struct cli *cli, const char *name);
 int64_t option_number(struct cli *cli, const char *name, int64_t fallback);
+int64_t option_duration_ms(struct cli *cli, const char *name, int64_t fallback);
 json_t *option_list(struct cli *cli, const char *name);
 json_t *option_map(struct cli *cli, const char *name);
 

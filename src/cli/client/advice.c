@@ -26,7 +26,8 @@ static bool misses_namespace(struct cli *cli)
 
 static bool looks_up_token(struct cli *cli)
 {
-    return strcmp(cli->command->name, "token lookup") == 0 || strcmp(cli->command->name, "login") == 0;
+    return strcmp(cli->command->name, "token lookup") == 0 || strcmp(cli->command->name, "login") == 0 ||
+           strcmp(cli->command->name, "whoami") == 0;
 }
 
 /* Whether the server is to become a member of a cluster that there is, and not the first of a new one. */
@@ -35,6 +36,24 @@ static bool waits_to_join(struct cli *cli)
     json_t *status = NULL;
     return api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status) == OK &&
            !json_flag(status, "initialized", true) && *json_str(status, "joining", "");
+}
+
+const char *advice_for_missing_seal(struct cli *cli, const json_t *status)
+{
+    const char *type = json_str(status, "missing_seal", NULL);
+    if (type == NULL)
+        return NULL;
+    return cli_printf(cli,
+                      "the data needs seal \"%s\", which this node's configuration lacks. Add the seal stanza of the "
+                      "cluster that the data comes from, and restart the node.",
+                      type);
+}
+
+const char *advice_ask_missing_seal(struct cli *cli)
+{
+    json_t *status = NULL;
+    return api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status) == OK ? advice_for_missing_seal(cli, status)
+                                                                              : NULL;
 }
 
 /* The first that fits. */
@@ -89,6 +108,8 @@ const char *advice_for(struct cli *cli)
             (table[i].applies == NULL || table[i].applies(cli)))
             advice = table[i].advice;
     }
+    if (advice == NULL && strstr(failure, "seal migration is pending") != NULL)
+        advice = advice_ask_missing_seal(cli);
     cli->status = status;
     return advice;
 }

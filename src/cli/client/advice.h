@@ -9,5 +9,9 @@
 
 /* The sentence, out of cli->status and cli->failure; NULL when there is nothing to add. */
 const char *advice_for(struct cli *cli);
+/* What to do about a node whose status (sys/seal-status) names a missing seal; NULL if it names none. */
+const char *advice_for_missing_seal(struct cli *cli, const json_t *status);
+/* The same, but asks for the status. */
+const char *advice_ask_missing_seal(struct cli *cli);
 
 #endif

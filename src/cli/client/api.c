@@ -63,6 +63,11 @@ void api_set_header(struct cli *cli, const char *name, const char *value)
     json_object_set_new(headers, name, json_string(value));
 }
 
+void api_set_timeout(struct cli *cli, int64_t timeout_ms)
+{
+    json_object_set_new(cli->options, "timeout in use", json_integer(timeout_ms));
+}
+
 void api_stop_wrapping(struct cli *cli)
 {
     json_object_del(cli->options, "wrap-ttl");
@@ -130,9 +135,7 @@ static void warn_of_contradictions(struct cli *cli)
 
 static int open_http(struct cli *cli, struct err *err)
 {
-    const char *timeout = env_get("CLIENT_TIMEOUT");
     struct http_settings settings;
-    int64_t ns;
     if (cli->http != NULL)
         return OK;
     settings = http_settings(cli);
@@ -140,12 +143,19 @@ static int open_http(struct cli *cli, struct err *err)
         return err_set(err, ERR_INVALID, "-client-cert and -client-key must be given together");
     if ((settings.client_cert_pem == NULL) != (settings.client_key_pem == NULL))
         return err_set(err, ERR_INVALID, "CLIENT_CERT_BYTES and CLIENT_KEY_BYTES must be set together");
-    if (duration_parse_ns(timeout != NULL ? timeout : DEFAULT_TIMEOUT, &ns) || ns < 0)
-        return err_set(err, ERR_INVALID, "%s is not a valid duration", cli_env_name(cli, "CLIENT_TIMEOUT"));
-    settings.timeout_ms = ns / 1000000;
     cli->http = http_new(&settings);
     warn_of_environment(cli);
     warn_of_contradictions(cli);
+    return OK;
+}
+
+static int apply_timeout(struct cli *cli, struct err *err)
+{
+    const char *timeout = env_get("CLIENT_TIMEOUT");
+    int64_t own_ms = json_int(cli->options, "timeout in use", 0), ns;
+    if (duration_parse_ns(timeout != NULL ? timeout : DEFAULT_TIMEOUT, &ns) || ns < 0)
+        return err_set(err, ERR_INVALID, "%s is not a valid duration", cli_env_name(cli, "CLIENT_TIMEOUT"));
+    http_set_timeout(cli->http, own_ms > 0 ? own_ms : ns / 1000000);
     return OK;
 }
 
@@ -218,6 +228,8 @@ static int fetch(struct cli *cli, struct request *request, const char *path, con
     buf_clear(&cli->failure);
     cli->status = 0;
     rc = open_http(cli, &err);
+    if (!rc)
+        rc = apply_timeout(cli, &err);
     if (!rc)
         rc = request_prepare(cli, request, api_address(cli), path, query, api_token(cli), &err);
     if (rc) {

@@ -46,6 +46,8 @@ const char *api_token(struct cli *cli);
 void api_set_token(struct cli *cli, const char *token);
 /* Sends a header from now on. */
 void api_set_header(struct cli *cli, const char *name, const char *value);
+/* From now on, a call takes at most this long; 0: as long as CLIENT_TIMEOUT allows. */
+void api_set_timeout(struct cli *cli, int64_t timeout_ms);
 /* Asks for no response wrapping from now on. */
 void api_stop_wrapping(struct cli *cli);
 const char *api_address(struct cli *cli);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/token_helper.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/env.h"
 #include "base/file.h"
@@ -70,12 +72,12 @@ static int get_from(struct cli *cli, const char *program, struct buf *token, str
     return code == 0 ? OK : err_set(err, ERR_UNAVAILABLE, "\"%s get\" exited with code %d", program, code);
 }
 
-static int store_with(struct cli *cli, const char *program, const char *token, struct err *err)
+static int feed(struct cli *cli, const char *program, const char *action, const char *token, struct err *err)
 {
-    const char *const args[] = {program, "store", NULL};
+    const char *const args[] = {program, action, NULL};
     tell_address(cli);
     int code = program_feed(args, token);
-    return code == 0 ? OK : err_set(err, ERR_UNAVAILABLE, "\"%s store\" exited with code %d", program, code);
+    return code == 0 ? OK : err_set(err, ERR_UNAVAILABLE, "\"%s %s\" exited with code %d", program, action, code);
 }
 
 /* ---- Whoever keeps it ---- */
@@ -111,6 +113,17 @@ int token_helper_store(struct cli *cli, const char *token, struct err *err)
     int rc = find_program(cli, &program, err);
     if (rc != OK)
         return rc;
-    return *program ? store_with(cli, program, token, err)
+    return *program ? feed(cli, program, "store", token, err)
                     : file_replace(token_path(cli), token, strlen(token), 0600, err);
+}
+
+int token_helper_erase(struct cli *cli, struct err *err)
+{
+    const char *program;
+    int rc = find_program(cli, &program, err);
+    if (rc != OK || *program)
+        return rc != OK ? rc : feed(cli, program, "erase", "", err);
+    if (unlink(token_path(cli)) != 0 && errno != ENOENT)
+        return err_set(err, ERR_IO, "cannot remove %s: %s", token_path(cli), strerror(errno));
+    return OK;
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* login: each method turns K=V pairs into one call that gives a token. */
+#include "cli/command/login.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -265,14 +267,23 @@ static int print_login(struct cli *cli, json_t *secret)
 }
 
 /* mount=PATH, which goes before -path, is not for the server. */
-static const char *take_mount(struct cli *cli, const char *method, json_t *config)
+static const char *take_mount(struct cli *cli, const char *method, const char *path, json_t *config)
 {
-    const char *path = option_text(cli, "path"), *mount = json_str(config, "mount", "");
+    const char *mount = json_str(config, "mount", "");
     if (!*mount)
         mount = path != NULL && *path ? path : method;
     mount = cli_trim_path(cli, mount);
     json_object_del(config, "mount");
     return mount;
+}
+
+int login_with_method(struct cli *cli, const char *name, json_t *config, json_t **ret_secret)
+{
+    const struct login_method *method = find_method(name);
+    if (method == NULL)
+        return cli_mistake("Unknown auth method: %s. \"coffer login -help\" lists the methods.", name);
+    int code = method->run(cli, take_mount(cli, name, NULL, config), config, ret_secret);
+    return code || cli->is_dry_run ? code : second_factor(cli, ret_secret);
 }
 
 static int login(struct cli *cli)
@@ -286,7 +297,7 @@ static int login(struct cli *cli)
     code = take_config(cli, name, &config);
     if (code)
         return code;
-    mount = take_mount(cli, name, cli_keep(cli, config));
+    mount = take_mount(cli, name, option_text(cli, "path"), cli_keep(cli, config));
     if (method == NULL)
         return cli_mistake(
             "Unknown auth method: %s. \"coffer login -help\" lists the methods that this command supports;\n"

@@ -1,5 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "http/http.h"
 #include "cli/command/seal_status.h"
 
 #include <inttypes.h>
@@ -45,6 +44,7 @@ static void put_seal_rows(struct cli *cli, const json_t *seal, struct table *tab
     bool is_recovery = json_flag(seal, "recovery_seal", false);
     table_row(table, "Seal Type", json_str(seal, "type", ""));
     put_if_set(table, "Recovery Seal Type", json_str(seal, "recovery_seal_type", ""));
+    put_if_set(table, "Missing Seal", json_str(seal, "missing_seal", ""));
     put_health_rows(cli, json_object_get(seal, "seals"), table);
     table_row(table, "Initialized", yes_no(seal, "initialized"));
     table_row(table, "Sealed", yes_no(seal, "sealed"));
@@ -155,7 +155,7 @@ static void add_nodes(struct cli *cli, json_t *status)
     if (!*json_str(status, "leader_address", ""))
         return;
     /* A standby sends to the active node, and that may be what is broken. */
-    http_set_timeout(cli->http, NODES_TIMEOUT_MS);
+    api_set_timeout(cli, NODES_TIMEOUT_MS);
     if (api_read(cli, "sys/storage/raft/configuration", NULL, &secret))
         return;
     nodes = json_list_at(json_map_at(json_map_at(secret, "data"), "config"), "servers");

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * complete.h — what the Tab key offers in bash, zsh and fish. The shells ask the program itself, with what was typed in
- * COMP_LINE, as those of Vault do; so what is offered is what the tables of commands have.
+ * COMP_LINE, as those of Vault do; so what is offered is what the tables of commands have, and what the server
+ * lists.
  */
 #ifndef COFFER_CLI_COMPLETE_H
 #define COFFER_CLI_COMPLETE_H
@@ -11,8 +12,11 @@
 #include "base/err.h"
 #include "cli/cli.h"
 
-/* Prints what the last word of the line may become, one a line. */
-void complete_line(FILE *out, const char *line, const struct cli_foreign *foreign);
+/*
+ * Prints what the last word of the line may become, one a line. bash_word: the part of that word which bash will
+ * replace (it splits at '=' and ':'); NULL for the other shells. Standard error is discarded from then on.
+ */
+void complete_line(FILE *out, const char *line, const char *bash_word, const struct cli_foreign *foreign);
 
 /*
  * Adds what is needed to the start files of the user's shells (those that there are), or takes it out again, and says

@@ -14,7 +14,8 @@ static void put_line(FILE *out, const char *name, const char *help)
 }
 
 /* The commands of every day, in the order in which a newcomer meets them. */
-static const char *const common_names[] = {"status", "login", "read", "write", "list", "delete", "kv", "unwrap", NULL};
+static const char *const common_names[] = {"status", "login", "read", "write",  "list",
+                                           "delete", "kv",    "run",  "unwrap", NULL};
 
 static bool is_common(const char *name)
 {
@@ -47,7 +48,7 @@ void help_put_overview(FILE *out, const struct cli_foreign *foreign)
     fputs("\n"
           "Run \"coffer <command> -help\" for details and an example of a command.\n"
           "Set COFFER_ADDR to the address of the server, and COFFER_TOKEN to your token.\n"
-          "\"coffer -autocomplete-install\" enables Tab completion of commands and options in your shell;\n"
+          "\"coffer -autocomplete-install\" enables Tab completion of commands, options and paths in your shell;\n"
           "\"coffer -autocomplete-uninstall\" removes it.\n",
           out);
 }

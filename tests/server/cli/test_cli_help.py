@@ -34,7 +34,7 @@ def offered(coffer):
     return complete
 
 
-def all_commands(offered):
+def all_commands(coffer, offered):
     """Every command there is, as completion offers them: what is not offered is not tested either, so see below."""
     found, open_groups = [], [""]
     while open_groups:
@@ -42,12 +42,13 @@ def all_commands(offered):
         for word in offered(f"coffer {group}"):
             if not word.startswith("-") and word != "version":
                 found.append(f"{group}{word}")
-                open_groups.append(f"{group}{word} ")
+                if "\nSubcommands:\n" in coffer(*found[-1].split(), "-help").stdout:  # behind others, values are offered
+                    open_groups.append(f"{group}{word} ")
     return found
 
 
 def test_each_command_has_help_with_an_example_of_its_own(coffer, offered):
-    commands = all_commands(offered)
+    commands = all_commands(coffer, offered)
     assert len(commands) > 75 and {"kv metadata get", "operator raft snapshot save", "server"} <= set(commands)
     for command in commands:
         done = coffer(*command.split(), "-help")

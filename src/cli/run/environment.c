@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/run/environment.h"
+
+#include <fnmatch.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/json_text.h"
+#include "base/text.h"
+#include "base/url.h"
+#include "cli/client/api.h"
+#include "cli/options.h"
+
+#define VARIABLE_BYTES_MAX (128u << 10) /* Linux's MAX_ARG_STRLEN, with the name */
+
+/* Credentials for Coffer, after COFFER_, BAO_ or VAULT_. The program does not inherit them. */
+static const char *const credentials[] = {
+    "TOKEN", "ROLE_ID", "SECRET_ID", "JWT", "MFA", "CLIENT_KEY_BYTES", "LDAP_PASSWORD", "AUTH_GITHUB_TOKEN", NULL};
+
+/* Whoever may write a secret must not thereby choose what code runs. A reference can still set these. */
+static const char *const code_loading[] = {
+    "PATH",     "LD_*",      "GCONV_PATH",   "BASH_ENV",          "BASH_FUNC_*",   "PROMPT_COMMAND",   "ZDOTDIR",
+    "PERL5LIB", "PERL5OPT",  "PYTHONPATH",   "PYTHONHOME",        "PYTHONSTARTUP", "PYTHONWARNINGS",   "RUBYLIB",
+    "RUBYOPT",  "NODE_PATH", "NODE_OPTIONS", "JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", NULL};
+
+/* The variables that the usual clients of an engine's credentials read. One without a value is removed. */
+static const struct {
+    const char *engine, *name, *field;
+} conventions[] = {
+    {"aws", "AWS_ACCESS_KEY_ID", "access_key"},
+    {"aws", "AWS_SECRET_ACCESS_KEY", "secret_key"},
+    {"aws", "AWS_SESSION_TOKEN", "security_token"},
+    {"aws", "AWS_SECURITY_TOKEN", ""},
+    {"aws", "AWS_CREDENTIAL_EXPIRATION", ""},
+    {"aws", "AWS_PROFILE", ""}, /* some SDKs prefer it to a key */
+    {"database", "DB_USERNAME", "username"},
+    {"database", "DB_PASSWORD", "password"},
+    {"database", "PGUSER", "username"},
+    {"database", "PGPASSWORD", "password"},
+};
+
+static bool matches_any(const char *name, const char *const *patterns)
+{
+    while (*patterns != NULL && fnmatch(*patterns, name, 0) != 0)
+        patterns++;
+    return *patterns != NULL;
+}
+
+static bool is_credential(const char *name)
+{
+    static const char *const prefixes[] = {"COFFER_*", "BAO_*", "VAULT_*", NULL};
+    return matches_any(name, prefixes) && matches_any(strchr(name, '_') + 1, credentials);
+}
+
+void environment_set(struct environment *environment, const char *name, const char *value)
+{
+    json_object_set_new_nocheck(environment->variables, name, json_string_nocheck(value));
+}
+
+static void inherit(struct cli *cli, struct environment *environment)
+{
+    for (char **entry = environ; *entry != NULL; entry++) {
+        const char *name = arena_strndup(&cli->arena, *entry, strcspn(*entry, "=")), *equals = strchr(*entry, '=');
+        if (equals != NULL && !is_credential(name))
+            environment_set(environment, name, equals + 1);
+    }
+    if (option_flag(cli, "pass-token")) {
+        environment_set(environment, "VAULT_TOKEN", api_token(cli));
+        environment_set(environment, "VAULT_ADDR", api_address(cli));
+    }
+}
+
+static int set_variable(struct environment *environment, const char *name, struct buf *value, struct err *err)
+{
+    if (strlen(buf_str(value)) != value->len)
+        return err_set(err, ERR_INVALID, "a variable cannot hold a NUL byte; pass the value with -file");
+    if (strlen(name) + value->len + 2 > VARIABLE_BYTES_MAX)
+        return err_set(err, ERR_TOO_LARGE, "a variable holds at most 128 KiB; pass the value with -file");
+    environment_set(environment, name, buf_str(value));
+    return OK;
+}
+
+/* Text as it is, null as empty text, and anything else as JSON. */
+static void put_field(struct buf *out, const json_t *value)
+{
+    if (json_is_string(value))
+        json_put_characters(out, value);
+    else if (!json_is_null(value))
+        json_put(out, value);
+}
+
+/* ---- Whole secrets ---- */
+
+/* Returns whether the engine has any. */
+static bool apply_conventions(struct environment *environment, const struct secret *secret)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < sizeof conventions / sizeof *conventions; i++) {
+        const char *value = json_str(secret->data, conventions[i].field, "");
+        if (strcmp(conventions[i].engine, secret->engine) != 0)
+            continue;
+        has_any = true;
+        if (*value != '\0')
+            environment_set(environment, conventions[i].name, value);
+        else
+            json_object_del(environment->variables, conventions[i].name);
+    }
+    return has_any;
+}
+
+static int set_from_field(struct environment *environment, const char *name, const json_t *value, struct err *err)
+{
+    struct buf text = BUF_INIT;
+    if (*name == '\0' || strchr(name, '=') != NULL)
+        return err_set(err, ERR_INVALID, "a variable cannot have that name");
+    if (matches_any(name, code_loading))
+        return err_set(err, ERR_INVALID,
+                       "that variable can make a program load code; name it with -env if you want it");
+    put_field(&text, value);
+    int rc = set_variable(environment, name, &text, err);
+    buf_close(&text);
+    return rc;
+}
+
+static void add_whole_secret(struct environment *environment, const struct secret *secret)
+{
+    struct err err = {0};
+    const char *name;
+    json_t *value;
+    if (apply_conventions(environment, secret))
+        return;
+    json_object_foreach(secret->data, name, value)
+    {
+        if (set_from_field(environment, name, value, &err) != OK)
+            cli_mistake("coffer run: the field \"%s\" of %s is left out: %s", name, secret->source, err_text(&err));
+    }
+}
+
+/* ---- References ---- */
+
+static int refuse_field(const struct secret *secret, const char *field, struct err *err)
+{
+    struct buf names = BUF_INIT;
+    const char *name;
+    json_t *value;
+    json_object_foreach(secret->data, name, value)
+    {
+        buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", name);
+    }
+    err_set(err, ERR_NOTFOUND, "%s has no field \"%s\"; its fields are: %s", secret->source, field, buf_str(&names));
+    buf_close(&names);
+    return ERR_NOTFOUND;
+}
+
+static int put_filtered(struct buf *out, const json_t *value, unsigned filters, struct err *err)
+{
+    struct buf bytes = BUF_INIT;
+    int rc = OK;
+    if (!(filters & FILTER_BASE64))
+        put_field(&bytes, value);
+    else if (!json_is_string(value) || text_decode(cli_text(value), false, &bytes) != OK)
+        rc = err_set(err, ERR_INVALID, "the field is not base64");
+    if (rc == OK && (filters & FILTER_URL) && strlen(buf_str(&bytes)) != bytes.len)
+        rc = err_set(err, ERR_INVALID, "the filter url cannot encode a NUL byte");
+    if (filters & FILTER_URL)
+        url_put_escaped(out, buf_str(&bytes), "");
+    else
+        buf_put(out, buf_str(&bytes), bytes.len);
+    buf_close(&bytes);
+    return rc;
+}
+
+static int put_segment(struct buf *out, const struct segment *segment, const struct secrets *secrets, struct err *err)
+{
+    buf_puts(out, segment->text);
+    if (segment->source == NULL)
+        return OK;
+    const struct secret *secret = secrets_find(secrets, segment->source);
+    const json_t *value = json_object_get(secret->data, segment->field);
+    return value != NULL ? put_filtered(out, value, segment->filters, err) : refuse_field(secret, segment->field, err);
+}
+
+static int add_variable(struct environment *environment, const struct variable *variable, const struct secrets *secrets,
+                        struct err *err)
+{
+    struct buf value = BUF_INIT;
+    int rc = OK;
+    for (const struct segment *segment = variable->value; segment != NULL && rc == OK; segment = segment->next)
+        rc = put_segment(&value, segment, secrets, err);
+    if (rc == OK && variable->is_file)
+        json_object_set_new(environment->files, variable->name, json_stringn_nocheck(buf_str(&value), value.len));
+    else if (rc == OK)
+        rc = set_variable(environment, variable->name, &value, err);
+    buf_close(&value);
+    return rc;
+}
+
+int environment_build(struct cli *cli, const struct manifest *manifest, const struct secrets *secrets,
+                      struct environment *ret)
+{
+    struct environment environment = {cli_keep(cli, json_object()), cli_keep(cli, json_object())};
+    struct err err = {0};
+    inherit(cli, &environment);
+    for (size_t i = 0; i < json_array_size(manifest->whole); i++)
+        add_whole_secret(&environment, secrets_find(secrets, cli_text(json_array_get(manifest->whole, i))));
+    for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
+        if (add_variable(&environment, variable, secrets, &err) != OK)
+            return cli_mistake("coffer run: %s: %s", variable->name, err_text(&err));
+    }
+    *ret = environment;
+    return EXIT_OK;
+}
+
+char **environment_as_array(struct cli *cli, const struct environment *environment)
+{
+    char **array = arena_alloc(&cli->arena, (json_object_size(environment->variables) + 1) * sizeof *array);
+    size_t count = 0;
+    const char *name;
+    json_t *value;
+    json_object_foreach(environment->variables, name, value)
+    {
+        array[count++] = arena_join(&cli->arena, name, "=", cli_text(value), NULL);
+    }
+    return array;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* environment.h — the program's variables and the contents of its files, made from a manifest and its secrets. */
+#ifndef COFFER_CLI_RUN_ENVIRONMENT_H
+#define COFFER_CLI_RUN_ENVIRONMENT_H
+
+#include "cli/run/manifest.h"
+#include "cli/run/secrets.h"
+
+/* Objects of byte strings by the name of the variable; owned by the command. */
+struct environment {
+    json_t *variables;
+    json_t *files;
+};
+
+/* Prints the error and returns its exit code. */
+int environment_build(struct cli *cli, const struct manifest *manifest, const struct secrets *secrets,
+                      struct environment *ret) MUST_CHECK;
+void environment_set(struct environment *environment, const char *name, const char *value);
+/* For execve(); owned by the command. */
+char **environment_as_array(struct cli *cli, const struct environment *environment);
+
+#endif

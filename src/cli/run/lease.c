@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/run/lease.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/duration.h"
+#include "cli/client/api.h"
+
+#define MARGIN_MAX_MS   60000
+#define CALL_MIN_MS     1000
+#define CALL_MAX_MS     10000
+#define RETRY_MIN_MS    200
+#define RETRY_MAX_MS    5000
+#define REVOKE_RETRY_MS 5000 /* several elections */
+#define QUIET_FAILURES  4    /* a failover is not worth a message in the program's output */
+
+int64_t lease_now_ms(void)
+{
+    return clock_boot_ns() / 1000000;
+}
+
+static int64_t clamp(int64_t value, int64_t least, int64_t most)
+{
+    return MAX(least, MIN(value, most));
+}
+
+/* Near its maximum TTL, a renewal grants less than was asked for. The one that would come too late is left out. */
+static void extend(struct lease *lease, int64_t asked_ms, int64_t left_s, bool is_renewable)
+{
+    int64_t left_ms = clamp(left_s, 0, DURATION_S_MAX) * 1000;
+    lease->expires_ms = asked_ms + left_ms;
+    lease->renew_ms = asked_ms + left_ms / 2;
+    lease->is_renewable = is_renewable && left_ms / 2 > lease->margin_ms;
+    lease->failures = 0;
+}
+
+void lease_start(struct lease *lease, int64_t asked_ms, int64_t left_s, bool is_renewable)
+{
+    lease->ttl_s = clamp(left_s, 0, DURATION_S_MAX);
+    lease->margin_ms = MIN(lease->ttl_s * 1000 / 3, MARGIN_MAX_MS);
+    extend(lease, asked_ms, left_s, is_renewable);
+}
+
+int64_t lease_ends_ms(const struct lease *lease)
+{
+    if (lease->ttl_s == 0)
+        return LEASE_NEVER;
+    return lease->is_renewable ? lease->expires_ms : lease->expires_ms - lease->margin_ms;
+}
+
+int64_t lease_next_ms(const struct lease *lease)
+{
+    return lease->ttl_s != 0 && lease->is_renewable ? MIN(lease->renew_ms, lease->expires_ms) : lease_ends_ms(lease);
+}
+
+/* With a short timeout, so that a node that hangs leaves time to ask another. */
+static int call(struct cli *cli, const struct lease *lease, const char *path, json_t *body, json_t **ret_secret)
+{
+    api_set_timeout(cli, clamp((lease->expires_ms - lease_now_ms()) / 4, CALL_MIN_MS, CALL_MAX_MS));
+    int rc = api_write(cli, path, body, ret_secret);
+    api_set_timeout(cli, 0);
+    return rc;
+}
+
+static int request_renewal(struct cli *cli, const struct lease *lease, int64_t seconds, json_t **ret_secret)
+{
+    json_t *body = json_pack("{s:I, s:s*}", "increment", (json_int_t)seconds, "lease_id", lease->id);
+    return call(cli, lease, lease->id != NULL ? "sys/leases/renew" : "auth/token/renew-self", body, ret_secret);
+}
+
+/* The reason why the last call failed, in one line. */
+static const char *reason(struct cli *cli)
+{
+    const char *failure = buf_str(&cli->failure), *item = strstr(failure, "\n* ");
+    char *text = cli_trim(cli, item != NULL ? item + 3 : failure, "");
+    for (char *at = text; (at = strpbrk(at, "\n\t")) != NULL;)
+        *at = ' ';
+    return text;
+}
+
+static void retry_later(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    int64_t now = lease_now_ms();
+    if (++lease->failures == QUIET_FAILURES + 1)
+        cli_mistake("coffer run: cannot renew %s, and keeps trying: %s", lease->name, reason(cli));
+    lease->renew_ms = now + clamp((lease->expires_ms - now) / 20, RETRY_MIN_MS, RETRY_MAX_MS);
+    failover_next(failover, cli);
+}
+
+/* A lease that the server does not know was revoked. After any other refusal it may be valid until it expires. */
+static void stop_renewing(struct cli *cli, struct lease *lease)
+{
+    const char *why = reason(cli);
+    cli_mistake("coffer run: cannot renew %s: %s", lease->name, why);
+    lease->is_renewable = false;
+    if (strstr(why, "lease not found") != NULL || strstr(why, "lease expired") != NULL)
+        lease->expires_ms = lease_now_ms();
+}
+
+void lease_maintain(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    int64_t now = lease_now_ms();
+    json_t *secret = NULL;
+    if (now >= lease->expires_ms)
+        lease->is_renewable = false;
+    if (!lease->is_renewable || now < lease->renew_ms)
+        return;
+    if (request_renewal(cli, lease, lease->ttl_s, &secret) == OK) {
+        const json_t *grant = lease->id != NULL ? secret : json_map_at(secret, "auth");
+        extend(lease, now, json_int(grant, "lease_duration", 0), json_flag(grant, "renewable", false));
+    } else if (failover_may_help(cli)) {
+        retry_later(cli, failover, lease);
+    } else {
+        stop_renewing(cli, lease);
+    }
+}
+
+/* The policy "default" does not allow revoking a lease, but it allows renewing it for one second. */
+static int request_revocation(struct cli *cli, const struct lease *lease)
+{
+    json_t *secret;
+    if (lease->id == NULL)
+        return call(cli, lease, "auth/token/revoke-self", json_object(), &secret);
+    int rc =
+        call(cli, lease, cli_printf(cli, "sys/leases/revoke/%s", lease->id), json_pack("{s:b}", "sync", 1), &secret);
+    return rc != OK && cli->status == 403 ? request_renewal(cli, lease, 1, &secret) : rc;
+}
+
+bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    int64_t deadline = lease_now_ms() + REVOKE_RETRY_MS;
+    int rc;
+    while ((rc = request_revocation(cli, lease)) != OK && failover_may_help(cli) && lease_now_ms() < deadline) {
+        failover_next(failover, cli);
+        usleep(RETRY_MIN_MS * 1000);
+    }
+    int64_t left_s = (lease->expires_ms - lease_now_ms()) / 1000;
+    char left[40];
+    duration_format_short(MAX(left_s, 0), left, sizeof left);
+    if (rc != OK && left_s > 0)
+        cli_mistake("coffer run: cannot revoke %s, which expires in %s: %s", lease->name, left, reason(cli));
+    lease->ttl_s = 0;
+    lease->is_renewable = false;
+    return rc == OK;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * session.h — the token that `coffer run` works with: the user's, or one from a login of its own (-method).
+ *
+ * Functions that return an exit code have printed the error.
+ */
+#ifndef COFFER_CLI_RUN_SESSION_H
+#define COFFER_CLI_RUN_SESSION_H
+
+#include "cli/run/lease.h"
+
+struct session {
+    const char *method; /* NULL: the user's token, which is renewed but never revoked */
+    json_t *parameters; /* of the last login */
+    bool is_revocable;  /* the login gave a service token that has not been revoked */
+    struct lease lease; /* of the token */
+    struct failover failover;
+};
+
+/* Logs in, if the options say how. Call session_close() whatever it returns. */
+int session_open(struct cli *cli, struct session *session) MUST_CHECK;
+/* Prepares for a long run: learns when the token expires, and the addresses of the other nodes. */
+void session_keep_alive(struct cli *cli, struct session *session);
+/* For a token that is about to expire: logs in again, or takes the token of a newer "coffer login". */
+int session_replace_token(struct cli *cli, struct session *session) MUST_CHECK;
+/* Revokes the token of its own login. Returns whether it did, which revokes the token's leases too. */
+bool session_log_out(struct cli *cli, struct session *session);
+void session_close(struct session *session);
+
+#endif
