@@ -9,6 +9,7 @@ that readers do not see:
     <!-- not run: why -->
 
 and what is taken to be there already, in the same way: <!-- first: coffer secrets enable aws -->
+A how-to has no such line. Only hosts, folders and passwords are replaced in it, and it says so if it needs the kv engine at secret/.
 """
 import dataclasses
 import json
@@ -130,7 +131,8 @@ def place(tmp_path):
 
 
 def session_env(place, node):
-    env = {"PATH": f"{place / 'bin'}:{os.environ['PATH']}", "HOME": str(place / "home"), "LANG": "C.UTF-8",
+    env = {"PATH": f"{place / 'bin'}:{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}",  # a python3 with boto3
+           "AWS_EC2_METADATA_DISABLED": "true", "HOME": str(place / "home"), "LANG": "C.UTF-8",
            "TMPDIR": str(place)}  # a dev server that is killed leaves its own there
     if node:
         env |= {"VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file), "VAULT_TOKEN": node.keys.root_token}
@@ -153,7 +155,7 @@ def adapted(text, page, request, place):
             moto.iam.create_user(UserName="billing")
         text = text.replace("access_key=AKIA… secret_key=…",
                             " ".join(f"{name}={aws[name]}" for name in ("access_key", "secret_key", "iam_endpoint", "sts_endpoint")))
-    if "@db.example.com/shop" in text:
+    if "db.example.com/shop" in text:
         database = request.getfixturevalue("postgresql")
         text = text.replace("db.example.com/shop?sslmode=verify-full", f"127.0.0.1:{database.port}/postgres?sslmode=disable")
         text = text.replace("username=coffer password=…", f"username=coffer password={PASSWORD}")
@@ -179,11 +181,8 @@ def adapted(text, page, request, place):
         text = text.replace("certbot certonly", f'REQUESTS_CA_BUNDLE="$VAULT_CACERT" {pathlib.Path(sys.executable).with_name("certbot")} certonly '
                                                 f"--http-01-address {names.address} --config-dir /etc/letsencrypt --work-dir . --logs-dir .")
         text = text.replace("https://vault.example.com:8200", "$VAULT_ADDR").replace("/etc/letsencrypt", "letsencrypt")
-    if "cat app.env" in text:  # readers look when it is there, or has changed
-        text = text.replace("cat app.env", "until [ -s app.env ] && ! cmp -s app.env seen; do sleep 0.1; done; cp app.env seen; cat seen")
     if "127.0.0.1:8300" in text:
         text = text.replace("127.0.0.1:8300", f"127.0.0.1:{settings.free_port()}")
-        text = re.sub("(export VAULT_ADDR=.*\n)", r"\1until curl -s $VAULT_ADDR >/dev/null; do sleep 0.1; done\n", text)  # no reader is so quick
     if "server -dev" in text:
         port = settings.free_port()
         text = text.replace("server -dev ", f"server -dev -dev-listen-address=127.0.0.1:{port} ").replace(":8200", f":{port}")
@@ -217,15 +216,23 @@ def ends_as(shown, printed):
     return re.search(rf"(^|\n){re.escape(plain(shown)).replace('…', '.*')}$", plain(printed)) is not None
 
 
+def new_server(nodes):
+    node = nodes.node()
+    node.start()
+    node.ready(3, 2)
+    node.root.write("sys/mounts/secret", type="kv", options={"version": "2"}).ok(204)  # as in dev mode
+    return node
+
+
 @pytest.mark.parametrize("page", [page for page in PAGES if examples_of(page)], ids=is_named)
 def test_the_examples_of_a_page_do_what_it_says(page, request, place):
-    examples, first = examples_of(page), re.findall("<!-- first: (.+) -->", page.read_text())
-    node = None
-    if not any("server -dev" in example.text for example in examples):
-        node = request.getfixturevalue("nodes").node()
-        node.start()
-        node.ready(3, 2)
-        node.root.write("sys/mounts/secret", type="kv", options={"version": "2"}).ok(204)  # as in dev mode
+    examples = examples_of(page)
+    has_own_server = any("server -dev" in example.text for example in examples)
+    follow(page, examples, None if has_own_server else new_server(request.getfixturevalue("nodes")), request, place)
+
+
+def follow(page, examples, node, request, place):
+    first = re.findall("<!-- first: (.+) -->", page.read_text())
     script = "set -eu\n" + "".join(f"({line}) >/dev/null\n" for line in first) + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
     output, errors, code = run(adapted(script, page, request, place), place, session_env(place, node))
     printed = output.split(f"{END}\n")

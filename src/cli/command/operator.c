@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "cli/client/advice.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
@@ -17,8 +18,11 @@ static void say_next_step(struct cli *cli, const json_t *seal)
 {
     if (cli->format != FORMAT_TABLE || output_wanted_field(cli) != NULL || !json_flag(seal, "sealed", true))
         return;
+    const char *advice = advice_for_missing_seal(cli, seal);
     fflush(stdout);
-    if (!json_flag(seal, "initialized", true) && !*json_str(seal, "joining", ""))
+    if (advice != NULL)
+        fprintf(stderr, "\nHint: %s\n", advice);
+    else if (!json_flag(seal, "initialized", true) && !*json_str(seal, "joining", ""))
         fputs("\nHint: run \"coffer operator init\" to initialize a new cluster, or \"coffer operator raft join\" to "
               "join one.\n",
               stderr);

@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "http/http.h"
 #include "archive/snapshot_file.h"
+#include "cli/client/advice.h"
 #include "cli/client/api.h"
 #include "cli/command/send_file.h"
 #include "cli/options.h"
@@ -110,8 +111,13 @@ static int snapshot_save(struct cli *cli)
 
 static int snapshot_restore(struct cli *cli)
 {
-    return send_file(cli, option_flag(cli, "force") ? "sys/storage/raft/snapshot-force" : "sys/storage/raft/snapshot",
-                     "Restoring", "Error installing the snapshot");
+    bool is_forced = option_flag(cli, "force");
+    int code = send_file(cli, is_forced ? "sys/storage/raft/snapshot-force" : "sys/storage/raft/snapshot", "Restoring",
+                         "Error installing the snapshot");
+    const char *advice = code == EXIT_OK && is_forced && !cli->is_dry_run ? advice_ask_missing_seal(cli) : NULL;
+    if (advice != NULL)
+        fprintf(stderr, "WARNING! The snapshot is restored, but cannot be unsealed yet: %s\n", advice);
+    return code;
 }
 
 static int snapshot_verify(struct cli *cli)

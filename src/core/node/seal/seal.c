@@ -300,6 +300,8 @@ json_t *seal_status(struct core *core)
         seal_is_behind(core, config), "recovery_seal", is_auto, "storage_type", core->options.storage_type);
     if (is_auto)
         json_object_set_new(status, "recovery_seal_type", json_string("shamir"));
+    if (seal_is_missing(core, config))
+        json_object_set(status, "missing_seal", json_object_get(config, "type"));
     if (joining_tell(core, &joining))
         json_object_set_new(status, "joining", json_string(buf_str(&joining)));
     pthread_mutex_unlock(&core->node->seal_mutex);

@@ -65,7 +65,8 @@ static bool has_others(struct core *core)
 static int check_unknown(struct core *core, const char *type, struct err *err)
 {
     static const char advice[] =
-        "to change from one to the other, keep the stanza of the old seal, and add disabled = \"true\" to it";
+        "to change from one to the other, keep the stanza of the old seal, and add disabled = \"true\" to it. "
+        "After restoring a snapshot of another cluster, add that cluster's seal stanza";
     if (!has_others(core))
         return err_set(err, ERR_INVALID, "the cluster's seal is \"%.32s\", and the configuration says \"%s\"; %s", type,
                        core->node->seal->name, advice);
@@ -76,13 +77,18 @@ static int check_unknown(struct core *core, const char *type, struct err *err)
     return OK;
 }
 
+bool seal_is_missing(const struct core *core, const json_t *config)
+{
+    return seal_migrates(core, config) && seal_opens_itself(config) && !seal_has_former(core, config) &&
+           !seal_recovery_opens(core, config);
+}
+
 int seal_check_stored(struct core *core, struct err *err)
 {
     json_t *config = seal_config(core);
     const char *type = json_str(config, "type", "");
-    bool is_known = !seal_opens_itself(config) || seal_has_former(core, config) || seal_recovery_opens(core, config);
     int rc = OK;
-    if (seal_migrates(core, config) && !is_known)
+    if (seal_is_missing(core, config))
         rc = check_unknown(core, type, err);
     else if (seal_migrates(core, config))
         log_warn("core", "the cluster's seal is \"%s\" and will be changed to \"%s\"%s", type, core->node->seal->name,

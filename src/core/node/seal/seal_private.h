@@ -57,6 +57,8 @@ int seal_open(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE
 bool seal_has_former(const struct core *core, const json_t *config);
 /* Whether the cluster has none of the kinds of seal that this node is configured for. */
 bool seal_migrates(const struct core *core, const json_t *config);
+/* Whether the data needs an automatic seal of a type that is not configured, not even as disabled. */
+bool seal_is_missing(const struct core *core, const json_t *config);
 /* Whether it has that, or a key of its seal that is being replaced, as far as is known. Under seal_mutex. */
 bool seal_is_behind(const struct core *core, const json_t *config);
 /* Whether a key that is being replaced has encrypted what is stored. Under seal_mutex. */
