@@ -31,7 +31,7 @@ struct settings {
 static const struct config_key config_keys[] = {
     {"api_addr", KEY_PLACE, CONFIG(api_addr), config_check_url, "the address of the first `tcp` listener",
      "URL at which clients and other nodes reach this node. It must be different on each node. It may contain a "
-     "[template](../deploying.md#addresses-from-templates)."},
+     "[template](../configuration.md#addresses-from-templates)."},
     {"cluster_addr", KEY_PLACE, CONFIG(cluster_addr), config_check_url, "`api_addr` with the next port",
      "URL at which the other nodes reach this node's Raft port. Only its host and port are used. It may contain a "
      "template."},
@@ -115,19 +115,19 @@ const struct config_block config_blocks[] = {
      config_join_keys},
     {"listener", config_read_listener, "listener \"tcp\"",
      "An address on which the node serves clients. There may be several. `unix` listens on a [Unix "
-     "socket](../deploying.md#unix-sockets).",
+     "socket](../configuration.md#unix-sockets).",
      config_listener_keys},
     {"seal", config_read_seal, "seal \"static\"",
-     "[Unseals the node](../deploying.md#unsealing) with a key from a file, a variable or the configuration. Without a "
+     "[Unseals the node](../unsealing.md) with a key from a file, a variable or the configuration. Without a "
      "`seal`, people enter key shares. There may be [several](../seals.md), of any types.",
      config_static_keys},
-    {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../deploying.md#aws-kms).",
+    {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../unsealing.md#aws-kms).",
      config_awskms_keys},
     {"seal", config_read_seal, "seal \"transit\"",
      "Unseals the node with a key in the [transit engine of another "
-     "server](../deploying.md#transit-engine-of-another-server).",
+     "server](../unsealing.md#transit-engine-of-another-server).",
      config_transit_keys},
-    {"seal", config_read_seal, "seal \"pkcs11\"", "Unseals the node with a key in an [HSM](../deploying.md#hsm).",
+    {"seal", config_read_seal, "seal \"pkcs11\"", "Unseals the node with a key in an [HSM](../unsealing.md#hsm).",
      config_pkcs11_keys},
     {"telemetry", config_read_telemetry, "telemetry", "Where the node sends its [metrics](../metrics.md).",
      config_telemetry_keys},
@@ -145,7 +145,8 @@ const struct config_block config_blocks[] = {
      "namespace that has it.",
      config_namespace_keys},
     {"initialize", config_read_initialize, "initialize \"name\"",
-     "[Requests that set up a new cluster](../deploying.md#initialising-a-cluster-from-its-configuration), each in a "
+     "[Requests that set up a new cluster](../configuration.md#initialising-a-cluster-from-its-configuration), each in "
+     "a "
      "block `request \"name\"` with these settings.",
      config_request_keys},
     {"service_registration", config_read_registration, "service_registration \"kubernetes\"",

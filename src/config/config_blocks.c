@@ -25,7 +25,7 @@ const char *config_block_type(const char *file, const struct hcl_item *item, str
 const struct config_key config_listener_keys[] = {
     {"address", KEY_PLACE, LISTENER(address), NULL, "`127.0.0.1:8200`; `unix`: `/run/vault.sock`",
      "Address and port to listen on, or the path of a `unix` listener's socket. It may contain a "
-     "[template](../deploying.md#addresses-from-templates)."}, /* check_place() */
+     "[template](../configuration.md#addresses-from-templates)."}, /* check_place() */
     {"socket_mode", KEY_TEXT, LISTENER(socket_mode), config_check_file_mode, NULL,
      "File mode of a `unix` listener's socket, such as `\"0660\"`."},
     {"socket_user", KEY_TEXT, LISTENER(socket_user), NULL, NULL,
@@ -53,7 +53,7 @@ const struct config_key config_listener_keys[] = {
     {"tls_disable_client_certs", KEY_BOOL, LISTENER(tls_disable_client_certs), NULL, "`false`",
      "Do not ask clients for a certificate. The auth method `cert` does not work on this listener then."},
     {"tls_auto_reload", KEY_BOOL, LISTENER(tls_auto_reload), NULL, "`false`",
-     "[Reload the certificate](../deploying.md#renewing-certificates), its key and `tls_client_ca_file` when their "
+     "[Reload the certificate](../configuration.md#renewing-certificates), its key and `tls_client_ca_file` when their "
      "contents change, without SIGHUP."},
     {"tls_auto_reload_interval", KEY_SECONDS, LISTENER(tls_auto_reload_interval_s), NULL, "`30s`",
      "How often `tls_auto_reload` compares the files."},
@@ -250,7 +250,7 @@ const struct config_key config_storage_keys[] = {
      "Name of the node in the cluster."},
     {"performance_multiplier", KEY_COUNT, STORAGE(performance_multiplier), NULL, "`1`",
      "Multiplies the timeouts between nodes, for [slow machines and "
-     "networks](../deploying.md#slow-machines-and-networks). At most `10`."},
+     "networks](../configuration.md#slow-machines-and-networks). At most `10`."},
     {"election_ms", KEY_COUNT, STORAGE(election_ms), NULL, "`300`",
      "Milliseconds without a heartbeat after which the other nodes elect a new leader."},
     {"heartbeat_ms", KEY_COUNT, STORAGE(heartbeat_ms), NULL, "`50`",
