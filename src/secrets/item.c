@@ -5,26 +5,21 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 
 #define ID_LEN 36 /* of a UUID */
 
-static const char *path_of(struct request *req, const struct item_kind *kind, const char *id)
-{
-    return arena_join(&req->arena, kind->dir, id, NULL);
-}
+#define RECORDS(kind) (&(const struct record_kind){.dir = (kind)->dir})
 
 int item_load(struct request *req, const struct item_kind *kind, const char *id, json_t **ret_item)
 {
-    int rc = mount_get(req, path_of(req, kind, id), ret_item);
-    if (rc == OK)
-        request_own(req, *ret_item);
-    return rc;
+    return record_load(req, RECORDS(kind), id, ret_item);
 }
 
 int item_save(struct request *req, const struct item_kind *kind, const json_t *item)
 {
-    return mount_put(req, path_of(req, kind, json_str(item, "id", "")), item);
+    return record_save(req, RECORDS(kind), json_str(item, "id", ""), item);
 }
 
 int item_all(struct request *req, const struct item_kind *kind, json_t **ret_items)
@@ -83,7 +78,7 @@ int item_delete(struct request *req, const struct item_kind *kind, const json_t 
         json_object_set_new(config, "default", json_string(""));
         rc = mount_put(req, kind->config, config);
     }
-    return rc == OK ? mount_delete(req, path_of(req, kind, id)) : rc;
+    return rc == OK ? mount_delete(req, record_path(req, RECORDS(kind), id)) : rc;
 }
 
 /* ---- Finding ---- */

@@ -9,6 +9,7 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "core/engine/ttl.h"
 
@@ -60,17 +61,11 @@ static const char *role_name(struct request *req)
     return arena_lower(&req->arena, capture(req, "role_name"));
 }
 
-static const char *role_path(struct request *req, const char *name)
-{
-    return arena_join(&req->arena, "role/", name, NULL);
-}
+static const struct record_kind role_records = {.dir = "role/", .capture = "role_name", .ignores_case = true};
 
 int role_load(struct request *req, json_t **ret_role)
 {
-    int rc = mount_get(req, role_path(req, role_name(req)), ret_role);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, role_name(req), ret_role);
 }
 
 /* To look at. */
@@ -87,12 +82,12 @@ static int load_shared(struct request *req, const char *path, const json_t **ret
 
 int role_load_named(struct request *req, const char *name, const json_t **ret_role)
 {
-    return load_shared(req, role_path(req, name), ret_role);
+    return load_shared(req, record_path(req, &role_records, name), ret_role);
 }
 
 static int role_save(struct request *req, const json_t *role)
 {
-    return mount_put(req, role_path(req, json_str(role, "name", "")), role);
+    return record_save(req, &role_records, json_str(role, "name", ""), role);
 }
 
 /* Where the role is found by its role_id. NULL when the barrier is sealed. */
@@ -176,15 +171,12 @@ static json_t *describe(const json_t *role)
 
 int role_list(struct request *req)
 {
-    return reply_list(req, "role/");
+    return record_list(req, &role_records, NULL);
 }
 
 int role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = role_load(req, &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 int role_read(struct request *req)
@@ -267,7 +259,7 @@ int role_delete(struct request *req)
     rc = secret_delete_all(req, role);
     if (rc == OK)
         rc = mount_delete(req, index_path(req, json_str(role, "role_id", "")));
-    return rc == OK ? mount_delete(req, role_path(req, json_str(role, "name", ""))) : rc;
+    return rc == OK ? mount_delete(req, record_path(req, &role_records, json_str(role, "name", ""))) : rc;
 }
 
 int role_id_read(struct request *req)

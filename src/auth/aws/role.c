@@ -13,6 +13,7 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "core/engine/record.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
 
@@ -49,25 +50,16 @@ static const char *const lists_of_ec2[] = {"bound_ami_id",
                                            "bound_vpc_id",
                                            NULL};
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "role/%s", arena_lower(&req->arena, name));
-}
+static const struct record_kind role_records = {.dir = "role/", .capture = "role", .ignores_case = true};
 
 int aws_auth_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = strchr(name, '/') == NULL ? mount_get(req, path_of(req, name), ret_role) : ERR_NOTFOUND;
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 int aws_auth_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = aws_auth_role_load(req, capture(req, "role"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 /* ---- Writing ---- */
@@ -155,7 +147,7 @@ int aws_auth_role_write(struct request *req)
     if (rc != OK)
         return rc;
     json_object_set_new(role, "auth_type", json_string("iam"));
-    return mount_put(req, path_of(req, name), role);
+    return record_save(req, &role_records, name, role);
 }
 
 /* ---- The rest ---- */
@@ -181,12 +173,12 @@ int aws_auth_role_read(struct request *req)
 
 int aws_auth_role_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "role")));
+    return record_delete(req, &role_records);
 }
 
 int aws_auth_role_list(struct request *req)
 {
-    return reply_list(req, "role/");
+    return record_list(req, &role_records, NULL);
 }
 
 /* ---- For whom it is ---- */

@@ -5,6 +5,7 @@
 
 #include "auth/cert/cert_private.h"
 #include "base/text.h"
+#include "core/engine/record.h"
 #include "crypto/x509_text.h"
 #include "core/engine/token_params.h"
 
@@ -56,22 +57,16 @@ const struct field cert_entry_fields[] = {
     {0},
 };
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_join(&req->arena, "certs/", arena_lower(&req->arena, name), NULL);
-}
+static const struct record_kind entry_records = {.dir = "certs/", .ignores_case = true};
 
 int cert_entry_load(struct request *req, const char *name, json_t **ret_entry)
 {
-    int rc = strchr(name, '/') == NULL ? mount_get(req, path_of(req, name), ret_entry) : ERR_NOTFOUND;
-    if (rc == OK)
-        request_own(req, *ret_entry);
-    return rc;
+    return record_load(req, &entry_records, name, ret_entry);
 }
 
 int cert_entry_list(struct request *req)
 {
-    return reply_list(req, "certs/");
+    return record_list(req, &entry_records, NULL);
 }
 
 int cert_entry_read(struct request *req)
@@ -91,7 +86,7 @@ int cert_entry_read(struct request *req)
 
 int cert_entry_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &entry_records);
 }
 
 /* ---- Writing ---- */
@@ -202,5 +197,5 @@ int cert_entry_write(struct request *req)
         rc = check_certificate(req, entry);
     if (rc == OK)
         rc = check_extensions(req, entry);
-    return rc == OK ? mount_put(req, path_of(req, name), entry) : rc;
+    return rc == OK ? record_save(req, &entry_records, name, entry) : rc;
 }

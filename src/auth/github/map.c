@@ -4,34 +4,39 @@
 
 #include "auth/github/github_private.h"
 #include "base/json.h"
+#include "core/engine/record.h"
 
-static const char *path_of(struct request *req, const char *kind, const char *name)
+/* kind: "teams" or "users". */
+static struct record_kind records_of(struct request *req, const char *kind)
 {
-    char *key = arena_lower(&req->arena, name);
-    return arena_printf(&req->arena, "map/%s/%s", kind, key);
+    return (struct record_kind){
+        .dir = arena_printf(&req->arena, "map/%s/", kind), .capture = "key", .ignores_case = true};
 }
 
 static int entry_read(struct request *req, const char *kind)
 {
+    const struct record_kind records = records_of(req, kind);
     json_t *entry;
     const char *key = capture(req, "key");
-    int rc = mount_get(req, path_of(req, kind, key), &entry);
+    int rc = record_load(req, &records, key, &entry);
     if (rc != OK)
         return rc;
     json_object_set_new(entry, "key", json_string(key));
-    reply_data(req, entry);
+    reply_data(req, json_incref(entry));
     return OK;
 }
 
 static int entry_write(struct request *req, const char *kind)
 {
-    return mount_put_new(req, path_of(req, kind, capture(req, "key")),
+    const struct record_kind records = records_of(req, kind);
+    return mount_put_new(req, record_path(req, &records, capture(req, "key")),
                          json_pack("{s:s}", "value", field_str(req, "value", "")));
 }
 
 static int entry_delete(struct request *req, const char *kind)
 {
-    return mount_delete(req, path_of(req, kind, capture(req, "key")));
+    const struct record_kind records = records_of(req, kind);
+    return record_delete(req, &records);
 }
 
 int map_team_read(struct request *req)
@@ -76,15 +81,13 @@ int map_user_list(struct request *req)
 
 int map_policies(struct request *req, const char *kind, const char *name, json_t *policies)
 {
+    const struct record_kind records = records_of(req, kind);
     json_t *entry;
-    if (name[0] == '\0' || strchr(name, '/') != NULL)
-        return OK; /* nothing can be written for it */
-    int rc = mount_get(req, path_of(req, kind, name), &entry);
+    int rc = record_load(req, &records, name, &entry);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     char *rest = arena_strdup(&req->arena, json_str(entry, "value", "")), *policy;
     while ((policy = strsep(&rest, ",")) != NULL)
         json_array_append_new(policies, json_string(policy));
-    json_decref(entry);
     return OK;
 }

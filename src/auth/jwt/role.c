@@ -4,6 +4,7 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
@@ -25,17 +26,11 @@ static const struct {
 
 #define N_PARTS (sizeof parts / sizeof parts[0])
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "role/%s", arena_lower(&req->arena, name));
-}
+static const struct record_kind role_records = {.dir = "role/", .ignores_case = true};
 
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = strchr(name, '/') == NULL ? mount_get(req, path_of(req, name), ret_role) : ERR_NOTFOUND;
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 /* ---- Checking ---- */
@@ -150,10 +145,7 @@ static void note_rebinding(json_t *role, const json_t *before)
 
 int jwt_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = jwt_role_load(req, capture(req, "name"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 int jwt_role_write(struct request *req)
@@ -185,7 +177,7 @@ int jwt_role_write(struct request *req)
     if (rc == OK)
         rc = check_bounds(req, role);
     note_rebinding(role, before);
-    return rc == OK ? mount_put(req, path_of(req, name), role) : rc;
+    return rc == OK ? record_save(req, &role_records, name, role) : rc;
 }
 
 static json_t *usual(int kind)
@@ -218,10 +210,10 @@ int jwt_role_read(struct request *req)
 
 int jwt_role_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 int jwt_role_list(struct request *req)
 {
-    return reply_list(req, "role/");
+    return record_list(req, &role_records, NULL);
 }

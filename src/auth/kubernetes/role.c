@@ -4,31 +4,23 @@
 
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/settings.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
 
 static const char *const lists[] = {"bound_service_account_names", "bound_service_account_namespaces"};
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "role/%s", arena_lower(&req->arena, name));
-}
+static const struct record_kind role_records = {.dir = "role/", .ignores_case = true};
 
 int kubernetes_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = strchr(name, '/') == NULL ? mount_get(req, path_of(req, name), ret_role) : ERR_NOTFOUND;
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 int kubernetes_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = kubernetes_role_load(req, capture(req, "name"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 /* ---- Writing ---- */
@@ -91,7 +83,7 @@ int kubernetes_role_write(struct request *req)
         rc = check(req, role);
     if (rc == OK)
         rc = namespace_selector_take(req, role);
-    return rc == OK ? mount_put(req, path_of(req, name), role) : rc;
+    return rc == OK ? record_save(req, &role_records, name, role) : rc;
 }
 
 /* ---- The rest ---- */
@@ -115,10 +107,10 @@ int kubernetes_role_read(struct request *req)
 
 int kubernetes_role_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 int kubernetes_role_list(struct request *req)
 {
-    return reply_list(req, "role/");
+    return record_list(req, &role_records, NULL);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
@@ -41,38 +42,26 @@ static const struct token_alias aliases[] = {
 
 /* ---- Records ---- */
 
-static const char *role_path(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "role/%s", name);
-}
+static const struct record_kind role_records = {.dir = "role/", .capture = "role_name"};
 
 int token_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    json_t *role;
-    int rc = mount_get(req, role_path(req, name), &role);
-    if (rc != OK)
-        return rc;
-    request_own(req, role);
-    *ret_role = role;
-    return OK;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 int token_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = token_role_load(req, capture(req, "role_name"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 int token_role_list(struct request *req)
 {
-    return reply_list(req, "role/");
+    return record_list(req, &role_records, NULL);
 }
 
 int token_role_delete(struct request *req)
 {
-    return mount_delete(req, role_path(req, capture(req, "role_name")));
+    return record_delete(req, &role_records);
 }
 
 /* ---- Showing ---- */
@@ -290,7 +279,7 @@ int token_role_write(struct request *req)
     if (rc == OK)
         ignore_old_names(req, role);
     if (rc == OK)
-        rc = mount_put(req, role_path(req, name), role);
+        rc = record_save(req, &role_records, name, role);
     if (rc == OK)
         warn(req, role);
     return rc;

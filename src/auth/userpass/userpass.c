@@ -8,6 +8,7 @@
 
 #include "auth/userpass/bcrypt.h"
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/token_params.h"
 
 static const struct token_alias aliases[] = {
@@ -25,39 +26,27 @@ static const char *user_name(struct request *req)
     return arena_lower(&req->arena, capture(req, "username"));
 }
 
-static const char *user_path(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "user/%s", name);
-}
+static const struct record_kind user_records = {.dir = "user/", .capture = "username", .ignores_case = true};
 
 /* ERR_NOTFOUND without a sentence. */
 static int load_user(struct request *req, const char *name, json_t **ret_user)
 {
-    json_t *user;
-    int rc = mount_get(req, user_path(req, name), &user);
-    if (rc != OK)
-        return rc;
-    request_own(req, user);
-    *ret_user = user;
-    return OK;
+    return record_load(req, &user_records, name, ret_user);
 }
 
 static int save_user(struct request *req, const json_t *user)
 {
-    return mount_put(req, user_path(req, user_name(req)), user);
+    return record_save(req, &user_records, user_name(req), user);
 }
 
 static int user_list(struct request *req)
 {
-    return reply_list(req, "user/");
+    return record_list(req, &user_records, NULL);
 }
 
 static int user_exists(struct request *req, bool *ret_exists)
 {
-    json_t *user;
-    int rc = load_user(req, user_name(req), &user);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &user_records, ret_exists);
 }
 
 static int user_read(struct request *req)
@@ -74,7 +63,7 @@ static int user_read(struct request *req)
 
 static int user_delete(struct request *req)
 {
-    return mount_delete(req, user_path(req, user_name(req)));
+    return record_delete(req, &user_records);
 }
 
 static int prepare_hashing(struct request *req)

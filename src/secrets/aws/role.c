@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "secrets/aws/aws_private.h"
 
 const struct field aws_role_fields[] = {
@@ -54,10 +55,7 @@ static json_t *role_new(void)
     return role;
 }
 
-static const char *role_path(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "roles/%s", name);
-}
+static const struct record_kind role_records = {.dir = "roles/"};
 
 bool aws_role_makes(const json_t *role, const char *credential_type)
 {
@@ -66,27 +64,18 @@ bool aws_role_makes(const json_t *role, const char *credential_type)
 
 int aws_role_get(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = mount_get(req, role_path(req, name), ret_role);
-    if (rc == ERR_NOTFOUND)
-        return fail(req, ERR_INVALID, "Role '%s' not found", name);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    int rc = record_load(req, &role_records, name, ret_role);
+    return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "Role '%s' not found", name) : rc;
 }
 
 int aws_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = mount_get(req, role_path(req, capture(req, "name")), &role);
-    *ret_exists = rc == OK;
-    if (rc == OK)
-        json_decref(role);
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 int aws_roles_list(struct request *req)
 {
-    return reply_list(req, "roles/");
+    return record_list(req, &role_records, NULL);
 }
 
 static json_t *joined(const json_t *list)
@@ -102,7 +91,7 @@ static json_t *joined(const json_t *list)
 int aws_role_read(struct request *req)
 {
     json_t *role;
-    int rc = mount_get(req, role_path(req, capture(req, "name")), &role);
+    int rc = mount_get(req, record_path(req, &role_records, capture(req, "name")), &role);
     if (rc != OK)
         return rc;
     json_object_set_new(role, "credential_type", joined(json_list_at(role, "credential_types")));
@@ -114,7 +103,7 @@ int aws_role_read(struct request *req)
 
 int aws_role_delete(struct request *req)
 {
-    return mount_delete(req, role_path(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 /* ---- Writing ---- */
@@ -164,7 +153,7 @@ static int take_policy_document(struct request *req, json_t *role)
 
 int aws_role_write(struct request *req)
 {
-    const char *path = role_path(req, capture(req, "name"));
+    const char *path = record_path(req, &role_records, capture(req, "name"));
     struct err err = {0};
     json_t *role;
     int rc = mount_get(req, path, &role);

@@ -13,6 +13,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/lease.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "secrets/aws/aws_private.h"
 
@@ -24,23 +25,19 @@ const struct field aws_static_fields[] = {
     {0},
 };
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_join(&req->arena, "static-roles/", name, NULL);
-}
+static const struct record_kind role_records = {.dir = "static-roles/"};
 
 int aws_static_load(struct request *req, const char *name, int64_t number, json_t **ret_role)
 {
-    int rc = mount_get(req, path_of(req, name), ret_role);
+    int rc = record_load(req, &role_records, name, ret_role);
     if (rc != OK)
         return rc;
-    request_own(req, *ret_role);
     return number == 0 || json_int(*ret_role, "number", 0) == number ? OK : ERR_NOTFOUND;
 }
 
 int aws_static_store(struct request *req, const char *name, const json_t *role)
 {
-    return mount_put(req, path_of(req, name), role);
+    return record_save(req, &role_records, name, role);
 }
 
 bool aws_static_has_key(const json_t *role)
@@ -88,10 +85,7 @@ static struct lease_terms terms_of(const json_t *role)
 
 int aws_static_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = aws_static_load(req, capture(req, "name"), 0, &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 static int take_given(struct request *req, json_t *role)
@@ -117,7 +111,7 @@ static int give_up(struct request *req, const char *name, const json_t *role, in
     if (rc != ERR_INVALID)
         (void)!lease_abandon(req);
     else if (aws_static_load(req, name, json_int(role, "number", 0), &stored) != OK ||
-             (mount_delete(req, path_of(req, name)) == OK && request_commit(req) == OK))
+             (mount_delete(req, record_path(req, &role_records, name)) == OK && request_commit(req) == OK))
         (void)!lease_cancel(req);
     req->err = said;
     return rc;
@@ -216,7 +210,7 @@ int aws_static_read(struct request *req)
 
 int aws_static_list(struct request *req)
 {
-    return reply_list(req, "static-roles/");
+    return record_list(req, &role_records, NULL);
 }
 
 int aws_static_delete(struct request *req)
@@ -229,7 +223,7 @@ int aws_static_delete(struct request *req)
     rc = aws_static_let_go(req, role);
     if (rc == OK)
         rc = lease_forget(req, json_str(role, "lease", ""));
-    return rc == OK ? mount_delete(req, path_of(req, name)) : rc;
+    return rc == OK ? mount_delete(req, record_path(req, &role_records, name)) : rc;
 }
 
 int aws_static_creds(struct request *req)

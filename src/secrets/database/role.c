@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
@@ -22,35 +23,26 @@ const struct field database_role_fields[] = {
     {0},
 };
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "roles/%s", name);
-}
+static const struct record_kind role_records = {.dir = "roles/"};
 
 int database_role_get(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = mount_get(req, path_of(req, name), ret_role);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 int database_role_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = database_role_get(req, capture(req, "name"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 int database_role_list(struct request *req)
 {
-    return reply_list(req, "roles/");
+    return record_list(req, &role_records, NULL);
 }
 
 int database_role_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 int database_role_read(struct request *req)
@@ -100,5 +92,5 @@ int database_role_write(struct request *req)
         return fail(req, ERR_INVALID, "database name is required");
     if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
         return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
-    return mount_put(req, path_of(req, capture(req, "name")), role);
+    return record_save(req, &role_records, capture(req, "name"), role);
 }

@@ -13,6 +13,7 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
+#include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "core/engine/schedule.h"
 #include "secrets/database/database_private.h"
@@ -35,17 +36,11 @@ const struct field database_static_fields[] = {
     {0},
 };
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "static-roles/%s", name);
-}
+static const struct record_kind role_records = {.dir = "static-roles/"};
 
 int database_static_get(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = mount_get(req, path_of(req, name), ret_role);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 static int find(struct request *req, json_t **ret_role)
@@ -88,7 +83,7 @@ static int choose_next(struct request *req, const char *name, const json_t *conf
         json_object_set_new(role, "next_password", json_string(buf_str(&password)));
         if (!req->is_internal)
             json_object_set_new(role, "begun", json_pack("[I, I]", (json_int_t)req->epoch, request_time_s(req)));
-        rc = mount_put(req, path_of(req, name), role);
+        rc = record_save(req, &role_records, name, role);
     }
     buf_close(&password);
     return rc == OK ? request_commit(req) : rc;
@@ -127,7 +122,7 @@ static int rotate(struct request *req, const char *name, json_t **ret_role)
         return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", name) : rc;
     if (json_equal(json_object_get(role, "next_password"), json_object_get(*ret_role, "next_password")))
         settle(req, *ret_role);
-    return mount_put(req, path_of(req, name), *ret_role);
+    return record_save(req, &role_records, name, *ret_role);
 }
 
 /* By a client's request on this node, which will settle it. One of a former leader will not. */
@@ -179,17 +174,14 @@ static int look_again(struct request *req, const char *name, json_t *role)
 {
     const struct lease_terms terms = terms_of(req, role);
     int rc = lease_look_again(req, &terms, lease_data(name, role), role);
-    return rc == OK ? mount_put(req, path_of(req, name), role) : rc;
+    return rc == OK ? record_save(req, &role_records, name, role) : rc;
 }
 
 /* ---- The API ---- */
 
 int database_static_exists(struct request *req, bool *ret_exists)
 {
-    json_t *role;
-    int rc = database_static_get(req, capture(req, "name"), &role);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &role_records, ret_exists);
 }
 
 static int take_given(struct request *req, json_t *role, bool is_new)
@@ -225,7 +217,7 @@ static int create_now(struct request *req, const char *name, const json_t *confi
         return rc;
     }
     settle(req, role);
-    rc = mount_put(req, path_of(req, name), role);
+    rc = record_save(req, &role_records, name, role);
     if (rc == OK)
         rc = lease_activate(req);
     lease_hide(req); /* nobody else has to know of it */
@@ -240,7 +232,7 @@ int database_static_take_over(struct request *req, const char *name, json_t *rol
         terms.ttl_s = 1;
     int rc = lease_begin_rounds(req, &terms, lease_data(name, role), role);
     if (rc == OK)
-        rc = mount_put(req, path_of(req, name), role);
+        rc = record_save(req, &role_records, name, role);
     if (rc == OK)
         rc = lease_activate_at_once(req);
     lease_hide(req); /* nobody else has to know of it */
@@ -315,12 +307,12 @@ int database_static_read(struct request *req)
 
 int database_static_list(struct request *req)
 {
-    return reply_list(req, "static-roles/");
+    return record_list(req, &role_records, NULL);
 }
 
 int database_static_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 int database_static_creds(struct request *req)

@@ -128,7 +128,7 @@ static int import_provider(struct import *import, const char *name, json_t *prov
 static int import_client(struct import *import, const char *name, json_t *client, void *arg)
 {
     const char *key, *secret = json_str(client, "client_secret", ""), *id = json_str(client, "client_id", "");
-    json_t *own = json_read(oidc_clients.usual, strlen(oidc_clients.usual));
+    json_t *own = json_read(oidc_clients.defaults, strlen(oidc_clients.defaults));
     (void)arg;
     json_object_set_new(own, "client_id", json_string(id));
     if (secret[0] != '\0')

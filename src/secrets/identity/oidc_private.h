@@ -13,7 +13,7 @@
 
 #include "core/records/oidc/issuer.h"
 #include "core/engine/request.h"
-#include "secrets/identity/record.h"
+#include "secrets/identity/oidc_record.h"
 
 /* ---- oidc_template.c ---- */
 

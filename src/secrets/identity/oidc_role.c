@@ -14,7 +14,7 @@
 
 const struct record_kind oidc_roles = {
     .dir = "oidc/role/",
-    .usual = "{\"key\": \"\", \"template\": \"\", \"ttl\": 86400, \"client_id\": \"\"}",
+    .defaults = "{\"key\": \"\", \"template\": \"\", \"ttl\": 86400, \"client_id\": \"\"}",
 };
 
 /* It may be given as base64, too. */
@@ -59,7 +59,7 @@ int oidc_role_write(struct request *req)
 {
     char client_id[CLIENT_ID_LENGTH + 1];
     json_t *role;
-    int rc = record_take(req, &oidc_roles, &role, NULL);
+    int rc = oidc_record_take(req, &oidc_roles, &role, NULL);
     if (rc == OK)
         rc = oidc_take_template(req, role);
     if (rc == OK)

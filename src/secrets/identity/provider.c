@@ -15,9 +15,9 @@
 
 const struct record_kind oidc_providers = {
     .dir = "oidc/provider/",
-    .usual = "{\"issuer\": \"\", \"allowed_client_ids\": [], \"scopes_supported\": []}",
-    .given = DEFAULT,
-    .is_then = "{\"issuer\": \"\", \"allowed_client_ids\": [\"*\"], \"scopes_supported\": []}",
+    .defaults = "{\"issuer\": \"\", \"allowed_client_ids\": [], \"scopes_supported\": []}",
+    .built_in = DEFAULT,
+    .built_in_value = "{\"issuer\": \"\", \"allowed_client_ids\": [\"*\"], \"scopes_supported\": []}",
 };
 
 /* What others reach this cluster by. */
@@ -153,7 +153,7 @@ static int check_scopes(struct request *req, const json_t *provider)
 int provider_write(struct request *req)
 {
     json_t *provider;
-    int rc = record_take(req, &oidc_providers, &provider, NULL);
+    int rc = oidc_record_take(req, &oidc_providers, &provider, NULL);
     if (rc == OK && field_given(req, "issuer"))
         rc = oidc_check_issuer(req, json_str(provider, "issuer", ""));
     if (rc == OK)

@@ -14,9 +14,9 @@
 
 const struct record_kind oidc_clients = {
     .dir = "oidc/client/",
-    .usual = "{\"key\": \"default\", \"redirect_uris\": [], \"assignments\": [], \"client_type\": \"confidential\", "
-             "\"id_token_ttl\": 86400, \"access_token_ttl\": 86400, \"authorization_code\": true, "
-             "\"client_credentials\": false}",
+    .defaults = "{\"key\": \"default\", \"redirect_uris\": [], \"assignments\": [], \"client_type\": \"confidential\", "
+                "\"id_token_ttl\": 86400, \"access_token_ttl\": 86400, \"authorization_code\": true, "
+                "\"client_credentials\": false}",
 };
 
 static const char *id_path(struct request *req, const char *client_id)
@@ -115,7 +115,7 @@ int client_write(struct request *req)
 {
     json_t *client;
     bool is_new;
-    int rc = record_take(req, &oidc_clients, &client, &is_new);
+    int rc = oidc_record_take(req, &oidc_clients, &client, &is_new);
     if (rc == OK && !is_new)
         rc = check_kept(req, "key");
     if (rc == OK && !is_new)

@@ -24,7 +24,7 @@
 #include <stdbool.h>
 
 #include "core/engine/request.h"
-#include "secrets/identity/record.h"
+#include "secrets/identity/oidc_record.h"
 
 extern const struct record_kind oidc_assignments, oidc_scopes, oidc_clients, oidc_providers;
 

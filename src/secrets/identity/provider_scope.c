@@ -10,13 +10,13 @@
 
 const struct record_kind oidc_assignments = {
     .dir = "oidc/assignment/",
-    .usual = "{\"entity_ids\": [], \"group_ids\": []}",
-    .given = EVERYBODY,
-    .is_then = "{\"entity_ids\": [\"*\"], \"group_ids\": [\"*\"]}",
+    .defaults = "{\"entity_ids\": [], \"group_ids\": []}",
+    .built_in = EVERYBODY,
+    .built_in_value = "{\"entity_ids\": [\"*\"], \"group_ids\": [\"*\"]}",
 };
 const struct record_kind oidc_scopes = {
     .dir = "oidc/scope/",
-    .usual = "{\"template\": \"\", \"description\": \"\"}",
+    .defaults = "{\"template\": \"\", \"description\": \"\"}",
 };
 
 /* ---- Assignments ---- */
@@ -26,7 +26,7 @@ int assignment_write(struct request *req)
     json_t *assignment;
     if (strcmp(capture(req, "name"), EVERYBODY) == 0)
         return fail(req, ERR_INVALID, "modification of assignment \"" EVERYBODY "\" not allowed");
-    int rc = record_take(req, &oidc_assignments, &assignment, NULL);
+    int rc = oidc_record_take(req, &oidc_assignments, &assignment, NULL);
     return rc == OK ? record_save(req, &oidc_assignments, capture(req, "name"), assignment) : rc;
 }
 
@@ -60,7 +60,7 @@ int scope_write(struct request *req)
     json_t *scope;
     if (strcmp(capture(req, "name"), "openid") == 0)
         return fail(req, ERR_INVALID, "the \"openid\" scope name is reserved");
-    int rc = record_take(req, &oidc_scopes, &scope, NULL);
+    int rc = oidc_record_take(req, &oidc_scopes, &scope, NULL);
     if (rc == OK)
         rc = oidc_take_template(req, scope);
     return rc == OK ? record_save(req, &oidc_scopes, capture(req, "name"), scope) : rc;

@@ -2,6 +2,7 @@
 /* role.c — what may stand in the certificates of somebody. A role is stored as it is shown. */
 #include <string.h>
 
+#include "core/engine/record.h"
 #include "secrets/pki/pki_private.h"
 
 /* What a role is that says nothing; its members are all that there are. */
@@ -29,17 +30,11 @@ static const char anything[] =
     "\"cn_validations\": [\"disabled\"], \"require_cn\": false, \"server_flag\": false, \"client_flag\": false,"
     "\"key_type\": \"any\"}";
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_join(&req->arena, "roles/", name, NULL);
-}
+static const struct record_kind role_records = {.dir = "roles/"};
 
 int pki_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = mount_get(req, path_of(req, name), ret_role);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 static json_t *role_new(struct request *req)
@@ -68,7 +63,7 @@ static int save(struct request *req, json_t *role)
     fields_into(req, role);
     int rc = pki_role_check(req, role);
     if (rc == OK)
-        rc = mount_put(req, path_of(req, capture(req, "name")), role);
+        rc = record_save(req, &role_records, capture(req, "name"), role);
     if (rc == OK && item_find(req, &issuer_items, json_str(role, "issuer_ref", ""), &issuer) != OK) {
         req->err = (struct err){0}; /* it may be made later */
         reply_warn(req, "there is no issuer %s yet", json_str(role, "issuer_ref", ""));
@@ -103,10 +98,10 @@ int pki_role_read(struct request *req)
 
 int pki_role_delete(struct request *req)
 {
-    return mount_delete(req, path_of(req, capture(req, "name")));
+    return record_delete(req, &role_records);
 }
 
 int pki_role_list(struct request *req)
 {
-    return reply_list(req, "roles/");
+    return record_list(req, &role_records, NULL);
 }

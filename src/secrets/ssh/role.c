@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "core/engine/field.h"
+#include "core/engine/record.h"
 #include "core/engine/settings.h"
 #include "secrets/ssh/ssh_private.h"
 #include "storage/txn/names.h"
@@ -22,17 +23,11 @@ static const char usual_otp[] =
     "{\"key_type\": \"otp\", \"default_user\": \"\", \"allowed_users\": \"\", \"cidr_list\": \"\","
     "\"exclude_cidr_list\": \"\", \"port\": 22}";
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_join(&req->arena, "roles/", name, NULL);
-}
+static const struct record_kind role_records = {.dir = "roles/", .capture = "role"};
 
 int ssh_role_load(struct request *req, const char *name, json_t **ret_role)
 {
-    int rc = mount_get(req, path_of(req, name), ret_role);
-    if (rc == OK)
-        request_own(req, *ret_role);
-    return rc;
+    return record_load(req, &role_records, name, ret_role);
 }
 
 json_t *ssh_names(struct request *req, const char *text)
@@ -63,13 +58,15 @@ static int store(struct request *req)
     fields_into(req, role);
     json_object_set_new(role, "key_type", json_string(type));
     int rc = is_otp ? ssh_role_check_otp(req, role) : ssh_role_check_ca(req, role);
-    return rc == OK ? mount_put(req, path_of(req, capture(req, "role")), role) : rc;
+    return rc == OK ? record_save(req, &role_records, capture(req, "role"), role) : rc;
 }
 
 /* A write with key_type replaces the role: Terraform takes a permission away by leaving it out. */
 int ssh_role_write(struct request *req)
 {
-    int rc = field_given(req, "key_type") ? OK : settings_keep_record(req, path_of(req, capture(req, "role")));
+    int rc = field_given(req, "key_type")
+                 ? OK
+                 : settings_keep_record(req, record_path(req, &role_records, capture(req, "role")));
     return rc == OK ? store(req) : rc;
 }
 
@@ -94,13 +91,13 @@ int ssh_role_delete(struct request *req)
             json_array_remove(roles, i--);
         rc = mount_put(req, "config/zeroaddress", config);
     }
-    return rc == OK || rc == ERR_NOTFOUND ? mount_delete(req, path_of(req, capture(req, "role"))) : rc;
+    return rc == OK || rc == ERR_NOTFOUND ? record_delete(req, &role_records) : rc;
 }
 
 static int describe_in_list(struct request *req, const char *name, json_t **ret_info)
 {
     json_t *role;
-    int rc = mount_get(req, path_of(req, name), &role);
+    int rc = mount_get(req, record_path(req, &role_records, name), &role);
     if (rc != OK)
         return rc;
     *ret_info = json_pack("{s:O, s:O*}", "key_type", json_object_get(role, "key_type"), "issuer_ref",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json_text.h"
+#include "core/engine/record.h"
 #include "core/records/list/list_filter.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/internal.h"
@@ -87,4 +88,13 @@ int reply_list(struct request *req, const char *dir)
 {
     int rc = mount_names(req, dir, request_names(req));
     return rc == OK ? reply_names(req, NULL) : rc;
+}
+
+int record_list(struct request *req, const struct record_kind *kind, name_info *info)
+{
+    struct names *names = request_names(req);
+    if (kind->built_in != NULL)
+        names_add(names, kind->built_in);
+    int rc = mount_names(req, kind->dir, names);
+    return rc == OK ? reply_names(req, info) : rc;
 }

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/engine/record.h"
+
+#include <string.h>
+
+#include "base/json.h"
+
+const char *record_path(struct request *req, const struct record_kind *kind, const char *name)
+{
+    return arena_join(&req->arena, kind->dir, kind->ignores_case ? arena_lower(&req->arena, name) : name, NULL);
+}
+
+static const char *name_in_path(const struct request *req, const struct record_kind *kind)
+{
+    return capture(req, kind->capture != NULL ? kind->capture : "name");
+}
+
+static json_t *parse_record(struct request *req, const char *text)
+{
+    json_t *record = json_read(text, strlen(text));
+    request_own(req, record);
+    return record;
+}
+
+int record_load(struct request *req, const struct record_kind *kind, const char *name, json_t **ret_record)
+{
+    if (name[0] == '\0' || strchr(name, '/') != NULL)
+        return ERR_NOTFOUND;
+    int rc = mount_get(req, record_path(req, kind, name), ret_record);
+    if (rc == OK)
+        request_own(req, *ret_record);
+    if (rc != ERR_NOTFOUND || kind->built_in == NULL || strcmp(name, kind->built_in) != 0)
+        return rc;
+    *ret_record = parse_record(req, kind->built_in_value);
+    return OK;
+}
+
+int record_save(struct request *req, const struct record_kind *kind, const char *name, const json_t *record)
+{
+    return mount_put(req, record_path(req, kind, name), record);
+}
+
+int record_take(struct request *req, const struct record_kind *kind, json_t **ret_record, bool *ret_is_new)
+{
+    int rc = record_load(req, kind, name_in_path(req, kind), ret_record);
+    if (ret_is_new != NULL)
+        *ret_is_new = rc == ERR_NOTFOUND;
+    if (rc == ERR_NOTFOUND) {
+        *ret_record = parse_record(req, kind->defaults != NULL ? kind->defaults : "{}");
+        rc = OK;
+    }
+    if (rc == OK)
+        fields_into(req, *ret_record);
+    return rc;
+}
+
+int record_exists(struct request *req, const struct record_kind *kind, bool *ret_exists)
+{
+    json_t *record;
+    int rc = record_load(req, kind, name_in_path(req, kind), &record);
+    *ret_exists = rc == OK;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int record_read(struct request *req, const struct record_kind *kind)
+{
+    json_t *record;
+    int rc = record_load(req, kind, name_in_path(req, kind), &record);
+    if (rc == OK)
+        reply_data(req, json_incref(record));
+    return rc;
+}
+
+int record_delete(struct request *req, const struct record_kind *kind)
+{
+    return mount_delete(req, record_path(req, kind, name_in_path(req, kind)));
+}
