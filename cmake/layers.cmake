@@ -11,6 +11,17 @@ function(coffer_layer name)
     endif()
 endfunction()
 
+# coffer_engines(kind): adds each folder of the current one. Its library, coffer_<kind>_<folder>, is linked into coffer_<kind>.
+function(coffer_engines kind)
+    add_library(coffer_${kind} INTERFACE)
+    file(GLOB lists CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
+    foreach(list ${lists})
+        get_filename_component(folder ${list} DIRECTORY)
+        add_subdirectory(${folder})
+        target_link_libraries(coffer_${kind} INTERFACE coffer_${kind}_${folder})
+    endforeach()
+endfunction()
+
 # coffer_unit_test(name [ONE_THREAD] SOURCES … LINK …): a cmocka program, run by ctest. (Never name one "unit-test": libraft looks
 # for that.) ONE_THREAD: it has no other, which is checked, and so ThreadSanitizer is spared it.
 function(coffer_unit_test name)

@@ -14,9 +14,7 @@ if(NOT COFFER_SANITIZE)
 endif()
 target_link_libraries(coffer PRIVATE coffer_api coffer_cli coffer_builtin)
 add_library(coffer_builtin STATIC builtin.c)
-target_link_libraries(coffer_builtin PUBLIC coffer_sys coffer_secrets_cubbyhole coffer_secrets_identity coffer_secrets_kv coffer_secrets_aws
-    coffer_secrets_transit coffer_secrets_database coffer_secrets_pki coffer_secrets_ssh coffer_secrets_totp
-    coffer_auth_token coffer_auth_approle coffer_auth_userpass coffer_auth_aws coffer_auth_cert coffer_auth_jwt coffer_auth_github coffer_auth_kubernetes coffer_auth_ldap coffer_audit_file coffer_audit_socket coffer_audit_syslog coffer_core)
+target_link_libraries(coffer_builtin PUBLIC coffer_sys coffer_secrets coffer_auth coffer_audit_file coffer_audit_socket coffer_audit_syslog coffer_core)
 set_target_properties(coffer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # Manual pages and completion, out of the tables of commands. Sanitizers have nothing to find here, and may not run as they are.

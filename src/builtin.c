@@ -4,34 +4,36 @@
 #include "audit/file/file.h"
 #include "audit/socket/socket.h"
 #include "audit/syslog/syslog.h"
-#include "auth/approle/approle.h"
-#include "auth/aws/aws_auth.h"
-#include "auth/cert/cert_auth.h"
-#include "auth/github/github.h"
-#include "auth/jwt/jwt_auth.h"
-#include "auth/kubernetes/kubernetes.h"
-#include "auth/ldap/ldap_auth.h"
-#include "auth/token/token_auth.h"
-#include "auth/userpass/userpass.h"
-#include "secrets/aws/aws.h"
-#include "secrets/cubbyhole/cubbyhole.h"
-#include "secrets/database/database.h"
-#include "secrets/identity/identity.h"
-#include "secrets/kv/kv.h"
-#include "secrets/pki/pki.h"
-#include "secrets/ssh/ssh.h"
-#include "secrets/totp/totp.h"
-#include "secrets/transit/transit.h"
-#include "sys/sys.h"
+#include "core/engine/engine.h"
 
-/* A new engine or auth method: its folder, and its line here. */
-const struct engine *const builtin_engines[] = {
-    &sys_engine,  &token_engine,   &cubbyhole_engine,  &identity_engine, &kv_engine,
-    &aws_engine,  &approle_engine, &userpass_engine,   &cert_engine,     &jwt_engine,
-    &oidc_engine, &github_engine,  &kubernetes_engine, &transit_engine,  &database_engine,
-    &pki_engine,  &ssh_engine,     &totp_engine,       &ldap_engine,     &aws_auth_engine,
-    NULL,
-};
+/* A new engine or auth method: its folder, and its line here. The order is that of docs/reference. */
+#define ENGINES(X)                                                                                                     \
+    X(sys_engine)                                                                                                      \
+    X(token_engine)                                                                                                    \
+    X(cubbyhole_engine)                                                                                                \
+    X(identity_engine)                                                                                                 \
+    X(kv_engine)                                                                                                       \
+    X(aws_engine)                                                                                                      \
+    X(approle_engine)                                                                                                  \
+    X(userpass_engine)                                                                                                 \
+    X(cert_engine)                                                                                                     \
+    X(jwt_engine)                                                                                                      \
+    X(oidc_engine)                                                                                                     \
+    X(github_engine)                                                                                                   \
+    X(kubernetes_engine)                                                                                               \
+    X(transit_engine)                                                                                                  \
+    X(database_engine)                                                                                                 \
+    X(pki_engine)                                                                                                      \
+    X(ssh_engine)                                                                                                      \
+    X(totp_engine)                                                                                                     \
+    X(ldap_engine)                                                                                                     \
+    X(aws_auth_engine)
+
+#define DECLARE(name) extern const struct engine name;
+ENGINES(DECLARE)
+
+#define ADDRESS(name) &(name),
+const struct engine *const builtin_engines[] = {ENGINES(ADDRESS) NULL};
 
 const struct audit_device *const builtin_audit_devices[] = {
     &audit_file_device,

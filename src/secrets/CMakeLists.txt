@@ -1,11 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_secrets_item SOURCES item.c LINK coffer_core)
-add_subdirectory(cubbyhole)
-add_subdirectory(kv)
-add_subdirectory(aws)
-add_subdirectory(database)
-add_subdirectory(identity)
-add_subdirectory(transit)
-add_subdirectory(pki)
-add_subdirectory(ssh)
-add_subdirectory(totp)
+coffer_engines(secrets)

@@ -2,10 +2,12 @@
 """The small paths of sys/: random bytes, hashes, the catalog, password policies."""
 import base64
 import hashlib
+import re
 import signal
 
 import pytest
 
+from lib import settings
 from lib.process import wait_for
 
 pytestmark = [pytest.mark.quick, pytest.mark.serial]
@@ -65,12 +67,20 @@ def test_the_host_is_described_with_all_that_clients_read(root):
 
 # ---- sys/plugins/catalog ----
 
+def engines_in(folder: str) -> list[str]:
+    """The types that the sources below a folder of src define, but for those that are always mounted."""
+    sources = "".join(path.read_text() for path in (settings.TOP / "src" / folder).glob("*/*.c"))
+    types = re.findall(r'^const struct engine \w+ = \{\s*\.type = "([^"]+)"', sources, re.M)
+    return sorted(set(types) - {"cubbyhole", "identity", "token"})
+
+
 @pytest.mark.coffer_only
 def test_the_catalog_names_what_can_be_mounted(root):
     data = root.read("sys/plugins/catalog").ok(200).data
-    assert data["secret"] == ["aws", "database", "kv", "pki", "ssh", "totp", "transit"]
+    assert (data["secret"], data["auth"]) == (engines_in("secrets"), engines_in("auth")), "each needs a line in src/builtin.c"
+    assert {"aws", "database", "kv", "pki", "ssh", "totp", "transit"} <= set(data["secret"])
     assert {"mysql-database-plugin", "postgresql-database-plugin"} <= set(data["database"])
-    assert data["auth"] == ["approle", "aws", "cert", "github", "jwt", "kubernetes", "ldap", "oidc", "userpass"]
+    assert {"approle", "aws", "cert", "github", "jwt", "kubernetes", "ldap", "oidc", "userpass"} <= set(data["auth"])
     assert {row["name"] for row in data["detailed"]} == {*data["secret"], *data["auth"], *data["database"]}
     for kind in ("secret", "auth"):
         for name in root.list(f"sys/plugins/catalog/{kind}").ok(200).data["keys"]:
