@@ -16,7 +16,8 @@ pytestmark = pytest.mark.coffer_only
 
 PolicyToken = Callable[..., Client]
 SEED, POLICIES, WRITES = 1, 8, 10
-MOUNTS = {"sys/auth/@-approle": "approle", "sys/auth/@-github": "github", "sys/mounts/@-transit": "transit", "sys/mounts/@-ssh": "ssh", "sys/mounts/@-kv": "kv"}
+MOUNTS = {"sys/auth/@-approle": "approle", "sys/auth/@-github": "github", "sys/mounts/@-transit": "transit", "sys/mounts/@-ssh": "ssh", "sys/mounts/@-kv": "kv",
+          "sys/mounts/@-kv2": "kv-v2", "sys/auth/@-jwt": "jwt"}
 
 
 def policy(path: str, **limits: object) -> str:
@@ -52,11 +53,31 @@ CASES = [  # path, the rule's limits, bodies that pass, bodies that are refused
      [{"policies": ["admin"]}, {"policies": ["x", "Admin "]}, {"ttl": "1d"}, {"lease": 86400}, {"meta": {"a": "b", "team": "ops"}}, {"meta": ["team=ops"]}]),
     ("@-kv/a", {"denied_parameters": {"x": ["admin"]}}, [{"x": "Admin"}, {"x": "a,admin"}], [{"x": ["a", "admin"]}]),
 ]
+JWT = {"role_type": "jwt", "user_claim": "sub"}
+OBJECT_CASES = [
+    ("sys/mounts/@-new", {"denied_parameters": {"config": [{"max_lease_ttl": "24h"}, {"audit_non_hmac_response_keys": ["password"]}]}},
+     [{"type": "kv", "config": {"max_lease_ttl": "1h", "default_lease_ttl": "1h", "audit_non_hmac_request_keys": ["password"]}}],
+     [{"type": "kv", "config": config} for config in ({"max_lease_ttl": 86400}, {"max_lease_ttl": "1d"}, {"max_lease_ttl": "24h", "x": {}},
+                                                      {"audit_non_hmac_response_keys": "a,password"})]),
+    ("sys/mounts/@-kv/tune", {"denied_parameters": {"max_lease_ttl": ["24h"]}}, [{"max_lease_ttl": "1h"}], [{"max_lease_ttl": 86400}]),
+    ("sys/auth/@-locked", {"denied_parameters": {"config": [{"user_lockout_config": {"lockout_disable": True}}]}},
+     [{"type": "userpass", "config": {"user_lockout_config": {"lockout_disable": False}}}],
+     [{"type": "userpass", "config": {"user_lockout_config": {"lockout_disable": True, "lockout_threshold": "9"}}}]),
+    ("sys/audit/@", {"denied_parameters": {"options": ["log_raw=true"]}}, [{"type": "file", "options": {"file_path": "discard", "log_raw": "0"}}],
+     [{"type": "file", "options": options} for options in ({"file_path": "discard", "log_raw": True}, ["file_path=discard", "log_raw=1"])]),
+    ("auth/@-jwt/role/r", {"denied_parameters": {"bound_claims": [{"ref": "dev-*"}, {"id": 7}]}}, [{**JWT, "bound_claims": {"ref": "main", "env": "dev-1"}}],
+     [{**JWT, "bound_claims": claims} for claims in ({"ref": ["main", "dev-1"]}, {"ref": "dev-1", "a": "b"}, {"id": "7"})]),
+    ("@-kv2/metadata/a", {"denied_parameters": {"custom_metadata": [{"tier": "1", "team": "ops"}]}}, [{"custom_metadata": {"tier": "1"}}],
+     [{"custom_metadata": {"tier": 1, "team": "ops", "a": "b"}}]),
+    ("@-kv2/data/a", {"denied_parameters": {"data": [{"role": "admin"}, {"n": 1}]}}, [{"data": {"role": "Admin", "n": True}}, {"data": {}}],
+     [{"data": {"role": "admin", "a": "b"}}, {"data": {"n": 1.0, "a": "b"}}]),
+]
 
 
-def test_a_value_is_judged_as_its_path_will_read_it(policy_token: PolicyToken, mounts: Callable[[str], str]) -> None:
+@pytest.mark.parametrize("cases", [CASES, OBJECT_CASES], ids=["parameters", "members of objects"])
+def test_a_value_is_judged_as_its_path_will_read_it(policy_token: PolicyToken, mounts: Callable[[str], str], cases: list[Any]) -> None:
     wrong = []
-    for path, limits, passing, refused in CASES:
+    for path, limits, passing, refused in cases:
         client = policy_token(policy(mounts(path), **limits))
         statuses = [(body, client.write(mounts(path), **body).status) for body in passing + refused]
         wrong += [(limits, body, status) for body, status in statuses if status not in ((403,) if body in refused else (200, 204))]

@@ -5,6 +5,7 @@
  * Both sides are converted as the handler converts the parameter, and then taken apart into members: those of a list,
  * the "k=v" of a map of strings, or else the one value. An entry of the rule matches if each of its members fits one of
  * the value's. A value is denied if any entry matches, and allowed if each of its members is in an entry that does.
+ * An object is also denied if it contains an entry.
  */
 #include <ctype.h>
 #include <stdio.h>
@@ -157,6 +158,88 @@ static bool entry_matches(const json_t *entry, const json_t *members)
     return json_array_size(entry) <= json_array_size(members);
 }
 
+static bool matches_as(const struct field *field, const json_t *listed, const json_t *value)
+{
+    json_t *entry = folded_members_of(field, listed), *members = folded_members_of(field, value);
+    bool matches = entry_matches(entry, members);
+    json_decref(entry);
+    json_decref(members);
+    return matches;
+}
+
+/* ---- Inside objects ---- */
+
+/* No table gives the type of an object's member. So a denial holds for every type that a handler could read it as. */
+static bool matches_as_any_type(const json_t *listed, const json_t *value)
+{
+    static const enum field_type types[] = {FIELD_LIST, FIELD_BOOL, FIELD_INTS, FIELD_SIGNED_DURATION};
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+        if (matches_as(&(struct field){.type = types[i]}, listed, value))
+            return true;
+    return false;
+}
+
+static bool matches_as_sent(const json_t *listed, const json_t *value)
+{
+    return matches_as(NULL, listed, value);
+}
+
+typedef bool leaf_matcher(const json_t *listed, const json_t *value);
+static bool contains(const json_t *listed, const json_t *value, leaf_matcher *matches);
+
+static bool has_members(const json_t *listed, const json_t *object, leaf_matcher *matches)
+{
+    const char *name;
+    json_t *wanted;
+    json_object_foreach((json_t *)listed, name, wanted)
+    {
+        const json_t *member = json_object_get(object, name);
+        if (member == NULL || !contains(wanted, member, matches))
+            return false;
+    }
+    return true;
+}
+
+/* Whether the value has all that is listed, at any depth, whatever else it has. */
+static bool contains(const json_t *listed, const json_t *value, leaf_matcher *matches)
+{
+    if (json_is_object(json_array_get(listed, 0))) {
+        for (size_t i = 0; i < json_array_size(listed); i++)
+            if (!contains(json_array_get(listed, i), value, matches))
+                return false;
+        return true;
+    }
+    if (json_object_size(listed) == 0)
+        return matches(listed, value);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (has_members(listed, json_array_get(value, i), matches))
+            return true;
+    return has_members(listed, value, matches);
+}
+
+/* "k=v" and a list of such stand for an object. A new reference. */
+static json_t *as_object(const struct field *field, const json_t *value)
+{
+    json_t *object = json_is_object(value) ? NULL : field_interpret(has_pairs(field) ? field->type : FIELD_KV, value);
+    if (json_object_size(object) > 0)
+        return object;
+    json_decref(object);
+    return json_incref((json_t *)value);
+}
+
+static bool is_denied_inside(const json_t *listed, const struct field *field, const json_t *value)
+{
+    if (field == NULL || field->type == FIELD_KEPT) /* secrets: nothing converts them */
+        return json_is_object(listed) && contains(listed, value, matches_as_sent);
+    if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_ANY)
+        return false;
+    json_t *entry = as_object(field, listed), *object = as_object(field, value);
+    bool is_denied = contains(entry, object, matches_as_any_type);
+    json_decref(entry);
+    json_decref(object);
+    return is_denied;
+}
+
 /* ---- Whole values ---- */
 
 bool value_is_denied(const json_t *listed, const struct field *field, const json_t *value)
@@ -165,7 +248,7 @@ bool value_is_denied(const json_t *listed, const struct field *field, const json
     bool is_denied = is_listed_as_sent(listed, value);
     for (size_t i = 0; i < json_array_size(listed) && !is_denied; i++) {
         json_t *entry = folded_members_of(field, json_array_get(listed, i));
-        is_denied = entry_matches(entry, members);
+        is_denied = entry_matches(entry, members) || is_denied_inside(json_array_get(listed, i), field, value);
         json_decref(entry);
     }
     json_decref(members);
