@@ -201,11 +201,18 @@ static const struct route routes[] = {
     {0},
 };
 
+static const struct unsupported unsupported[] = {
+    {"create", PARAMETERS("role_name"), "write to auth/token/create/ROLE", NULL},
+    {"create-orphan", PARAMETERS("role_name"), "write to auth/token/create/ROLE", NULL},
+    {0},
+};
+
 const struct engine token_engine = {
     .type = "token",
     .kind = ENGINE_AUTH,
     .description = "token based credentials",
     .routes = routes,
     .renew = token_role_renew,
+    .unsupported = unsupported,
     .ignores_case = true,
 };

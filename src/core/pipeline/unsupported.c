@@ -5,6 +5,7 @@
 
 #include "base/glob.h"
 #include "base/json.h"
+#include "base/url.h"
 #include "core/engine/mount.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
@@ -29,15 +30,66 @@ static bool is_default(const json_t *value, const char *accepted)
     return is_off || (accepted != NULL && json_is_string(value) && strcmp(json_string_value(value), accepted) == 0);
 }
 
-int unsupported_refuse(struct request *req)
+static bool is_set(const json_t *value, const char *accepted)
+{
+    return value != NULL && !is_default(value, accepted);
+}
+
+/* In the request itself, or in an item of its batch. */
+static bool is_used(const struct request *req, const char *name, const char *accepted)
+{
+    const json_t *items = field_json(req, "batch_input");
+    for (size_t i = 0; i < json_array_size(items); i++)
+        if (is_set(json_object_get(json_array_get(items, i), name), accepted))
+            return true;
+    return is_set(value_of(req, name), accepted);
+}
+
+static int refuse_parameters(struct request *req)
 {
     if (json_object_size(req->data) == 0 || req->mount == NULL || req->mount->engine == NULL)
         return OK;
     for (const struct unsupported *row = req->mount->engine->unsupported; row != NULL && row->route != NULL; row++)
-        for (const char *const *name = row->names; *name != NULL; name++) {
-            const json_t *value = value_of(req, *name);
-            if (value != NULL && !is_default(value, row->accepted) && glob_fits(row->route, req->route->path))
+        for (const char *const *name = row->names; *name != NULL; name++)
+            if (is_used(req, *name, row->accepted) && glob_fits(row->route, req->route->path))
                 return fail(req, ERR_INVALID, "%s is not supported: %s", *name, row->advice);
-        }
     return OK;
+}
+
+/* Not req->data: for a write that is the body, where any name may be the key of a secret. */
+static bool query_has(const struct request *req, const char *name)
+{
+    const char *at = req->query != NULL ? req->query : "", *end = at + strlen(at);
+    struct url_pair pair;
+    while (url_next_pair(&at, end, &pair))
+        if (pair.value_len > 0 && pair.name_len == strlen(name) && memcmp(pair.name, name, pair.name_len) == 0)
+            return true;
+    return false;
+}
+
+static bool has_header(const struct request *req, const char *lower_name)
+{
+    json_t *values = req->header_values != NULL ? req->header_values(req, lower_name) : NULL;
+    bool is_sent = json_string_length(json_array_get(values, 0)) > 0;
+    json_decref(values);
+    return is_sent;
+}
+
+/* Vault runs such a request against a loaded snapshot. Here it would read or overwrite the live data. */
+static int refuse_snapshots(struct request *req)
+{
+    static const char advice[] = "is not supported: restore the snapshot on another server, and read it there";
+    static const char *const names[] = {"read_snapshot_id", "recover_snapshot_id", NULL};
+    for (const char *const *name = names; *name != NULL; name++)
+        if (query_has(req, *name))
+            return fail(req, ERR_INVALID, "%s %s", *name, advice);
+    if (operation_writes(req->operation) && has_header(req, "x-vault-recover-snapshot-id"))
+        return fail(req, ERR_INVALID, "X-Vault-Recover-Snapshot-Id %s", advice);
+    return OK;
+}
+
+int unsupported_refuse(struct request *req)
+{
+    int rc = refuse_snapshots(req);
+    return rc == OK ? refuse_parameters(req) : rc;
 }

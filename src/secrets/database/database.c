@@ -54,6 +54,7 @@ static const struct unsupported unsupported[] = {
      "a static role changes the password when it is created", NULL},
     {"config/*", PARAMETERS("self_managed", "auth_type", "service_account_json", "use_private_ip", "use_psc"),
      "Coffer logs in at connection_url, with username and password or a certificate", NULL},
+    {"config/*", PARAMETERS("plugin_version"), "all plugins are built in", NULL},
     {"static-roles/*", PARAMETERS("skip_import_rotation", "password", "self_managed_password"),
      "a static role changes the password when it is created", NULL},
     {0},

@@ -194,6 +194,11 @@ bool kv_path_is_dir(const char *path)
 
 static const struct type_alias aliases[] = {{"kv-v1", "1"}, {"kv-v2", "2"}, {"generic", NULL}, {0}};
 
+static const struct unsupported unsupported[] = {
+    {"*metadata/*", PARAMETERS("exclude_deleted"), "detailed-metadata lists the keys with their deletion times", NULL},
+    {0},
+};
+
 const struct engine kv_engine = {
     .type = "kv",
     .kind = ENGINE_SECRET,
@@ -204,4 +209,5 @@ const struct engine kv_engine = {
     .count = count,
     .import = &kv_importer,
     .aliases = aliases,
+    .unsupported = unsupported,
 };

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lib.client import Client
+from lib.client import Answer, Client
 from lib.databases import PASSWORD, PostgreSQL
 from lib.moto import Moto
 from lib.node import Node
@@ -28,6 +28,8 @@ def listed() -> list[tuple[str, str, str]]:
 def mounts(server: Node) -> None:
     for path in ("auth/aws", "auth/cert", "auth/ldap", "mounts/aws", "mounts/database", "mounts/pki", "mounts/ssh", "mounts/transit"):
         server.root.write(f"sys/{path}", type=path.split("/")[1]).ok(204)
+    server.root.write("sys/mounts/kv", type="kv-v2").ok(204)
+    server.root.write("sys/mounts/kv1", type="kv").ok(204)
 
 
 def body(name: str, value: Any) -> dict[str, Any]:
@@ -35,19 +37,53 @@ def body(name: str, value: Any) -> dict[str, Any]:
     return {outer: {inner: value} if inner else value}
 
 
+def send(client: Client, path: str, parameters: dict[str, Any]) -> Answer:
+    if "metadata/" in path:
+        return client.request("LIST", path, query={name: value for name, value in parameters.items() if value is not None})
+    return client.request("POST", path, body=parameters)
+
+
 def test_each_parameter_of_the_list_is_refused(root: Client) -> None:
     assert len(listed()) > 40
     for path, name, _ in listed():
         for value in ("other", True, 7, *(() if "." in name else (["other"],))):
-            root.request("POST", path, body=body(name, value)).refused(400, f"{name} is not supported: ")
+            send(root, path, body(name, value)).refused(400, f"{name} is not supported: ")
 
 
 def test_its_empty_value_and_its_default_are_accepted(root: Client) -> None:
     """A body that cannot succeed keeps the test from making keys; its other error shows that the request got further."""
     for path, name, accepted in listed():
         for value in ("", False, "false", 0, None, accepted, *(() if "." in name else ([],))):
-            answer = root.request("POST", path, body={"key_type": "none", "type": "none", **body(name, value)})
+            answer = send(root, path, {"key_type": "none", "type": "none", **body(name, value)})
             assert f"{name} is not supported" not in str(answer.errors), answer
+
+
+def test_a_parameter_is_refused_in_an_item_of_a_batch(root: Client) -> None:
+    root.write("transit/keys/batch", type="ed25519").ok()
+    root.write("transit/sign/batch", batch_input=[{"input": "", "signature_context": ""}]).ok(200)
+    root.write("transit/sign/batch", batch_input=[{"input": ""}, {"input": "", "signature_context": "YQ=="}]).refused(
+        400, "signature_context is not supported: ")
+
+
+def test_a_read_of_a_snapshot_is_not_answered_with_live_data(root: Client) -> None:
+    root.write("kv1/a", read_snapshot_id="live").ok(204)
+    for method, path in (("GET", "kv1/a"), ("LIST", "kv1/")):
+        root.request(method, path, query={"read_snapshot_id": "1"}).refused(400, "read_snapshot_id is not supported: ")
+    assert root.request("GET", "kv1/a", query={"read_snapshot_id": ""}).ok(200).data == {"read_snapshot_id": "live"}
+
+
+def test_the_recovery_of_an_ssh_ca_does_not_generate_another(root: Client, unique: str) -> None:
+    root.write(f"sys/mounts/{unique}", type="ssh").ok(204)
+    path, wanted = f"{unique}/config/ca", {"key_type": "ed25519"}
+    root.request("POST", path, body=wanted, query={"recover_snapshot_id": "1"}).refused(400, "recover_snapshot_id is not supported: ")
+    root.request("POST", path, body=wanted, headers={"X-Vault-Recover-Snapshot-Id": "1"}).refused(400, "X-Vault-Recover-Snapshot-Id is not supported: ")
+    assert root.read(path).status != 200
+
+
+def test_the_lockout_counter_is_tuned_by_its_documented_name(root: Client, unique: str) -> None:
+    root.write(f"sys/auth/{unique}", type="userpass").ok(204)
+    root.write(f"sys/auth/{unique}/tune", user_lockout_config={"lockout_counter_reset": "24h"}).ok(204)
+    assert root.read(f"sys/auth/{unique}/tune").ok(200).data["user_lockout_counter_reset_duration"] == 86400
 
 
 def test_an_aws_role_is_not_stored_without_its_bounds(root: Client) -> None:

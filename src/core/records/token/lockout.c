@@ -91,6 +91,8 @@ static int read_given(struct request *req, const json_t *given, struct rules *ru
                  *duration = json_object_get(given, "lockout_duration"),
                  *reset = json_object_get(given, "lockout_counter_reset_duration"),
                  *disable = json_object_get(given, "lockout_disable");
+    if (reset == NULL) /* the name in Vault's and OpenBao's manuals; their clients send the longer one */
+        reset = json_object_get(given, "lockout_counter_reset");
     int rc = threshold != NULL ? tune_threshold(req, threshold, rules) : OK;
     if (rc == OK && duration != NULL)
         rc = tune_duration(req, duration, &rules->duration_s);
