@@ -61,7 +61,7 @@ function request()
 end
 
 function response(status, _, body)
-    if status ~= 200 or not body:find(expected, 1, true) then
+    if status ~= 200 and status ~= 204 or not body:find(expected, 1, true) then
         failure = failure or status .. " " .. body:sub(1, 300)
     end
     answered = answered + 1

@@ -2,7 +2,7 @@
 """Measures the CPU time that a cluster needs for one kind of request, in a short burst.
 
 Every request is answered before the burst ends, so slow requests are counted as exactly as fast ones. Every response must be a 200
-that contains the expected text."""
+or 204 that contains the expected text."""
 import dataclasses
 import json
 import os

@@ -5,6 +5,7 @@
 #   sh tests/bench/run.sh cpu             the CPU time of every common request, and the picture; about five minutes
 #   sh tests/bench/run.sh                 throughput, latency, memory and failover; about ten minutes
 #   sh tests/bench/run.sh [NAME] --help   less of it, or longer
+#   sh tests/bench/run.sh growth          what ten times as many groups or mounts cost; about a minute
 #   sh tests/bench/run.sh credentials     IAM and database users, all asked for and revoked at once; about twelve minutes
 #   sh tests/bench/run.sh scale           what a million leases change; about half an hour
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
@@ -33,7 +34,7 @@ for library in new_sessions client_certificate; do
 done
 bench=bench
 case ${1:-} in
-cpu | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
+cpu | growth | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
     bench=$(echo "$1" | tr - _)
     shift
     ;;
