@@ -103,14 +103,10 @@ static int check_name(struct request *req, const char *name)
 
 static int check_mounts(struct request *req, const char *name)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
-    if (rc != OK)
-        return rc;
-    const char *other = mount_record_in_the_way(record, arena_join(&req->arena, name, "/", NULL));
-    if (other != NULL)
-        rc = fail(req, ERR_INVALID, "new namespace conflicts with existing mount: %s", other);
-    json_decref(record);
+    const char *other;
+    int rc = mount_in_the_way(req, arena_join(&req->arena, name, "/", NULL), &other);
+    if (rc == OK && other != NULL)
+        return fail(req, ERR_INVALID, "new namespace conflicts with existing mount: %s", other);
     return rc;
 }
 

@@ -119,28 +119,28 @@ static int check_namespaces(struct request *req, const char *path)
     return rc;
 }
 
-static int check_path(struct request *req, const json_t *record, const char *path)
+static int check_path(struct request *req, const char *path)
 {
     bool is_auth = strncmp(path, "auth/", 5) == 0 && path[5] != '\0'; /* then auth/token/ is in the way, no more */
     if ((!is_auth && mount_is_protected(path)) || strncmp(path, "sys/", 4) == 0 || strncmp(path, "cubbyhole/", 10) == 0)
         return fail(req, ERR_INVALID, "cannot mount \"%s\"", path);
-    const char *other = mount_record_in_the_way(record, path);
+    const char *other;
+    int rc = mount_in_the_way(req, path, &other);
+    if (rc != OK)
+        return rc;
     if (other != NULL)
         return fail(req, ERR_INVALID, "path is already in use at %s", other + (is_auth ? 5 : 0));
     return check_namespaces(req, path);
 }
 
-static int call_mounted(struct request *req, json_t *row)
+static int call_mounted(struct request *req, const json_t *row)
 {
-    int rc = OK;
-    struct mount_table *table = mount_table_of(req, json_pack("{s:[O]}", "mounts", row), NULL), *before = req->mounts;
     const struct mount *was = req->mount;
-    req->mount = mount_table_at(table, 0);
-    if (req->mount->engine->mounted != NULL)
-        rc = req->mount->engine->mounted(req);
-    req->mounts = before;
+    struct mount mount;
+    mount_parse(req, row, &mount);
+    req->mount = &mount;
+    int rc = mount.engine->mounted != NULL ? mount.engine->mounted(req) : OK;
     req->mount = was;
-    mount_table_unref(table);
     return rc;
 }
 
@@ -160,7 +160,7 @@ static int fill_row(struct request *req, const json_t *params, json_t *options, 
 int mount_enable(struct request *req, enum engine_kind kind, const char *path, const char *type, const json_t *params)
 {
     const struct engine *engine = NULL;
-    json_t *record = NULL, *row = NULL;
+    json_t *row = NULL;
     if (kind != ENGINE_AUTH && strncmp(path, "auth/", 5) == 0)
         return fail(req, ERR_INVALID, "cannot mount \"%s\"", path);
     json_t *options = json_object();
@@ -172,22 +172,17 @@ int mount_enable(struct request *req, enum engine_kind kind, const char *path, c
     if (rc == OK)
         rc = read_type(req, kind, type, params, options, &engine);
     if (rc == OK)
-        rc = mount_record_load(req, &record);
-    if (rc == OK)
-        rc = check_path(req, record, path);
+        rc = check_path(req, path);
     if (rc == OK) {
         row = new_row(path, engine, json_str(params, "description", ""));
         rc = fill_row(req, params, options, row);
     }
-    if (rc == OK) {
-        json_array_append(json_object_get(record, "mounts"), row);
-        rc = mount_record_store(req, json_incref(record));
-    }
+    if (rc == OK)
+        rc = mount_row_add(req, row);
     if (rc == OK)
         rc = call_mounted(req, row);
     json_decref(row);
     json_decref(options);
-    json_decref(record);
     return rc;
 }
 
@@ -203,37 +198,30 @@ static const struct {
               {"identity/", ENGINE_SYSTEM, "identity", false, "Authorization"},
               {"auth/token/", ENGINE_AUTH, "token", false, NULL}};
 
-static bool add_missing(struct request *req, json_t *record)
+static int add_if_missing(struct request *req, size_t i)
 {
-    bool is_changed = false;
-    for (size_t i = 0; i < sizeof always / sizeof always[0]; i++) {
-        const struct engine *engine = core_engine(req->core, always[i].kind, always[i].type);
-        if (strcmp(always[i].type, "system") != 0 && strcmp(always[i].type, "token") != 0 &&
-            failpoint("mount.as_of_old"))
-            continue; /* what an older version made, for a test of the upgrade */
-        if (engine == NULL || mount_record_row(record, always[i].path, NULL) != NULL)
-            continue;
-        json_t *row = new_row(always[i].path, engine, engine->description);
-        if (always[i].is_local)
-            json_object_set_new(row, "local", json_true());
-        if (always[i].header != NULL)
-            json_object_set_new(row, "config", json_pack("{s:[s]}", "passthrough_request_headers", always[i].header));
-        json_array_append_new(json_object_get(record, "mounts"), row);
-        is_changed = true;
-    }
-    return is_changed;
+    const struct engine *engine = core_engine(req->core, always[i].kind, always[i].type);
+    json_t *row;
+    if (strcmp(always[i].type, "system") != 0 && strcmp(always[i].type, "token") != 0 && failpoint("mount.as_of_old"))
+        return OK; /* what an older version made, for a test of the upgrade */
+    int rc = mount_row_load(req, always[i].path, &row);
+    if (rc != OK || row != NULL || engine == NULL)
+        return rc;
+    row = new_row(always[i].path, engine, engine->description);
+    request_own(req, row);
+    if (always[i].is_local)
+        json_object_set_new(row, "local", json_true());
+    if (always[i].header != NULL)
+        json_object_set_new(row, "config", json_pack("{s:[s]}", "passthrough_request_headers", always[i].header));
+    return mount_row_add(req, row);
 }
 
 int mount_init(struct request *req)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
-    if (rc != OK)
-        return rc;
-    if (add_missing(req, record))
-        return mount_record_store(req, record);
-    json_decref(record);
-    return OK;
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < sizeof always / sizeof always[0]; i++)
+        rc = add_if_missing(req, i);
+    return rc;
 }
 
 static int check_tuned_version(struct request *req, const struct mount *mount, const char *version)
@@ -267,26 +255,18 @@ static int check_tune(struct request *req, const struct mount *mount, const json
 
 int mount_tune(struct request *req, const struct mount *mount, const json_t *params)
 {
-    json_t *record;
-    int checked = check_tune(req, mount, params);
-    if (checked != OK)
-        return checked;
-    int rc = mount_record_load(req, &record);
+    json_t *row;
+    int rc = check_tune(req, mount, params);
+    if (rc == OK)
+        rc = mount_row_load(req, mount->path, &row);
     if (rc != OK)
         return rc;
-    json_t *row = mount_record_row(record, mount->path, NULL);
-    if (row == NULL) {
-        json_decref(record);
+    if (row == NULL)
         return fail(req, ERR_INVALID, "no mount at %s", mount->path);
-    }
     if (json_is_string(json_object_get(params, "description")))
         json_object_set(row, "description", json_object_get(params, "description"));
     rc = mount_tune_options(req, mount, json_map_at(params, "options"), row);
     if (rc == OK)
         rc = mount_read_settings(req, params, row, false);
-    if (rc != OK) {
-        json_decref(record);
-        return rc;
-    }
-    return mount_record_store(req, record);
+    return rc == OK ? mount_row_replace(req, mount->path, row) : rc;
 }

@@ -35,19 +35,18 @@ bool mount_row_is_elsewhere(const json_t *row)
 
 int mount_check_moves(struct request *req)
 {
-    json_t *record, *row;
+    json_t *rows, *row;
     size_t i;
-    int rc = mount_record_load(req, &record);
+    int rc = mount_rows_unsettled(req, &rows);
     if (rc != OK)
         return rc;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    json_array_foreach(rows, i, row)
     {
         const json_t *move = json_object_get(row, "move");
         if (json_object_get(move, "from") != NULL || json_object_get(move, "into") != NULL)
             rc = fail(req, ERR_INVALID, "the mount %s%s is being moved to another namespace; try again later",
                       req->namespace->path, json_str(row, "path", ""));
     }
-    json_decref(record);
     return rc;
 }
 
@@ -127,44 +126,34 @@ int mount_carry(struct core *core, uint64_t epoch, const struct mount_moving *jo
 /* ---- The two rows ---- */
 
 /* The row of this move at a path of the request's namespace, to be changed and stored. ERR_NOTFOUND. */
-static int load_row(struct request *req, const struct mount_moving *job, const char *path, json_t **ret_record,
-                    json_t **ret_row)
+static int load_row(struct request *req, const struct mount_moving *job, const char *path, json_t **ret_row)
 {
-    int rc = mount_record_load(req, ret_record);
-    if (rc != OK)
-        return rc;
-    *ret_row = mount_record_row(*ret_record, path, NULL);
-    if (strcmp(json_str(json_object_get(*ret_row, "move"), "id", ""), job->id) == 0)
-        return OK;
-    json_decref(*ret_record);
-    return ERR_NOTFOUND;
+    int rc = mount_row_load(req, path, ret_row);
+    if (rc == OK && strcmp(json_str(json_object_get(*ret_row, "move"), "id", ""), job->id) != 0)
+        return ERR_NOTFOUND;
+    return rc;
 }
 
 int mount_carry_begin(struct request *req, const struct mount_moving *job, const json_t *row)
 {
-    json_t *record, *coming = json_deep_copy(row);
-    int rc = mount_record_load(req, &record);
-    if (rc != OK) {
-        json_decref(coming);
-        return rc;
-    }
+    json_t *coming = json_deep_copy(row);
+    request_own(req, coming);
     json_object_set_new(coming, "path", json_string(job->to));
     json_object_set_new(coming, "move", json_pack("{s:s, s:s}", "from", job->namespace_id, "id", job->id));
-    json_array_append_new(json_object_get(record, "mounts"), coming);
-    return mount_record_store(req, record);
+    return mount_row_add(req, coming);
 }
 
 /* has_arrived: it answers there; else what was copied is wiped, as of a mount that is disabled. */
 static int settle_there(struct request *req, const struct mount_moving *job, bool has_arrived)
 {
-    json_t *record, *row;
-    int rc = load_row(req, job, job->to, &record, &row);
+    json_t *row;
+    int rc = load_row(req, job, job->to, &row);
     if (rc != OK)
         return rc;
     json_object_del(row, "move");
     if (has_arrived)
         json_object_del(row, "tainted");
-    return mount_record_store(req, record);
+    return mount_row_replace(req, job->to, row);
 }
 
 static int settle(struct request *req, const struct mount_moving *job, bool has_arrived, const char **ret_whole_path)
@@ -182,13 +171,13 @@ static int settle(struct request *req, const struct mount_moving *job, bool has_
 
 int mount_carry_arrive(struct request *req, const struct mount_moving *job)
 {
-    json_t *record, *row;
+    json_t *row;
     const char *path;
-    int rc = load_row(req, job, job->from, &record, &row);
+    int rc = load_row(req, job, job->from, &row);
     if (rc != OK)
         return rc;
     json_object_set_new(json_object_get(row, "move"), "has_left", json_true());
-    rc = mount_record_store(req, record);
+    rc = mount_row_replace(req, job->from, row);
     if (rc == OK)
         rc = settle(req, job, true, &path);
     return rc == OK ? quota_record_move(req, request_whole_path(req, job->from), path) : rc;
@@ -277,13 +266,9 @@ int mount_carry_wipe(struct core *core, uint64_t epoch, const struct mount_movin
 
 int mount_carry_forget(struct request *req, const struct mount_moving *job)
 {
-    json_t *record;
-    size_t at;
-    int rc = mount_record_load(req, &record);
-    if (rc != OK)
-        return rc;
-    if (mount_record_row(record, job->from, &at) != NULL)
-        json_array_remove(json_object_get(record, "mounts"), at);
-    rc = mount_record_store(req, record);
+    json_t *row;
+    int rc = mount_row_load(req, job->from, &row);
+    if (rc == OK && row != NULL)
+        rc = mount_row_replace(req, job->from, NULL);
     return rc == OK ? txn_delete(req->txn, mount_left_path(req, job->uuid)) : rc;
 }

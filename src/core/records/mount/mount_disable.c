@@ -40,19 +40,16 @@ static int check_row(struct request *req, const char *path, const json_t *row)
 /* One that is on its way to another path does not arrive there. */
 static int taint(struct request *req, const char *path, const char **ret_uuid)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *row;
+    int rc = mount_row_load(req, path, &row);
+    if (rc == OK)
+        rc = check_row(req, path, row);
     if (rc != OK)
         return rc;
-    json_t *row = mount_record_row(record, path, NULL);
-    if ((rc = check_row(req, path, row)) != OK) {
-        json_decref(record);
-        return rc;
-    }
     *ret_uuid = arena_strdup(&req->arena, json_str(row, "uuid", ""));
     json_object_set_new(row, "tainted", json_true());
     json_object_del(row, "move");
-    return mount_record_store(req, record);
+    return mount_row_replace(req, path, row);
 }
 
 static int expire_tokens(struct request *req, void *arg)
@@ -72,17 +69,12 @@ static int wipe_some(struct request *req, void *arg)
 static int forget_row(struct request *req, void *arg)
 {
     const struct disabling *job = arg;
-    json_t *record;
-    size_t at;
-    int rc = mount_record_load(req, &record);
-    if (rc != OK)
+    json_t *row;
+    int rc = mount_row_load(req, job->path, &row);
+    if (rc != OK || row == NULL || strcmp(json_str(row, "uuid", ""), job->uuid) != 0)
         return rc;
-    json_t *row = mount_record_row(record, job->path, &at);
-    bool is_there = row != NULL && strcmp(json_str(row, "uuid", ""), job->uuid) == 0;
-    if (is_there)
-        json_array_remove(json_object_get(record, "mounts"), at);
-    rc = mount_record_store(req, record);
-    return rc == OK && is_there ? quota_record_move(req, request_whole_path(req, job->path), NULL) : rc;
+    rc = mount_row_replace(req, job->path, NULL);
+    return rc == OK ? quota_record_move(req, request_whole_path(req, job->path), NULL) : rc;
 }
 
 int mount_revoke_given(struct core *core, uint64_t epoch, const char *namespace_id, const char *path, struct err *err)
@@ -160,18 +152,17 @@ struct unfinished {
 static int first_tainted(struct request *req, void *arg)
 {
     struct unfinished *found = arg;
-    json_t *record, *row;
+    json_t *rows, *row;
     size_t i, n = 0;
-    int rc = mount_record_load(req, &record);
+    int rc = mount_rows_unsettled(req, &rows);
     if (rc != OK)
         return rc;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    json_array_foreach(rows, i, row)
     {
         bool is_coming = json_object_get(json_object_get(row, "move"), "from") != NULL;
         if (json_flag(row, "tainted", false) && !is_coming && n++ == found->n_stuck)
             found->row = json_incref(row);
     }
-    json_decref(record);
     return OK;
 }
 

@@ -72,26 +72,24 @@ static int check_paths(struct request *req, const struct place *from, const stru
 
 static int check_source(struct request *req, const struct place *from, struct mount_moving *job)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *row;
+    int rc = mount_row_load(req, from->path, &row);
     if (rc != OK)
         return rc;
-    const json_t *row = mount_record_row(record, from->path, NULL);
     if (row == NULL || json_flag(row, "tainted", false))
         rc = fail(req, ERR_INVALID, "no matching mount at \"%s\"", from->given);
     else if (job->into != NULL && json_flag(row, "upgrading", false))
         rc = fail(req, ERR_INVALID, "the data of \"%s\" is being upgraded; try again when that is done", from->given);
     job->uuid = arena_strdup(&req->arena, json_str(row, "uuid", ""));
-    json_decref(record);
     return rc;
 }
 
 /* Its records are still being wiped there. */
-static bool has_just_left(const json_t *record, const char *uuid)
+static bool has_just_left(const json_t *unsettled, const char *uuid)
 {
     const json_t *row;
     size_t i;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    json_array_foreach(unsettled, i, row)
     {
         if (mount_row_is_elsewhere(row) && strcmp(json_str(row, "uuid", ""), uuid) == 0)
             return true;
@@ -101,32 +99,31 @@ static bool has_just_left(const json_t *record, const char *uuid)
 
 static int check_target(struct request *req, const struct place *to, const struct mount_moving *job)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *unsettled;
+    const char *other;
+    int rc = mount_in_the_way(req, to->path, &other);
+    if (rc == OK)
+        rc = mount_rows_unsettled(req, &unsettled);
     if (rc != OK)
         return rc;
-    const char *other = mount_record_in_the_way(record, to->path);
     if (other != NULL)
         rc = fail(req, ERR_INVALID, "path already in use at \"%s\"", request_whole_path(req, other));
-    else if (has_just_left(record, job->uuid))
+    else if (has_just_left(unsettled, job->uuid))
         rc = fail(req, ERR_INVALID, "the mount has only just left that namespace; try again later");
-    json_decref(record);
     return rc;
 }
 
 /* From here on the mount answers nothing. ret_row is the request's. */
 static int mark(struct request *req, const struct mount_moving *job, json_t **ret_row)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *row;
+    int rc = mount_row_load(req, job->from, &row);
     if (rc != OK)
         return rc;
-    json_t *row = mount_record_row(record, job->from, NULL);
     json_object_set_new(row, "tainted", json_true());
     json_object_set_new(row, "move", json_pack("{s:s, s:s, s:s*}", "to", job->to, "id", job->id, "into", job->into));
-    request_own(req, json_incref(row));
     *ret_row = row;
-    return mount_record_store(req, record);
+    return mount_row_replace(req, job->from, row);
 }
 
 /* And the new path is taken. */
@@ -154,20 +151,18 @@ static int begin(struct request *req, const struct place *from, const struct pla
 
 static int end(struct request *req, const struct mount_moving *job, const char *path, const char *status)
 {
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *row;
+    int rc = mount_row_load(req, job->from, &row);
     if (rc != OK)
         return rc;
-    json_t *row = mount_record_row(record, job->from, NULL);
     if (strcmp(json_str(json_object_get(row, "move"), "id", ""), job->id) != 0) {
-        json_decref(record);
         return mount_note_move(req, job, "failure"); /* the mount is being disabled; or another leader has ended the
                                                         move */
     }
     json_object_set_new(row, "path", json_string(path));
     json_object_del(row, "tainted");
     json_object_del(row, "move");
-    rc = mount_record_store(req, record);
+    rc = mount_row_replace(req, job->from, row);
     if (rc == OK && strcmp(path, job->from) != 0)
         rc = quota_record_move(req, request_whole_path(req, job->from), request_whole_path(req, path));
     return rc == OK ? mount_note_move(req, job, status) : rc;

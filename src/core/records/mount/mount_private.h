@@ -7,27 +7,24 @@
 
 #include "core/records/mount/mount.h"
 
-/*
- * The table that a record says, which it takes over; and that record. before: one that may have some of the same rows,
- * or NULL.
- */
-struct mount_table *mount_table_of(const struct request *req, json_t *record, const struct mount_table *before);
-const json_t *mount_table_record(const struct mount_table *table);
+/* The strings of the result are owned by the row. */
+void mount_parse(const struct request *req, const json_t *row, struct mount *ret);
 
-/* mount_record.c: as it is stored. before: the record of a former table, whose rows need not be read again; or NULL. */
-int mount_record_read(struct request *req, const json_t *before, json_t **ret_record) MUST_CHECK;
+/* ---- mount_record.c: the table of the request's namespace, as it is stored ---- */
 
-/*
- * A new reference; an empty table when there is none yet. Rows may come and go; one that is to be changed is asked for
- * with mount_record_row(), for others share them: there may be thousands.
- */
-int mount_record_load(struct request *req, json_t **ret_record) MUST_CHECK;
-/* Takes over the reference. */
-int mount_record_store(struct request *req, json_t *record) MUST_CHECK;
-/* The row of a mount, borrowed, and the record's own; NULL for none. ret_at (or NULL): its place in the array. */
-json_t *mount_record_row(json_t *record, const char *path, size_t *ret_at);
-/* The path of a mount, or of one on its way, that lies below or above `path`; NULL for none. Borrowed. */
-const char *mount_record_in_the_way(const json_t *record, const char *path);
+/* Reads and parses it. before: an earlier table, whose unchanged parts are not read again; or NULL. */
+int mount_record_read(struct request *req, const struct mount_table *before, struct mount_table **ret_table) MUST_CHECK;
+
+/* A copy of the row at exactly this path, owned by the request; NULL if there is none. */
+int mount_row_load(struct request *req, const char *path, json_t **ret_row) MUST_CHECK;
+/* Creates the table if there is none yet. */
+int mount_row_add(struct request *req, json_t *row) MUST_CHECK;
+/* Replaces the row at a path, which must exist, by one with the same uuid. NULL deletes it. */
+int mount_row_replace(struct request *req, const char *path, json_t *row) MUST_CHECK;
+/* The rows of the mounts that are being disabled, moved or upgraded: owned by the request, and not to be changed. */
+int mount_rows_unsettled(struct request *req, json_t **ret_rows) MUST_CHECK;
+/* The path of a mount, or the target of a move, that lies below or above `path`; NULL if none. Owned by the request. */
+int mount_in_the_way(struct request *req, const char *path, const char **ret_other) MUST_CHECK;
 
 /*
  * Calls fn for the top and for each namespace that has mounts which are being disabled, moved or upgraded. Waits.

@@ -11,6 +11,7 @@
  * Of namespaces below the top, /core/unsettled/<id> says that the table has mounts which are being disabled, moved or
  * upgraded: so a new leader need not read the tables of all to find what it is to go on with.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "base/format.h"
@@ -18,6 +19,7 @@
 #include "base/secret.h"
 #include "core/context/core_private.h"
 #include "core/records/mount/mount_private.h"
+#include "core/records/mount/mount_table.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"
@@ -25,69 +27,72 @@
 #define TOGETHER_MAX 100 /* rows in one record */
 #define MARK_LENGTH  12
 
-/* "3f"; of the row, or one that is as good. */
-static void part_of(const json_t *row, char ret_part[3])
+/* "3f" */
+static const char *part_name(struct request *req, size_t number)
 {
-    const char *uuid = json_str(row, "uuid", "");
-    bool is_usual = strspn(uuid, "0123456789abcdef") >= 2;
-    snprintf(ret_part, 3, "%.2s", is_usual ? uuid : "00");
+    return arena_printf(&req->arena, "%02zx", number);
 }
 
-static const char *part_path(struct request *req, const char *part)
+static const char *part_path(struct request *req, const char *name)
 {
-    return arena_join(&req->arena, "core/mounts-part/", part, NULL);
+    return arena_join(&req->arena, "core/mounts-part/", name, NULL);
+}
+
+static size_t part_of_row(const json_t *row)
+{
+    return mount_part_of(json_str(row, "uuid", ""));
 }
 
 /* ---- Reading ---- */
 
-/* Those of its rows that are in parts with the same marks as now. */
-static void take_rows(const json_t *before, const json_t *parts, json_t *rows)
+static int read_part(struct request *req, const char *name, struct mount_part **ret_part)
 {
-    const json_t *marks = json_object_get(before, "parts");
-    json_t *row;
-    size_t i;
-    char part[3];
-    json_array_foreach(json_object_get(before, "mounts"), i, row)
-    {
-        part_of(row, part);
-        if (marks != NULL && json_equal(json_object_get(marks, part), json_object_get(parts, part)))
-            json_array_append(rows, row);
-    }
+    json_t *record;
+    int rc = txn_get(req->txn, part_path(req, name), &record);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
+    *ret_part = mount_part_new(req, json_list_at(record, "mounts"), mount_part_of(name));
+    json_decref(record);
+    return OK;
 }
 
-static int read_parts(struct request *req, const json_t *before, json_t *parts, json_t *rows)
+static int read_parts(struct request *req, const struct mount_table *before, struct mount_table *table)
 {
-    const char *part;
-    json_t *mark, *found;
-    take_rows(before, parts, rows);
-    json_object_foreach(parts, part, mark)
+    const char *name;
+    json_t *mark;
+    int rc = OK;
+    json_object_foreach(table->marks, name, mark)
     {
-        if (json_equal(json_object_get(json_object_get(before, "parts"), part), mark))
-            continue;
-        int rc = txn_get(req->txn, part_path(req, part), &found);
-        if (rc != OK)
-            return rc == ERR_NOTFOUND ? ERR_CORRUPT : rc;
-        json_array_extend(rows, json_object_get(found, "mounts"));
-        json_decref(found);
+        size_t number = mount_part_of(name);
+        if (table->parts[number] != NULL)
+            return ERR_CORRUPT;
+        if (before != NULL && json_equal(json_object_get(before->marks, name), mark))
+            table->parts[number] = mount_part_ref(before->parts[number]);
+        else if ((rc = read_part(req, name, &table->parts[number])) != OK)
+            return rc;
     }
     return OK;
 }
 
-int mount_record_read(struct request *req, const json_t *before, json_t **ret_record)
+int mount_record_read(struct request *req, const struct mount_table *before, struct mount_table **ret_table)
 {
     json_t *record;
     int rc = txn_get(req->txn, MOUNT_RECORD, &record);
-    json_t *parts = rc == OK ? json_map_at(record, "parts") : NULL;
-    if (parts != NULL) {
-        json_t *rows = json_array();
-        json_object_set_new(record, "mounts", rows);
-        rc = read_parts(req, before, parts, rows);
-        if (rc != OK)
-            json_decref(record);
+    if (rc != OK)
+        return rc;
+    struct mount_table *table = mount_table_new(json_map_at(record, "parts"));
+    if (table->marks != NULL)
+        rc = read_parts(req, before, table);
+    else
+        table->parts[0] = mount_part_new(req, json_list_at(record, "mounts"), 0);
+    json_decref(record);
+    if (rc != OK) {
+        mount_table_unref(table);
+        return rc;
     }
-    if (rc == OK)
-        *ret_record = record;
-    return rc;
+    mount_table_index(table, before);
+    *ret_table = table;
+    return OK;
 }
 
 /* The table as the transaction sees it; NULL when there is none yet. */
@@ -100,143 +105,166 @@ static int current(struct request *req, struct mount_table **ret_table)
     return rc == OK && memcmp(tag, none, sizeof none) != 0 ? mount_table_get(req, ret_table) : rc;
 }
 
-int mount_record_load(struct request *req, json_t **ret_record)
+int mount_row_load(struct request *req, const char *path, json_t **ret_row)
 {
     struct mount_table *table;
     int rc = current(req, &table);
     if (rc != OK)
         return rc;
-    json_t *rows = table != NULL ? json_copy(json_object_get(mount_table_record(table), "mounts")) : json_array();
-    *ret_record = json_pack("{s:o}", "mounts", rows);
+    const struct mount_entry *entry = mount_table_entry(table, path);
+    *ret_row = entry != NULL ? json_deep_copy(entry->row) : NULL;
+    request_own(req, *ret_row);
     mount_table_unref(table);
     return OK;
 }
 
-json_t *mount_record_row(json_t *record, const char *path, size_t *ret_at)
+static bool is_unsettled(const struct mount *mount)
 {
-    json_t *row;
-    size_t i;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
-    {
-        if (strcmp(json_str(row, "path", ""), path) == 0) {
-            if (ret_at != NULL)
-                *ret_at = i;
-            row = json_deep_copy(row);
-            json_array_set_new(json_object_get(record, "mounts"), i, row);
-            return row;
-        }
-    }
-    return NULL;
+    return mount->is_tainted || mount->is_upgrading;
+}
+
+int mount_rows_unsettled(struct request *req, json_t **ret_rows)
+{
+    struct mount_table *table;
+    int rc = current(req, &table);
+    if (rc != OK)
+        return rc;
+    *ret_rows = json_array();
+    request_own(req, *ret_rows);
+    for (const struct mount_entry *entry = NULL; (entry = mount_table_next(table, entry)) != NULL;)
+        if (is_unsettled(&entry->mount))
+            json_array_append(*ret_rows, entry->row);
+    mount_table_unref(table);
+    return OK;
 }
 
 /* Neither may lie below the other: "a/" and "a/b/" cannot both answer. */
 static bool overlap(const char *a, const char *b)
 {
-    size_t len = strlen(a) < strlen(b) ? strlen(a) : strlen(b);
-    return len > 0 && strncmp(a, b, len) == 0;
+    if (a == NULL || *a == '\0' || *b == '\0')
+        return false;
+    for (; *a != '\0' && *a == *b; a++)
+        b++;
+    return *a == '\0' || *b == '\0';
 }
 
-const char *mount_record_in_the_way(const json_t *record, const char *path)
+int mount_in_the_way(struct request *req, const char *path, const char **ret_other)
 {
-    const json_t *row;
-    size_t i;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
-    {
-        const json_t *move = json_object_get(row, "move");
-        const char *other = json_str(row, "path", ""), *into = json_str(move, "into", NULL);
-        const char *coming = into == NULL ? json_str(move, "to", "") : "";
-        if (overlap(other, path))
-            return other;
-        if (overlap(coming, path))
-            return coming;
-    }
-    return NULL;
+    struct mount_table *table;
+    const char *other = NULL;
+    int rc = current(req, &table);
+    if (rc != OK)
+        return rc;
+    for (const struct mount_entry *entry = NULL; other == NULL && (entry = mount_table_next(table, entry)) != NULL;)
+        other = overlap(entry->mount.path, path) ? entry->mount.path : overlap(entry->target, path) ? entry->target : NULL;
+    *ret_other = other != NULL ? arena_strdup(&req->arena, other) : NULL;
+    mount_table_unref(table);
+    return OK;
 }
 
 /* ---- Writing ---- */
 
-/* Rows by their parts; a new reference. */
-static json_t *sort_out(const json_t *rows)
+/* One row is added, replaced or deleted. */
+struct change {
+    const struct mount_table *table; /* NULL: there is none yet */
+    const struct mount_entry *old;   /* NULL: the row is added */
+    json_t *row;                     /* NULL: the old one is deleted */
+};
+
+/* The rows of the parts from first to before end, with the change made; owned by the request. */
+static json_t *changed_rows(struct request *req, const struct change *change, size_t first, size_t end)
 {
-    json_t *by_part = json_object(), *row;
-    size_t i;
-    char part[3];
-    json_array_foreach((json_t *)rows, i, row)
-    {
-        part_of(row, part);
-        if (json_object_get(by_part, part) == NULL)
-            json_object_set_new(by_part, part, json_array());
-        json_array_append(json_object_get(by_part, part), row);
+    json_t *rows = json_array();
+    request_own(req, rows);
+    for (size_t number = first; number < end; number++) {
+        const struct mount_part *part = change->table->parts[number];
+        for (size_t i = 0; part != NULL && i < part->n; i++) {
+            json_t *row = &part->entries[i] == change->old ? change->row : part->entries[i].row;
+            if (row != NULL)
+                json_array_append(rows, row);
+        }
     }
-    return by_part;
+    if (change->old == NULL)
+        json_array_append(rows, change->row);
+    return rows;
 }
 
-/* A row that was not changed is the very same: mount_record_row(). */
-static bool are_same(const json_t *a, const json_t *b)
+/* Writes {member: value}. */
+static int put_record(struct request *req, const char *path, const char *member, json_t *value)
 {
-    if (json_array_size(a) != json_array_size(b))
-        return false;
-    for (size_t i = 0; i < json_array_size(a); i++)
-        if (json_array_get(a, i) != json_array_get(b, i))
-            return false;
-    return true;
+    json_t *record = json_pack("{s:O}", member, value);
+    int rc = txn_put(req->txn, path, record);
+    json_decref(record);
+    return rc;
 }
 
-static int put_part(struct request *req, const char *part, json_t *rows, json_t *marks)
+/* Gives the part a new mark, or deletes it if it has no rows. */
+static int put_part(struct request *req, size_t number, json_t *rows, json_t *marks)
 {
+    const char *name = part_name(req, number);
     char mark[MARK_LENGTH + 1];
+    if (json_array_size(rows) == 0) {
+        json_object_del(marks, name);
+        return txn_delete(req->txn, part_path(req, name));
+    }
     random_base62(mark, MARK_LENGTH);
-    json_object_set_new(marks, part, json_string(mark));
-    json_t *record = json_pack("{s:O}", "mounts", rows);
-    int rc = txn_put(req->txn, part_path(req, part), record);
-    json_decref(record);
-    return rc;
+    json_object_set_new(marks, name, json_string(mark));
+    return put_record(req, part_path(req, name), "mounts", rows);
 }
 
-/* Those parts that are the same keep their marks. */
-static int put_all_parts(struct request *req, const json_t *before, const json_t *now, json_t *marks)
+/* For a table that is split and stays so. */
+static int put_changed_part(struct request *req, const struct change *change)
 {
-    const json_t *had = json_object_get(before, "parts");
-    json_t *was = sort_out(json_object_get(before, "mounts")), *rows;
-    const char *part;
+    size_t number = change->old != NULL ? change->old->part : part_of_row(change->row);
+    json_t *marks = json_copy(change->table->marks);
+    request_own(req, marks);
+    int rc = put_part(req, number, changed_rows(req, change, number, number + 1), marks);
+    return rc == OK ? put_record(req, MOUNT_RECORD, "parts", marks) : rc;
+}
+
+/* For a table that was one record until now. */
+static int put_split(struct request *req, const json_t *rows)
+{
+    json_t *parts[MOUNT_PARTS] = {0}, *marks = json_object(), *row;
+    size_t i;
     int rc = OK;
-    json_object_foreach((json_t *)now, part, rows)
+    request_own(req, marks);
+    json_array_foreach(rows, i, row)
     {
-        json_t *mark = json_object_get(had, part);
-        if (mark != NULL && are_same(rows, json_object_get(was, part)))
-            json_object_set(marks, part, mark);
-        else if (rc == OK)
-            rc = put_part(req, part, rows, marks);
+        json_t **part = &parts[part_of_row(row)];
+        if (*part == NULL)
+            request_own(req, *part = json_array());
+        json_array_append(*part, row);
     }
-    json_decref(was);
-    return rc;
+    for (i = 0; rc == OK && i < MOUNT_PARTS; i++)
+        rc = parts[i] != NULL ? put_part(req, i, parts[i], marks) : OK;
+    return rc == OK ? put_record(req, MOUNT_RECORD, "parts", marks) : rc;
 }
 
-static int drop_parts(struct request *req, const json_t *before, const json_t *marks)
+/* marks: of the parts that it was split into until now, or NULL. */
+static int put_together(struct request *req, json_t *rows, json_t *marks)
 {
-    const char *part;
+    const char *name;
     json_t *mark;
-    int rc = OK;
-    json_object_foreach(json_object_get(before, "parts"), part, mark)
+    int rc = put_record(req, MOUNT_RECORD, "mounts", rows);
+    json_object_foreach(marks, name, mark)
     {
-        if (rc == OK && json_object_get(marks, part) == NULL)
-            rc = txn_delete(req->txn, part_path(req, part));
+        if (rc == OK)
+            rc = txn_delete(req->txn, part_path(req, name));
     }
     return rc;
 }
 
-static int put_apart(struct request *req, const json_t *before, const json_t *rows)
+static int put_change(struct request *req, const struct change *change)
 {
-    json_t *now = sort_out(rows), *marks = json_object(), *record = json_pack("{s:O}", "parts", marks);
-    int rc = put_all_parts(req, before, now, marks);
-    if (rc == OK)
-        rc = drop_parts(req, before, marks);
-    if (rc == OK)
-        rc = txn_put(req->txn, MOUNT_RECORD, record);
-    json_decref(record);
-    json_decref(marks);
-    json_decref(now);
-    return rc;
+    const struct mount_table *table = change->table;
+    json_t *marks = table != NULL ? table->marks : NULL;
+    size_t n = (table != NULL ? table->n : 0) + (change->row != NULL) - (change->old != NULL);
+    bool is_split = n > TOGETHER_MAX && request_format(req) >= FORMAT_MOUNTS_APART;
+    if (is_split && marks != NULL)
+        return put_changed_part(req, change);
+    json_t *rows = changed_rows(req, change, 0, table != NULL ? table->n_parts : 0);
+    return is_split ? put_split(req, rows) : put_together(req, rows, marks);
 }
 
 /* ---- What a new leader goes on with ---- */
@@ -246,29 +274,27 @@ static const char *unsettled_path(struct request *req, const char *namespace_id)
     return arena_join(&req->arena, "/core/unsettled/", namespace_id, NULL);
 }
 
-static bool has_unsettled(const json_t *rows)
+static bool leaves_unsettled(const struct request *req, const struct change *change)
 {
-    const json_t *row;
-    size_t i;
-    json_array_foreach((json_t *)rows, i, row)
-    {
-        if (json_flag(row, "tainted", false) || json_flag(row, "upgrading", false))
+    struct mount changed = {0};
+    for (const struct mount_entry *entry = NULL; (entry = mount_table_next(change->table, entry)) != NULL;)
+        if (entry != change->old && is_unsettled(&entry->mount))
             return true;
-    }
-    return false;
+    if (change->row != NULL)
+        mount_parse(req, change->row, &changed);
+    return is_unsettled(&changed);
 }
 
-static int note_unsettled(struct request *req, const json_t *rows)
+static int note_unsettled(struct request *req, bool has_any)
 {
-    static const unsigned char none[BARRIER_TAG_SIZE];
-    unsigned char tag[BARRIER_TAG_SIZE];
     const char *path = unsettled_path(req, req->namespace->id);
-    bool is_unsettled = has_unsettled(rows);
-    int rc = namespace_is_top(req->namespace) ? OK : txn_tag(req->txn, path, tag);
-    if (rc != OK || namespace_is_top(req->namespace) || is_unsettled == (memcmp(tag, none, sizeof none) != 0))
+    int rc = txn_has(req->txn, path);
+    if (rc == OK && !has_any)
+        return txn_delete(req->txn, path);
+    if (rc != ERR_NOTFOUND)
         return rc;
     json_t *nothing = json_object();
-    rc = is_unsettled ? txn_put(req->txn, path, nothing) : txn_delete(req->txn, path);
+    rc = has_any ? txn_put(req->txn, path, nothing) : OK;
     json_decref(nothing);
     return rc;
 }
@@ -295,22 +321,30 @@ void mount_each_unsettled(struct core *core, uint64_t epoch,
     json_decref(ids);
 }
 
-/* ---- All of it ---- */
+/* ---- Changing a row ---- */
 
-int mount_record_store(struct request *req, json_t *record)
+/* path: NULL to add the row. */
+static int change_row(struct request *req, const char *path, json_t *row)
 {
     struct mount_table *table;
-    const json_t *rows = json_object_get(record, "mounts");
-    bool is_apart = json_array_size(rows) > TOGETHER_MAX && request_format(req) >= FORMAT_MOUNTS_APART;
     int rc = current(req, &table);
-    const json_t *before = table != NULL ? mount_table_record(table) : NULL;
-    if (rc == OK && is_apart)
-        rc = put_apart(req, before, rows);
-    else if (rc == OK && (rc = txn_put(req->txn, MOUNT_RECORD, record)) == OK)
-        rc = drop_parts(req, before, NULL);
-    if (rc == OK)
-        rc = note_unsettled(req, rows);
+    if (rc != OK)
+        return rc;
+    const struct change change = {table, path != NULL ? mount_table_entry(table, path) : NULL, row};
+    assert(path != NULL ? change.old != NULL : row != NULL);
+    rc = put_change(req, &change);
+    if (rc == OK && !namespace_is_top(req->namespace))
+        rc = note_unsettled(req, leaves_unsettled(req, &change));
     mount_table_unref(table);
-    json_decref(record);
     return rc;
+}
+
+int mount_row_add(struct request *req, json_t *row)
+{
+    return change_row(req, NULL, row);
+}
+
+int mount_row_replace(struct request *req, const char *path, json_t *row)
+{
+    return change_row(req, path, row);
 }

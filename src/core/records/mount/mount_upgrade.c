@@ -74,7 +74,7 @@ int mount_tune_options(struct request *req, const struct mount *mount, const jso
 struct upgrade {
     const char *namespace_id;
     char uuid[37]; /* "": no mount is being upgraded */
-    size_t at;     /* its place in the table; when it fails, others come first */
+    size_t at;     /* its place among the unsettled rows; when it fails, others come first */
     bool more;
 };
 
@@ -95,29 +95,32 @@ static const json_t *pick_upgrading(const json_t *rows, size_t *at)
 static int find_upgrading(struct request *req, void *arg)
 {
     struct upgrade *job = arg;
-    json_t *record;
-    int rc = mount_record_load(req, &record);
+    json_t *rows;
+    int rc = mount_rows_unsettled(req, &rows);
     if (rc != OK)
         return rc;
-    const json_t *row = pick_upgrading(json_object_get(record, "mounts"), &job->at);
+    const json_t *row = pick_upgrading(rows, &job->at);
     snprintf(job->uuid, sizeof job->uuid, "%s", row != NULL ? json_str(row, "uuid", "") : "");
-    json_decref(record);
     return OK;
 }
 
 static int end_upgrade(struct request *req, const char *uuid)
 {
-    json_t *record, *row;
+    json_t *rows, *row;
     size_t i;
-    int rc = mount_record_load(req, &record);
+    int rc = mount_rows_unsettled(req, &rows);
     if (rc != OK)
         return rc;
-    json_array_foreach(json_object_get(record, "mounts"), i, row)
+    json_array_foreach(rows, i, row)
     {
-        if (strcmp(json_str(row, "uuid", ""), uuid) == 0)
-            json_object_del(mount_record_row(record, json_str(row, "path", ""), NULL), "upgrading");
+        if (rc != OK || strcmp(json_str(row, "uuid", ""), uuid) != 0)
+            continue;
+        json_t *upgraded = json_copy(row);
+        request_own(req, upgraded);
+        json_object_del(upgraded, "upgrading");
+        rc = mount_row_replace(req, json_str(row, "path", ""), upgraded);
     }
-    return mount_record_store(req, record);
+    return rc;
 }
 
 static int upgrade_some(struct request *req, void *arg)

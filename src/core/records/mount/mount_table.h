@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * mount_table.h — the inside of a parsed mount table, for mount_record.c, which reads and writes it.
+ *
+ * A table consists of the parts in which its rows are stored, and a sorted index. Both are immutable. A new table shares
+ * the unchanged parts of the previous one, so a change parses only a few rows, however many there are.
+ */
+#ifndef COFFER_CORE_MOUNT_TABLE_H
+#define COFFER_CORE_MOUNT_TABLE_H
+
+#include <stdatomic.h>
+
+#include "core/records/mount/mount.h"
+
+#define MOUNT_PARTS 256
+
+struct mount_entry {
+    struct mount mount; /* its strings are owned by the row */
+    json_t *row;        /* owned by the part */
+    const char *target; /* the path in the same namespace to which it is being moved; or NULL */
+    size_t part;
+};
+
+struct mount_part {
+    atomic_int refs;
+    json_t *rows;
+    size_t n;
+    struct mount_entry entries[]; /* in the order of the rows */
+};
+
+struct mount_table {
+    atomic_int refs;
+    json_t *marks;                    /* the version of each part, by its name; NULL: the table is one record */
+    const struct mount_entry **index; /* sorted by path; those that are elsewhere come last */
+    size_t n, n_here;
+    size_t n_parts;             /* MOUNT_PARTS with marks, otherwise 1 */
+    struct mount_part *parts[]; /* NULL: empty */
+};
+
+/* The part of a split table in which the mount with this uuid is stored. */
+size_t mount_part_of(const char *uuid);
+/* Takes its own reference to the rows. */
+struct mount_part *mount_part_new(const struct request *req, json_t *rows, size_t number);
+struct mount_part *mount_part_ref(struct mount_part *part);
+
+/* Takes its own reference to the marks. The caller sets the parts, and then calls mount_table_index(). */
+struct mount_table *mount_table_new(json_t *marks);
+/* before: a table that may share parts with this one, or NULL. */
+void mount_table_index(struct mount_table *table, const struct mount_table *before);
+
+/* The entry with exactly this path, also if it is elsewhere. NULL if there is none, or the table is NULL. */
+const struct mount_entry *mount_table_entry(const struct mount_table *table, const char *path);
+/* The entries in stored order: the first one after NULL, and NULL after the last. The table may be NULL. */
+const struct mount_entry *mount_table_next(const struct mount_table *table, const struct mount_entry *entry);
+
+#endif
