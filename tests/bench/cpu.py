@@ -52,11 +52,15 @@ def audit_device(bed: Bed) -> Iterator[None]:
 def profile(bed: Bed, file: pathlib.Path) -> Iterator[None]:
     file.parent.mkdir(parents=True, exist_ok=True)
     pids = ",".join(str(node.process.pid) for node in bed.cluster.running())
-    with subprocess.Popen(["perf", "record", "-q", "-g", "-p", pids, "-o", file]) as perf:
+    command = ["perf", "record", "-q", "-g", "--delay=-1", "--control=fd:0,1", "-p", pids, "-o", file]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as perf:
+        perf.stdin.write(b"enable\n")
+        perf.stdout.readline()  # it is recording
         try:
             yield
         finally:
             perf.send_signal(signal.SIGINT)
+            perf.wait()
 
 
 def measure(site: Site, load: Load, is_audited: bool, seconds: float, perf_file: pathlib.Path | None) -> float:
