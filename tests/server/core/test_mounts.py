@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Secrets engines and auth methods: enabling, listing, tuning, disabling."""
+import random
+
 import pytest
 
 pytestmark = pytest.mark.quick
@@ -169,3 +171,33 @@ def test_hundreds_of_mounts_are_kept_whatever_changes_among_them(node):
         root.delete(f"sys/mounts/{path}").ok(204)
     assert root.read("m1/a").ok(200).data == {"of": "m1"}
     assert len(root.read("sys/mounts").ok(200).data) == len(before) + 2 - 200
+
+
+@pytest.mark.coffer_only
+def test_random_changes_around_a_hundred_mounts_leave_each_at_its_path(node):
+    """At a hundred, the table is split into parts, and joined again."""
+    root, chance, mounted = node.ready().root, random.Random(1), {}  # path: description
+    for step in range(400):
+        path = "/".join(chance.choices("abcdefghijklmnop", k=2)) + "/"
+        is_free = path not in mounted
+        action = "add" if len(mounted) < 96 else "delete" if len(mounted) > 100 else chance.choice(("add", "delete", "move", "tune"))
+        old = chance.choice(list(mounted)) if mounted else None
+        if action == "add" and is_free:
+            root.write(f"sys/mounts/{path[:-1]}", type="kv", description=str(step)).ok(204)
+            mounted[path] = str(step)
+        elif action == "move" and is_free:
+            root.write("sys/remount", **{"from": old, "to": path}).ok(200)
+            mounted[path] = mounted.pop(old)
+        elif action == "tune":
+            root.write(f"sys/mounts/{old}tune", description=str(step)).ok(204)
+            mounted[old] = str(step)
+        elif action == "delete":
+            root.delete(f"sys/mounts/{old[:-1]}").ok(204)
+            del mounted[old]
+        elif old:
+            for overlapping in (old[:-1], f"{old}below", old.partition("/")[0]):
+                root.write(f"sys/mounts/{overlapping}", type="kv").refused(400, "path is already in use")
+    listed = root.read("sys/mounts").ok(200).data
+    assert {path: mount["description"] for path, mount in listed.items() if mount["type"] == "kv"} == mounted
+    for path, description in mounted.items():
+        assert root.read(f"sys/internal/ui/mounts/{path}secret").ok(200).data["description"] == description
