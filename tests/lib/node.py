@@ -201,7 +201,7 @@ disable_mlock = true
 
     def audit_entries(self):
         import json
-        return [json.loads(line) for line in self.audit_file.read_text().splitlines()]
+        return [json.loads(line) for line in self.audit_file.read_bytes().splitlines()]
 
 
 class Coffer(Node):

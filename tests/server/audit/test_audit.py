@@ -2,6 +2,8 @@
 """The audit file: everything is in it before the client has its answer, and no secret is."""
 import json
 import os
+import random
+from collections.abc import Callable
 
 import pytest
 
@@ -41,6 +43,36 @@ def test_a_string_with_an_escape_is_hashed_like_any_other(audited):
     hashes = {name: audited.root.write("sys/audit-hash/file", input=secret).ok(200).data["hash"] for name, secret in secrets.items()}
     written, read = of_path(audited, "kv/a", "response")
     assert written["request"]["data"] == read["response"]["data"] == hashes
+
+
+AWKWARD = ["", "plain", '"', "\\", '\\"', "\\n", "\n\t\x01", "<&>", '"},{"', "[", "\u00e9\u2028\U0001f511", "ends in \\"]
+
+
+def random_document(chance: random.Random, depth: int) -> object:
+    kind = chance.choice(("text", "text", "other", "list", "map") if depth > 0 else ("text", "other"))
+    if kind == "list":
+        return [random_document(chance, depth - 1) for _ in range(chance.randrange(4))]
+    if kind == "map":
+        return {name: random_document(chance, depth - 1) for name in chance.sample(AWKWARD, chance.randrange(4))}
+    return chance.choice(AWKWARD if kind == "text" else (None, True, False, 0, -17, 2.5))
+
+
+def test_the_data_of_an_entry_is_the_parsed_response_with_each_string_hashed(audited):
+    """The server hashes the response as text, without parsing it. Here it is parsed, and hashed string by string."""
+    hashes = {text: audited.root.write("sys/audit-hash/file", input=f"x{text}").ok(200).data["hash"] for text in AWKWARD}
+
+    def each_string(value: object, change: Callable[[str], str]) -> object:
+        if isinstance(value, dict):
+            return {name: each_string(member, change) for name, member in value.items()}
+        if isinstance(value, list):
+            return [each_string(item, change) for item in value]
+        return change(value) if isinstance(value, str) else value
+    chance = random.Random(1)
+    audited.root.write("kv/a", all=each_string([random_document(chance, 4) for _ in range(200)], lambda text: f"x{text}")).ok(204)
+    expected = each_string(audited.root.read("kv/a").ok(200).data, lambda text: hashes[text[1:]])
+    written, read = of_path(audited, "kv/a", "response")
+    assert len(set(hashes.values())) == len(AWKWARD)
+    assert written["request"]["data"] == read["response"]["data"] == expected
 
 
 @pytest.mark.cve("N-090")
