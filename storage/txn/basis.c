@@ -18,6 +18,8 @@ struct basis {
     _Atomic uint64_t index; /* of a snapshot in which the records are so */
     struct record *records; /* sorted by key, and so by directory */
     size_t n, capacity;
+    struct buf ids; /* of the records, ready to be added to a transaction's reads */
+    size_t *dir_ends; /* for each directory, the end of its records; the last is n */
     size_t reads; /* how much the transaction had read before */
     bool is_unsure;
 };
@@ -39,6 +41,8 @@ void basis_free(struct basis *basis)
     if (basis == NULL)
         return;
     free(basis->records);
+    free(basis->dir_ends);
+    buf_close(&basis->ids);
     free(basis);
 }
 
@@ -84,6 +88,21 @@ static void tidy(struct basis *basis)
     basis->records = must_have(realloc(basis->records, n * sizeof *basis->records));
 }
 
+/* Precomputes what basis_holds() needs, so that it does not visit each record. */
+static void summarize(struct basis *basis)
+{
+    struct buf ends = BUF_INIT;
+    unsigned char id[ID_SIZE];
+    for (size_t end = 1; end <= basis->n; end++) {
+        const struct record *record = &basis->records[end - 1];
+        id_of_record(record->key, id);
+        buf_put(&basis->ids, id, sizeof id);
+        if (end == basis->n || memcmp(record[0].key, record[1].key, STORE_DIR_SIZE) != 0)
+            buf_put(&ends, &end, sizeof end);
+    }
+    basis->dir_ends = (size_t *)ends.data;
+}
+
 struct basis *basis_end(struct txn *txn)
 {
     struct basis *basis = txn->basis;
@@ -94,24 +113,16 @@ struct basis *basis_end(struct txn *txn)
         return NULL;
     }
     tidy(basis);
+    summarize(basis);
     return basis;
 }
 
 size_t basis_size(const struct basis *basis)
 {
-    return sizeof *basis + basis->n * sizeof *basis->records;
+    return sizeof *basis + basis->n * (sizeof *basis->records + sizeof *basis->dir_ends) + basis->ids.cap;
 }
 
 /* ---- Whether it holds ---- */
-
-/* The end of the records that lie in the same directory as this one. */
-static size_t end_of_dir(const struct basis *basis, size_t first)
-{
-    size_t end = first + 1;
-    while (end < basis->n && memcmp(basis->records[end].key, basis->records[first].key, STORE_DIR_SIZE) == 0)
-        end++;
-    return end;
-}
 
 static bool is_as_it_was(const struct record *record, struct txn *txn)
 {
@@ -150,13 +161,10 @@ bool basis_holds(struct basis *basis, struct txn *txn)
         return false;
     uint64_t index = store_view_index(view);
     bool is_same_snapshot = index == atomic_load(&basis->index);
-    for (size_t i = 0, end; i < basis->n && !is_same_snapshot; i = end) {
-        end = end_of_dir(basis, i);
-        if (!dir_holds(basis, i, end, txn, index))
+    for (size_t first = 0, dir = 0; first < basis->n && !is_same_snapshot; first = basis->dir_ends[dir++])
+        if (!dir_holds(basis, first, basis->dir_ends[dir], txn, index))
             return false;
-    }
-    for (size_t i = 0; i < basis->n; i++)
-        txn_note_record(txn, basis->records[i].key);
+    buf_put(&txn->reads, basis->ids.data, basis->ids.len);
     raise(basis, index);
     return true;
 }

@@ -9,6 +9,7 @@
 #include "storage/txn/batch_private.h"
 
 #define GENERATION_MAX 65536 /* ids: at most 3 MB a generation; the tables start small */
+#define BUCKETS 2048
 
 struct generation {
     struct idmap changed; /* id → the index of its last change, plus one: 0 is no value */
@@ -18,7 +19,15 @@ struct generation {
 struct window {
     uint64_t floor; /* all changes after this index are known */
     struct generation young, old;
+    /* The last change of any id in each bucket: a filter that spares most lookups when a batch has read many records. */
+    uint64_t latest[BUCKETS];
 };
+
+/* Ids are MACs, but for the first bytes of a realm's directories. */
+static size_t bucket_of(const unsigned char id[ID_SIZE])
+{
+    return ((size_t)id[8] << 8 | id[9]) % BUCKETS;
+}
 
 struct window *window_new(uint64_t index)
 {
@@ -42,6 +51,8 @@ bool window_conflicts(const struct window *window, const struct batch *batch)
         return true;
     for (size_t at = 0; at < batch->reads.len; at += ID_SIZE) {
         const unsigned char *id = batch->reads.data + at;
+        if (window->latest[bucket_of(id)] <= batch->index)
+            continue;
         if (idmap_get(&window->young.changed, id) > batch->index + 1 ||
             idmap_get(&window->old.changed, id) > batch->index + 1)
             return true;
@@ -63,6 +74,8 @@ void window_add(struct window *window, const struct batch *batch, uint64_t index
         if (window->young.changed.count >= GENERATION_MAX)
             forget_oldest(window);
         idmap_set(&window->young.changed, batch->changes.data + at, index + 1);
+        uint64_t *latest = &window->latest[bucket_of(batch->changes.data + at)];
+        *latest = index > *latest ? index : *latest;
         if (index > window->young.last)
             window->young.last = index;
     }

@@ -10,6 +10,7 @@
 #include "auth/token/role.h"
 #include "core/records/identity/holder.h"
 #include "core/engine/request.h"
+#include "core/records/namespace/namespace.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 
@@ -25,8 +26,9 @@ static const struct field token_fields[] = {
 static int reply_token(struct request *req, const struct token *token, const char *show_id)
 {
     struct buf text = BUF_INIT;
-    json_t *policies;
-    int rc = holder_policies(req, token->entity_id, &policies);
+    json_t *policies = token->identity_policies; /* known if the token has just authorized this request */
+    bool is_known = token == req->token && req->granted_by != NULL && namespace_is_same(token->namespace, req->namespace);
+    int rc = is_known ? OK : holder_policies(req, token->entity_id, &policies);
     if (rc != OK)
         return rc;
     buf_reserve(&text, 1024);

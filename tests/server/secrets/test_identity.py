@@ -147,6 +147,32 @@ def test_each_sees_its_own_through_one_policy(root, logged_in, kv, unique):
 
 
 @pytest.mark.coffer_only
+def test_a_change_of_what_a_template_stands_for_counts_at_once(root, method, logged_in, kv, unique):
+    def policy(template: str) -> dict[str, str]:
+        return {"policy": f'path "{kv}/{{{{identity.{template}}}}}" {{ capabilities = ["read"] }}'}
+
+    def readable() -> list[str]:
+        first, again = ([name for name in ("red", "blue") if client.read(f"{kv}/{name}").status != 403] for _ in range(2))
+        assert first == again
+        return first
+    client, entity = logged_in("a", token_policies=unique)
+    alias = root.read(f"identity/entity/id/{entity}").ok(200).data["aliases"][0]["id"]
+    group, of_group = f"identity/group/name/{unique}", policy(f"groups.names.{unique}.metadata.color")
+    for path, change, expected in (
+            (f"sys/policies/acl/{unique}", of_group, []),
+            (group, {"metadata": {"color": "red"}, "member_entity_ids": [entity]}, ["red"]),
+            (group, {"metadata": {"color": "blue"}}, ["blue"]),
+            (f"sys/policies/acl/{unique}", policy(f"entity.aliases.{method.accessor}.custom_metadata.color"), []),
+            (f"identity/entity-alias/id/{alias}", {"custom_metadata": {"color": "red"}}, ["red"]),
+            (f"sys/policies/acl/{unique}", of_group, ["blue"]),
+            (f"identity/entity/id/{entity}", {"disabled": True}, []),
+            (f"identity/entity/id/{entity}", {"disabled": False}, ["blue"]),
+            (group, {"member_entity_ids": []}, [])):
+        root.write(path, **change).ok()
+        assert readable() == expected, (path, change)
+
+
+@pytest.mark.coffer_only
 def test_a_value_with_capitals_fits_where_names_are_one_in_any_case(root, logged_in, kv, unique):
     users = f"auth/{unique}-Up/users"
     root.write(f"sys/auth/{unique}-Up", type="userpass").ok(204)
@@ -241,6 +267,10 @@ def test_audit_entries_say_whose_token_it_is(node):
     told = by_path["auth/token/lookup-self"]["auth"]
     assert (told["entity_id"], told["identity_policies"]) == (auth["entity_id"], ["extra"])
     assert (told["token_policies"], told["policies"]) == (["default"], ["default", "extra"])
+    token = method.login(node.client(), method.role("r", token_policies="z,b,extra"))["client_token"]
+    node.root.write(f"identity/entity/id/{auth['entity_id']}", policies="extra,a,c").ok(204)
+    assert node.client(token).read("auth/token/lookup-self").ok(200).data["identity_policies"] == ["a", "c", "extra"]
+    assert node.audit_entries()[-1]["auth"]["policies"] == ["a", "b", "c", "default", "extra", "z"]
 
 
 @pytest.mark.coffer_only

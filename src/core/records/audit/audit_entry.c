@@ -88,19 +88,26 @@ static void add_policy_results(struct buf *out, const struct request *req)
     buf_puts(out, "}]}");
 }
 
-/* Its own and those of its entity. */
+/* Its own and those of its entity, sorted and each once. The entity's are sorted already, and may be a thousand. */
 static void add_policies(struct buf *out, const struct token *token)
 {
     if (token->identity_policies == NULL) {
         add_value(out, "policies", token->policies);
         return;
     }
-    json_t *both = json_copy(token->policies);
-    json_array_extend(both, token->identity_policies);
-    json_t *sorted = json_list_sorted(both);
-    add_value(out, "policies", sorted);
-    json_decref(sorted);
-    json_decref(both);
+    json_t *own = json_list_sorted(token->policies);
+    json_put_name(out, "policies");
+    buf_puts(out, "[");
+    for (size_t i = 0, k = 0; i < json_array_size(own) || k < json_array_size(token->identity_policies);) {
+        const json_t *a = json_array_get(own, i), *b = json_array_get(token->identity_policies, k);
+        int order = a == NULL ? 1 : b == NULL ? -1 : strcmp(json_string_value(a), json_string_value(b));
+        json_put_comma(out);
+        json_put(out, order <= 0 ? a : b);
+        i += order <= 0;
+        k += order >= 0;
+    }
+    buf_puts(out, "]");
+    json_decref(own);
 }
 
 static void add_issue_time(struct buf *out, const struct token *token)

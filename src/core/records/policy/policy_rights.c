@@ -45,7 +45,7 @@ static void *ref_rights(void *value)
 static void unref_rights(void *value)
 {
     struct rights *rights = value;
-    if (atomic_fetch_sub(&rights->refs, 1) > 1)
+    if (rights == NULL || atomic_fetch_sub(&rights->refs, 1) > 1)
         return;
     basis_free(rights->basis);
     json_decref(rights->of_entity);
@@ -72,11 +72,16 @@ void rights_cache_clear(void)
     cache_clear(&cache);
 }
 
-/* Takes over the basis. */
-static void keep(const struct buf *who, struct basis *basis, json_t *of_entity, const struct buf *acl_key)
+/* Ends the transaction's basis, and caches the rights if they can be. rc: of making them; it is returned. */
+static int keep(struct request *req, int rc, const struct buf *who, json_t *of_entity, const struct buf *acl_key)
 {
+    struct basis *basis = basis_end(req->txn);
     const json_t *name;
     size_t i;
+    if (rc != OK || acl_key->len == 0 || basis == NULL) {
+        basis_free(basis);
+        return rc;
+    }
     struct rights *rights = must_have(calloc(1, sizeof *rights));
     atomic_init(&rights->refs, 1);
     rights->basis = basis;
@@ -86,6 +91,7 @@ static void keep(const struct buf *who, struct basis *basis, json_t *of_entity, 
     json_array_foreach(of_entity, i, name) rights->size += NAME_SIZE + json_string_length(name);
     cache_put(&cache, who, rights);
     unref_rights(rights);
+    return OK;
 }
 
 /* ---- Finding them ---- */
@@ -100,13 +106,17 @@ static void put_who(const struct request *req, const struct token *token, struct
     json_array_foreach(token->policies, i, name) buf_put_block(who, json_string_value(name), json_string_length(name));
 }
 
+/* The ACL of cached rights. NULL if there are none, or if a record that they were made of has changed. */
+static struct acl *valid_acl(struct request *req, const struct rights *rights)
+{
+    return rights != NULL && basis_holds(rights->basis, req->txn) ? acl_kept(req, &rights->acl_key) : NULL;
+}
+
 /* NULL when they are not kept, or no longer what they were. */
 static struct acl *kept_acl(struct request *req, struct token *token, const struct buf *who, struct buf *acl_key)
 {
     struct rights *rights = cache_get(&cache, who);
-    if (rights == NULL)
-        return NULL;
-    struct acl *acl = basis_holds(rights->basis, req->txn) ? acl_kept(req, &rights->acl_key) : NULL;
+    struct acl *acl = valid_acl(req, rights);
     if (acl != NULL) {
         buf_put(acl_key, rights->acl_key.data, rights->acl_key.len);
         token->identity_policies = json_incref(rights->of_entity);
@@ -133,12 +143,7 @@ static int make_and_keep(struct request *req, struct token *token, const struct 
 {
     basis_begin(req->txn);
     int rc = make_acl(req, token, acl_key, ret_acl);
-    struct basis *basis = basis_end(req->txn);
-    if (rc == OK && acl_key->len > 0 && basis != NULL)
-        keep(who, basis, token->identity_policies, acl_key);
-    else
-        basis_free(basis);
-    return rc;
+    return keep(req, rc, who, token->identity_policies, acl_key);
 }
 
 /* acl_key: what the ACL is kept by; empty: by nothing. */
@@ -244,6 +249,36 @@ static int fill_acl(struct request *req, const char *entity_id, struct buf *key,
     return OK;
 }
 
+/* All that fill_acl() depends on, apart from records. */
+static void put_filling(const struct request *req, const char *entity_id, const struct buf *acl_key, struct buf *who)
+{
+    buf_put_u32(who, UINT32_MAX); /* no key of put_who() begins so */
+    buf_put_block(who, req->namespace->path, strlen(req->namespace->path));
+    buf_put_block(who, entity_id, strlen(entity_id));
+    buf_put_u64(who, req->folds_behind);
+    buf_put(who, acl_key->data, acl_key->len);
+}
+
+/* fill_acl(), cached: a template's value may take all groups of the entity to find. */
+static int find_filled_acl(struct request *req, const char *entity_id, struct buf *key, struct acl **acl)
+{
+    struct buf who = BUF_INIT;
+    put_filling(req, entity_id, key, &who);
+    struct rights *rights = key->len > 0 ? cache_get(&cache, &who) : NULL;
+    struct acl *full = valid_acl(req, rights);
+    int rc = OK;
+    if (full != NULL) {
+        acl_unref(*acl);
+        *acl = full;
+    } else {
+        basis_begin(req->txn);
+        rc = keep(req, fill_acl(req, entity_id, key, acl), &who, NULL, key);
+    }
+    unref_rights(rights);
+    buf_close(&who);
+    return rc;
+}
+
 /* As the token's own namespace has them. */
 static int acl_at_home(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
@@ -251,7 +286,7 @@ static int acl_at_home(struct request *req, struct token *token, const char *pat
     struct acl *acl;
     int rc = find_acl(req, token, &key, &acl);
     if (rc == OK && token->entity_id[0] != '\0' && acl_wants_values(acl, path)) {
-        rc = fill_acl(req, token->entity_id, &key, &acl);
+        rc = find_filled_acl(req, token->entity_id, &key, &acl);
         if (rc != OK)
             acl_unref(acl);
     }
