@@ -273,19 +273,20 @@ def report(ours, theirs, options):
         lines += [f"### {nodes(size)}", "", *table(ours[size]["work"], theirs[size]["work"])]
         if options.audit:
             lines += ["With an audit file on both:", "", *table(ours[size]["audited"], theirs[size]["audited"])]
-    lines += ["### The rest", "", "| what | Coffer | OpenBao |", "|---|--:|--:|"]
+    def row(what, show):
+        lines.append(f"| {what} | {show(ours)} | {show(theirs)} |")
+    lines += ["### Memory, start and failover", "", "| what | Coffer | OpenBao |", "|---|--:|--:|"]
     for size in options.sizes:
-        lines.append(f"| memory of an idle node of {size}, new / with {KEYS} secrets | "
-                     + " | ".join(f"{f[size]['new']:.0f} / {f[size]['memory']:.0f} MB" for f in (ours, theirs)) + " |")
+        for key, what in (("new", "empty"), ("memory", f"{KEYS:,} secrets")):
+            row(f"resident memory of an idle node, {nodes(size)}, {what}", lambda f, size=size, key=key: f"{f[size][key]:.0f} MB")
     if 1 in options.sizes:
-        lines.append("| from start to the first answer / to serving, unsealed | %.2f / %.2f s | %.2f / %.2f s |"
-                     % (*ours[1]["start"], *theirs[1]["start"]))
-        lines.append("| CPU time for a new TLS connection without a request | "
-                     + " | ".join(f"{f[1]['handshake']:.0f} µs" for f in (ours, theirs)) + " |")
+        row("from the start to the first response", lambda f: f"{f[1]['start'][0]:.2f} s")
+        row("from the start to serving, unsealed", lambda f: f"{f[1]['start'][1]:.2f} s")
+        row("CPU time for a new TLS connection without a request", lambda f: f"{f[1]['handshake']:.0f} µs")
     if 3 in options.sizes and options.failovers:
-        lines.append(f"| kill -9 of the leader to the first write: median / worst of {options.failovers} | "
-                     + " | ".join(f"{statistics.median(f[3]['failover']):.2f} / {max(f[3]['failover']):.2f} s"
-                                  for f in (ours, theirs)) + " |")
+        for what, pick in (("median", statistics.median), ("worst", max)):
+            row(f"`kill -9` of the leader to the first write, {what} of {options.failovers}",
+                lambda f, pick=pick: f"{pick(f[3]['failover']):.2f} s")
     return lines
 
 

@@ -111,18 +111,23 @@ def report(few: dict, many: dict) -> list[str]:
         return f"| {what} | {show(few)} | {show(many)} |"
 
     def asked(what: str, name: str) -> str:
-        return row(f"{what}: median, CPU time", lambda f: f"{f[name]['median']:.1f} ms, {f[name]['cpu']:.2f} ms")
+        return row(f"CPU time {what}", lambda f: f"{f[name]['cpu']:.2f} ms")
+
+    def memory(when: str, name: str) -> list[str]:
+        return [row(f"private memory of {whom}{when}", lambda f, role=role: f"{f[name][role]:.0f} MB")
+                for role, whom in (("leader", "the leader"), ("standby", "a standby"))]
     command = " ".join(["sh tests/bench/run.sh many-namespaces", *sys.argv[1:]])
     return [f"Measured {time.strftime('%Y-%m-%d')} by `{command}` on {cpu_name()}; three nodes.", "",
             f"| | {few['count']:,} namespaces | {many['count']:,} namespaces |", "|---|--:|--:|",
-            asked("create one more", "create"),
-            asked("read a secret of any of them", "read"),
-            asked("`LIST sys/namespaces`: the ten at the top", "list"),
-            asked("`SCAN sys/namespaces`: all of them", "scan"),
-            row("memory of the leader; of a standby", lambda f: f"{f['memory']['leader']:.0f} MB; {f['memory']['standby']:.0f} MB"),
-            row("the same after a restart", lambda f: f"{f['rested']['leader']:.0f} MB; {f['rested']['standby']:.0f} MB"),
-            row("from the start of all nodes to the first read", lambda f: f"{f['restart']:.2f} s"),
-            row("failover, median; longest", lambda f: f"{statistics.median(f['failover']):.2f} s; {max(f['failover']):.2f} s")]
+            asked("to create one more", "create"),
+            asked("to read a secret of any of them", "read"),
+            asked("of `LIST sys/namespaces`: the ten at the top", "list"),
+            asked("of `SCAN sys/namespaces`: all of them", "scan"),
+            *memory("", "memory"),
+            *memory(" after a restart", "rested"),
+            row("from the start of all nodes, after `kill -9`, to the first read", lambda f: f"{f['restart']:.2f} s"),
+            row("failover, median", lambda f: f"{statistics.median(f['failover']):.2f} s"),
+            row("failover, worst", lambda f: f"{max(f['failover']):.2f} s")]
 
 
 def main() -> None:

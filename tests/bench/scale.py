@@ -262,11 +262,16 @@ def measure(cls, leases, runs, options, folder, figures):
 
 def times(failovers):
     took = failovers["took"]
-    return f"{statistics.median(took):.2f} / {percentile(took, 0.99):.2f} / {max(took):.2f} s of {len(took)}"
+    return f"{len(took)} | {statistics.median(took):.2f} s | {max(took):.2f} s | {failovers['asked']:,.0f}"
+
+
+def listed(figures):
+    seconds = f"{figures['seconds']:.2f}" if figures["seconds"] >= 0.005 else "< 0.01"
+    return f"{figures['keys']:,} | {seconds} s | {figures['bytes'] / 1e6:.2f} MB | {figures['grown'] / 1e6:.1f} MB"
 
 
 def report(ours, theirs):
-    both = [figures for figures in (ours, theirs) if figures]
+    both = {name: figures for name, figures in (("Coffer", ours), ("OpenBao", theirs)) if figures}
 
     def cell(show, figures):
         try:
@@ -274,31 +279,31 @@ def report(ours, theirs):
         except KeyError:
             return "–"
 
+    def head(*columns):
+        return ["", f"| {' | '.join(columns)} |", "|---|" + "--:|" * (len(columns) - 1)]
+
     def row(what, show):
-        return f"| {what} | " + " | ".join(cell(show, figures) for figures in both) + " |"
+        return f"| {what} | " + " | ".join(cell(show, figures) for figures in both.values()) + " |"
+
+    def rows(show, **kinds):
+        return [f"| {name}, {what} | {show(figures[key])} |" for name, figures in both.items() for key, what in kinds.items()
+                if key in figures]
     command = " ".join(["sh tests/bench/run.sh scale", *sys.argv[1:]])
-    return [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`; three nodes on the same {os.cpu_count()} cores, "
-            f"which had a load of {os.getloadavg()[2]:.0f} in the end.", "",
-            "| what | Coffer |" + (" OpenBao |" if theirs else ""), "|---|--:|" + ("--:|" if theirs else ""),
+    return [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`; three nodes on the same {os.cpu_count()} cores.",
+            *head("what", *both),
             row("leases", lambda f: f"{f['leases']:,}"),
-            row("kill -9 of the leader to the first write, without leases: median / p99 / worst",
-                lambda f: times(f["few"])),
-            row("the same with them", lambda f: times(f["many"])),
-            row("requests of others a second, meanwhile", lambda f: f"{f['few']['asked']:,.0f}; {f['many']['asked']:,.0f}"),
             row("all nodes killed, to serving", lambda f: f"{f['start']:.2f} s"),
-            row("memory of the largest node; with what is mapped of its files",
-                lambda f: f"{f['own']:.0f} MB; {f['memory']:.0f} MB"),
+            row("private memory of the largest node", lambda f: f"{f['own']:.0f} MB"),
+            row("resident memory of the largest node", lambda f: f"{f['memory']:.0f} MB"),
             row("disk of the largest node", lambda f: f"{f['disk']:.0f} MB"),
-            row("an empty node has everything after", lambda f: f"{f['join']['seconds']:.1f} s"),
-            *(row(f"p99 of a {what} before; meanwhile", lambda f, what=what: "%.1f ms; %.1f ms" % f["join"][what])
-              for what in ("read", "write")),
-            row("list of all keys of a folder: how many, time, size of the answer, growth of the server at most",
-                lambda f: listed(f["list"])),
-            row("the same with `limit=1000`", lambda f: listed(f["page"]))]
-
-
-def listed(figures):
-    return f"{figures['keys']:,}, {figures['seconds']:.2f} s, {figures['bytes'] / 1e6:.2f} MB, {figures['grown'] / 1e6:.1f} MB"
+            *head("`kill -9` of the leader to the first write", "failovers", "median", "worst", "other requests /s"),
+            *rows(times, few="without leases", many="with leases"),
+            *head("an empty node joins", *both),
+            row("it has everything after", lambda f: f"{f['join']['seconds']:.1f} s"),
+            *(row(f"p99 of a {what} {when}", lambda f, what=what, at=at: f"{f['join'][what][at]:.1f} ms")
+              for what in ("read", "write") for at, when in enumerate(("before", "meanwhile"))),
+            *head("list of a folder", "keys returned", "time", "response", "extra memory"),
+            *rows(listed, list="all keys", page="`limit=1000`")]
 
 
 def arguments():

@@ -33,7 +33,8 @@ def report(ours, theirs):
     return [f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh tokens', *sys.argv[1:]])}`; one node.", "",
             "| what | Coffer | OpenBao |", "|---|--:|--:|",
             row("tokens", lambda f: f"{f['tokens']:,}"),
-            row("memory; with what is mapped of its files", lambda f: f"{f['own']:.0f} MB; {f['memory']:.0f} MB"),
+            row("private memory", lambda f: f"{f['own']:.0f} MB"),
+            row("resident memory", lambda f: f"{f['memory']:.0f} MB"),
             row("disk", lambda f: f"{f['disk']:.0f} MB")]
 
 
