@@ -18,9 +18,9 @@ struct basis {
     _Atomic uint64_t index; /* of a snapshot in which the records are so */
     struct record *records; /* sorted by key, and so by directory */
     size_t n, capacity;
-    struct buf ids; /* of the records, ready to be added to a transaction's reads */
+    struct buf ids;   /* of the records, ready to be added to a transaction's reads */
     size_t *dir_ends; /* for each directory, the end of its records; the last is n */
-    size_t reads; /* how much the transaction had read before */
+    size_t reads;     /* how much the transaction had read before */
     bool is_unsure;
 };
 

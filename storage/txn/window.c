@@ -9,7 +9,7 @@
 #include "storage/txn/batch_private.h"
 
 #define GENERATION_MAX 65536 /* ids: at most 3 MB a generation; the tables start small */
-#define BUCKETS 2048
+#define BUCKETS        2048
 
 struct generation {
     struct idmap changed; /* id → the index of its last change, plus one: 0 is no value */
@@ -19,7 +19,8 @@ struct generation {
 struct window {
     uint64_t floor; /* all changes after this index are known */
     struct generation young, old;
-    /* The last change of any id in each bucket: a filter that spares most lookups when a batch has read many records. */
+    /* The last change of any id in each bucket: a filter that spares most lookups when a batch has read many records.
+     */
     uint64_t latest[BUCKETS];
 };
 

@@ -27,7 +27,8 @@ static int reply_token(struct request *req, const struct token *token, const cha
 {
     struct buf text = BUF_INIT;
     json_t *policies = token->identity_policies; /* known if the token has just authorized this request */
-    bool is_known = token == req->token && req->granted_by != NULL && namespace_is_same(token->namespace, req->namespace);
+    bool is_known =
+        token == req->token && req->granted_by != NULL && namespace_is_same(token->namespace, req->namespace);
     int rc = is_known ? OK : holder_policies(req, token->entity_id, &policies);
     if (rc != OK)
         return rc;

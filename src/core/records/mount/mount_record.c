@@ -156,7 +156,9 @@ int mount_in_the_way(struct request *req, const char *path, const char **ret_oth
     if (rc != OK)
         return rc;
     for (const struct mount_entry *entry = NULL; other == NULL && (entry = mount_table_next(table, entry)) != NULL;)
-        other = overlap(entry->mount.path, path) ? entry->mount.path : overlap(entry->target, path) ? entry->target : NULL;
+        other = overlap(entry->mount.path, path) ? entry->mount.path
+                : overlap(entry->target, path)   ? entry->target
+                                                 : NULL;
     *ret_other = other != NULL ? arena_strdup(&req->arena, other) : NULL;
     mount_table_unref(table);
     return OK;

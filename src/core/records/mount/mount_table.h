@@ -2,8 +2,8 @@
 /*
  * mount_table.h — the inside of a parsed mount table, for mount_record.c, which reads and writes it.
  *
- * A table consists of the parts in which its rows are stored, and a sorted index. Both are immutable. A new table shares
- * the unchanged parts of the previous one, so a change parses only a few rows, however many there are.
+ * A table consists of the parts in which its rows are stored, and a sorted index. Both are immutable. A new table
+ * shares the unchanged parts of the previous one, so a change parses only a few rows, however many there are.
  */
 #ifndef COFFER_CORE_MOUNT_TABLE_H
 #define COFFER_CORE_MOUNT_TABLE_H
