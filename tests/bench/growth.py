@@ -33,9 +33,11 @@ def member_of(bed: Bed, count: int) -> str:
     root.write("auth/approle/role/app", token_policies="bench,templates").ok(204)
     auth = root.request("POST", "auth/approle/login", raw=bed.login).ok(200).auth
     root.write(f"identity/entity/id/{auth['entity_id']}", name="member").ok()
-    for number in range(count):
-        root.write(f"sys/policies/acl/group-{number}", policy=f'path "team-{number}/*" {{ capabilities = ["read"] }}').ok(204)
-        root.write("identity/group", name=f"group-{number}", policies=[f"group-{number}"], member_entity_ids=[auth["entity_id"]]).ok(200)
+    names = [f"group-{number}" for number in range(count)]
+    send(bed, Load([http("PUT", f"sys/policies/acl/{name}", root.token, {"policy": f'path "{name}/*" {{ capabilities = ["read"] }}'})
+                    for name in names], ""), 0)
+    send(bed, Load([http("POST", "identity/group", root.token, {"name": name, "policies": [name], "member_entity_ids": [auth["entity_id"]]})
+                    for name in names], '"id"', connections=1), 0)
     for path in ("users/member", "teams/group-0"):
         root.write(f"kv/data/{path}", data={"value": VALUE}).ok(200)
     return auth["client_token"]
@@ -57,6 +59,10 @@ MEMBER_ROWS: dict[str, tuple[Callable[[str], Load], bool]] = {
     "kv write": (write, False),
     "kv read, with an audit device": (read("key-1"), True),
 }
+
+
+def repeated(load: Load, count: int) -> Load:
+    return Load(list(itertools.islice(itertools.cycle(load.requests), count)), load.expected)
 
 
 def mount(bed: Bed, names: list[str]) -> Load:
@@ -85,9 +91,10 @@ def groups(beds: list[Bed], options: argparse.Namespace) -> Iterator[str]:
     yield from ("", f"| request by a member of | {GROUPS[0]:,} groups | {GROUPS[1]:,} groups | growth |", "|---|--:|--:|--:|")
     for name, (load, is_audited) in MEMBER_ROWS.items():
         def cost(bed: Bed, load: Callable[[str], Load] = load, is_audited: bool = is_audited) -> float:
-            send(bed, load(tokens[bed]), 0)
             with audit_device(bed) if is_audited else contextlib.nullcontext():
-                return cpu_us(bed, load(tokens[bed]), options.seconds)
+                return cpu_us(bed, repeated(load(tokens[bed]), options.requests), 0)
+        for bed in beds:
+            send(bed, repeated(load(tokens[bed]), 1), 0)  # the first one reads the groups
         yield compare(name, beds, cost, options)
 
 
@@ -112,7 +119,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--parts", nargs="+", default=list(PARTS), choices=list(PARTS))
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=0.5, help="of each round")
+    parser.add_argument("--requests", type=int, default=5000, help="of a member, in each round")
     parser.add_argument("--binary", help="the Coffer program; without it, run.sh builds a release")
     parser.add_argument("--perf", type=pathlib.Path, metavar="FOLDER", help="records a profile of the larger size for each row")
     parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
