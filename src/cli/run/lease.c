@@ -81,6 +81,23 @@ static const char *reason(struct cli *cli)
     return text;
 }
 
+/* Every valid token may read this path, whatever its policies. */
+bool lease_token_is_invalid(struct cli *cli)
+{
+    api_set_timeout(cli, CALL_MAX_MS);
+    int rc = api_fetch(cli, "GET", "sys/internal/ui/mounts", NULL, NULL);
+    api_set_timeout(cli, 0);
+    return rc != OK && cli->status == 403;
+}
+
+/* After a refusal: whether the lease has ended, by itself or with its token. */
+static bool has_ended(struct cli *cli, const char *why)
+{
+    if (cli->status == 403)
+        return lease_token_is_invalid(cli);
+    return strstr(why, "lease not found") != NULL || strstr(why, "lease expired") != NULL;
+}
+
 static void retry_later(struct cli *cli, struct failover *failover, struct lease *lease)
 {
     int64_t now = lease_now_ms();
@@ -90,13 +107,13 @@ static void retry_later(struct cli *cli, struct failover *failover, struct lease
     failover_next(failover, cli);
 }
 
-/* A lease that the server does not know was revoked. After any other refusal it may be valid until it expires. */
+/* After a refusal for lack of rights, the lease stays valid until it expires. */
 static void stop_renewing(struct cli *cli, struct lease *lease)
 {
     const char *why = reason(cli);
     cli_mistake("coffer run: cannot renew %s: %s", lease->name, why);
     lease->is_renewable = false;
-    if (strstr(why, "lease not found") != NULL || strstr(why, "lease expired") != NULL)
+    if (has_ended(cli, why))
         lease->expires_ms = lease_now_ms();
 }
 
@@ -129,6 +146,17 @@ static int request_revocation(struct cli *cli, const struct lease *lease)
     return rc != OK && cli->status == 403 ? request_renewal(cli, lease, 1, &secret) : rc;
 }
 
+static void warn_if_still_valid(struct cli *cli, const struct lease *lease)
+{
+    int64_t left_s = (lease->expires_ms - lease_now_ms()) / 1000;
+    const char *why = reason(cli);
+    char left[40];
+    if (left_s <= 0 || has_ended(cli, why))
+        return;
+    duration_format_short(left_s, left, sizeof left);
+    cli_mistake("coffer run: cannot revoke %s, which expires in %s: %s", lease->name, left, why);
+}
+
 bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *lease)
 {
     int64_t deadline = lease_now_ms() + REVOKE_RETRY_MS;
@@ -137,11 +165,8 @@ bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *leas
         failover_next(failover, cli);
         usleep(RETRY_MIN_MS * 1000);
     }
-    int64_t left_s = (lease->expires_ms - lease_now_ms()) / 1000;
-    char left[40];
-    duration_format_short(MAX(left_s, 0), left, sizeof left);
-    if (rc != OK && left_s > 0)
-        cli_mistake("coffer run: cannot revoke %s, which expires in %s: %s", lease->name, left, reason(cli));
+    if (rc != OK)
+        warn_if_still_valid(cli, lease);
     lease->ttl_s = 0;
     lease->is_renewable = false;
     return rc == OK;

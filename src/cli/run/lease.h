@@ -37,6 +37,9 @@ int64_t lease_next_ms(const struct lease *lease);
 /* Renews it if that is due. A failure is printed if it lasts, and the next call tries another node. */
 void lease_maintain(struct cli *cli, struct failover *failover, struct lease *lease);
 
+/* Asks the server whether the token in use has expired or was revoked. */
+bool lease_token_is_invalid(struct cli *cli);
+
 /* Ends it now, and retries during a failover. Prints a warning if it stays valid; returns whether it has ended. */
 bool lease_revoke(struct cli *cli, struct failover *failover, struct lease *lease);
 

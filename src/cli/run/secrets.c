@@ -22,8 +22,7 @@ struct location {
 static int locate(struct cli *cli, const char *path, struct location *ret)
 {
     json_t *reply = NULL;
-    if (api_preflight(cli, cli_printf(cli, "sys/internal/ui/mounts/%s", path), &reply) != OK && cli->status != 404 &&
-        cli->status != 403)
+    if (api_preflight(cli, cli_printf(cli, "sys/internal/ui/mounts/%s", path), &reply) != OK && cli->status != 404)
         return cli_fail(cli, "Error reading %s", path);
     const json_t *mount = json_map_at(reply, "data");
     const char *prefix = json_str(mount, "path", "");

@@ -158,6 +158,7 @@ void session_keep_alive(struct cli *cli, struct session *session)
 int session_replace_token(struct cli *cli, struct session *session)
 {
     const char *stored = "";
+    json_object_set_new(cli->options, "non-interactive", json_true()); /* the terminal is the program's now */
     if (session->method != NULL)
         return log_in(cli, session);
     if (env_get("TOKEN") != NULL)

@@ -155,7 +155,7 @@ static int read_replacements(struct run *run, struct secrets *fresh, struct envi
 {
     int code = EXIT_OK;
     run->cli->status = 200; /* an error before the first call is no outage */
-    if (lease_ends_ms(&run->session.lease) <= lease_now_ms())
+    if (lease_ends_ms(&run->session.lease) <= lease_now_ms() || lease_token_is_invalid(run->cli))
         code = session_replace_token(run->cli, &run->session);
     if (code == EXIT_OK)
         code = read_all(run, fresh);
@@ -280,14 +280,12 @@ static int supervise(struct run *run)
     return code;
 }
 
-/* Leases end with their token. */
 static void finish(struct run *run)
 {
     child_stop(&run->child);
     files_remove(&run->files);
     discard(run, &run->retired);
-    bool has_token_expired = run->session.lease.ttl_s != 0 && run->session.lease.expires_ms <= lease_now_ms();
-    if (!has_token_expired && !session_log_out(run->cli, &run->session))
+    if (!session_log_out(run->cli, &run->session))
         secrets_revoke(run->cli, &run->session.failover, &run->current);
     secrets_close(&run->current);
     session_close(&run->session);

@@ -174,6 +174,22 @@ def test_a_revoked_lease_is_replaced_without_a_second_login(shop: Shop, env: Env
         assert run.line() == shop.logs_in_as(run) != first
 
 
+def test_a_revoked_token_is_noticed_at_the_next_renewal_and_replaced(shop: Shop, env: Env) -> None:
+    shop.set_ttl("6s", "1h")
+    with Run(env, shop.option, "-on-expiry=restart", *shop.approle(env, token_ttl="1h"), program=ANNOUNCE) as run:
+        first = run.line()
+        shop.set_ttl("1h", "1h")
+        shop.root.write(f"sys/leases/revoke-prefix/auth/{shop.name}", sync=True).ok()
+        assert run.line() == shop.logs_in_as(run) != first
+        assert run.finish() == 0 and "cannot revoke" not in run.errors()
+
+
+def test_a_token_that_may_neither_renew_nor_revoke_is_told_how_long_the_lease_remains(shop: Shop, env: Env) -> None:
+    with Run(env | {"VAULT_TOKEN": shop.token(no_default_policy=True)}, shop.option) as run:
+        assert shop.logs_in_as(run).startswith("v-") and run.finish() == 0
+        assert f"cannot revoke {shop.name}/creds/app, which expires in 59m" in run.errors()
+
+
 def test_a_signal_announces_new_files_and_both_logins_end_with_the_program(shop: Shop, env: Env) -> None:
     login = shop.approle(env, token_explicit_max_ttl=6)
     script = "trap 'cat $LOGIN; echo' HUP; cat $LOGIN; echo; while :; do sleep 0.1; done"
