@@ -89,10 +89,10 @@ static void put_json(struct buf *token, const json_t *value)
     json_text_free(text);
 }
 
-int jwt_sign(const json_t *record, const json_t *claims, struct buf *ret_token)
+int jwt_sign(const struct key_owner *owner, const json_t *record, const json_t *claims, struct buf *ret_token)
 {
     const struct jwt_algorithm *algorithm = jwt_algorithm(json_str(record, "alg", ""));
-    EVP_PKEY *key = algorithm != NULL && !json_flag(record, "is_public", false) ? jwt_open_key(record) : NULL;
+    EVP_PKEY *key = algorithm != NULL && !json_flag(record, "is_public", false) ? jwt_open_key(owner, record) : NULL;
     if (key == NULL)
         return ERR_CORRUPT;
     json_t *header =
@@ -187,7 +187,7 @@ static bool check_signature(EVP_PKEY *key, const struct jwt_algorithm *algorithm
     return fits;
 }
 
-static bool fits(const json_t *record, const char *token, const struct parts *parts)
+static bool fits(const struct key_owner *owner, const json_t *record, const char *token, const struct parts *parts)
 {
     unsigned char asn1[ECDSA_ASN1_MAX];
     const unsigned char *signature = parts->signature;
@@ -201,14 +201,15 @@ static bool fits(const json_t *record, const char *token, const struct parts *pa
             return false;
         signature = asn1;
     }
-    EVP_PKEY *key = jwt_open_key(record);
+    EVP_PKEY *key = jwt_open_key(owner, record);
     bool does = key != NULL && EVP_PKEY_is_a(key, algorithm->type) == 1 &&
                 check_signature(key, algorithm, token, parts->signed_len, signature, size);
     EVP_PKEY_free(key);
     return does;
 }
 
-static int verify(const json_t *keys, const char *token, bool may_be_empty, json_t **ret_claims)
+static int verify(const struct key_owner *owner, const json_t *keys, const char *token, bool may_be_empty,
+                  json_t **ret_claims)
 {
     struct parts parts = {0};
     size_t i;
@@ -218,7 +219,7 @@ static int verify(const json_t *keys, const char *token, bool may_be_empty, json
         rc = ERR_DENIED;
     json_array_foreach(keys, i, key)
     {
-        if (rc == ERR_DENIED && fits(key, token, &parts)) {
+        if (rc == ERR_DENIED && fits(owner, key, token, &parts)) {
             *ret_claims = json_incref(parts.claims);
             rc = OK;
         }
@@ -227,14 +228,14 @@ static int verify(const json_t *keys, const char *token, bool may_be_empty, json
     return rc;
 }
 
-int jwt_verify(const json_t *keys, const char *token, json_t **ret_claims)
+int jwt_verify(const struct key_owner *owner, const json_t *keys, const char *token, json_t **ret_claims)
 {
-    return verify(keys, token, false, ret_claims);
+    return verify(owner, keys, token, false, ret_claims);
 }
 
 int jws_verify(const json_t *keys, const char *text, json_t **ret_payload)
 {
-    return verify(keys, text, true, ret_payload);
+    return verify(NULL, keys, text, true, ret_payload);
 }
 
 json_t *jwt_algorithm_of(const char *token)

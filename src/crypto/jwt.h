@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "crypto/key_cache.h"
 
 #define JWT_HALF_HASH_SIZE 45
 
@@ -36,14 +37,14 @@ int jwt_key_of_pem(const char *pem, json_t **ret_key) MUST_CHECK;   /* a public 
 /* All of them in an array of PEMs, each of which has one or more: a new reference to an array. ERR_INVALID, said. */
 int jwt_keys_of_pems(const json_t *pems, json_t **ret_keys, struct err *err) MUST_CHECK;
 
-/* Appends the token. ERR_CORRUPT when the key cannot sign. */
-int jwt_sign(const json_t *key, const json_t *claims, struct buf *ret_token) MUST_CHECK;
+/* Appends the token. ERR_CORRUPT when the key cannot sign. owner: see key_cache.h, here and below. */
+int jwt_sign(const struct key_owner *owner, const json_t *key, const json_t *claims, struct buf *ret_token) MUST_CHECK;
 /*
  * Whether one of the keys has signed it, by the key's algorithm if it has one, whatever the token says: its claims, a
  * new reference. ERR_INVALID when it is none; ERR_DENIED when nobody has. Says nothing of times and names in it.
  */
-int jwt_verify(const json_t *keys, const char *token, json_t **ret_claims) MUST_CHECK;
-/* The same of a signed text (RFC 7515) that may say nothing: then ret_payload is JSON's null. */
+int jwt_verify(const struct key_owner *owner, const json_t *keys, const char *token, json_t **ret_claims) MUST_CHECK;
+/* The same of a signed text (RFC 7515) that may say nothing, without the cache: then ret_payload is JSON's null. */
 int jws_verify(const json_t *keys, const char *text, json_t **ret_payload) MUST_CHECK;
 /* The left half of a text's digest, as an algorithm takes it, for URLs: OpenID Connect Core 1.0, 3.1.3.6. */
 void jwt_half_hash(const char *algorithm, const char *text, char ret[JWT_HALF_HASH_SIZE]);

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "crypto/jwt.h"
 #include "crypto/jwt_private.h"
+#include "crypto/key_der.h"
 #include "crypto/key_parts.h"
 #include "crypto/pem.h"
 #include "base/secret.h"
@@ -65,25 +66,16 @@ int jwt_key_new(const char *name, json_t **ret_key)
     return OK;
 }
 
-EVP_PKEY *jwt_open_key(const json_t *record)
+EVP_PKEY *jwt_open_key(const struct key_owner *owner, const json_t *record)
 {
-    const char *text = json_str(record, "der", "");
-    size_t room = strlen(text) * 3 / 4 + 3, len = 0;
-    unsigned char *der = must_have(malloc(room));
-    EVP_PKEY *key = NULL;
-    if (base64_decode(text, der, &len) == OK) {
-        const unsigned char *at = der;
-        key = json_flag(record, "is_public", false) ? d2i_PUBKEY(NULL, &at, (long)len)
-                                                    : d2i_AutoPrivateKey(NULL, &at, (long)len);
-    }
-    secret_wipe(der, room);
-    free(der);
-    return key;
+    key_decoder *decode = json_flag(record, "is_public", false) ? key_decode_public : key_decode_private;
+    return key_cache_key(owner, decode, json_str(record, "der", ""));
 }
 
 int jwt_key_public(const json_t *record, json_t **ret_key)
 {
-    json_t *public = public_record(json_str(record, "kid", ""), json_str(record, "alg", ""), jwt_open_key(record));
+    json_t *public =
+        public_record(json_str(record, "kid", ""), json_str(record, "alg", ""), jwt_open_key(NULL, record));
     if (public == NULL)
         return ERR_CORRUPT;
     *ret_key = public;
@@ -140,7 +132,7 @@ static json_t *describe_ed25519(const EVP_PKEY *key)
 int jwt_key_describe(const json_t *record, json_t **ret_jwk)
 {
     const struct jwt_algorithm *algorithm = jwt_algorithm(json_str(record, "alg", ""));
-    EVP_PKEY *key = algorithm != NULL ? jwt_open_key(record) : NULL;
+    EVP_PKEY *key = algorithm != NULL ? jwt_open_key(NULL, record) : NULL;
     if (key == NULL)
         return ERR_CORRUPT;
     json_t *jwk = algorithm->half > 0                   ? describe_ec(key, algorithm)

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "crypto/key_cache.h"
+
 #define SIGNATURE_MAX 1024 /* bytes; also of a key's number */
 
 struct jwt_algorithm {
@@ -22,6 +24,6 @@ struct jwt_algorithm {
 /* NULL when it is not known. */
 const struct jwt_algorithm *jwt_algorithm(const char *name);
 /* NULL when the record is damaged. */
-EVP_PKEY *jwt_open_key(const json_t *record);
+EVP_PKEY *jwt_open_key(const struct key_owner *owner, const json_t *record);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
 
@@ -73,6 +74,7 @@ int item_delete(struct request *req, const struct item_kind *kind, const json_t 
     int rc = item_config(req, kind, &config);
     if (rc != OK)
         return rc;
+    mount_retire_keys(req);
     *ret_was_default = strcmp(json_str(config, "default", ""), id) == 0;
     if (*ret_was_default) {
         json_object_set_new(config, "default", json_string(""));

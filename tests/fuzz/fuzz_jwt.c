@@ -37,7 +37,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 static void try_token(const char *token)
 {
     json_t *claims = NULL, *algorithm = jwt_algorithm_of(token), *said = jwt_claims_of(token);
-    if (jwt_verify(keys, token, &claims) == OK)
+    if (jwt_verify(NULL, keys, token, &claims) == OK)
         abort();
     json_decref(algorithm);
     json_decref(said);

@@ -148,13 +148,14 @@ class Process:
 
 
 def _needles_between(memory, low, high, needles):
-    step, overlap = 16 << 20, max(len(needle) for needle in needles)
-    found = set()
+    step, overlap = 64 << 10, max(len(needle) for needle in needles)
+    found, unused = set(), bytes(step + overlap)
     for at in range(low, high, step):
         try:
             memory.seek(at)
             chunk = memory.read(min(step + overlap, high - at))
         except (OSError, OverflowError):
             continue  # guard pages and memory that no one may read
-        found |= {needle for needle in needles if needle in chunk}
+        if chunk != unused:  # as most of each stack is
+            found |= {needle for needle in needles if needle in chunk}
     return found

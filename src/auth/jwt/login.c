@@ -4,6 +4,7 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "crypto/jwt.h"
 #include "core/engine/token_params.h"
 
@@ -41,7 +42,7 @@ int jwt_check_signature(struct request *req, const json_t *config, const char *t
             return fail(req, ERR_INVALID, "error configuring token validator: %s", err_text(&err));
         if (rc != OK)
             return fail_with(req, &err);
-        rc = jwt_verify(json_list_at(told, "keys"), token, &claims);
+        rc = jwt_verify(mount_key_owner(req), json_list_at(told, "keys"), token, &claims);
         json_decref(told);
     }
     if (claims != NULL)

@@ -10,6 +10,7 @@
 #include "auth/kubernetes/kubernetes_private.h"
 #include "base/glob.h"
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "crypto/jwt.h"
 #include "core/engine/token_params.h"
 
@@ -56,7 +57,7 @@ static int check_claims(struct request *req, const struct cluster_api *api, cons
     bool checks_issuer = issuer[0] != '\0' && !json_flag(api->config, "disable_iss_validation", true);
     if (json_array_size(keys) == 0)
         claims = jwt_claims_of(token);
-    else if (jwt_verify(keys, token, &claims) != OK)
+    else if (jwt_verify(mount_key_owner(req), keys, token, &claims) != OK)
         return refuse(req);
     if (claims == NULL)
         return refuse(req);

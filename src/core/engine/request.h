@@ -22,6 +22,7 @@
 #include "core/engine/mount.h"
 
 struct core;
+struct key_owner;
 struct txn;
 struct pipeline;
 struct mount_table;
@@ -188,6 +189,7 @@ struct request {
     bool found_nothing;    /* likewise: lease_not_there() */
     bool needs_cleanup;    /* likewise: lease_needs_cleanup() */
     struct login login;
+    const struct key_owner *retired_keys; /* see mount_retire_keys() */
     json_t *auth_reply;       /* the `auth` object of the envelope, */
     const char *granted_name; /* and the display name of the token that it is about: only for the audit log */
     json_t *wrapped_auth;     /* the same of an answer that was wrapped: for that log alone */

@@ -33,6 +33,7 @@
 #include "core/node/snapshot/snapshot_auto.h"
 #include "core/node/version.h"
 #include "core/records/request/request_run.h"
+#include "crypto/key_cache.h"
 #include "http/keep_alive.h"
 #include "target/target.h"
 
@@ -199,6 +200,7 @@ static void deactivate(struct core *core)
     snapshot_auto_stop(snapshots);
     rotator_stop(rotator);
     ceremony_forget(core, NULL);
+    key_cache_drop_all(); /* a standby would not learn that a key is deleted */
     target_disconnect("");
     audit_close_all(core->audit);
     pthread_mutex_lock(&core->node->mutex);
@@ -266,6 +268,7 @@ void core_drop_caches(struct core *core)
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();
+    key_cache_drop_all();
     target_disconnect("");
     keep_alive_close_all();
     for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
@@ -322,6 +325,7 @@ static void *lifecycle(void *arg)
         if (clock_steady_ms() - trusted_ms >= rest_ms()) {
             trusted_ms = clock_steady_ms();
             join_trust_again(core);
+            key_cache_drop_unused(trusted_ms - KEY_CACHE_IDLE_MS);
         }
         wait_for_change(core, !settled || is_hindered || holds_key);
     }

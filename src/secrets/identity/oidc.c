@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "core/records/identity/holder.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/mount_token.h"
@@ -84,7 +85,7 @@ static int sign(struct request *req, const json_t *role, const json_t *key, int6
                                "exp", (json_int_t)(request_clock_s(req) + ttl_s));
     request_own(req, claims);
     rc = add_claims(req, role, claims);
-    if (rc == OK && jwt_sign(json_object_get(key, "signing"), claims, &token) != OK)
+    if (rc == OK && jwt_sign(mount_key_owner(req), json_object_get(key, "signing"), claims, &token) != OK)
         rc = fail(req, ERR_CORRUPT, "the stored signing key cannot sign");
     if (rc == OK)
         reply_data(req, json_pack("{s:s, s:s, s:O}", "token", buf_str(&token), "client_id", client_id, "ttl",
@@ -166,7 +167,7 @@ int oidc_introspect(struct request *req)
         rc = each_known(req, OIDC_FOR_ROLES, "key", &keys);
     if (rc != OK)
         return rc;
-    rc = jwt_verify(keys, field_str(req, "token", ""), &claims);
+    rc = jwt_verify(mount_key_owner(req), keys, field_str(req, "token", ""), &claims);
     if (rc == OK) {
         request_own(req, claims);
         wrong = check_claims(req, claims, issuer);

@@ -8,6 +8,7 @@
 
 #include "base/encoding.h"
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "crypto/jwt.h"
 #include "base/secret.h"
 #include "base/url.h"
@@ -108,7 +109,7 @@ static json_t *usual_claims(struct request *req, const struct exchange *exchange
 
 static int sign(struct request *req, const json_t *key, const json_t *claims, struct buf *ret_token)
 {
-    return jwt_sign(json_object_get(key, "signing"), claims, ret_token) == OK
+    return jwt_sign(mount_key_owner(req), json_object_get(key, "signing"), claims, ret_token) == OK
                ? OK
                : fail(req, ERR_CORRUPT, "the stored signing key cannot sign");
 }

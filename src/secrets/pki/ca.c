@@ -41,7 +41,7 @@ static int open_existing(struct request *req, EVP_PKEY **ret_key)
     int rc = item_find(req, &key_items, field_str(req, "key_ref", "default"), &item);
     if (rc != OK)
         return err_wrap(&req->err, "failed to lookup public key from existing key");
-    *ret_key = key_open(item);
+    *ret_key = key_open(req, item);
     return *ret_key != NULL ? OK : fail(req, ERR_CORRUPT, "the key %s is damaged", json_str(item, "id", ""));
 }
 

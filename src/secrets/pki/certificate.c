@@ -115,7 +115,7 @@ static bool fill(const struct order *order, EVP_PKEY *key, X509 *certificate)
                                       : put_subject(order, subject);
     const X509 *issuer = order->ca != NULL ? order->ca->certificate : certificate;
     return is_named && X509_set_version(certificate, X509_VERSION_3) == 1 && put_serial(certificate) &&
-           put_times(order, certificate) && X509_set_pubkey(certificate, key) == 1 &&
+           put_times(order, certificate) && key_der_set_public(certificate, key) &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1;
 }
 

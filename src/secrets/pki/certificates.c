@@ -37,19 +37,6 @@ json_t *certificate_base64(X509 *certificate)
     return text_of(certificate, false);
 }
 
-X509 *certificate_of_base64(const char *text)
-{
-    struct buf der = BUF_INIT;
-    const unsigned char *at;
-    X509 *certificate = NULL;
-    if (text_bytes(text, &der)) {
-        at = der.data;
-        certificate = d2i_X509(NULL, &at, (long)der.len);
-    }
-    buf_close(&der);
-    return certificate;
-}
-
 X509 *certificate_of_pem(const char *pem)
 {
     static char no_password[] = "";

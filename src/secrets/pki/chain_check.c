@@ -36,7 +36,7 @@ static int fault_under_issuer(struct request *req, X509 *certificate, const char
 {
     json_t *issuer;
     int rc = item_load(req, &issuer_items, id, &issuer);
-    X509 *authority = rc == OK ? issuer_certificate(issuer) : NULL;
+    X509 *authority = rc == OK ? issuer_certificate(req, issuer) : NULL;
     *ret_fault = authority != NULL ? fault_under(req, certificate, authority, id) : NULL;
     X509_free(authority);
     return rc == ERR_NOTFOUND ? OK : rc; /* a manual chain may name a deleted issuer */

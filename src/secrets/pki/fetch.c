@@ -162,7 +162,7 @@ int pki_fetch_crl(struct request *req)
 
 static int reply_certificate(struct request *req, const char *serial, const json_t *record)
 {
-    X509 *certificate = certificate_of_base64(json_str(record, "der", ""));
+    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
     json_t *revoked = NULL;
     const char *issuer = "";
     int rc = revoked_load(req, certificate_serial(req, serial), &revoked);
@@ -196,7 +196,7 @@ int pki_fetch_certificate(struct request *req)
         return reply_der(req, TYPE_CERTIFICATE, json_object_get(record, "der"));
     if (!is_pem)
         return reply_certificate(req, serial, record);
-    X509 *certificate = certificate_of_base64(json_str(record, "der", ""));
+    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
     json_t *pem = certificate_pem(certificate);
     rc = reply_pem(req, TYPE_PEM, pem);
     json_decref(pem);
@@ -246,7 +246,7 @@ static int describe_in_list(struct request *req, const char *serial, json_t **re
 {
     json_t *record;
     int rc = certificate_load(req, serial, &record);
-    X509 *certificate = rc == OK ? certificate_of_base64(json_str(record, "der", "")) : NULL;
+    X509 *certificate = rc == OK ? key_decode_certificate(json_str(record, "der", "")) : NULL;
     if (certificate == NULL)
         return rc == OK ? fail(req, ERR_CORRUPT, "the certificate %s is damaged", serial) : rc;
     const EVP_PKEY *key = X509_get0_pubkey(certificate);

@@ -19,9 +19,9 @@
 
 const struct item_kind issuer_items = {"issuer", "PKI issuer", "issuers/", "config/issuers"};
 
-X509 *issuer_certificate(const json_t *issuer)
+X509 *issuer_certificate(struct request *req, const json_t *issuer)
 {
-    return kept_certificate(json_str(issuer, "der", ""));
+    return key_cache_certificate(mount_key_owner(req), key_decode_certificate, json_str(issuer, "der", ""));
 }
 
 /* Whoever has to do with a list that its issuer must not sign does not believe it. */
@@ -30,9 +30,9 @@ static int64_t able(X509 *certificate)
     return X509_get_key_usage(certificate) & KU_CRL_SIGN ? USAGE_ALL : USAGE_ALL & ~USAGE_CRL;
 }
 
-int64_t issuer_able(const json_t *issuer)
+int64_t issuer_able(struct request *req, const json_t *issuer)
 {
-    X509 *certificate = issuer_certificate(issuer);
+    X509 *certificate = issuer_certificate(req, issuer);
     int64_t usage = certificate != NULL ? able(certificate) : USAGE_READ;
     X509_free(certificate);
     return usage;
@@ -62,13 +62,13 @@ static int open_key(struct request *req, struct ca *ca)
         return fail(req, ERR_INVALID,
                     "unable to fetch corresponding key for issuer %s; unable to use this issuer for signing",
                     json_str(ca->issuer, "id", ""));
-    ca->key = key_open(key);
+    ca->key = key_open(req, key);
     return ca->key != NULL ? OK : fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(key, "id", ""));
 }
 
 int ca_open_item(struct request *req, const json_t *issuer, enum usage usage, struct ca *ret_ca)
 {
-    *ret_ca = (struct ca){.issuer = issuer, .certificate = issuer_certificate(issuer)};
+    *ret_ca = (struct ca){.issuer = issuer, .certificate = issuer_certificate(req, issuer)};
     if (ret_ca->certificate == NULL)
         return fail(req, ERR_CORRUPT, "the certificate of issuer %s is damaged", json_str(issuer, "id", ""));
     int rc = issuer_may(issuer, usage) ? OK
@@ -105,11 +105,11 @@ static const json_t *with_id(const json_t *issuers, const char *id)
     return NULL;
 }
 
-static bool has_signed(const json_t *parent, const json_t *child)
+static bool has_signed(struct request *req, const json_t *parent, const json_t *child)
 {
     if (strcmp(json_str(parent, "subject", ""), json_str(child, "parent", "-")) != 0)
         return false;
-    X509 *above = issuer_certificate(parent), *below = issuer_certificate(child);
+    X509 *above = issuer_certificate(req, parent), *below = issuer_certificate(req, child);
     bool is_signed = above != NULL && below != NULL && X509_verify(below, X509_get0_pubkey(above)) == 1;
     X509_free(above);
     X509_free(below);
@@ -118,14 +118,14 @@ static bool has_signed(const json_t *parent, const json_t *child)
 }
 
 /* Itself, then whoever has signed it, then who has signed them; each once, as some have signed each other. */
-static json_t *find_chain(const json_t *issuers, const json_t *issuer)
+static json_t *find_chain(struct request *req, const json_t *issuers, const json_t *issuer)
 {
     json_t *chain = json_pack("[O]", json_object_get(issuer, "id")), *other;
     size_t at;
     for (size_t i = 0; i < json_array_size(chain); i++) {
         const json_t *child = with_id(issuers, json_string_value(json_array_get(chain, i)));
         json_array_foreach(issuers, at,
-                           other) if (!json_list_has(chain, json_str(other, "id", "")) && has_signed(other, child))
+                           other) if (!json_list_has(chain, json_str(other, "id", "")) && has_signed(req, other, child))
             json_array_append(chain, json_object_get(other, "id"));
     }
     return chain;
@@ -143,7 +143,7 @@ int issuer_link_all(struct request *req)
     json_array_foreach(issuers, i, issuer)
     {
         json_t *manual = json_list_at(issuer, "manual_chain");
-        json_t *chain = json_array_size(manual) > 0 ? json_incref(manual) : find_chain(issuers, issuer);
+        json_t *chain = json_array_size(manual) > 0 ? json_incref(manual) : find_chain(req, issuers, issuer);
         bool is_new = !json_equal(chain, json_object_get(issuer, "chain"));
         json_object_set_new(issuer, "chain", chain);
         rc = is_new ? item_save(req, &issuer_items, issuer) : OK;
@@ -183,7 +183,7 @@ int issuer_of(struct request *req, X509 *certificate, const char **ret_authority
         return rc;
     json_array_foreach(issuers, i, issuer)
     {
-        X509 *above = issuer_certificate(issuer);
+        X509 *above = issuer_certificate(req, issuer);
         if (above != NULL && X509_NAME_cmp(X509_get_subject_name(above), X509_get_issuer_name(certificate)) == 0 &&
             X509_verify(certificate, X509_get0_pubkey(above)) == 1)
             *ret_authority = json_str(issuer, "authority", "");

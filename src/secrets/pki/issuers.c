@@ -60,7 +60,7 @@ int issuer_lines(struct request *req, const json_t *issuer, json_t **ret_pems)
 
 static int reply_issuer(struct request *req, const json_t *issuer)
 {
-    X509 *certificate = issuer_certificate(issuer);
+    X509 *certificate = issuer_certificate(req, issuer);
     json_t *key = NULL, *chain = NULL;
     int64_t revoked_ns = json_int(issuer, "revoked_ns", 0);
     int rc = certificate != NULL ? key_of_certificate(req, certificate, &key)
@@ -101,7 +101,7 @@ static int describe_in_list(struct request *req, const char *name, json_t **ret_
     int rc = item_load(req, &issuer_items, name, &issuer);
     if (rc == OK)
         rc = item_config(req, &issuer_items, &config);
-    X509 *certificate = rc == OK ? issuer_certificate(issuer) : NULL;
+    X509 *certificate = rc == OK ? issuer_certificate(req, issuer) : NULL;
     if (certificate != NULL)
         rc = key_of_certificate(req, certificate, &key);
     X509_free(certificate);
@@ -150,7 +150,7 @@ static int read_usages(struct request *req, const json_t *list, int64_t *ret)
 static int take_usage(struct request *req, json_t *issuer)
 {
     const json_t *list = field_json(req, "usage");
-    int64_t able = issuer_able(issuer), usage = able;
+    int64_t able = issuer_able(req, issuer), usage = able;
     int rc = list != NULL ? read_usages(req, list, &usage) : OK;
     if (rc != OK)
         return rc;
@@ -299,7 +299,7 @@ int pki_issuer_revoke(struct request *req)
     json_object_set_new(issuer, "revoked_ns", json_integer(revocation_time_ns(req)));
     json_object_set_new(issuer, "usage", json_integer(json_int(issuer, "usage", 0) & ~USAGE_ISSUE));
     rc = item_save(req, &issuer_items, issuer);
-    X509 *certificate = issuer_certificate(issuer);
+    X509 *certificate = issuer_certificate(req, issuer);
     if (rc == OK && certificate != NULL)
         rc = issuer_of(req, certificate, &authority);
     if (rc == OK && authority[0] != '\0' && strcmp(authority, json_str(issuer, "authority", "")) != 0)

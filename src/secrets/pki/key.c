@@ -54,10 +54,9 @@ int key_generate(struct request *req, const char *type, int64_t bits, EVP_PKEY *
     int rc = is_rsa ? request_takes_time(req) : OK;
     if (rc != OK)
         return rc;
-    *ret_key = is_rsa ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)bits)
-               : strcmp(type, "ec") == 0
-                   ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", arena_printf(&req->arena, "P-%lld", (long long)bits))
-                   : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    *ret_key = is_rsa                    ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)bits)
+               : strcmp(type, "ec") == 0 ? key_generate_ec(arena_printf(&req->arena, "P-%lld", (long long)bits))
+                                         : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
     return *ret_key != NULL ? OK : fail(req, ERR_INTERNAL, "cannot create a key of type %s", type);
 }
 
@@ -111,21 +110,11 @@ int key_of_certificate(struct request *req, const X509 *certificate, json_t **re
     return rc;
 }
 
-/* As PKCS #8. The caller wipes and frees it. */
-static int private_der(const EVP_PKEY *key, unsigned char **ret_der)
-{
-    PKCS8_PRIV_KEY_INFO *info = EVP_PKEY2PKCS8(key);
-    int len = info != NULL ? i2d_PKCS8_PRIV_KEY_INFO(info, ret_der) : 0;
-    PKCS8_PRIV_KEY_INFO_free(info);
-    return len;
-}
-
 static json_t *private_base64(const EVP_PKEY *key)
 {
-    unsigned char *der = NULL;
-    int len = private_der(key, &der);
-    json_t *text = len > 0 ? text_base64(der, (size_t)len) : NULL;
-    OPENSSL_clear_free(der, len > 0 ? (size_t)len : 0);
+    struct buf der = BUF_INIT;
+    json_t *text = key_der_private(key, KEY_FORMAT_PKCS8, &der) ? text_base64(der.data, der.len) : NULL;
+    buf_close(&der);
     return text;
 }
 
@@ -172,11 +161,9 @@ int key_forget(struct request *req, const json_t *item, bool *ret_was_default)
     return rc == OK ? item_delete(req, &key_items, item, ret_was_default) : rc;
 }
 
-EVP_PKEY *key_open(const json_t *item)
+EVP_PKEY *key_open(struct request *req, const json_t *item)
 {
-    const char *type = json_str(item, "type", "");
-    int nid = strcmp(type, "rsa") == 0 ? EVP_PKEY_RSA : strcmp(type, "ec") == 0 ? EVP_PKEY_EC : EVP_PKEY_ED25519;
-    return kept_key(nid, json_str(item, "private", ""));
+    return key_cache_key(mount_key_owner(req), key_decode_private, json_str(item, "private", ""));
 }
 
 /* ---- Telling ---- */
@@ -187,10 +174,10 @@ json_t *key_pem(const EVP_PKEY *key, bool is_pkcs8)
     const char *type = key_type(key);
     bool is_old = !is_pkcs8 && strcmp(type, "ed25519") != 0;
     const char *label = !is_old ? "PRIVATE KEY" : strcmp(type, "rsa") == 0 ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
-    unsigned char *der = NULL;
-    int len = is_old ? i2d_PrivateKey(key, &der) : private_der(key, &der);
-    json_t *text = len > 0 ? text_pem(label, der, (size_t)len, true) : NULL;
-    OPENSSL_clear_free(der, len > 0 ? (size_t)len : 0);
+    struct buf der = BUF_INIT;
+    bool is_written = key_der_private(key, is_old ? KEY_FORMAT_TRADITIONAL : KEY_FORMAT_PKCS8, &der);
+    json_t *text = is_written ? text_pem(label, der.data, der.len, true) : NULL;
+    buf_close(&der);
     return text;
 }
 

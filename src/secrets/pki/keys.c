@@ -49,7 +49,7 @@ static int check_unused(struct request *req, const json_t *item)
         return rc;
     json_array_foreach(issuers, i, issuer)
     {
-        X509 *certificate = issuer_certificate(issuer);
+        X509 *certificate = issuer_certificate(req, issuer);
         rc = certificate != NULL ? key_of_certificate(req, certificate, &key) : ERR_CORRUPT;
         X509_free(certificate);
         if (rc == OK && key != NULL && strcmp(json_str(key, "id", ""), json_str(item, "id", "")) == 0)

@@ -35,7 +35,7 @@ static int find_issuer(struct request *req, OCSP_CERTID *id, struct ca *ret_ca)
         return rc;
     json_array_foreach(issuers, i, issuer)
     {
-        X509 *certificate = issuer_certificate(issuer);
+        X509 *certificate = issuer_certificate(req, issuer);
         bool is_its_own = certificate != NULL && is_named(id, certificate);
         X509_free(certificate);
         if (is_its_own && ca_open_item(req, issuer, USAGE_OCSP, ret_ca) == OK)

@@ -214,7 +214,6 @@ const struct engine pki_engine = {
     .revoke = pki_lease_revoke,
     .no_leases_by_renew = true,
     .tidy = acme_tidy_nonces,
-    .forget = kept_forget,
     .import = &pki_importer,
     .unsupported = unsupported,
 };

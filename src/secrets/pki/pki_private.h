@@ -31,6 +31,8 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "core/engine/mount_keys.h"
+#include "crypto/key_der.h"
 #include "crypto/x509_text.h"
 #include "core/engine/engine.h"
 #include "core/engine/request.h"
@@ -73,8 +75,8 @@ int key_keep(struct request *req, const EVP_PKEY *key, const char *id, const cha
              bool *ret_is_new) MUST_CHECK;
 /* The item of the key whose public part a certificate has; NULL when it is not here. */
 int key_of_certificate(struct request *req, const X509 *certificate, json_t **ret_item) MUST_CHECK;
-/* The caller frees it; NULL when it is damaged. */
-EVP_PKEY *key_open(const json_t *item);
+/* Cached: the caller frees it and must not change it. NULL when it is damaged. */
+EVP_PKEY *key_open(struct request *req, const json_t *item);
 /* Takes it away; as item_delete(). */
 int key_forget(struct request *req, const json_t *item, bool *ret_was_default) MUST_CHECK;
 /* What clients are told of it, and the hash by which certificates name it. New references. */
@@ -82,14 +84,6 @@ json_t *key_describe(const json_t *item);
 json_t *key_hash(const json_t *item);
 /* The private key as PEM, as it is usual for its type, or as PKCS #8. A new reference. */
 json_t *key_pem(const EVP_PKEY *key, bool is_pkcs8);
-
-/* ---- kept.c: both out of base64, as OpenSSL has them. The caller frees them and changes nothing; NULL: damaged ----
- */
-
-EVP_PKEY *kept_key(int type, const char *text);
-X509 *kept_certificate(const char *text);
-/* Forgets all of them. */
-void kept_forget(void);
 
 /* ---- issuer.c ---- */
 
@@ -115,10 +109,10 @@ void ca_close(struct ca *ca);
 /* Who signs certificates: the path says, or the role, or it is the default. */
 int signer_open(struct request *req, const json_t *role, struct ca *ret_ca) MUST_CHECK;
 
-/* The caller frees it; NULL when it is damaged. */
-X509 *issuer_certificate(const json_t *issuer);
+/* Cached: the caller frees it and must not change it. NULL when it is damaged. */
+X509 *issuer_certificate(struct request *req, const json_t *issuer);
 /* What an issuer may be let do, by what its certificate is for: of enum usage. */
-int64_t issuer_able(const json_t *issuer);
+int64_t issuer_able(struct request *req, const json_t *issuer);
 bool issuer_may(const json_t *issuer, enum usage usage);
 /* Stores it, unless it is there already; as key_keep(). ERR_INVALID, said, when it is no authority's. */
 int issuer_keep(struct request *req, X509 *certificate, const char *id, const char *name, json_t **ret_issuer,
@@ -254,7 +248,6 @@ json_t *pem_line(json_t *pem);
 json_t *serial_text(const ASN1_INTEGER *serial);
 /* The caller frees it; NULL when it is none. */
 X509 *certificate_of_pem(const char *pem);
-X509 *certificate_of_base64(const char *text);
 int64_t time_s(const ASN1_TIME *time);
 
 /* Stores a certificate so that it can be found and revoked. */

@@ -48,7 +48,7 @@ static int find_stored(struct request *req, const char *serial, struct found *re
     int rc = certificate_load(req, serial, &record);
     if (rc != OK)
         return rc;
-    *ret = (struct found){certificate_of_base64(json_str(record, "der", "")), certificate_serial(req, serial),
+    *ret = (struct found){key_decode_certificate(json_str(record, "der", "")), certificate_serial(req, serial),
                           json_str(record, "authority", ""), true};
     return ret->certificate != NULL ? OK : fail(req, ERR_CORRUPT, "the certificate %s is damaged", serial);
 }

@@ -19,7 +19,7 @@ typedef int64_t end_of(const json_t *record);
 
 static int64_t end_of_certificate(const json_t *record)
 {
-    X509 *certificate = certificate_of_base64(json_str(record, "der", ""));
+    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
     int64_t end_s = certificate != NULL ? time_s(X509_get0_notAfter(certificate)) : INT64_MAX;
     X509_free(certificate);
     return end_s;
@@ -123,7 +123,7 @@ static int tidy_issuers(struct request *req, int64_t before_s, int64_t *ret_n)
         return rc;
     json_array_foreach(issuers, i, issuer)
     {
-        X509 *certificate = issuer_certificate(issuer);
+        X509 *certificate = issuer_certificate(req, issuer);
         bool is_over = certificate != NULL && time_s(X509_get0_notAfter(certificate)) < before_s;
         X509_free(certificate);
         if (rc == OK && is_over && strcmp(json_str(config, "default", ""), json_str(issuer, "id", "")) != 0) {

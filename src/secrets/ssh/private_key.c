@@ -5,6 +5,7 @@
 #include <openssl/x509.h>
 #include <string.h>
 
+#include "crypto/key_der.h"
 #include "crypto/key_parts.h"
 #include "base/secret.h"
 #include "base/text.h"
@@ -55,7 +56,7 @@ static int generate_ec(struct request *req, const char *name, int64_t bits, EVP_
     bits = bits == 0 ? 256 : bits;
     if (bits != 256 && bits != 384 && bits != 521)
         return fail(req, ERR_INVALID, "unknown ECDSA key pair algorithm and bits: %s / %lld", name, (long long)bits);
-    *ret_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", arena_printf(&req->arena, "P-%lld", (long long)bits));
+    *ret_key = key_generate_ec(arena_printf(&req->arena, "P-%lld", (long long)bits));
     return OK;
 }
 
@@ -237,13 +238,12 @@ static json_t *own_form(const EVP_PKEY *key, const struct ssh_key *public)
 
 json_t *ssh_private_text(const EVP_PKEY *key, const struct ssh_key *public)
 {
-    unsigned char *der = NULL;
+    struct buf der = BUF_INIT;
     if (strcmp(public->format->kind, "ed25519") == 0)
         return own_form(key, public);
-    int len = i2d_PrivateKey(key, &der);
-    json_t *text = len > 0 ? text_pem(strcmp(public->format->kind, "rsa") == 0 ? "RSA PRIVATE KEY" : "EC PRIVATE KEY",
-                                      der, (size_t)len, false)
-                           : NULL;
-    OPENSSL_clear_free(der, len > 0 ? (size_t)len : 0);
+    const char *label = strcmp(public->format->kind, "rsa") == 0 ? "RSA PRIVATE KEY" : "EC PRIVATE KEY";
+    json_t *text =
+        key_der_private(key, KEY_FORMAT_TRADITIONAL, &der) ? text_pem(label, der.data, der.len, false) : NULL;
+    buf_close(&der);
     return text;
 }

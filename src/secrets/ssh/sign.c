@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/secret.h"
+#include "core/engine/mount_keys.h"
 #include "secrets/ssh/ssh_private.h"
 
 /* private: of a key that was made here; or NULL. Takes over the reference. */
@@ -19,7 +20,7 @@ static int sign(struct request *req, const json_t *role, const struct ssh_key *k
         rc = item_find(req, &ssh_issuers, json_str(role, "issuer_ref", "default"), &issuer);
     if (rc != OK)
         return rc;
-    EVP_PKEY *signer = ssh_private_open(json_str(issuer, "private_key", ""));
+    EVP_PKEY *signer = key_cache_key(mount_key_owner(req), ssh_private_open, json_str(issuer, "private_key", ""));
     if (signer == NULL)
         return fail(req, ERR_CORRUPT, "the key of issuer %s is damaged", json_str(issuer, "id", ""));
     rc = EVP_PKEY_is_a(signer, "RSA") ? request_takes_time(req) : OK;

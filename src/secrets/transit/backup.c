@@ -20,7 +20,7 @@
 static void put_numbers(json_t *entry, const struct key_type *type, const json_t *version)
 {
     bool is_private = json_object_get(version, "secret") != NULL;
-    EVP_PKEY *key = is_private ? material_private(type, version) : material_public(version);
+    EVP_PKEY *key = is_private ? material_private(NULL, type, version) : material_public(NULL, version);
     if (key != NULL && type->kind == KEY_RSA)
         backup_put_rsa(entry, key, is_private);
     else if (key != NULL)

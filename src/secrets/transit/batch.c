@@ -142,11 +142,11 @@ static void answer_status(struct request *req, bool has_success)
     reply_status(req, has_success && is_code ? (int)wanted : 400);
 }
 
-static int run_one(struct request *req, const json_t *key, const json_t *item, item_fn *fn, const void *arg)
+static int run_one(struct request *req, struct key_batch *batch, const json_t *item, item_fn *fn, const void *arg)
 {
     struct err err = {0};
     json_t *result = json_object();
-    int rc = fn(key, item, 0, result, arg, &err);
+    int rc = fn(batch, item, result, arg, &err);
     if (rc == OK)
         reply_data(req, result);
     else
@@ -154,12 +154,11 @@ static int run_one(struct request *req, const json_t *key, const json_t *item, i
     return rc == OK ? OK : fail_with(req, &err);
 }
 
-static json_t *run_in_batch(const json_t *key, const json_t *item, size_t at, item_fn *fn, const void *arg,
-                            size_t *failures)
+static json_t *run_in_batch(struct key_batch *batch, const json_t *item, item_fn *fn, const void *arg, size_t *failures)
 {
     struct err err = {0};
     json_t *result = json_object();
-    if (fn(key, item, at, result, arg, &err) != OK) {
+    if (fn(batch, item, result, arg, &err) != OK) {
         json_object_set_new(result, "error", json_string(err_text(&err)));
         (*failures)++;
     }
@@ -193,27 +192,34 @@ static int bring_versions(struct request *req, json_t *key, const json_t *items)
     return OK;
 }
 
-int batch_run(struct request *req, json_t *key, const json_t *items, item_fn *fn, const void *arg, bool counts)
+static int run_all(struct request *req, struct key_batch *batch, const json_t *items, item_fn *fn, const void *arg,
+                   bool counts)
 {
-    size_t i, failures = 0, n = json_array_size(items);
-    const json_t *item;
-    int rc = n * cost_of(key_type_of(key)) > MANY ? request_takes_time(req) : OK;
-    if (rc == OK)
-        rc = bring_versions(req, key, items);
-    if (rc != OK)
-        return rc;
-    if (!field_given(req, "batch_input"))
-        return run_one(req, key, json_array_get(items, 0), fn, arg);
+    size_t failures = 0;
     json_t *results = json_array();
     request_own(req, results);
-    json_array_foreach(items, i, item)
-    {
-        if ((rc = request_in_time(req)) != OK)
+    for (; batch->at < batch->n; batch->at++) {
+        int rc = request_in_time(req);
+        if (rc != OK)
             return rc;
-        json_array_append_new(results, run_in_batch(key, item, i, fn, arg, &failures));
+        json_array_append_new(results, run_in_batch(batch, json_array_get(items, batch->at), fn, arg, &failures));
     }
     reply_data(req, json_pack("{s:O}", "batch_results", results));
     if (counts && failures > 0)
-        answer_status(req, failures < n);
+        answer_status(req, failures < batch->n);
     return OK;
+}
+
+int batch_run(struct request *req, json_t *key, const json_t *items, item_fn *fn, const void *arg, bool counts)
+{
+    struct key_batch batch = {
+        .key = key, .type = key_type_of(key), .owner = mount_key_owner(req), .n = json_array_size(items)};
+    int rc = batch.n * cost_of(batch.type) > MANY ? request_takes_time(req) : OK;
+    if (rc == OK)
+        rc = bring_versions(req, key, items);
+    if (rc == OK)
+        rc = field_given(req, "batch_input") ? run_all(req, &batch, items, fn, arg, counts)
+                                             : run_one(req, &batch, json_array_get(items, 0), fn, arg);
+    aead_close(&batch);
+    return rc;
 }

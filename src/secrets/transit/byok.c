@@ -20,7 +20,7 @@ static bool put_secret(const struct key_type *type, const json_t *version, struc
     if (type->kind == KEY_AEAD || type->kind == KEY_HMAC)
         return material_bytes(version, "secret", ret);
     unsigned char *der = NULL;
-    EVP_PKEY *key = material_private(type, version);
+    EVP_PKEY *key = material_private(NULL, type, version);
     PKCS8_PRIV_KEY_INFO *info = key != NULL ? EVP_PKEY2PKCS8(key) : NULL;
     int len = info != NULL ? i2d_PKCS8_PRIV_KEY_INFO(info, &der) : 0;
     if (len > 0)
@@ -126,7 +126,7 @@ int transit_byok_export(struct request *req)
         rc = request_takes_time(req);
     if (rc != OK)
         return rc;
-    EVP_PKEY *public = material_public(key_version(to, json_int(to, "latest_version", 0)));
+    EVP_PKEY *public = material_public(NULL, key_version(to, json_int(to, "latest_version", 0)));
     rc = public != NULL ? put_versions(req, key, public, digest, keys)
                         : fail(req, ERR_INVALID, "the destination key has no public part");
     EVP_PKEY_free(public);

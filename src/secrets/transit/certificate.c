@@ -62,7 +62,7 @@ static const EVP_MD *digest_for(const struct key_type *type)
 
 static json_t *sign(X509_REQ *csr, const struct key_type *type, const json_t *version)
 {
-    EVP_PKEY *key = material_private(type, version);
+    EVP_PKEY *key = material_private(NULL, type, version);
     unsigned char *der = NULL;
     bool is_signed = key != NULL && X509_REQ_set_pubkey(csr, key) == 1 && X509_REQ_sign(csr, key, digest_for(type)) > 0;
     int len = is_signed ? i2d_X509_REQ(csr, &der) : 0;
@@ -116,7 +116,7 @@ json_t *certificate_chain(const json_t *version)
 
 static bool fits(X509 *certificate, const json_t *version)
 {
-    EVP_PKEY *key = material_public(version);
+    EVP_PKEY *key = material_public(NULL, version);
     bool is_its = key != NULL && EVP_PKEY_eq(X509_get0_pubkey(certificate), key) == 1;
     EVP_PKEY_free(key);
     return is_its;

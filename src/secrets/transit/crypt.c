@@ -13,11 +13,11 @@ static void extra_close(struct cipher_extra *extra)
     buf_close(&extra->aad);
 }
 
-static int extra_of(const json_t *key, const json_t *item, size_t at, struct cipher_extra *ret, struct err *err)
+static int extra_of(const struct key_batch *batch, const json_t *item, struct cipher_extra *ret, struct err *err)
 {
-    const struct key_type *type = key_type_of(key);
+    const struct key_type *type = batch->type;
     if (json_str(item, "associated_data", "")[0] != '\0' && type->kind != KEY_AEAD)
-        return err_set(err, ERR_INVALID, "'[%zu].associated_data' provided for non-AEAD cipher suite %s", at,
+        return err_set(err, ERR_INVALID, "'[%zu].associated_data' provided for non-AEAD cipher suite %s", batch->at,
                        type->name);
     int rc = item_bytes(item, "context", "", &ret->context, err);
     return rc == OK ? item_bytes(item, "associated_data", "", &ret->aad, err) : rc;
@@ -25,7 +25,7 @@ static int extra_of(const json_t *key, const json_t *item, size_t at, struct cip
 
 /* ---- Encrypting ---- */
 
-static int encrypt(const json_t *key, const json_t *item, size_t at, const struct buf *plain, json_t *result,
+static int encrypt(struct key_batch *batch, const json_t *item, const struct buf *plain, json_t *result,
                    struct err *err)
 {
     struct cipher_extra extra = {0};
@@ -33,11 +33,11 @@ static int encrypt(const json_t *key, const json_t *item, size_t at, const struc
     int64_t version = 0;
     if (json_str(item, "nonce", "")[0] != '\0') /* whoever uses one twice gives the key away */
         return err_set(err, ERR_INVALID, "nonce provided when not allowed");
-    int rc = extra_of(key, item, at, &extra, err);
-    if (rc == OK && key_type_encrypts(key_type_of(key)))
-        rc = versioned_choose(key, json_int(item, "key_version", 0), "encryption", &version, err);
+    int rc = extra_of(batch, item, &extra, err);
+    if (rc == OK && key_type_encrypts(batch->type))
+        rc = versioned_choose(batch->key, json_int(item, "key_version", 0), "encryption", &version, err);
     if (rc == OK)
-        rc = cipher_encrypt(key, version, &extra, plain, &sealed, err);
+        rc = cipher_encrypt(batch, version, &extra, plain, &sealed, err);
     if (rc == OK) {
         json_object_set_new(result, "ciphertext", versioned_text(version, sealed.data, sealed.len, false));
         json_object_set_new(result, "key_version", json_integer(version));
@@ -47,14 +47,13 @@ static int encrypt(const json_t *key, const json_t *item, size_t at, const struc
     return rc;
 }
 
-static int encrypt_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                        struct err *err)
+static int encrypt_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
     int rc = item_bytes(item, "plaintext", "", &plain, err);
     if (rc == OK)
-        rc = encrypt(key, item, at, &plain, result, err);
+        rc = encrypt(batch, item, &plain, result, err);
     buf_close(&plain);
     return rc;
 }
@@ -112,9 +111,9 @@ int transit_encrypt(struct request *req)
 
 /* ---- Decrypting ---- */
 
-static int decrypt(const json_t *key, const json_t *item, size_t at, struct buf *ret_plain, struct err *err)
+static int decrypt(struct key_batch *batch, const json_t *item, struct buf *ret_plain, struct err *err)
 {
-    const struct key_type *type = key_type_of(key);
+    const struct key_type *type = batch->type;
     const char *text = json_str(item, "ciphertext", "");
     struct cipher_extra extra = {0};
     struct buf sealed = BUF_INIT;
@@ -123,22 +122,21 @@ static int decrypt(const json_t *key, const json_t *item, size_t at, struct buf 
         return err_set(err, ERR_INVALID, "missing ciphertext to decrypt");
     if (!key_type_encrypts(type))
         return err_set(err, ERR_INVALID, "message decryption not supported for key type %s", type->name);
-    int rc = versioned_read(key, &versioned_ciphertext, text, false, &version, &sealed, err);
+    int rc = versioned_read(batch->key, &versioned_ciphertext, text, false, &version, &sealed, err);
     if (rc == OK)
-        rc = extra_of(key, item, at, &extra, err);
+        rc = extra_of(batch, item, &extra, err);
     if (rc == OK)
-        rc = cipher_decrypt(key, version, &extra, &sealed, ret_plain, err);
+        rc = cipher_decrypt(batch, version, &extra, &sealed, ret_plain, err);
     extra_close(&extra);
     buf_close(&sealed);
     return rc;
 }
 
-static int decrypt_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                        struct err *err)
+static int decrypt_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
-    int rc = decrypt(key, item, at, &plain, err);
+    int rc = decrypt(batch, item, &plain, err);
     json_object_set_new(result, "plaintext", rc == OK ? text_base64(plain.data, plain.len) : json_string(""));
     buf_close(&plain);
     return rc;
@@ -157,14 +155,13 @@ int transit_decrypt(struct request *req)
 
 /* ---- The same text with a newer version of the key, unseen by the caller ---- */
 
-static int rewrap_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                       struct err *err)
+static int rewrap_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
-    int rc = decrypt(key, item, at, &plain, err);
+    int rc = decrypt(batch, item, &plain, err);
     if (rc == OK)
-        rc = encrypt(key, item, at, &plain, result, err);
+        rc = encrypt(batch, item, &plain, result, err);
     buf_close(&plain);
     return rc;
 }
@@ -188,13 +185,12 @@ struct datakey {
     bool is_told;
 };
 
-static int datakey_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                        struct err *err)
+static int datakey_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     const struct datakey *made = arg;
     struct buf plain = BUF_INIT;
     buf_put(&plain, made->bytes, made->len);
-    int rc = encrypt(key, item, at, &plain, result, err);
+    int rc = encrypt(batch, item, &plain, result, err);
     if (rc == OK && made->is_told)
         json_object_set_new(result, "plaintext", text_base64(made->bytes, made->len));
     buf_close(&plain);

@@ -21,7 +21,7 @@ static json_t *public_text(const json_t *key, int64_t number, const struct buf *
     EVP_PKEY *derived;
     json_t *text = NULL;
     if (json_flag(key, "derived", false)) {
-        if (context->len == 0 || signature_key(key, number, context, &derived, NULL) != OK)
+        if (context->len == 0 || signature_derive(key, number, context, &derived, NULL) != OK)
             return json_string("");
         text = raw_public(derived);
         EVP_PKEY_free(derived);

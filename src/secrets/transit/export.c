@@ -56,7 +56,7 @@ static json_t *private_text(const struct key_type *type, const json_t *version, 
     else if (format == FORMAT_DEFAULT)
         text = type->kind == KEY_RSA ? text_pem("RSA PRIVATE KEY", secret.data, secret.len, false)
                                      : text_pem("EC PRIVATE KEY", secret.data, secret.len, true);
-    else if (format != FORMAT_RAW && (key = material_private(type, version)) != NULL)
+    else if (format != FORMAT_RAW && (key = material_private(NULL, type, version)) != NULL)
         text = pkcs8_text(key, format, type->kind != KEY_RSA);
     EVP_PKEY_free(key);
     buf_close(&secret);

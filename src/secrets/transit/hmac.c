@@ -48,16 +48,15 @@ static int choose_version(const json_t *key, int64_t asked, int64_t *ret_version
     return OK;
 }
 
-static int hmac_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg, struct err *err)
+static int hmac_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     const struct hmac_options *options = arg;
     struct buf input = BUF_INIT;
     unsigned char mac[EVP_MAX_MD_SIZE];
     size_t len = 0;
-    (void)at;
     int rc = read_input(item, "missing input for HMAC", &input, err);
     if (rc == OK)
-        rc = compute(key, options->version, options->digest, &input, mac, &len, err);
+        rc = compute(batch->key, options->version, options->digest, &input, mac, &len, err);
     if (rc == OK)
         json_object_set_new(result, "hmac", versioned_text(options->version, mac, len, false));
     buf_close(&input);
@@ -96,15 +95,13 @@ static int check(const json_t *key, const json_t *item, const EVP_MD *digest, co
     return rc;
 }
 
-static int verify_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                       struct err *err)
+static int verify_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     struct buf input = BUF_INIT;
     bool is_valid = false;
-    (void)at;
     int rc = read_input(item, "missing input", &input, err);
     if (rc == OK)
-        rc = check(key, item, arg, &input, &is_valid, err);
+        rc = check(batch->key, item, arg, &input, &is_valid, err);
     json_object_set_new(result, "valid", json_boolean(is_valid));
     buf_close(&input);
     return rc;

@@ -114,7 +114,7 @@ static int open_wrapped(struct request *req, struct buf *ret)
     if (rc == OK && wrapped.len <= WRAPPED_SIZE)
         rc = fail(req, ERR_INVALID, "provided ciphertext is too short");
     if (rc == OK) {
-        EVP_PKEY *wrapping = material_private(key_type_named("rsa-4096"), version);
+        EVP_PKEY *wrapping = material_private(NULL, key_type_named("rsa-4096"), version);
         if (!open_aes_key(wrapping, digest, wrapped.data, aes_key) ||
             !unwrap(aes_key, wrapped.data + WRAPPED_SIZE, wrapped.len - WRAPPED_SIZE, ret))
             rc = fail(req, ERR_INVALID, "the key could not be unwrapped: it was not encrypted for this mount");

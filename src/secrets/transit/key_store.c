@@ -105,6 +105,8 @@ int key_save(struct request *req, json_t *key)
 int key_forget_versions(struct request *req, json_t *key, int64_t until)
 {
     int rc = OK;
+    if (key_type_signs(key_type_of(key))) /* the others are not cached */
+        mount_retire_keys(req);
     for (int64_t number = first_of(key); rc == OK && number < until; number++) {
         json_object_del(json_object_get(key, "versions"), arena_printf(&req->arena, "%lld", (long long)number));
         rc = is_apart(key) ? mount_delete(req, version_path(req, key, number)) : OK;

@@ -10,6 +10,7 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "crypto/key_der.h"
 #include "secrets/transit/transit_private.h"
 
 #define HMAC_KEY_SIZE 32
@@ -22,30 +23,45 @@ bool material_bytes(const json_t *version, const char *field, struct buf *ret)
 
 /* ---- Keys of OpenSSL's ---- */
 
-EVP_PKEY *material_private(const struct key_type *type, const json_t *version)
+static EVP_PKEY *decode_ed25519(const char *base64)
 {
     struct buf secret = BUF_INIT;
-    EVP_PKEY *key = NULL;
-    if (material_bytes(version, "secret", &secret)) {
-        const unsigned char *at = secret.data;
-        key = type->kind == KEY_ED25519 ? EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, at, ED25519_SIZE)
-                                        : d2i_PrivateKey(type->kind == KEY_RSA ? EVP_PKEY_RSA : EVP_PKEY_EC, NULL, &at,
-                                                         (long)secret.len); /* guessing takes longer than signing */
-    }
+    EVP_PKEY *key = text_bytes(base64, &secret) && secret.len >= ED25519_SIZE
+                        ? EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, secret.data, ED25519_SIZE)
+                        : NULL;
     buf_close(&secret);
     return key;
 }
 
-EVP_PKEY *material_public(const json_t *version)
+/* OpenSSL is told the type: to guess it takes several times as long. */
+static EVP_PKEY *decode_as(int type, const char *base64)
 {
     struct buf der = BUF_INIT;
-    EVP_PKEY *key = NULL;
-    if (material_bytes(version, "public", &der)) {
-        const unsigned char *at = der.data;
-        key = d2i_PUBKEY(NULL, &at, (long)der.len);
-    }
+    EVP_PKEY *key =
+        text_bytes(base64, &der) ? d2i_PrivateKey(type, NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
     buf_close(&der);
     return key;
+}
+
+static EVP_PKEY *decode_rsa(const char *base64)
+{
+    return decode_as(EVP_PKEY_RSA, base64);
+}
+
+static EVP_PKEY *decode_ec(const char *base64)
+{
+    return decode_as(EVP_PKEY_EC, base64);
+}
+
+EVP_PKEY *material_private(const struct key_owner *owner, const struct key_type *type, const json_t *version)
+{
+    key_decoder *decode = type->kind == KEY_ED25519 ? decode_ed25519 : type->kind == KEY_RSA ? decode_rsa : decode_ec;
+    return key_cache_key(owner, decode, json_str(version, "secret", ""));
+}
+
+EVP_PKEY *material_public(const struct key_owner *owner, const json_t *version)
+{
+    return key_cache_key(owner, key_decode_public, json_str(version, "public", ""));
 }
 
 /* ---- Versions ---- */
@@ -74,14 +90,13 @@ static int put_ed25519(json_t *version, const EVP_PKEY *key)
 
 static int put_private(json_t *version, const struct key_type *type, const EVP_PKEY *key)
 {
-    unsigned char *der = NULL;
+    struct buf der = BUF_INIT;
     if (type->kind == KEY_ED25519)
         return put_ed25519(version, key);
-    int len = i2d_PrivateKey(key, &der);
-    if (len <= 0)
+    if (!key_der_private(key, KEY_FORMAT_TRADITIONAL, &der))
         return ERR_INTERNAL;
-    json_object_set_new(version, "secret", text_base64(der, (size_t)len));
-    OPENSSL_clear_free(der, (size_t)len);
+    json_object_set_new(version, "secret", text_base64(der.data, der.len));
+    buf_close(&der);
     return OK;
 }
 
@@ -123,8 +138,7 @@ static EVP_PKEY *generate(const struct key_type *type)
 {
     if (type->kind == KEY_RSA)
         return EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)type->size);
-    return type->kind == KEY_EC ? EVP_PKEY_Q_keygen(NULL, NULL, "EC", type->curve)
-                                : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    return type->kind == KEY_EC ? key_generate_ec(type->curve) : EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 }
 
 int material_new(const struct key_type *type, int64_t key_size, int64_t now_ns, json_t **ret_version)

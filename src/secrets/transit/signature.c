@@ -13,16 +13,9 @@
 
 /* ---- Keys ---- */
 
-int signature_key(const json_t *key, int64_t version, const struct buf *context, EVP_PKEY **ret_key, struct err *err)
+int signature_derive(const json_t *key, int64_t version, const struct buf *context, EVP_PKEY **ret_key, struct err *err)
 {
-    const struct key_type *type = key_type_of(key);
     struct buf seed = BUF_INIT;
-    if (!json_flag(key, "derived", false)) {
-        *ret_key = material_private(type, key_version(key, version));
-        return *ret_key != NULL
-                   ? OK
-                   : err_set(err, ERR_INVALID, "requested version for signing does not contain a private part");
-    }
     int rc = cipher_secret(key, version, context, SEED_SIZE, &seed, err);
     if (rc == OK) {
         *ret_key = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed.data, seed.len);
@@ -32,13 +25,23 @@ int signature_key(const json_t *key, int64_t version, const struct buf *context,
     return rc == OK ? OK : err_wrap(err, "error deriving key");
 }
 
-/* What checks: of a derived key it has to be worked out anew. */
-static int public_key(const json_t *key, int64_t version, const struct buf *context, EVP_PKEY **ret_key,
+static int private_key(const struct key_batch *batch, int64_t version, const struct buf *context, EVP_PKEY **ret_key,
+                       struct err *err)
+{
+    if (json_flag(batch->key, "derived", false))
+        return signature_derive(batch->key, version, context, ret_key, err);
+    *ret_key = material_private(batch->owner, batch->type, key_version(batch->key, version));
+    return *ret_key != NULL
+               ? OK
+               : err_set(err, ERR_INVALID, "requested version for signing does not contain a private part");
+}
+
+static int public_key(const struct key_batch *batch, int64_t version, const struct buf *context, EVP_PKEY **ret_key,
                       struct err *err)
 {
-    if (json_flag(key, "derived", false))
-        return signature_key(key, version, context, ret_key, err);
-    *ret_key = material_public(key_version(key, version));
+    if (json_flag(batch->key, "derived", false))
+        return signature_derive(batch->key, version, context, ret_key, err);
+    *ret_key = material_public(batch->owner, key_version(batch->key, version));
     return *ret_key != NULL ? OK : err_set(err, ERR_INVALID, "no such key version");
 }
 
@@ -122,13 +125,13 @@ static void put_public(const json_t *key, const EVP_PKEY *signer, struct buf *re
     ret->len += len;
 }
 
-int signature_make(const json_t *key, int64_t version, const struct buf *context, const struct buf *input,
+int signature_make(const struct key_batch *batch, int64_t version, const struct buf *context, const struct buf *input,
                    const struct signature_options *options, struct buf *ret, struct buf *ret_public, struct err *err)
 {
-    const struct key_type *type = key_type_of(key);
+    const struct key_type *type = batch->type;
     struct buf hash = BUF_INIT;
     EVP_PKEY *signer;
-    int rc = signature_key(key, version, context, &signer, err);
+    int rc = private_key(batch, version, context, &signer, err);
     if (rc != OK)
         return rc;
     rc = hash_input(type, input, options, &hash, err);
@@ -141,7 +144,7 @@ int signature_make(const json_t *key, int64_t version, const struct buf *context
         ret->len = 2 * (size_t)type->size;
     }
     if (rc == OK)
-        put_public(key, signer, ret_public);
+        put_public(batch->key, signer, ret_public);
     buf_close(&hash);
     EVP_PKEY_free(signer);
     return rc;
@@ -188,17 +191,17 @@ static int read_ecdsa(const struct key_type *type, const struct signature_option
     return OK; /* of another length: not valid */
 }
 
-int signature_check(const json_t *key, int64_t version, const struct buf *context, const struct buf *input,
+int signature_check(const struct key_batch *batch, int64_t version, const struct buf *context, const struct buf *input,
                     const struct signature_options *options, const struct buf *signature, bool *ret_is_valid,
                     struct err *err)
 {
-    const struct key_type *type = key_type_of(key);
+    const struct key_type *type = batch->type;
     struct buf hash = BUF_INIT, asn1 = BUF_INIT;
     EVP_PKEY *checker = NULL;
     *ret_is_valid = false;
     int rc = type->kind == KEY_EC ? read_ecdsa(type, options, signature, &asn1, err) : OK;
     if (rc == OK)
-        rc = public_key(key, version, context, &checker, err);
+        rc = public_key(batch, version, context, &checker, err);
     if (rc == OK)
         rc = hash_input(type, input, options, &hash, err);
     if (rc == OK && type->kind == KEY_ED25519)

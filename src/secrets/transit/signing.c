@@ -97,17 +97,16 @@ struct signing {
     const char *public_name; /* what an answer calls the public key: of one, and of each of several */
 };
 
-static int sign_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg, struct err *err)
+static int sign_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     const struct signing *signing = arg;
     struct buf input = BUF_INIT, context = BUF_INIT, signature = BUF_INIT, public = BUF_INIT;
     int64_t version = 0;
-    (void)at;
     int rc = read_item(item, &input, &context, err);
     if (rc == OK)
-        rc = versioned_choose(key, signing->version, "signing", &version, err);
+        rc = versioned_choose(batch->key, signing->version, "signing", &version, err);
     if (rc == OK)
-        rc = signature_make(key, version, &context, &input, &signing->options, &signature, &public, err);
+        rc = signature_make(batch, version, &context, &input, &signing->options, &signature, &public, err);
     json_object_set_new(result, "key_version", json_integer(rc == OK ? version : 0));
     if (rc == OK)
         json_object_set_new(result, "signature",
@@ -149,29 +148,27 @@ int transit_sign(struct request *req)
 
 /* ---- Verifying ---- */
 
-static int verify(const json_t *key, const json_t *item, const struct signature_options *options, bool *ret_is_valid,
-                  struct err *err)
+static int verify(const struct key_batch *batch, const json_t *item, const struct signature_options *options,
+                  bool *ret_is_valid, struct err *err)
 {
     struct buf input = BUF_INIT, context = BUF_INIT, signature = BUF_INIT;
     int64_t version = 0;
     int rc = read_item(item, &input, &context, err);
     if (rc == OK)
-        rc = versioned_read(key, &versioned_signature, json_str(item, "signature", ""), options->is_jws, &version,
-                            &signature, err);
+        rc = versioned_read(batch->key, &versioned_signature, json_str(item, "signature", ""), options->is_jws,
+                            &version, &signature, err);
     if (rc == OK)
-        rc = signature_check(key, version, &context, &input, options, &signature, ret_is_valid, err);
+        rc = signature_check(batch, version, &context, &input, options, &signature, ret_is_valid, err);
     buf_close(&input);
     buf_close(&context);
     buf_close(&signature);
     return rc;
 }
 
-static int verify_item(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg,
-                       struct err *err)
+static int verify_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
 {
     bool is_valid = false;
-    (void)at;
-    int rc = verify(key, item, arg, &is_valid, err);
+    int rc = verify(batch, item, arg, &is_valid, err);
     json_object_set_new(result, "valid", json_boolean(is_valid));
     return rc;
 }

@@ -3,8 +3,8 @@
  * transit_private.h — keys, their versions, and what is done with them.
  *
  * From the outside in: transit.c has the routes; crypt.c, signing.c, hmac.c, keys.c, certificate.c, export.c, byok.c,
- * backup.c and import.c what answers them; key.c a key's record; material.c what lies in a version; cipher.c and
- * signature.c the algorithms.
+ * backup.c and import.c what answers them; key.c a key's record; material.c what lies in a version; cipher.c, aead.c
+ * and signature.c the algorithms.
  *
  * What is encrypted or signed is a text "vault:v<version>:<base64>", as Vault and OpenBao write it and with the same
  * algorithms, so that it can be taken there and back with its key (backup.c).
@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/text.h"
 #include "core/engine/engine.h"
+#include "core/engine/mount_keys.h"
 
 /* ---- key.c: a key is a record ----
  *
@@ -118,9 +119,9 @@ int material_of_key(const struct key_type *type, EVP_PKEY *key, bool is_private,
 
 /* Appends what a field holds; false when there is nothing. */
 bool material_bytes(const json_t *version, const char *field, struct buf *ret);
-/* The caller frees it; NULL when there is none. */
-EVP_PKEY *material_private(const struct key_type *type, const json_t *version);
-EVP_PKEY *material_public(const json_t *version);
+/* The caller frees it and must not change it; NULL when there is none. owner: NULL for a single use, as an export. */
+EVP_PKEY *material_private(const struct key_owner *owner, const struct key_type *type, const json_t *version);
+EVP_PKEY *material_public(const struct key_owner *owner, const json_t *version);
 
 /* ---- versioned.c: "vault:v1:…" ---- */
 
@@ -144,7 +145,25 @@ int64_t versioned_number(const char *text);
 int versioned_choose(const json_t *key, int64_t asked, const char *purpose, int64_t *ret_version,
                      struct err *err) MUST_CHECK;
 
-/* ---- cipher.c ---- */
+/* ---- What the items of one request share ---- */
+
+/* The cipher as it was set up for the last item; the next one mostly has the same version and context. */
+struct aead_state {
+    EVP_CIPHER_CTX *cipher;
+    int64_t version; /* 0: it has no key */
+    struct buf context, secret;
+};
+
+struct key_batch {
+    const json_t *key;
+    const struct key_type *type;
+    const struct key_owner *owner;
+    size_t at, n; /* the current item, from 0, and how many there are */
+    struct aead_state encrypting, decrypting;
+    struct buf nonces; /* random bytes for the next items */
+};
+
+/* ---- cipher.c, aead.c ---- */
 
 /* What goes with a text that is encrypted: empty for none. */
 struct cipher_extra {
@@ -153,10 +172,20 @@ struct cipher_extra {
 };
 
 /* Appends nonce ‖ ciphertext ‖ tag, or of RSA what OAEP gives. */
-int cipher_encrypt(const json_t *key, int64_t version, const struct cipher_extra *extra, const struct buf *plain,
+int cipher_encrypt(struct key_batch *batch, int64_t version, const struct cipher_extra *extra, const struct buf *plain,
                    struct buf *ret, struct err *err) MUST_CHECK;
-int cipher_decrypt(const json_t *key, int64_t version, const struct cipher_extra *extra, const struct buf *sealed,
+int cipher_decrypt(struct key_batch *batch, int64_t version, const struct cipher_extra *extra, const struct buf *sealed,
                    struct buf *ret, struct err *err) MUST_CHECK;
+/* The same two for keys of KEY_AEAD. */
+int aead_encrypt(struct key_batch *batch, int64_t version, const struct cipher_extra *extra, const struct buf *plain,
+                 struct buf *ret, struct err *err) MUST_CHECK;
+int aead_decrypt(struct key_batch *batch, int64_t version, const struct cipher_extra *extra, const struct buf *sealed,
+                 struct buf *ret, struct err *err) MUST_CHECK;
+/* Wipes and frees what these have kept in the batch. */
+void aead_close(struct key_batch *batch);
+
+#define MAC_SIZE 32 /* of HMAC-SHA-256, and of the keys for it */
+void cipher_mac(const unsigned char key[MAC_SIZE], const struct buf *text, unsigned char ret[MAC_SIZE]);
 /* Appends the secret of a version; of a derived key, size bytes of the one for this context. */
 int cipher_secret(const json_t *key, int64_t version, const struct buf *context, size_t size, struct buf *ret,
                   struct err *err) MUST_CHECK;
@@ -172,15 +201,15 @@ struct signature_options {
 };
 
 /* Appends the signature. ret_public: of a derived key the public one, appended; otherwise nothing. */
-int signature_make(const json_t *key, int64_t version, const struct buf *context, const struct buf *input,
+int signature_make(const struct key_batch *batch, int64_t version, const struct buf *context, const struct buf *input,
                    const struct signature_options *options, struct buf *ret, struct buf *ret_public,
                    struct err *err) MUST_CHECK;
-int signature_check(const json_t *key, int64_t version, const struct buf *context, const struct buf *input,
+int signature_check(const struct key_batch *batch, int64_t version, const struct buf *context, const struct buf *input,
                     const struct signature_options *options, const struct buf *signature, bool *ret_is_valid,
                     struct err *err) MUST_CHECK;
-/* The private key of a version; of a derived one, that for this context. The caller frees it. */
-int signature_key(const json_t *key, int64_t version, const struct buf *context, EVP_PKEY **ret_key,
-                  struct err *err) MUST_CHECK;
+/* The private key of a derived key for this context. The caller frees it. */
+int signature_derive(const json_t *key, int64_t version, const struct buf *context, EVP_PKEY **ret_key,
+                     struct err *err) MUST_CHECK;
 
 /* ---- batch.c: one thing, or several in `batch_input` ---- */
 
@@ -192,8 +221,8 @@ int batch_items(struct request *req, bool takes_numbers, json_t **ret_items) MUS
 /* For what is bound to a context: all of them name one, or none. */
 int batch_check_contexts(struct request *req, const json_t *items) MUST_CHECK;
 
-/* Puts into result what it makes of an item. at: where that stands, from 0. */
-typedef int item_fn(const json_t *key, const json_t *item, size_t at, json_t *result, const void *arg, struct err *err);
+/* Puts into result what it makes of an item. */
+typedef int item_fn(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err);
 /*
  * Does it for each, and answers. Of several, one that fails has its error in its place; `counts` makes that a 400, or
  * what partial_failure_response_code says if others succeeded.

@@ -7,6 +7,7 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "core/node/namespace/namespace_end.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
@@ -182,6 +183,7 @@ static int forget(struct request *req, void *arg)
         return rc == ERR_NOTFOUND ? txn_delete(req->txn, namespace_ending_path(req, job->id)) : rc;
     request_own(req, record);
     const char *path = json_str(record, "path", "");
+    mount_drop_tenant_keys(path);
     rc = txn_delete(req->txn, namespace_child_path(req, json_str(record, "parent", ""), own_name(req, path)));
     if (rc == OK)
         rc = quota_record_move(req, path, NULL);

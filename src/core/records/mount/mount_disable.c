@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/engine/mount_keys.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
@@ -70,6 +71,7 @@ static int forget_row(struct request *req, void *arg)
 {
     const struct disabling *job = arg;
     json_t *row;
+    mount_drop_keys(req, job->uuid);
     int rc = mount_row_load(req, job->path, &row);
     if (rc != OK || row == NULL || strcmp(json_str(row, "uuid", ""), job->uuid) != 0)
         return rc;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/oidc/issuer.h"
@@ -88,7 +89,8 @@ static int sign(struct request *own, void *arg)
     if (rc == OK)
         rc = oidc_issuer_url(own, &issuer);
     buf_clear(&order->token);
-    if (rc == OK && jwt_sign(json_object_get(key, "signing"), claims_of(own, order, issuer, key), &order->token) != OK)
+    if (rc == OK && jwt_sign(mount_key_owner(own), json_object_get(key, "signing"), claims_of(own, order, issuer, key),
+                             &order->token) != OK)
         return fail(own, ERR_CORRUPT, "the stored signing key cannot sign");
     return rc;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/mount_keys.h"
 #include "core/records/oidc/issuer.h"
 #include "crypto/jwt.h"
 
@@ -37,6 +38,7 @@ int oidc_key_save(struct request *req, const char *name, const json_t *key)
 
 int oidc_key_remove(struct request *req, const char *name)
 {
+    mount_retire_keys(req);
     return mount_delete(req, path_of(req, name));
 }
 
@@ -111,6 +113,8 @@ void oidc_key_schedule(struct request *req, json_t *key)
 
 int oidc_key_advance(struct request *req, json_t *key, int64_t verification_s)
 {
+    if (json_object_get(key, "signing") != NULL)
+        mount_retire_keys(req);
     retire(req, key, "signing", verification_s);
     int rc = json_object_get(key, "next") == NULL ? make_next(req, key) : OK;
     if (rc != OK)

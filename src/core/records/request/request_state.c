@@ -13,6 +13,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
+#include "crypto/key_cache.h"
 #include "storage/txn/names.h"
 #include "target/target.h"
 
@@ -38,6 +39,8 @@ static void let_go(struct request *req)
         req->auth.internal, req->auth.bound_cidrs, req->auth.login_cidrs};
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
         json_decref(values[i]);
+    if (req->retired_keys != NULL)
+        key_cache_drop_mount(req->retired_keys->tenant, req->retired_keys->mount);
     txn_free(req->txn);
     mount_table_unref(req->mounts);
     names_free(req->names);

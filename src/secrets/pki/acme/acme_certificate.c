@@ -169,7 +169,7 @@ static void put_pem(struct buf *text, json_t *pem)
 /* Itself, and then who vouches for it, up to the root. */
 static int put_chain(struct request *req, const json_t *record, struct buf *text)
 {
-    X509 *certificate = certificate_of_base64(json_str(record, "der", ""));
+    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
     json_t *issuer, *chain, *pem;
     size_t i;
     if (certificate == NULL)
@@ -251,7 +251,7 @@ static int revoke(struct request *req, struct acme *acme, X509 *certificate)
     int rc = certificate_load(req, json_string_value(serial), &record);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
-    X509 *known = rc == OK ? certificate_of_base64(json_str(record, "der", "")) : NULL;
+    X509 *known = rc == OK ? key_decode_certificate(json_str(record, "der", "")) : NULL;
     bool is_ours = known != NULL && X509_cmp(known, certificate) == 0;
     X509_free(known);
     if (!is_ours)

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mount_keys.h — a mount's part of the cache of decoded keys (crypto/key_cache.h). */
+#ifndef COFFER_CORE_MOUNT_KEYS_H
+#define COFFER_CORE_MOUNT_KEYS_H
+
+#include "crypto/key_cache.h"
+
+struct request;
+
+/* The request's mount as an owner of cached keys; owned by the arena. */
+const struct key_owner *mount_key_owner(struct request *req);
+
+/* The handler deletes or replaces a private key: the mount's cached keys are wiped once that is committed. */
+void mount_retire_keys(struct request *req);
+
+/* For the core: wipe now the cached keys of a mount in the request's namespace, or of a namespace's whole tenant. */
+void mount_drop_keys(const struct request *req, const char *mount_uuid);
+void mount_drop_tenant_keys(const char *namespace_path);
+
+#endif

@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "crypto/key_cache.h"
+
+#include <assert.h>
+#include <openssl/evp.h>
+#include <openssl/x509.h>
+#include <pthread.h>
+#include <search.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/secret.h"
+
+/* OpenSSL does not tell the size of a key. These overestimate it, with what it precomputes for signing. */
+#define BYTES_PER_ENTRY     4096
+#define BYTES_PER_CHARACTER 12
+#define TEXT_MAX            32768 /* longer texts are not cached */
+#define DROP_TIMES          64
+
+/* What an entry is found by. One of the decoders is set. */
+struct source {
+    uint32_t tenant, mount, hash;
+    key_decoder *decode_key;
+    certificate_decoder *decode_certificate;
+    const char *text;
+    size_t len;
+};
+
+struct cached {
+    struct source source; /* first: the tree compares it */
+    void *value;
+    int64_t used_ms;
+    struct account *account;
+    TAILQ_ENTRY(cached) link;
+    char text[];
+};
+TAILQ_HEAD(entries, cached);
+
+/* The whole cache, a tenant or a mount. The latter two exist only while they have entries. */
+struct account {
+    uint32_t id;
+    size_t bytes;
+    struct account *parent;
+    LIST_ENTRY(account) link;
+    LIST_HEAD(, account) children;
+    struct entries entries; /* of a mount; the least recently used is first */
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static void *tree;
+static struct account total;
+static int64_t dropped_us[DROP_TIMES]; /* by tenant; tenants that share a slot only miss more often */
+
+/* ---- Entries ---- */
+
+static int order(uintptr_t a, uintptr_t b)
+{
+    return (a > b) - (a < b);
+}
+
+static int compare(const void *one, const void *other)
+{
+    const struct source *a = one, *b = other;
+    int result = order(a->hash, b->hash);
+    result = result != 0 ? result : order(a->tenant, b->tenant);
+    result = result != 0 ? result : order(a->mount, b->mount);
+    result = result != 0 ? result : order((uintptr_t)a->decode_key, (uintptr_t)b->decode_key);
+    result = result != 0 ? result : order((uintptr_t)a->decode_certificate, (uintptr_t)b->decode_certificate);
+    result = result != 0 ? result : order(a->len, b->len);
+    return result != 0 ? result : memcmp(a->text, b->text, a->len);
+}
+
+static size_t size_of(const struct cached *entry)
+{
+    return BYTES_PER_ENTRY + BYTES_PER_CHARACTER * entry->source.len;
+}
+
+static void *decode(const struct source *source)
+{
+    return source->decode_key != NULL ? (void *)source->decode_key(source->text)
+                                      : (void *)source->decode_certificate(source->text);
+}
+
+static void *reference(const struct source *source, void *value)
+{
+    int done = source->decode_key != NULL ? EVP_PKEY_up_ref(value) : X509_up_ref(value);
+    return must_have(done == 1 ? value : NULL);
+}
+
+static struct cached *entry_new(const struct source *source, void *value)
+{
+    struct cached *entry = must_have(malloc(sizeof *entry + source->len));
+    *entry = (struct cached){.source = *source, .value = reference(source, value), .used_ms = clock_steady_ms()};
+    entry->source.text = memcpy(entry->text, source->text, source->len);
+    return entry;
+}
+
+/* Without the mutex. OpenSSL wipes a key when its last reference goes. */
+static void entries_free(struct entries *entries)
+{
+    struct cached *next;
+    for (struct cached *entry = TAILQ_FIRST(entries); entry != NULL; entry = next) {
+        next = TAILQ_NEXT(entry, link);
+        if (entry->source.decode_key != NULL)
+            EVP_PKEY_free(entry->value);
+        else
+            X509_free(entry->value);
+        secret_wipe(entry->text, entry->source.len);
+        free(entry);
+    }
+}
+
+/* ---- Accounts: all under the mutex ---- */
+
+static struct account *child_named(struct account *parent, uint32_t id)
+{
+    struct account *child;
+    LIST_FOREACH(child, &parent->children, link)
+    {
+        if (child->id == id)
+            return child;
+    }
+    child = must_have(calloc(1, sizeof *child));
+    child->id = id;
+    child->parent = parent;
+    TAILQ_INIT(&child->entries);
+    LIST_INSERT_HEAD(&parent->children, child, link);
+    return child;
+}
+
+static struct account *largest_child(const struct account *parent)
+{
+    struct account *largest = LIST_FIRST(&parent->children), *child;
+    assert(largest != NULL);
+    LIST_FOREACH(child, &parent->children, link)
+    {
+        if (child->bytes > largest->bytes)
+            largest = child;
+    }
+    return largest;
+}
+
+static void charge(struct cached *entry)
+{
+    entry->account = child_named(child_named(&total, entry->source.tenant), entry->source.mount);
+    TAILQ_INSERT_TAIL(&entry->account->entries, entry, link);
+    for (struct account *account = entry->account; account != NULL; account = account->parent)
+        account->bytes += size_of(entry);
+}
+
+/* Moves it to `removed`, and frees the accounts that it leaves empty. */
+static void take_out(struct cached *entry, struct entries *removed)
+{
+    struct account *parent;
+    tdelete(entry, &tree, compare);
+    TAILQ_REMOVE(&entry->account->entries, entry, link);
+    TAILQ_INSERT_TAIL(removed, entry, link);
+    total.bytes -= size_of(entry);
+    for (struct account *account = entry->account; account != &total; account = parent) {
+        parent = account->parent;
+        account->bytes -= size_of(entry);
+        if (account->bytes == 0) {
+            LIST_REMOVE(account, link);
+            free(account);
+        }
+    }
+}
+
+/* ---- Finding and adding ---- */
+
+static void *find(const struct source *source)
+{
+    void *value = NULL;
+    int64_t now_ms = clock_steady_ms();
+    pthread_mutex_lock(&mutex);
+    struct cached **found = tfind(source, &tree, compare);
+    if (found != NULL) {
+        struct cached *entry = *found;
+        entry->used_ms = now_ms;
+        TAILQ_REMOVE(&entry->account->entries, entry, link);
+        TAILQ_INSERT_TAIL(&entry->account->entries, entry, link);
+        value = reference(source, entry->value);
+    }
+    pthread_mutex_unlock(&mutex);
+    return value;
+}
+
+/* A request that began before a seal or a deletion must not bring the key back. */
+static void add(struct cached *entry, int64_t since_us)
+{
+    struct entries removed = TAILQ_HEAD_INITIALIZER(removed);
+    pthread_mutex_lock(&mutex);
+    bool is_current = since_us > dropped_us[entry->source.tenant % DROP_TIMES];
+    if (is_current && *(struct cached **)must_have(tsearch(entry, &tree, compare)) == entry)
+        charge(entry);
+    else
+        TAILQ_INSERT_TAIL(&removed, entry, link);
+    while (total.bytes > KEY_CACHE_BYTES)
+        take_out(TAILQ_FIRST(&largest_child(largest_child(&total))->entries), &removed);
+    pthread_mutex_unlock(&mutex);
+    entries_free(&removed);
+}
+
+static void *get(const struct key_owner *owner, struct source source)
+{
+    source.len = strlen(source.text);
+    if (owner == NULL || source.len > TEXT_MAX)
+        return decode(&source);
+    source.tenant = owner->tenant;
+    source.mount = owner->mount;
+    source.hash = hash_quickly(source.text, source.len);
+    void *value = find(&source);
+    if (value == NULL && (value = decode(&source)) != NULL)
+        add(entry_new(&source, value), owner->since_us);
+    return value;
+}
+
+EVP_PKEY *key_cache_key(const struct key_owner *owner, key_decoder *decode_key, const char *text)
+{
+    return get(owner, (struct source){.decode_key = decode_key, .text = text});
+}
+
+X509 *key_cache_certificate(const struct key_owner *owner, certificate_decoder *decode_certificate, const char *text)
+{
+    return get(owner, (struct source){.decode_certificate = decode_certificate, .text = text});
+}
+
+size_t key_cache_bytes(void)
+{
+    pthread_mutex_lock(&mutex);
+    size_t bytes = total.bytes;
+    pthread_mutex_unlock(&mutex);
+    return bytes;
+}
+
+/* ---- Dropping ---- */
+
+struct selection {
+    const uint32_t *tenant, *mount; /* NULL: any */
+    int64_t used_before_ms;
+};
+
+static void take_out_of_mount(struct account *mount, const struct selection *which, struct entries *removed)
+{
+    struct cached *next;
+    for (struct cached *entry = TAILQ_FIRST(&mount->entries); entry != NULL && entry->used_ms < which->used_before_ms;
+         entry = next) {
+        next = TAILQ_NEXT(entry, link);
+        take_out(entry, removed);
+    }
+}
+
+static void take_out_of_tenant(struct account *tenant, const struct selection *which, struct entries *removed)
+{
+    struct account *next;
+    for (struct account *mount = LIST_FIRST(&tenant->children); mount != NULL; mount = next) {
+        next = LIST_NEXT(mount, link);
+        if (which->mount == NULL || *which->mount == mount->id)
+            take_out_of_mount(mount, which, removed);
+    }
+}
+
+static void drop(const struct selection *which)
+{
+    struct entries removed = TAILQ_HEAD_INITIALIZER(removed);
+    struct account *next;
+    pthread_mutex_lock(&mutex);
+    for (struct account *tenant = LIST_FIRST(&total.children); tenant != NULL; tenant = next) {
+        next = LIST_NEXT(tenant, link);
+        if (which->tenant == NULL || *which->tenant == tenant->id)
+            take_out_of_tenant(tenant, which, &removed);
+    }
+    pthread_mutex_unlock(&mutex);
+    entries_free(&removed);
+}
+
+/* From now on, requests that have already begun add nothing for these tenants. */
+static void note_drop(size_t first_slot, size_t n)
+{
+    pthread_mutex_lock(&mutex);
+    int64_t now_us = clock_steady_us();
+    for (size_t slot = first_slot; slot < first_slot + n; slot++)
+        dropped_us[slot] = now_us;
+    pthread_mutex_unlock(&mutex);
+}
+
+void key_cache_drop_mount(uint32_t tenant, uint32_t mount)
+{
+    note_drop(tenant % DROP_TIMES, 1);
+    drop(&(struct selection){&tenant, &mount, INT64_MAX});
+}
+
+void key_cache_drop_tenant(uint32_t tenant)
+{
+    note_drop(tenant % DROP_TIMES, 1);
+    drop(&(struct selection){&tenant, NULL, INT64_MAX});
+}
+
+void key_cache_drop_all(void)
+{
+    note_drop(0, DROP_TIMES);
+    drop(&(struct selection){NULL, NULL, INT64_MAX});
+}
+
+void key_cache_drop_unused(int64_t before_ms)
+{
+    drop(&(struct selection){NULL, NULL, before_ms});
+}

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "crypto/key_der.h"
+
+#include <assert.h>
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/secret.h"
+#include "base/text.h"
+
+#define SCALAR_MAX   66 /* bytes, of P-521 */
+#define POINT_MAX    (1 + 2 * SCALAR_MAX)
+#define ED25519_SIZE 32
+
+/* ---- Curves ---- */
+
+static const struct curve {
+    const char *name;
+    int nid;
+    size_t size; /* bytes of a coordinate, and of a private key */
+} curves[] = {
+    {"P-224", NID_secp224r1, 28},
+    {"P-256", NID_X9_62_prime256v1, 32},
+    {"P-384", NID_secp384r1, 48},
+    {"P-521", NID_secp521r1, 66},
+};
+
+#define N_CURVES (sizeof curves / sizeof curves[0])
+
+static const struct curve *curve_of(int nid)
+{
+    for (size_t i = 0; i < N_CURVES; i++)
+        if (curves[i].nid == nid)
+            return &curves[i];
+    return NULL;
+}
+
+static EVP_PKEY *parameters_new(const struct curve *curve)
+{
+    EVP_PKEY *parameters = NULL;
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    if (context != NULL && EVP_PKEY_paramgen_init(context) == 1 &&
+        EVP_PKEY_CTX_set_group_name(context, curve->name) == 1)
+        (void)EVP_PKEY_paramgen(context, &parameters);
+    EVP_PKEY_CTX_free(context);
+    return parameters;
+}
+
+/* A key with nothing but the curve, kept for the process: to set up a curve takes as long as to make a key on it. */
+static EVP_PKEY *parameters_of(const struct curve *curve)
+{
+    static EVP_PKEY *_Atomic all[N_CURVES];
+    EVP_PKEY *known = atomic_load(&all[curve - curves]);
+    if (known != NULL)
+        return known;
+    EVP_PKEY *made = parameters_new(curve);
+    if (atomic_compare_exchange_strong(&all[curve - curves], &known, made))
+        return made;
+    EVP_PKEY_free(made);
+    return known;
+}
+
+EVP_PKEY *key_generate_ec(const char *name)
+{
+    const struct curve *curve = curve_of(EC_curve_nist2nid(name));
+    assert(curve != NULL);
+    EVP_PKEY *parameters = parameters_of(curve), *key = NULL;
+    EVP_PKEY_CTX *context = parameters != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, parameters, NULL) : NULL;
+    if (context != NULL && EVP_PKEY_keygen_init(context) == 1)
+        (void)EVP_PKEY_keygen(context, &key);
+    EVP_PKEY_CTX_free(context);
+    return key;
+}
+
+/* ---- The parts of a key ---- */
+
+struct ec_public {
+    const struct curve *curve;
+    unsigned char point[POINT_MAX];
+    size_t len;
+};
+
+/* False unless it is the usual kind of EC key: on one of the curves, by name, with an uncompressed point. */
+static bool get_ec_public(const EVP_PKEY *key, struct ec_public *ret)
+{
+    char group[32] = "", encoding[32] = "", form[32] = "";
+    OSSL_PARAM params[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY, ret->point, sizeof ret->point),
+                           OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, group, sizeof group - 1),
+                           OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_ENCODING, encoding, sizeof encoding - 1),
+                           OSSL_PARAM_utf8_string(OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT, form, sizeof form - 1),
+                           OSSL_PARAM_END};
+    if (EVP_PKEY_get_base_id(key) != EVP_PKEY_EC || EVP_PKEY_get_params(key, params) != 1)
+        return false;
+    ret->curve = curve_of(OBJ_sn2nid(group));
+    ret->len = params[0].return_size;
+    return ret->curve != NULL && ret->len == 1 + 2 * ret->curve->size &&
+           strcmp(encoding, OSSL_PKEY_EC_ENCODING_GROUP) == 0 &&
+           strcmp(form, OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED) == 0;
+}
+
+/* Big endian, with its leading zeroes (RFC 5915, 3). */
+static bool get_ec_scalar(const EVP_PKEY *key, size_t size, unsigned char *ret)
+{
+    unsigned char native[SCALAR_MAX];
+    OSSL_PARAM params[] = {OSSL_PARAM_BN(OSSL_PKEY_PARAM_PRIV_KEY, native, size), OSSL_PARAM_END};
+    BIGNUM *number = NULL;
+    bool is_known = EVP_PKEY_get_params(key, params) == 1 && OSSL_PARAM_modified(params) &&
+                    OSSL_PARAM_get_BN(params, &number) == 1 && BN_bn2binpad(number, ret, (int)size) == (int)size;
+    BN_clear_free(number);
+    secret_wipe(native, sizeof native);
+    return is_known;
+}
+
+/* ---- Writing DER ---- */
+
+enum tag {
+    TAG_INTEGER = 0x02,
+    TAG_BIT_STRING = 0x03,
+    TAG_OCTET_STRING = 0x04,
+    TAG_OID = 0x06,
+    TAG_SEQUENCE = 0x30,
+    TAG_EXPLICIT_0 = 0xa0,
+    TAG_EXPLICIT_1 = 0xa1,
+};
+
+/* Makes all that was appended since `start` the content of one element. */
+static void wrap(struct buf *der, size_t start, enum tag tag)
+{
+    size_t len = der->len - start;
+    assert(len <= UINT16_MAX);
+    unsigned char header[4] = {(unsigned char)tag, len > UINT8_MAX ? 0x82 : 0x81, (unsigned char)(len >> 8)};
+    size_t n = len < 0x80 ? 2 : len <= UINT8_MAX ? 3 : 4;
+    header[n - 1] = (unsigned char)len;
+    buf_reserve(der, n);
+    memmove(der->data + start + n, der->data + start, len);
+    memcpy(der->data + start, header, n);
+    der->len += n;
+}
+
+static void put(struct buf *der, enum tag tag, const void *content, size_t len)
+{
+    size_t start = der->len;
+    buf_put(der, content, len);
+    wrap(der, start, tag);
+}
+
+static void put_version(struct buf *der, unsigned char version)
+{
+    put(der, TAG_INTEGER, &version, 1);
+}
+
+static void put_oid(struct buf *der, int nid)
+{
+    const ASN1_OBJECT *oid = OBJ_nid2obj(nid);
+    put(der, TAG_OID, OBJ_get0_data(oid), OBJ_length(oid));
+}
+
+/* ---- Private keys ---- */
+
+/* ECPrivateKey (RFC 5915, 3). Inside PKCS #8, the curve is named outside of it. */
+static void put_sec1(struct buf *der, const struct ec_public *public, const unsigned char *scalar, bool names_curve)
+{
+    size_t start = der->len;
+    put_version(der, 1);
+    put(der, TAG_OCTET_STRING, scalar, public->curve->size);
+    if (names_curve) {
+        size_t curve = der->len;
+        put_oid(der, public->curve->nid);
+        wrap(der, curve, TAG_EXPLICIT_0);
+    }
+    size_t point = der->len;
+    buf_put_u8(der, 0); /* unused bits */
+    buf_put(der, public->point, public->len);
+    wrap(der, point, TAG_BIT_STRING);
+    wrap(der, point, TAG_EXPLICIT_1);
+    wrap(der, start, TAG_SEQUENCE);
+}
+
+/* PrivateKeyInfo (RFC 5208, 5). curve: NULL if the algorithm has no parameters. */
+static void put_pkcs8(struct buf *der, int algorithm, const struct curve *curve, const struct buf *key)
+{
+    size_t start = der->len;
+    put_version(der, 0);
+    size_t identifier = der->len;
+    put_oid(der, algorithm);
+    if (curve != NULL)
+        put_oid(der, curve->nid);
+    wrap(der, identifier, TAG_SEQUENCE);
+    put(der, TAG_OCTET_STRING, key->data, key->len);
+    wrap(der, start, TAG_SEQUENCE);
+}
+
+static bool put_private_ec(const EVP_PKEY *key, enum key_format format, struct buf *ret)
+{
+    struct ec_public public;
+    unsigned char scalar[SCALAR_MAX];
+    struct buf inner = BUF_INIT;
+    if (!get_ec_public(key, &public) || !get_ec_scalar(key, public.curve->size, scalar))
+        return false;
+    put_sec1(format == KEY_FORMAT_PKCS8 ? &inner : ret, &public, scalar, format != KEY_FORMAT_PKCS8);
+    if (format == KEY_FORMAT_PKCS8)
+        put_pkcs8(ret, NID_X9_62_id_ecPublicKey, public.curve, &inner);
+    buf_close(&inner);
+    secret_wipe(scalar, sizeof scalar);
+    return true;
+}
+
+/* RFC 8410, 7 */
+static bool put_private_ed25519(const EVP_PKEY *key, struct buf *ret)
+{
+    unsigned char seed[ED25519_SIZE];
+    size_t len = sizeof seed;
+    struct buf inner = BUF_INIT;
+    if (EVP_PKEY_get_base_id(key) != EVP_PKEY_ED25519 || EVP_PKEY_get_raw_private_key(key, seed, &len) != 1)
+        return false;
+    put(&inner, TAG_OCTET_STRING, seed, len);
+    put_pkcs8(ret, NID_ED25519, NULL, &inner);
+    buf_close(&inner);
+    secret_wipe(seed, sizeof seed);
+    return true;
+}
+
+static bool put_private_by_encoder(const EVP_PKEY *key, enum key_format format, struct buf *ret)
+{
+    unsigned char *der = NULL;
+    PKCS8_PRIV_KEY_INFO *info = format == KEY_FORMAT_PKCS8 ? EVP_PKEY2PKCS8(key) : NULL;
+    int len = format != KEY_FORMAT_PKCS8 ? i2d_PrivateKey(key, &der)
+              : info != NULL             ? i2d_PKCS8_PRIV_KEY_INFO(info, &der)
+                                         : 0;
+    PKCS8_PRIV_KEY_INFO_free(info);
+    if (len <= 0)
+        return false;
+    buf_put(ret, der, (size_t)len);
+    OPENSSL_clear_free(der, (size_t)len);
+    return true;
+}
+
+bool key_der_private(const EVP_PKEY *key, enum key_format format, struct buf *ret)
+{
+    return put_private_ec(key, format, ret) || put_private_ed25519(key, ret) ||
+           put_private_by_encoder(key, format, ret);
+}
+
+/* ---- Public keys ---- */
+
+/* parameter_type: V_ASN1_UNDEF for none. */
+static bool set_bits(X509 *certificate, int algorithm, int parameter_type, ASN1_OBJECT *parameter, const void *bits,
+                     size_t len)
+{
+    unsigned char *copy = must_have(OPENSSL_memdup(bits, len));
+    bool is_set = X509_PUBKEY_set0_param(X509_get_X509_PUBKEY(certificate), OBJ_nid2obj(algorithm), parameter_type,
+                                         parameter, copy, (int)len) == 1;
+    if (!is_set)
+        OPENSSL_free(copy);
+    return is_set;
+}
+
+/* RFC 5480, 2 */
+static bool set_public_ec(X509 *certificate, const EVP_PKEY *key)
+{
+    struct ec_public public;
+    return get_ec_public(key, &public) && set_bits(certificate, NID_X9_62_id_ecPublicKey, V_ASN1_OBJECT,
+                                                   OBJ_nid2obj(public.curve->nid), public.point, public.len);
+}
+
+/* RFC 8410, 4 */
+static bool set_public_ed25519(X509 *certificate, const EVP_PKEY *key)
+{
+    unsigned char bits[ED25519_SIZE];
+    size_t len = sizeof bits;
+    return EVP_PKEY_get_base_id(key) == EVP_PKEY_ED25519 && EVP_PKEY_get_raw_public_key(key, bits, &len) == 1 &&
+           set_bits(certificate, NID_ED25519, V_ASN1_UNDEF, NULL, bits, len);
+}
+
+/* A positive INTEGER begins with a zero byte if its top bit would be set. */
+static bool put_rsa_number(struct buf *der, const EVP_PKEY *key, const char *name)
+{
+    BIGNUM *number = NULL;
+    int len = EVP_PKEY_get_bn_param(key, name, &number) == 1 ? BN_num_bits(number) / 8 + 1 : 0;
+    bool fits = len > 0 && len < UINT16_MAX / 4;
+    if (fits) {
+        size_t start = der->len;
+        buf_reserve(der, (size_t)len);
+        der->len += (size_t)BN_bn2binpad(number, der->data + start, len);
+        wrap(der, start, TAG_INTEGER);
+    }
+    BN_free(number);
+    return fits;
+}
+
+/* RFC 3279, 2.3.1 */
+static bool set_public_rsa(X509 *certificate, const EVP_PKEY *key)
+{
+    struct buf der = BUF_INIT;
+    bool is_set = EVP_PKEY_get_base_id(key) == EVP_PKEY_RSA && put_rsa_number(&der, key, OSSL_PKEY_PARAM_RSA_N) &&
+                  put_rsa_number(&der, key, OSSL_PKEY_PARAM_RSA_E);
+    if (is_set) {
+        wrap(&der, 0, TAG_SEQUENCE);
+        is_set = set_bits(certificate, NID_rsaEncryption, V_ASN1_NULL, NULL, der.data, der.len);
+    }
+    buf_close(&der);
+    return is_set;
+}
+
+bool key_der_set_public(X509 *certificate, EVP_PKEY *key)
+{
+    return set_public_ec(certificate, key) || set_public_ed25519(certificate, key) ||
+           set_public_rsa(certificate, key) || X509_set_pubkey(certificate, key) == 1;
+}
+
+/* ---- Stored keys ---- */
+
+EVP_PKEY *key_decode_public(const char *base64)
+{
+    struct buf der = BUF_INIT;
+    EVP_PKEY *key =
+        text_bytes(base64, &der) ? d2i_PUBKEY(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
+    buf_close(&der);
+    return key;
+}
+
+EVP_PKEY *key_decode_private(const char *base64)
+{
+    struct buf der = BUF_INIT;
+    EVP_PKEY *key =
+        text_bytes(base64, &der) ? d2i_AutoPrivateKey(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
+    buf_close(&der);
+    return key;
+}
+
+X509 *key_decode_certificate(const char *base64)
+{
+    struct buf der = BUF_INIT;
+    X509 *certificate =
+        text_bytes(base64, &der) ? d2i_X509(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
+    buf_close(&der);
+    return certificate;
+}

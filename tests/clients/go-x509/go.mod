@@ -1,0 +1,3 @@
+module coffer/clients/go-x509
+
+go 1.19

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Reads a JSON array of what the pki engine has issued, and checks each with Go's crypto/x509. Prints how many it checked.
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+)
+
+type issued struct {
+	Certificate string `json:"certificate"`
+	PrivateKey  string `json:"private_key"`
+	IssuingCA   string `json:"issuing_ca"`
+}
+
+func check(one issued) error {
+	// It derives the public key from the private one, and compares it with the certificate's.
+	pair, err := tls.X509KeyPair([]byte(one.Certificate), []byte(one.PrivateKey))
+	if err != nil {
+		return err
+	}
+	leaf, err := x509.ParseCertificate(pair.Certificate[0])
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM([]byte(one.IssuingCA)) {
+		return errors.New("the issuer cannot be parsed")
+	}
+	_, err = leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: "a.example.com"})
+	return err
+}
+
+func main() {
+	var all []issued
+	if err := json.NewDecoder(os.Stdin).Decode(&all); err != nil {
+		log.Fatal(err)
+	}
+	for _, one := range all {
+		if err := check(one); err != nil {
+			log.Fatalf("%v\n%+v", err, one)
+		}
+	}
+	fmt.Println(len(all))
+}
