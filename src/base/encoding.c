@@ -46,6 +46,17 @@ void base64_encode(const void *data, size_t size, char *ret)
     EVP_EncodeBlock((unsigned char *)ret, data, (int)size);
 }
 
+static int decode_padded(const char *text, size_t bare, size_t padded, unsigned char *ret)
+{
+    char *copy = must_have(malloc(padded + 1));
+    memcpy(copy, text, bare);
+    memset(copy + bare, '=', padded - bare);
+    int n = EVP_DecodeBlock(ret, (unsigned char *)copy, (int)padded);
+    secret_wipe(copy, padded);
+    free(copy);
+    return n;
+}
+
 /* EVP_DecodeBlock wants whole groups of four and counts the padding as data: pad before, subtract after. */
 int base64_decode(const char *text, unsigned char *ret, size_t *ret_size)
 {
@@ -55,12 +66,8 @@ int base64_decode(const char *text, unsigned char *ret, size_t *ret_size)
     if (bare % 4 == 1 || memchr(text, '=', bare) != NULL || strpbrk(text, " \t\r\n") != NULL)
         return ERR_INVALID;
     size_t padded = (bare + 3) / 4 * 4;
-    char *copy = must_have(malloc(padded + 1));
-    memcpy(copy, text, bare);
-    memset(copy + bare, '=', padded - bare);
-    int n = EVP_DecodeBlock(ret, (unsigned char *)copy, (int)padded);
-    secret_wipe(copy, padded);
-    free(copy);
+    int n = len == padded ? EVP_DecodeBlock(ret, (const unsigned char *)text, (int)len)
+                          : decode_padded(text, bare, padded, ret);
     if (n < 0)
         return ERR_INVALID;
     *ret_size = (size_t)n - (padded - bare);

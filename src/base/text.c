@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/text.h"
 
-#include <openssl/pem.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/encoding.h"
+
+#define PEM_LINE_BYTES 48 /* 64 characters */
 
 json_t *text_base64(const void *data, size_t len)
 {
@@ -17,15 +18,29 @@ json_t *text_base64(const void *data, size_t len)
     return value;
 }
 
+void text_put_base64(struct buf *text, const void *data, size_t len, bool for_urls)
+{
+    buf_reserve(text, BASE64_SIZE(len));
+    char *end = (char *)text->data + text->len;
+    if (for_urls)
+        base64url_encode(data, len, end);
+    else
+        base64_encode(data, len, end);
+    text->len += strlen(end);
+}
+
 json_t *text_pem(const char *label, const void *der, size_t len, bool is_trimmed)
 {
-    char *text;
-    BIO *bio = BIO_new(BIO_s_secmem());
-    if (bio == NULL || PEM_write_bio(bio, label, "", der, (long)len) <= 0)
-        abort();
-    long size = BIO_get_mem_data(bio, &text);
-    json_t *value = json_stringn(text, (size_t)size - (is_trimmed ? 1 : 0));
-    BIO_free(bio);
+    struct buf text = BUF_INIT;
+    buf_reserve(&text, BASE64_SIZE(len) + len / PEM_LINE_BYTES + 2 * strlen(label) + 40);
+    buf_printf(&text, "-----BEGIN %s-----\n", label);
+    for (size_t at = 0; at < len; at += PEM_LINE_BYTES) {
+        text_put_base64(&text, (const char *)der + at, len - at < PEM_LINE_BYTES ? len - at : PEM_LINE_BYTES, false);
+        buf_put_u8(&text, '\n');
+    }
+    buf_printf(&text, "-----END %s-----%s", label, is_trimmed ? "" : "\n");
+    json_t *value = json_stringn_nocheck((const char *)text.data, text.len);
+    buf_close(&text);
     return value;
 }
 

@@ -17,6 +17,9 @@ json_t *text_base64(const void *data, size_t len);
 json_t *text_pem(const char *label, const void *der, size_t len, bool is_trimmed);
 json_t *text_time(int64_t time_ns);
 
+/* Appends bytes as base64. for_urls: in the URL alphabet, without padding. */
+void text_put_base64(struct buf *text, const void *data, size_t len, bool for_urls);
+
 /* Appends what a text in base64 stands for; false when it is none, or empty. */
 bool text_bytes(const char *text, struct buf *ret);
 /*

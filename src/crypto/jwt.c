@@ -208,22 +208,29 @@ static bool fits(const struct key_owner *owner, const json_t *record, const char
     return does;
 }
 
+/* Tries the keys that have the token's key ID, or all the others. */
+static bool fits_any(const struct key_owner *owner, const json_t *keys, bool are_named, const char *token,
+                     const struct parts *parts)
+{
+    const json_t *key, *id = json_object_get(parts->header, "kid");
+    size_t i;
+    json_array_foreach(keys, i, key)
+    {
+        if ((json_equal(id, json_object_get(key, "kid")) == 1) == are_named && fits(owner, key, token, parts))
+            return true;
+    }
+    return false;
+}
+
 static int verify(const struct key_owner *owner, const json_t *keys, const char *token, bool may_be_empty,
                   json_t **ret_claims)
 {
     struct parts parts = {0};
-    size_t i;
-    const json_t *key;
     int rc = split(token, may_be_empty, &parts);
-    if (rc == OK)
+    if (rc == OK && !fits_any(owner, keys, true, token, &parts) && !fits_any(owner, keys, false, token, &parts))
         rc = ERR_DENIED;
-    json_array_foreach(keys, i, key)
-    {
-        if (rc == ERR_DENIED && fits(owner, key, token, &parts)) {
-            *ret_claims = json_incref(parts.claims);
-            rc = OK;
-        }
-    }
+    if (rc == OK)
+        *ret_claims = json_incref(parts.claims);
     parts_close(&parts);
     return rc;
 }

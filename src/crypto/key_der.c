@@ -3,81 +3,19 @@
 
 #include <assert.h>
 #include <openssl/core_names.h>
-#include <openssl/ec.h>
-#include <stdatomic.h>
 #include <string.h>
 
 #include "base/secret.h"
-#include "base/text.h"
+#include "crypto/ec_curve.h"
 
 #define SCALAR_MAX   66 /* bytes, of P-521 */
 #define POINT_MAX    (1 + 2 * SCALAR_MAX)
 #define ED25519_SIZE 32
 
-/* ---- Curves ---- */
-
-static const struct curve {
-    const char *name;
-    int nid;
-    size_t size; /* bytes of a coordinate, and of a private key */
-} curves[] = {
-    {"P-224", NID_secp224r1, 28},
-    {"P-256", NID_X9_62_prime256v1, 32},
-    {"P-384", NID_secp384r1, 48},
-    {"P-521", NID_secp521r1, 66},
-};
-
-#define N_CURVES (sizeof curves / sizeof curves[0])
-
-static const struct curve *curve_of(int nid)
-{
-    for (size_t i = 0; i < N_CURVES; i++)
-        if (curves[i].nid == nid)
-            return &curves[i];
-    return NULL;
-}
-
-static EVP_PKEY *parameters_new(const struct curve *curve)
-{
-    EVP_PKEY *parameters = NULL;
-    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
-    if (context != NULL && EVP_PKEY_paramgen_init(context) == 1 &&
-        EVP_PKEY_CTX_set_group_name(context, curve->name) == 1)
-        (void)EVP_PKEY_paramgen(context, &parameters);
-    EVP_PKEY_CTX_free(context);
-    return parameters;
-}
-
-/* A key with nothing but the curve, kept for the process: to set up a curve takes as long as to make a key on it. */
-static EVP_PKEY *parameters_of(const struct curve *curve)
-{
-    static EVP_PKEY *_Atomic all[N_CURVES];
-    EVP_PKEY *known = atomic_load(&all[curve - curves]);
-    if (known != NULL)
-        return known;
-    EVP_PKEY *made = parameters_new(curve);
-    if (atomic_compare_exchange_strong(&all[curve - curves], &known, made))
-        return made;
-    EVP_PKEY_free(made);
-    return known;
-}
-
-EVP_PKEY *key_generate_ec(const char *name)
-{
-    const struct curve *curve = curve_of(EC_curve_nist2nid(name));
-    assert(curve != NULL);
-    EVP_PKEY *parameters = parameters_of(curve), *key = NULL;
-    EVP_PKEY_CTX *context = parameters != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, parameters, NULL) : NULL;
-    if (context != NULL && EVP_PKEY_keygen_init(context) == 1)
-        (void)EVP_PKEY_keygen(context, &key);
-    EVP_PKEY_CTX_free(context);
-    return key;
-}
-
 /* ---- The parts of a key ---- */
 
 struct ec_public {
-    const struct curve *curve;
+    const struct ec_curve *curve;
     unsigned char point[POINT_MAX];
     size_t len;
 };
@@ -93,7 +31,7 @@ static bool get_ec_public(const EVP_PKEY *key, struct ec_public *ret)
                            OSSL_PARAM_END};
     if (EVP_PKEY_get_base_id(key) != EVP_PKEY_EC || EVP_PKEY_get_params(key, params) != 1)
         return false;
-    ret->curve = curve_of(OBJ_sn2nid(group));
+    ret->curve = ec_curve_of(OBJ_sn2nid(group));
     ret->len = params[0].return_size;
     return ret->curve != NULL && ret->len == 1 + 2 * ret->curve->size &&
            strcmp(encoding, OSSL_PKEY_EC_ENCODING_GROUP) == 0 &&
@@ -179,7 +117,7 @@ static void put_sec1(struct buf *der, const struct ec_public *public, const unsi
 }
 
 /* PrivateKeyInfo (RFC 5208, 5). curve: NULL if the algorithm has no parameters. */
-static void put_pkcs8(struct buf *der, int algorithm, const struct curve *curve, const struct buf *key)
+static void put_pkcs8(struct buf *der, int algorithm, const struct ec_curve *curve, const struct buf *key)
 {
     size_t start = der->len;
     put_version(der, 0);
@@ -308,33 +246,4 @@ bool key_der_set_public(X509 *certificate, EVP_PKEY *key)
 {
     return set_public_ec(certificate, key) || set_public_ed25519(certificate, key) ||
            set_public_rsa(certificate, key) || X509_set_pubkey(certificate, key) == 1;
-}
-
-/* ---- Stored keys ---- */
-
-EVP_PKEY *key_decode_public(const char *base64)
-{
-    struct buf der = BUF_INIT;
-    EVP_PKEY *key =
-        text_bytes(base64, &der) ? d2i_PUBKEY(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
-    buf_close(&der);
-    return key;
-}
-
-EVP_PKEY *key_decode_private(const char *base64)
-{
-    struct buf der = BUF_INIT;
-    EVP_PKEY *key =
-        text_bytes(base64, &der) ? d2i_AutoPrivateKey(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
-    buf_close(&der);
-    return key;
-}
-
-X509 *key_decode_certificate(const char *base64)
-{
-    struct buf der = BUF_INIT;
-    X509 *certificate =
-        text_bytes(base64, &der) ? d2i_X509(NULL, &(const unsigned char *){der.data}, (long)der.len) : NULL;
-    buf_close(&der);
-    return certificate;
 }

@@ -24,6 +24,13 @@ bool key_der_private(const EVP_PKEY *key, enum key_format format, struct buf *re
 /* Like X509_set_pubkey(), but X509_get0_pubkey() may return NULL until the certificate is parsed again. */
 bool key_der_set_public(X509 *certificate, EVP_PKEY *key);
 
+/*
+ * Parses a certificate request without decoding its key: X509_REQ_get0_pubkey() returns NULL, and key_der_of_csr()
+ * takes its place. The caller frees the results; NULL if the request, or its key, is invalid.
+ */
+X509_REQ *key_der_read_csr(const unsigned char *der, size_t len);
+EVP_PKEY *key_der_of_csr(X509_REQ *csr);
+
 /* Of DER in base64, as keys are stored: decoders for key_cache.h. The caller frees the result; NULL if it is invalid.
  */
 EVP_PKEY *key_decode_public(const char *base64);  /* SubjectPublicKeyInfo */

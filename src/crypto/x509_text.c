@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/encoding.h"
 #include "crypto/pem.h"
 
 const char *x509_text(struct arena *arena, const ASN1_STRING *string)
@@ -115,8 +116,13 @@ int x509_check_pem(const char *pem, EVP_PKEY *key, struct err *err)
 json_t *text_colons(const unsigned char *bytes, size_t len)
 {
     struct buf text = BUF_INIT;
-    for (size_t i = 0; i < len; i++)
-        buf_printf(&text, "%s%02x", i > 0 ? ":" : "", bytes[i]);
+    for (size_t i = 0; i < len; i++) {
+        char digits[3];
+        hex_encode(&bytes[i], 1, digits);
+        if (i > 0)
+            buf_put_u8(&text, ':');
+        buf_put(&text, digits, 2);
+    }
     json_t *value = json_string(buf_str(&text));
     buf_close(&text);
     return value;

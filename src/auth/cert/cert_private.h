@@ -38,8 +38,8 @@ int client_open(struct request *req, struct client *ret_client) MUST_CHECK;
 int client_reopen(struct request *req, const char *shown, int64_t shown_s, struct client *ret_client) MUST_CHECK;
 void client_close(struct client *client);
 
-/* The certificates in a text of PEMs; the caller frees them. NULL when there is none. */
-STACK_OF(X509) * certificates_of(const char *pems);
+/* The certificates in a text of PEMs; cached: the caller frees them and must not change them. NULL for none. */
+STACK_OF(X509) * certificates_of(struct request *req, const char *pems);
 /*
  * From his own to one of those that are trusted: an authority, or, where the first of them is none, himself. The caller
  * frees it; NULL when there is no way, or one of them is not good now, or not for this.

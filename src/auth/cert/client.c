@@ -10,6 +10,8 @@
 #include <string.h>
 
 #include "auth/cert/cert_private.h"
+#include "core/engine/mount_keys.h"
+#include "crypto/key_der.h"
 #include "crypto/pem.h"
 #include "base/text.h"
 #include "crypto/x509_client.h"
@@ -19,16 +21,6 @@ void client_close(struct client *client)
     X509_free(client->own);
     sk_X509_pop_free(client->others, X509_free);
     *client = (struct client){0};
-}
-
-static X509 *read_certificate(const char *base64)
-{
-    struct buf der = BUF_INIT;
-    X509 *certificate = NULL;
-    if (text_bytes(base64, &der))
-        certificate = d2i_X509(NULL, &(const unsigned char *){der.data}, (long)der.len);
-    buf_close(&der);
-    return certificate;
 }
 
 int client_open(struct request *req, struct client *ret_client)
@@ -50,7 +42,7 @@ int client_reopen(struct request *req, const char *shown, int64_t shown_s, struc
     client.inquiry->answers = json_object();
     request_own(req, client.inquiry->answers);
     while ((word = strsep(&rest, " ")) != NULL) {
-        X509 *certificate = read_certificate(word);
+        X509 *certificate = key_cache_certificate(mount_key_owner(req), key_decode_certificate, word);
         if (certificate == NULL && client.own == NULL)
             break; /* only the first has been proved to be his */
         if (client.own == NULL)
@@ -65,19 +57,30 @@ int client_reopen(struct request *req, const char *shown, int64_t shown_s, struc
     return fail(req, ERR_INVALID, "no client certificate found");
 }
 
-STACK_OF(X509) * certificates_of(const char *pems)
+struct collected {
+    const struct key_owner *owner;
+    STACK_OF(X509) * certificates;
+};
+
+static int collect(void *arg, const char *label, const unsigned char *der, size_t len)
 {
-    static char no_password[] = "";
-    BIO *bio = pem_open(pems, strlen(pems));
-    STACK_OF(X509) *all = sk_X509_new_null();
-    X509 *one;
-    while ((one = PEM_read_bio_X509(bio, NULL, NULL, no_password)) != NULL)
-        (void)sk_X509_push(all, one);
-    BIO_free(bio);
-    ERR_clear_error();
-    if (sk_X509_num(all) > 0)
-        return all;
-    sk_X509_free(all);
+    struct collected *collected = arg;
+    struct buf base64 = BUF_INIT;
+    if (strcmp(label, PEM_STRING_X509) != 0 && strcmp(label, PEM_STRING_X509_OLD) != 0)
+        return OK;
+    text_put_base64(&base64, der, len, false);
+    X509 *certificate = key_cache_certificate(collected->owner, key_decode_certificate, buf_str(&base64));
+    buf_close(&base64);
+    return certificate != NULL && sk_X509_push(collected->certificates, certificate) > 0 ? OK : ERR_INVALID;
+}
+
+STACK_OF(X509) * certificates_of(struct request *req, const char *pems)
+{
+    struct collected collected = {mount_key_owner(req), must_have(sk_X509_new_null())};
+    (void)!pem_each_among(pems, collect, &collected, NULL); /* those before a damaged one count */
+    if (sk_X509_num(collected.certificates) > 0)
+        return collected.certificates;
+    sk_X509_free(collected.certificates);
     return NULL;
 }
 

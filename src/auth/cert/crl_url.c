@@ -50,9 +50,9 @@ static int fetch_lists(struct request *req, const char *url, STACK_OF(X509_CRL) 
     return is_read ? OK : fail(req, ERR_UPSTREAM, "the file at %.512s is not a certificate revocation list", url);
 }
 
-static bool signs(const char *pems, X509_CRL *list)
+static bool signs(struct request *req, const char *pems, X509_CRL *list)
 {
-    STACK_OF(X509) *all = certificates_of(pems);
+    STACK_OF(X509) *all = certificates_of(req, pems);
     bool is_signed = false;
     for (int i = 0; i < sk_X509_num(all); i++) {
         X509 *one = sk_X509_value(all, i);
@@ -78,7 +78,7 @@ static int check_origin(struct request *req, const char *url, X509_CRL *list)
     json_array_foreach(names, i, name)
     {
         rc = cert_entry_load(req, json_string_value(name), &entry);
-        if (rc == OK && signs(json_str(entry, "certificate", ""), list))
+        if (rc == OK && signs(req, json_str(entry, "certificate", ""), list))
             return OK;
         if (rc != OK && rc != ERR_NOTFOUND)
             return rc;

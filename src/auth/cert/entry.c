@@ -132,7 +132,7 @@ static int check_pems(struct request *req)
 
 static int check_certificate(struct request *req, const json_t *entry)
 {
-    STACK_OF(X509) *all = certificates_of(json_str(entry, "certificate", ""));
+    STACK_OF(X509) *all = certificates_of(req, json_str(entry, "certificate", ""));
     if (all == NULL)
         return fail(req, ERR_INVALID, "failed to parse certificate");
     X509 *first = sk_X509_value(all, 0);

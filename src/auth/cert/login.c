@@ -16,7 +16,7 @@ enum fit { FIT_STRANGER, FIT_NOT_ALLOWED, FIT_GOOD };
 
 static int fit_entry(struct request *req, const struct client *client, const json_t *entry, enum fit *ret_fit)
 {
-    STACK_OF(X509) *trusted = certificates_of(json_str(entry, "certificate", ""));
+    STACK_OF(X509) *trusted = certificates_of(req, json_str(entry, "certificate", ""));
     STACK_OF(X509) *chain = trusted != NULL ? client_chain(client, trusted) : NULL;
     bool is_allowed = chain != NULL && entry_allows(req, entry, client->own), is_revoked = false;
     int rc = is_allowed ? cert_crl_check(req, chain, &is_revoked) : OK;
@@ -157,7 +157,7 @@ int cert_login(struct request *req)
 /* Not whether he was revoked, for which others may have to be asked. */
 static bool entry_admits(struct request *req, const struct client *client, const json_t *entry)
 {
-    STACK_OF(X509) *trusted = certificates_of(json_str(entry, "certificate", ""));
+    STACK_OF(X509) *trusted = certificates_of(req, json_str(entry, "certificate", ""));
     STACK_OF(X509) *chain = trusted != NULL ? client_chain(client, trusted) : NULL;
     bool admits = chain != NULL && entry_allows(req, entry, client->own);
     sk_X509_pop_free(chain, X509_free);

@@ -236,7 +236,7 @@ int cert_ocsp_check(struct request *req, const struct client *client, const json
     int rc = request_waits_outside(req);
     if (rc != OK)
         return rc;
-    STACK_OF(X509) *named = certificates_of(pems);
+    STACK_OF(X509) *named = certificates_of(req, pems);
     question.issuer = find_issuer(chain, named);
     if (question.issuer != NULL)
         rc = inquire(&question, entry, client->own, named, &standing);

@@ -190,7 +190,7 @@ struct request {
     bool needs_cleanup;    /* likewise: lease_needs_cleanup() */
     struct login login;
     const struct key_owner *retired_keys; /* see mount_retire_keys() */
-    json_t *auth_reply;       /* the `auth` object of the envelope, */
+    json_t *auth_reply;                   /* the `auth` object of the envelope, */
     const char *granted_name; /* and the display name of the token that it is about: only for the audit log */
     json_t *wrapped_auth;     /* the same of an answer that was wrapped: for that log alone */
     json_t *wrap_info;        /* of an answer that was wrapped: stands in its place */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* provider_client.c — the applications that people log in to with what they are here. */
+#include <assert.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -19,6 +20,8 @@ const struct record_kind oidc_clients = {
                 "\"client_credentials\": false}",
 };
 
+#define CODE_SHARDS 256 /* must not change: a used code would be looked for in another record */
+
 static const char *id_path(struct request *req, const char *client_id)
 {
     return arena_join(&req->arena, "oidc/client-id/", client_id, NULL);
@@ -27,6 +30,34 @@ static const char *id_path(struct request *req, const char *client_id)
 static const char *exchanged_path(struct request *req, const char *client_id)
 {
     return arena_join(&req->arena, "oidc/exchanged/", client_id, NULL);
+}
+
+static const char *shards_dir(struct request *req, const char *client_id)
+{
+    return arena_join(&req->arena, "oidc/codes/", client_id, "/", NULL);
+}
+
+/* The record that notes the exchange of this code. */
+static const char *code_path(struct request *req, const char *client_id, const json_t *code)
+{
+    const unsigned char *number = (const unsigned char *)json_str(code, "number", "");
+    if (strcmp(json_str(code, "kind", ""), CODE_UNSHARDED) == 0)
+        return exchanged_path(req, client_id);
+    assert(number[0] != '\0'); /* it was sealed here */
+    return arena_printf(&req->arena, "%s%u", shards_dir(req, client_id), (number[0] * 62U + number[1]) % CODE_SHARDS);
+}
+
+static int delete_shards(struct request *req, const char *client_id)
+{
+    json_t *names;
+    const char *dir = shards_dir(req, client_id);
+    int rc = mount_list(req, dir, &names);
+    if (rc != OK)
+        return rc;
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
+        rc = mount_delete(req, arena_join(&req->arena, dir, json_string_value(json_array_get(names, i)), NULL));
+    json_decref(names);
+    return rc;
 }
 
 int client_find(struct request *req, const char *client_id, json_t **ret_client)
@@ -164,6 +195,8 @@ int client_delete(struct request *req)
     rc = mount_delete(req, id_path(req, id));
     if (rc == OK)
         rc = mount_delete(req, exchanged_path(req, id));
+    if (rc == OK)
+        rc = delete_shards(req, id);
     return rc == OK ? record_delete(req, &oidc_clients) : rc;
 }
 
@@ -222,9 +255,10 @@ int client_admits(struct request *req, const json_t *client, const char *entity_
 
 /* ---- Codes that are good once ---- */
 
-int client_exchange(struct request *req, const json_t *client, const char *number, int64_t ends_s)
+int client_exchange(struct request *req, const json_t *client, const json_t *code)
 {
-    const char *path = exchanged_path(req, json_str(client, "client_id", "")), *other;
+    const char *path = code_path(req, json_str(client, "client_id", ""), code), *number = json_str(code, "number", ""),
+               *other;
     int64_t now_s = request_time_s(req);
     json_t *exchanged, *end;
     void *next;
@@ -240,6 +274,6 @@ int client_exchange(struct request *req, const json_t *client, const char *numbe
         return ERR_EXISTS;
     json_object_foreach_safe(exchanged, next, other, end) if (json_integer_value(end) < now_s)
         json_object_del(exchanged, other);
-    json_object_set_new(exchanged, number, json_integer(ends_s));
+    json_object_set_new(exchanged, number, json_integer(json_int(code, "ends", 0)));
     return mount_put(req, path, exchanged);
 }

@@ -13,7 +13,8 @@
  *   oidc/client-id/<id>     {"name"}: which client that is
  *   oidc/provider/<name>    {"issuer" (an origin, or ""), "allowed_client_ids", "scopes_supported"}
  *   oidc/carried-key        {"key"}: what codes and access tokens are sealed by: core/engine/carried.h
- *   oidc/exchanged/<id>     of a client: {a code's number: until when it would be good (s)}
+ *   oidc/exchanged/<id>     of a client: {a code's number: until when it would be good (s)}, for CODE_UNSHARDED
+ *   oidc/codes/<id>/<shard> the same for CODE, by the start of the number, so that exchanges rarely conflict
  *
  * in the mount's storage.
  */
@@ -35,7 +36,7 @@ int client_find(struct request *req, const char *client_id, json_t **ret_client)
 /* Whether an assignment of the client's names an entity, or a group that it is in. Not one that is gone or disabled. */
 int client_admits(struct request *req, const json_t *client, const char *entity_id, bool *ret_admits) MUST_CHECK;
 /* Notes that a code was exchanged, until when it would have been good. ERR_EXISTS: it was exchanged before. */
-int client_exchange(struct request *req, const json_t *client, const char *number, int64_t ends_s) MUST_CHECK;
+int client_exchange(struct request *req, const json_t *client, const json_t *code) MUST_CHECK;
 
 /* ---- provider.c ---- */
 
@@ -58,8 +59,10 @@ int provider_refuse(struct request *req, int status, const char *error, const ch
 
 /* Codes have, besides: "number", "ends", "client_id", "redirect_uri", "scopes", "entity_id", "nonce", "auth_time" (0:
  * not asked for), "challenge" and "is_hashed" (of PKCE). Access tokens: "client_id", "scopes", "entity_id". */
-#define CODE   "code"
-#define ACCESS "access"
+/* Versions up to 2.1 make and accept only the latter. They refuse a CODE, as they would not see that it was used. */
+#define CODE           "sharded-code"
+#define CODE_UNSHARDED "code"
+#define ACCESS         "access"
 
 /* ---- Handlers ---- */
 

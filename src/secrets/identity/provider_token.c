@@ -150,10 +150,11 @@ static int take_code(struct request *req, struct exchange *exchange, json_t **re
     int rc = provider_carried_key(req, false, &key);
     if (rc == OK)
         rc = carried_open(req, key, text, ret_code);
-    if (rc == OK && strcmp(json_str(*ret_code, "kind", ""), CODE) != 0)
+    const char *kind = rc == OK ? json_str(*ret_code, "kind", "") : "";
+    if (rc == OK && strcmp(kind, CODE) != 0 && strcmp(kind, CODE_UNSHARDED) != 0)
         rc = ERR_NOTFOUND;
     if (rc == OK)
-        rc = client_exchange(req, exchange->client, json_str(*ret_code, "number", ""), json_int(*ret_code, "ends", 0));
+        rc = client_exchange(req, exchange->client, *ret_code);
     if (rc == ERR_NOTFOUND || rc == ERR_EXISTS)
         return refuse(req, exchange, 400, "invalid_grant", over);
     if (rc != OK)

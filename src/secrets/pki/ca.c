@@ -267,7 +267,7 @@ static int sign(struct request *req, struct making *making, json_t *data)
     if (rc == OK)
         rc = order_take(req, &making->order);
     if (rc == OK)
-        rc = certificate_make(req, &making->order, X509_REQ_get0_pubkey(making->csr), &making->certificate);
+        rc = certificate_make(req, &making->order, making->order.csr_key, &making->certificate);
     if (rc == OK)
         rc = answer_certificate(req, &making->order, making->certificate, data);
     return rc == OK ? certificate_store(req, making->certificate, json_str(ca->issuer, "authority", "")) : rc;
@@ -285,8 +285,10 @@ int pki_intermediate_sign(struct request *req)
     if (rc == OK)
         rc = csr_take(req, &making.csr);
     making.order.csr = making.csr;
+    making.order.csr_key = rc == OK ? key_der_of_csr(making.csr) : NULL;
     if (rc == OK)
         rc = sign(req, &making, data);
+    EVP_PKEY_free(making.order.csr_key);
     rc = end(req, &making, data, rc);
     ca_close(&ca);
     return rc;

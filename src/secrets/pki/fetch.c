@@ -146,13 +146,15 @@ int pki_fetch_crl(struct request *req)
         req->err = (struct err){0};
         rc = OK;
     }
-    json_t *pem = rc == OK && der.len > 0 ? text_pem("X509 CRL", der.data, der.len, true) : json_string("");
+    bool wants_pem = is_json || ends_in(req, "pem");
+    json_t *pem =
+        rc == OK && der.len > 0 && wants_pem ? text_pem("X509 CRL", der.data, der.len, true) : json_string("");
     if (rc == OK && is_json)
         reply_data(req, is_of_issuer ? json_pack("{s:o}", "crl", pem_line(json_incref(pem)))
                                      : json_pack("{s:O, s:i, s:s}", "certificate", pem, "revocation_time", 0,
                                                  "revocation_time_rfc3339", ""));
     else if (rc == OK)
-        rc = ends_in(req, "pem") ? reply_pem(req, TYPE_CRL_PEM, pem) : reply_bytes(req, TYPE_CRL, &der);
+        rc = wants_pem ? reply_pem(req, TYPE_CRL_PEM, pem) : reply_bytes(req, TYPE_CRL, &der);
     json_decref(pem);
     buf_close(&der);
     return rc;

@@ -67,14 +67,6 @@ static int give(struct request *req, const struct order *order, X509 *certificat
     return rc;
 }
 
-static int find_key(struct request *req, const struct order *order, EVP_PKEY **ret_key)
-{
-    if (order->csr == NULL)
-        return key_generate(req, json_str(order->role, "key_type", ""), json_int(order->role, "key_bits", 0), ret_key);
-    *ret_key = X509_REQ_get_pubkey(order->csr);
-    return OK;
-}
-
 /* csr: NULL to make a key. */
 static int issue(struct request *req, const json_t *role, X509_REQ *csr, bool copies_csr)
 {
@@ -87,9 +79,11 @@ static int issue(struct request *req, const json_t *role, X509_REQ *csr, bool co
         rc = signer_open(req, role, &ca);
     if (rc != OK)
         return rc;
+    if (csr != NULL)
+        key = order.csr_key = key_der_of_csr(csr);
     rc = order_take(req, &order);
-    if (rc == OK)
-        rc = find_key(req, &order, &key);
+    if (rc == OK && csr == NULL)
+        rc = key_generate(req, json_str(role, "key_type", ""), json_int(role, "key_bits", 0), &key);
     if (rc == OK)
         rc = certificate_make(req, &order, key, &certificate);
     if (rc == OK)
@@ -102,18 +96,18 @@ static int issue(struct request *req, const json_t *role, X509_REQ *csr, bool co
 
 /* ---- Requests ---- */
 
-static int find_role(struct request *req, json_t **ret_role)
+static int find_role(struct request *req, const json_t **ret_role)
 {
-    int rc = pki_role_load(req, capture(req, "role"), ret_role);
+    int rc = pki_role_load_shared(req, capture(req, "role"), ret_role);
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", capture(req, "role")) : rc;
 }
 
-/* A role may leave it to the caller what key is made. */
-static int choose_key(struct request *req, json_t *role)
+/* A role may leave it to the caller what key is made: then it is replaced by a copy that says so. */
+static int choose_key(struct request *req, const json_t **role)
 {
     const char *type = field_str(req, "key_type", "");
-    int64_t bits = field_int(req, "key_bits", 0), signature_bits = json_int(role, "signature_bits", 0);
-    if (strcmp(json_str(role, "key_type", ""), "any") != 0) {
+    int64_t bits = field_int(req, "key_bits", 0), signature_bits = json_int(*role, "signature_bits", 0);
+    if (strcmp(json_str(*role, "key_type", ""), "any") != 0) {
         if (type[0] != '\0' || bits != 0)
             reply_warn(req, "key_type and key_bits are as the role says, not as the request");
         return OK;
@@ -123,33 +117,46 @@ static int choose_key(struct request *req, json_t *role)
                     "role key type \"any\" not allowed for issuing certificates without providing "
                     "key_type and/or key_bits request parameters");
     int rc = key_settle_bits(req, type, &bits, &signature_bits);
-    json_object_set_new(role, "key_type", json_string(type));
-    json_object_set_new(role, "key_bits", json_integer(bits));
-    json_object_set_new(role, "signature_bits", json_integer(signature_bits));
+    json_t *chosen = json_copy((json_t *)*role);
+    request_own(req, chosen);
+    json_object_set_new(chosen, "key_type", json_string(type));
+    json_object_set_new(chosen, "key_bits", json_integer(bits));
+    json_object_set_new(chosen, "signature_bits", json_integer(signature_bits));
+    *role = chosen;
     return rc;
 }
 
 int pki_issue(struct request *req)
 {
-    json_t *role;
+    const json_t *role;
     int rc = find_role(req, &role);
     if (rc == OK)
-        rc = choose_key(req, role);
+        rc = choose_key(req, &role);
     return rc == OK ? issue(req, role, NULL, false) : rc;
+}
+
+static X509_REQ *csr_of_pem(const char *pem)
+{
+    static char no_password[] = "";
+    unsigned char *der = NULL;
+    long len = 0;
+    BIO *bio = pem_open(pem, strlen(pem));
+    bool is_found = PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_X509_REQ, bio, NULL, no_password) == 1;
+    X509_REQ *csr = is_found ? key_der_read_csr(der, (size_t)len) : NULL;
+    OPENSSL_free(der);
+    BIO_free(bio);
+    return csr;
 }
 
 int csr_take(struct request *req, X509_REQ **ret_csr)
 {
-    static char no_password[] = "";
     const char *pem = field_str(req, "csr", "");
     if (pem[0] == '\0')
         return fail(req, ERR_INVALID, "\"csr\" is empty");
     int rc = strlen(pem) > LONG_PEM ? request_takes_time(req) : OK;
     if (rc != OK)
         return rc;
-    BIO *bio = pem_open(pem, strlen(pem));
-    *ret_csr = PEM_read_bio_X509_REQ(bio, NULL, NULL, no_password);
-    BIO_free(bio);
+    *ret_csr = csr_of_pem(pem);
     if (*ret_csr == NULL)
         return fail(req, ERR_INVALID,
                     strstr(pem, "-----BEGIN ") != NULL ? "certificate request could not be parsed"
@@ -178,7 +185,7 @@ static void warn_of_ignored(struct request *req, const json_t *role)
 
 int pki_sign(struct request *req)
 {
-    json_t *role;
+    const json_t *role;
     int rc = find_role(req, &role);
     if (rc == OK)
         rc = sign(req, role, false);
@@ -192,7 +199,7 @@ static int take_terms(struct request *req, json_t *role)
 {
     static const char *const terms[] = {"ttl",        "max_ttl",          "generate_lease",      "no_store",
                                         "issuer_ref", "not_before_bound", "not_before_duration", "not_after_bound"};
-    json_t *named;
+    const json_t *named;
     if (json_object_get(req->captures, "role") == NULL)
         return OK;
     int rc = find_role(req, &named);

@@ -155,13 +155,14 @@ int issuer_link_all(struct request *req)
 
 int issuer_chain(struct request *req, const json_t *issuer, json_t **ret_pems)
 {
-    json_t *pems = json_array(), *id, *other;
+    json_t *pems = json_array(), *id, *other = NULL;
     size_t i;
     json_array_foreach(json_list_at(issuer, "chain"), i, id)
     {
         struct buf der = BUF_INIT;
-        int rc = item_load(req, &issuer_items, json_string_value(id), &other);
-        if (rc == OK && text_bytes(json_str(other, "der", ""), &der))
+        bool is_itself = json_equal(id, json_object_get(issuer, "id"));
+        int rc = is_itself ? OK : item_load(req, &issuer_items, json_string_value(id), &other);
+        if (rc == OK && text_bytes(json_str(is_itself ? issuer : other, "der", ""), &der))
             json_array_append_new(pems, text_pem("CERTIFICATE", der.data, der.len, true));
         buf_close(&der);
         if (rc != OK && rc != ERR_NOTFOUND) { /* of a chain that was written by hand, one may have gone */

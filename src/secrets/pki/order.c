@@ -7,7 +7,7 @@
 /* A key that somebody else made must be of the role's type, and no smaller than its keys. */
 static int check_key(struct request *req, const struct order *order)
 {
-    EVP_PKEY *key = X509_REQ_get0_pubkey(order->csr);
+    EVP_PKEY *key = order->csr_key;
     const char *type = key != NULL ? key_type(key) : NULL, *wanted = json_str(order->role, "key_type", "");
     int64_t least = strcmp(wanted, "any") != 0 ? json_int(order->role, "key_bits", 0) : 0;
     if (type == NULL)

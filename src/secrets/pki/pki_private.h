@@ -144,6 +144,8 @@ extern const char *const url_kinds[]; /* ends with NULL */
 
 /* The request's. ERR_NOTFOUND, unsaid. */
 int pki_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
+/* The same, shared with other requests: it must not be changed. */
+int pki_role_load_shared(struct request *req, const char *name, const json_t **ret_role) MUST_CHECK;
 /* One that allows anything, for authorities and for whoever may sign verbatim; the request's. */
 json_t *pki_role_of_request(struct request *req);
 /* role_check.c: settles what may be left out. ERR_INVALID, said. */
@@ -158,6 +160,7 @@ int policies_settle(struct request *req, json_t *role) MUST_CHECK;
 struct order {
     const json_t *role;
     X509_REQ *csr;       /* or NULL: the key is made here */
+    EVP_PKEY *csr_key;   /* key_der_of_csr(); borrowed */
     const struct ca *ca; /* who signs; NULL: itself */
     bool is_ca;
     bool copies_csr; /* its subject and extensions are taken as they are */
@@ -173,7 +176,8 @@ struct order {
     const char *key_id; /* in hex; NULL: the hash of its key */
 };
 
-/* Fills in the names that the request wants, by what is set: role, csr, ca, is_ca, copies_csr. ERR_INVALID, said. */
+/* Fills in the names that the request wants, by what is set: role, csr, csr_key, ca, is_ca, copies_csr. ERR_INVALID,
+ * said. */
 int order_take(struct request *req, struct order *order) MUST_CHECK;
 int order_take_names(struct request *req, struct order *order) MUST_CHECK;
 /* What hosts, URIs and addresses of e-mail are written in, without blanks. */

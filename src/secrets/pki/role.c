@@ -37,6 +37,17 @@ int pki_role_load(struct request *req, const char *name, json_t **ret_role)
     return record_load(req, &role_records, name, ret_role);
 }
 
+int pki_role_load_shared(struct request *req, const char *name, const json_t **ret_role)
+{
+    json_t *role;
+    int rc = mount_get_shared(req, record_path(req, &role_records, name), &role);
+    if (rc != OK)
+        return rc;
+    request_own(req, role);
+    *ret_role = role;
+    return OK;
+}
+
 static json_t *role_new(struct request *req)
 {
     json_t *role = json_read(usual, sizeof usual - 1);

@@ -16,16 +16,17 @@ static void extra_close(struct cipher_extra *extra)
 static int extra_of(const struct key_batch *batch, const json_t *item, struct cipher_extra *ret, struct err *err)
 {
     const struct key_type *type = batch->type;
-    if (json_str(item, "associated_data", "")[0] != '\0' && type->kind != KEY_AEAD)
+    bool has_aad = json_str(item, "associated_data", "")[0] != '\0';
+    if (has_aad && type->kind != KEY_AEAD)
         return err_set(err, ERR_INVALID, "'[%zu].associated_data' provided for non-AEAD cipher suite %s", batch->at,
                        type->name);
-    int rc = item_bytes(item, "context", "", &ret->context, err);
-    return rc == OK ? item_bytes(item, "associated_data", "", &ret->aad, err) : rc;
+    int rc = json_object_get(item, "context") != NULL ? item_bytes(item, "context", "", &ret->context, err) : OK;
+    return rc == OK && has_aad ? item_bytes(item, "associated_data", "", &ret->aad, err) : rc;
 }
 
 /* ---- Encrypting ---- */
 
-static int encrypt(struct key_batch *batch, const json_t *item, const struct buf *plain, json_t *result,
+static int encrypt(struct key_batch *batch, const json_t *item, const struct buf *plain, struct item_result *result,
                    struct err *err)
 {
     struct cipher_extra extra = {0};
@@ -39,15 +40,17 @@ static int encrypt(struct key_batch *batch, const json_t *item, const struct buf
     if (rc == OK)
         rc = cipher_encrypt(batch, version, &extra, plain, &sealed, err);
     if (rc == OK) {
-        json_object_set_new(result, "ciphertext", versioned_text(version, sealed.data, sealed.len, false));
-        json_object_set_new(result, "key_version", json_integer(version));
+        versioned_put(&result->ciphertext, version, sealed.data, sealed.len, false);
+        result->key_version = version;
+        result->has_key_version = true;
     }
     extra_close(&extra);
     buf_close(&sealed);
     return rc;
 }
 
-static int encrypt_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int encrypt_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                        struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
@@ -132,12 +135,15 @@ static int decrypt(struct key_batch *batch, const json_t *item, struct buf *ret_
     return rc;
 }
 
-static int decrypt_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int decrypt_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                        struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
     int rc = decrypt(batch, item, &plain, err);
-    json_object_set_new(result, "plaintext", rc == OK ? text_base64(plain.data, plain.len) : json_string(""));
+    result->has_plaintext = true;
+    if (rc == OK)
+        text_put_base64(&result->plaintext, plain.data, plain.len, false);
     buf_close(&plain);
     return rc;
 }
@@ -155,7 +161,8 @@ int transit_decrypt(struct request *req)
 
 /* ---- The same text with a newer version of the key, unseen by the caller ---- */
 
-static int rewrap_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int rewrap_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                       struct err *err)
 {
     struct buf plain = BUF_INIT;
     (void)arg;
@@ -185,14 +192,16 @@ struct datakey {
     bool is_told;
 };
 
-static int datakey_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int datakey_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                        struct err *err)
 {
     const struct datakey *made = arg;
     struct buf plain = BUF_INIT;
     buf_put(&plain, made->bytes, made->len);
     int rc = encrypt(batch, item, &plain, result, err);
-    if (rc == OK && made->is_told)
-        json_object_set_new(result, "plaintext", text_base64(made->bytes, made->len));
+    result->has_plaintext = rc == OK && made->is_told;
+    if (result->has_plaintext)
+        text_put_base64(&result->plaintext, made->bytes, made->len, false);
     buf_close(&plain);
     return rc;
 }

@@ -48,7 +48,8 @@ static int choose_version(const json_t *key, int64_t asked, int64_t *ret_version
     return OK;
 }
 
-static int hmac_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int hmac_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                     struct err *err)
 {
     const struct hmac_options *options = arg;
     struct buf input = BUF_INIT;
@@ -58,7 +59,7 @@ static int hmac_item(struct key_batch *batch, const json_t *item, json_t *result
     if (rc == OK)
         rc = compute(batch->key, options->version, options->digest, &input, mac, &len, err);
     if (rc == OK)
-        json_object_set_new(result, "hmac", versioned_text(options->version, mac, len, false));
+        versioned_put(&result->hmac, options->version, mac, len, false);
     buf_close(&input);
     return rc;
 }
@@ -95,14 +96,16 @@ static int check(const json_t *key, const json_t *item, const EVP_MD *digest, co
     return rc;
 }
 
-static int verify_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int verify_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                       struct err *err)
 {
     struct buf input = BUF_INIT;
     bool is_valid = false;
     int rc = read_input(item, "missing input", &input, err);
     if (rc == OK)
         rc = check(batch->key, item, arg, &input, &is_valid, err);
-    json_object_set_new(result, "valid", json_boolean(is_valid));
+    result->is_valid = is_valid;
+    result->has_valid = true;
     buf_close(&input);
     return rc;
 }

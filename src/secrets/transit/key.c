@@ -85,9 +85,10 @@ bool key_counts(const json_t *key)
 
 json_t *key_version(const json_t *key, int64_t version)
 {
-    char name[24];
-    snprintf(name, sizeof name, "%lld", (long long)version);
-    return json_object_get(json_object_get(key, "versions"), name);
+    char name[24], *end = name + sizeof name, *first = end; /* without printf(): each item of a batch comes here */
+    for (; version > 0; version /= 10)
+        *--first = (char)('0' + version % 10);
+    return json_object_getn(json_object_get(key, "versions"), first, (size_t)(end - first));
 }
 
 int key_versions_take_time(struct request *req, const json_t *key)

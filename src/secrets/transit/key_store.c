@@ -38,6 +38,11 @@ static int64_t first_of(const json_t *key)
 
 /* ---- Reading ---- */
 
+int key_is_stored(struct request *req, const char *name)
+{
+    return mount_has(req, key_path(req, name));
+}
+
 int key_load_for_use(struct request *req, const char *name, json_t **ret_key)
 {
     int rc = mount_get(req, key_path(req, name), ret_key);
@@ -49,7 +54,7 @@ int key_load_for_use(struct request *req, const char *name, json_t **ret_key)
 int key_bring(struct request *req, json_t *key, int64_t number)
 {
     json_t *version;
-    if (!is_apart(key) || number < first_of(key) || number >= json_int(key, "latest_version", 0) ||
+    if (number == 0 || !is_apart(key) || number < first_of(key) || number >= json_int(key, "latest_version", 0) ||
         key_version(key, number) != NULL)
         return OK;
     int rc = mount_get(req, version_path(req, key, number), &version);

@@ -8,8 +8,7 @@ static const struct buf no_context = BUF_INIT;
 
 int transit_key_exists(struct request *req, bool *ret_exists)
 {
-    json_t *key;
-    int rc = key_load_for_use(req, capture(req, "name"), &key);
+    int rc = key_is_stored(req, capture(req, "name"));
     *ret_exists = rc == OK;
     return rc == ERR_NOTFOUND ? OK : rc;
 }

@@ -94,10 +94,10 @@ static int read_item(const json_t *item, struct buf *ret_input, struct buf *ret_
 struct signing {
     struct signature_options options;
     int64_t version;
-    const char *public_name; /* what an answer calls the public key: of one, and of each of several */
 };
 
-static int sign_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int sign_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                     struct err *err)
 {
     const struct signing *signing = arg;
     struct buf input = BUF_INIT, context = BUF_INIT, signature = BUF_INIT, public = BUF_INIT;
@@ -107,12 +107,12 @@ static int sign_item(struct key_batch *batch, const json_t *item, json_t *result
         rc = versioned_choose(batch->key, signing->version, "signing", &version, err);
     if (rc == OK)
         rc = signature_make(batch, version, &context, &input, &signing->options, &signature, &public, err);
-    json_object_set_new(result, "key_version", json_integer(rc == OK ? version : 0));
-    if (rc == OK)
-        json_object_set_new(result, "signature",
-                            versioned_text(version, signature.data, signature.len, signing->options.is_jws));
-    if (rc == OK && public.len > 0)
-        json_object_set_new(result, signing->public_name, text_base64(public.data, public.len));
+    result->has_key_version = true;
+    if (rc == OK) {
+        result->key_version = version;
+        versioned_put(&result->signature, version, signature.data, signature.len, signing->options.is_jws);
+        text_put_base64(&result->public_key, public.data, public.len, false);
+    }
     buf_close(&input);
     buf_close(&context);
     buf_close(&signature);
@@ -130,8 +130,7 @@ static void default_input(struct request *req, json_t *items)
 
 int transit_sign(struct request *req)
 {
-    struct signing signing = {.version = field_int(req, "key_version", 0),
-                              .public_name = field_given(req, "batch_input") ? "publickey" : "public_key"};
+    struct signing signing = {.version = field_int(req, "key_version", 0)};
     json_t *items, *key;
     int rc = take_options(req, &signing.options);
     if (rc == OK)
@@ -165,11 +164,13 @@ static int verify(const struct key_batch *batch, const json_t *item, const struc
     return rc;
 }
 
-static int verify_item(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err)
+static int verify_item(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                       struct err *err)
 {
     bool is_valid = false;
     int rc = verify(batch, item, arg, &is_valid, err);
-    json_object_set_new(result, "valid", json_boolean(is_valid));
+    result->is_valid = is_valid;
+    result->has_valid = true;
     return rc;
 }
 

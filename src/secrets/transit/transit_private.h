@@ -65,6 +65,8 @@ int key_versions_take_time(struct request *req, const json_t *key) MUST_CHECK;
 
 /* ---- key_store.c ---- */
 
+/* OK, or ERR_NOTFOUND without a message. */
+int key_is_stored(struct request *req, const char *name) MUST_CHECK;
 /* Of the mount, with all its versions; belongs to the request. ERR_NOTFOUND, unsaid. */
 int key_load(struct request *req, const char *name, json_t **ret_key) MUST_CHECK;
 /* The same with the latest version for certain, and no others but those that key_bring() brings, if they are there. */
@@ -138,7 +140,8 @@ extern const struct versioned_kind versioned_ciphertext, versioned_signature, ve
  */
 int versioned_read(const json_t *key, const struct versioned_kind *kind, const char *text, bool for_urls,
                    int64_t *ret_version, struct buf *ret, struct err *err) MUST_CHECK;
-json_t *versioned_text(int64_t version, const void *data, size_t len, bool for_urls);
+/* Appends such a text. */
+void versioned_put(struct buf *text, int64_t version, const void *data, size_t len, bool for_urls);
 /* Only which version it names; 0 for what is no such text. */
 int64_t versioned_number(const char *text);
 /* Which version to make something new with; asked: 0 for the latest. purpose: "encryption", "signing". */
@@ -221,8 +224,17 @@ int batch_items(struct request *req, bool takes_numbers, json_t **ret_items) MUS
 /* For what is bound to a context: all of them name one, or none. */
 int batch_check_contexts(struct request *req, const json_t *items) MUST_CHECK;
 
+/* The members of an item's result. An empty text is left out. */
+struct item_result {
+    struct buf ciphertext, hmac, plaintext, public_key, signature;
+    int64_t key_version;
+    bool is_valid;
+    bool has_plaintext, has_key_version, has_valid;
+};
+
 /* Puts into result what it makes of an item. */
-typedef int item_fn(struct key_batch *batch, const json_t *item, json_t *result, const void *arg, struct err *err);
+typedef int item_fn(struct key_batch *batch, const json_t *item, struct item_result *result, const void *arg,
+                    struct err *err);
 /*
  * Does it for each, and answers. Of several, one that fails has its error in its place; `counts` makes that a 400, or
  * what partial_failure_response_code says if others succeeded.

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/encoding.h"
 #include "base/json.h"
+#include "base/json_text.h"
 #include "secrets/transit/transit_private.h"
 
 #define PREFIX "vault:v"
@@ -67,18 +67,12 @@ int64_t versioned_number(const char *text)
     return strncmp(text, PREFIX, strlen(PREFIX)) == 0 ? strtoll(text + strlen(PREFIX), NULL, 10) : 0;
 }
 
-json_t *versioned_text(int64_t version, const void *data, size_t len, bool for_urls)
+void versioned_put(struct buf *text, int64_t version, const void *data, size_t len, bool for_urls)
 {
-    struct buf text = BUF_INIT;
-    buf_printf(&text, PREFIX "%lld:", (long long)version);
-    buf_reserve(&text, BASE64_SIZE(len));
-    if (for_urls)
-        base64url_encode(data, len, (char *)text.data + text.len);
-    else
-        base64_encode(data, len, (char *)text.data + text.len);
-    json_t *value = json_string_nocheck((const char *)text.data);
-    buf_close(&text);
-    return value;
+    buf_puts(text, PREFIX);
+    json_put_int(text, version);
+    buf_put_u8(text, ':');
+    text_put_base64(text, data, len, for_urls);
 }
 
 int versioned_choose(const json_t *key, int64_t asked, const char *purpose, int64_t *ret_version, struct err *err)

@@ -4,12 +4,17 @@ tests/scenarios/identity_provider.scenario."""
 import base64
 import hashlib
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 import requests
 from joserfc import jwt
 from joserfc.jwk import KeySet
+
+from lib import released, settings
+from lib.client import Client
+from lib.node import Node
 
 pytestmark = pytest.mark.coffer_only
 
@@ -105,3 +110,29 @@ def test_a_code_is_no_access_token_and_the_other_way_round(server, ann, applicat
     token = exchange(server, application, code_for(ann, application)).json()["access_token"]
     assert server.client(code).read("identity/oidc/provider/default/userinfo").status == 401
     assert exchange(server, application, token).json()["error"] == "invalid_grant"
+
+
+def test_each_of_many_codes_that_are_exchanged_at_once_is_good_once(server: Node, ann: Client, application: dict[str, str]) -> None:
+    codes = [code_for(ann, application) for _ in range(30)]
+    with ThreadPoolExecutor(8) as pool:
+        answers = list(pool.map(lambda code: exchange(server, application, code).status_code, codes * 2))
+    assert [sorted(pair) for pair in zip(answers[:30], answers[30:], strict=True)] == [[200, 400]] * 30
+
+
+def test_a_code_of_an_earlier_version_is_good_once_after_an_upgrade(nodes: Any) -> None:
+    if not released.binary().exists():
+        pytest.skip("the released program is not built: tests/lib/released.py")
+    node = nodes.node(binary=released.binary()).ready()
+    node.root.write("sys/auth/userpass", type="userpass").ok(204)
+    node.root.write("auth/userpass/users/ann", password="p").ok(204)
+    ann = node.client(node.client().write("auth/userpass/login/ann", password="p").ok(200).auth["client_token"])
+    node.root.write("identity/oidc/client/app", redirect_uris=BACK, assignments="allow_all").ok(204)
+    application = node.root.read("identity/oidc/client/app").ok(200).data
+    used, unused = code_for(ann, application), code_for(ann, application)
+    assert exchange(node, application, used).status_code == 200
+    node.stop()
+    node.binary = settings.coffer_bin()
+    node.start()
+    node.unseal()
+    node.wait_active()
+    assert [exchange(node, application, code).status_code for code in (used, unused, unused)] == [400, 200, 400]

@@ -537,3 +537,21 @@ def test_what_is_ignored_beside_a_batch_is_named_in_a_warning(root: Client, tran
     opened = root.write(f"{transit}/decrypt/k", batch_input=made.data["batch_results"], **{name: TEXT}).ok(200)
     assert made.warnings == opened.warnings == [warning]
     assert not root.write(f"{transit}/encrypt/k", batch_input=[{"plaintext": TEXT}], **{name: ""}).ok(200).warnings
+
+
+@pytest.mark.parametrize("kind", ["aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "xchacha20-poly1305"])
+def test_each_item_of_a_batch_has_its_own_key_and_nonce_whatever_came_before_it(root: Client, transit: str, kind: str) -> None:
+    root.write(f"{transit}/keys/k", type=kind, derived=True).ok(200)
+    root.write(f"{transit}/keys/k/rotate").ok(200)
+    items = [{"plaintext": b64(b"x" * (i % 7)), "context": b64(b"ab"[:1 + i // 2 % 2]), "key_version": 1 + i // 3 % 2,
+              "associated_data": b64(b"a" * (i % 5))} for i in range(300)]
+    made = root.write(f"{transit}/encrypt/k", batch_input=items).ok(200).data["batch_results"]
+    assert len({base64.b64decode(one["ciphertext"][9:])[:12] for one in made}) == len(items)
+    sealed = [{**item, **one} for item, one in zip(items, made, strict=True)]
+    for one in sealed[:12]:
+        alone = root.write(f"{transit}/decrypt/k", **{name: one[name] for name in ("ciphertext", "context", "associated_data")})
+        assert alone.ok(200).data["plaintext"] == one["plaintext"]
+    forged = [{**one, "associated_data": b64(b"other")} if i % 4 == 1 else one for i, one in enumerate(sealed)]
+    opened = root.write(f"{transit}/decrypt/k", batch_input=forged).ok(400).data["batch_results"]
+    assert [("error" in one, one["plaintext"]) for one in opened] == [
+        (True, "") if i % 4 == 1 else (False, item["plaintext"]) for i, item in enumerate(items)]

@@ -71,6 +71,33 @@ static void check_public(EVP_PKEY *key, bool is_direct)
     assert_same(&ours, theirs, len);
 }
 
+/* A request for the key, in DER. The caller frees it. */
+static unsigned char *csr_for(EVP_PKEY *key, int *ret_len)
+{
+    unsigned char *der = NULL;
+    X509_REQ *csr = X509_REQ_new();
+    bool is_edwards = EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448");
+    assert_true(X509_REQ_set_pubkey(csr, key) == 1 && X509_REQ_sign(csr, key, is_edwards ? NULL : EVP_sha256()) > 0);
+    *ret_len = i2d_X509_REQ(csr, &der);
+    X509_REQ_free(csr);
+    return der;
+}
+
+static void check_csr(EVP_PKEY *key)
+{
+    int len;
+    unsigned char *der = csr_for(key, &len);
+    X509_REQ *csr = key_der_read_csr(der, (size_t)len);
+    assert_non_null(csr);
+    assert_null(X509_REQ_get0_pubkey(csr));
+    EVP_PKEY *read = key_der_of_csr(csr);
+    assert_int_equal(EVP_PKEY_eq(read, key), 1);
+    assert_int_equal(X509_REQ_verify(csr, read), 1);
+    EVP_PKEY_free(read);
+    X509_REQ_free(csr);
+    OPENSSL_free(der);
+}
+
 /* Frees the key. */
 static void check(EVP_PKEY *key, bool is_direct)
 {
@@ -78,6 +105,7 @@ static void check(EVP_PKEY *key, bool is_direct)
     check_private(key, KEY_FORMAT_TRADITIONAL);
     check_private(key, KEY_FORMAT_PKCS8);
     check_public(key, is_direct);
+    check_csr(key);
     EVP_PKEY_free(key);
 }
 
@@ -213,6 +241,38 @@ static void test_rsa(void **state)
     check(EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024), true);
 }
 
+static void assert_read_as_by_openssl(const unsigned char *der, int len)
+{
+    X509_REQ *ours = key_der_read_csr(der, (size_t)len), *theirs = d2i_X509_REQ(NULL, &der, len);
+    EVP_PKEY *key = ours != NULL ? key_der_of_csr(ours) : NULL;
+    EVP_PKEY *their_key = theirs != NULL ? X509_REQ_get0_pubkey(theirs) : NULL;
+    assert_int_equal(key != NULL, their_key != NULL);
+    assert_true(key == NULL || EVP_PKEY_eq(key, their_key) == 1);
+    EVP_PKEY_free(key);
+    X509_REQ_free(ours);
+    X509_REQ_free(theirs);
+}
+
+/* Among these are points that are not on the curve, and negative numbers. */
+static void test_damaged_csr(void **state)
+{
+    EVP_PKEY *keys[] = {key_generate_ec("P-256"), EVP_PKEY_Q_keygen(NULL, NULL, "ED25519"),
+                        EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)512)};
+    (void)state;
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        int len;
+        unsigned char *der = csr_for(keys[i], &len);
+        for (int at = 0; at < len; at++) {
+            unsigned char bit = (unsigned char)(1 << rand_r(&seed) % 8);
+            der[at] ^= bit;
+            assert_read_as_by_openssl(der, len);
+            der[at] ^= bit;
+        }
+        OPENSSL_free(der);
+        EVP_PKEY_free(keys[i]);
+    }
+}
+
 static void test_pem(void **state)
 {
     unsigned char bytes[200];
@@ -240,6 +300,7 @@ int main(void)
         {"unusual keys are left to OpenSSL", test_unusual, NULL, NULL, NULL},
         {"Ed25519 keys with leading zeroes are written as by OpenSSL", test_ed25519, NULL, NULL, NULL},
         {"RSA keys of any size are written as by OpenSSL", test_rsa, NULL, NULL, NULL},
+        {"a request with a wrong bit has the key that OpenSSL finds, or none", test_damaged_csr, NULL, NULL, NULL},
         {"PEM of any length is written as by OpenSSL", test_pem, NULL, NULL, NULL},
     };
     if (getenv("KEY_DER_SEED") != NULL)

@@ -5,7 +5,6 @@
 
 #include "base/turns.h"
 #include "core/engine/request.h"
-#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 
 /* A tenant is a namespace at the top with all below it. */

@@ -88,9 +88,9 @@ static int keep(struct request *req, const struct acme *acme, const struct ca *c
 static int issue(struct request *req, const struct acme *acme, const struct ca *ca, X509_REQ *csr,
                  const json_t *identifiers, const char **ret_serial)
 {
-    struct order order = {.role = acme->role, .csr = csr, .ca = ca, .is_proved = true};
+    EVP_PKEY *key = key_der_of_csr(csr);
+    struct order order = {.role = acme->role, .csr = csr, .csr_key = key, .ca = ca, .is_proved = true};
     X509 *certificate = NULL;
-    EVP_PKEY *key = X509_REQ_get_pubkey(csr);
     int64_t ttl_s = json_int(acme->role, "max_ttl", 0), most_s = json_int(acme->config, "max_ttl", ACME_TTL_MAX_S);
     settle_role(acme);
     if (ttl_s == 0 || ttl_s > most_s) /* whoever proves something now has not proved it for ever */
@@ -150,7 +150,7 @@ int acme_finalize(struct request *req, struct acme *acme)
         return rc;
     if (strcmp(status, "ready") != 0)
         return acme_refuse(req, "orderNotReady", "order is status %s, needs to be in ready state", status);
-    X509_REQ *csr = der != NULL ? d2i_X509_REQ(NULL, &der, (long)len) : NULL;
+    X509_REQ *csr = der != NULL ? key_der_read_csr(der, len) : NULL;
     if (csr == NULL)
         return acme_refuse(req, "badCSR", "csr is not a certificate request in base64url");
     rc = issue_for(req, acme, order, csr);
