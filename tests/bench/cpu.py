@@ -117,7 +117,7 @@ def publish(figures: Figures, options: argparse.Namespace) -> None:
                   (f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; three nodes; TLS; "
                    f"{CONNECTIONS} connections; {options.seconds:g} s a figure. CPU time per request, in µs:"), "",
                   *table_head("OpenBao"), *(table_row(*row) for row in figures.items())], BEGIN, END)
-    PICTURE.write_text(draw("OpenBao's CPU time divided by Coffer's (Coffer / OpenBao)", figures))
+    PICTURE.write_text(draw("OpenBao's CPU time divided by Coffer's; in brackets, Coffer's first", figures))
     say(f"\nwritten to {REPORT.name} and {PICTURE.name}")
 
 
