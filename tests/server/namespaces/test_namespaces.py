@@ -253,11 +253,11 @@ def test_a_snapshot_brings_a_deleted_namespace_back(node, users: list[Client]) -
 
 
 def records(root: Client, folder: str = "") -> Iterator[str]:
-    """The names of all in the storage."""
+    """The names of all in the storage, but for the count of the key's uses, which a timer writes."""
     for key in (root.list(f"sys/raw/{folder}").ok(200, 404).data or {}).get("keys", []):  # it may go just now
         if key.endswith("/"):
             yield from records(root, folder + key)
-        else:
+        elif folder + key != "core/key-use":
             yield folder + key
 
 
