@@ -111,7 +111,9 @@ bool ui_answer(struct core *core, bool follows, struct http_call *call)
     if (!is_entry && strncmp(call->path, FOLDER, strlen(FOLDER)) != 0)
         return false;
     arena_init(&arena);
-    const char *location = is_entry ? FOLDER : follows ? elsewhere(core, call, &arena) : NULL;
+    /* An open page goes on loading its modules here after a change of leader: it could not load them from elsewhere. */
+    bool is_module = !is_entry && name_in_build(call->path + strlen(FOLDER)) != NULL;
+    const char *location = is_entry ? FOLDER : follows && !is_module ? elsewhere(core, call, &arena) : NULL;
     if (strcmp(call->method, "GET") != 0 && !call->is_head)
         call_send(call, 405, NULL, "", NULL);
     else if (location != NULL)

@@ -1,17 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 // What stands around every page: where one can go, and who one is here.
-import {homeOf, namespace, orElse, read, session, write} from "./base/api.js";
+import {orElse, read, write} from "./base/api.js";
 import {h, link} from "./base/dom.js";
+import {hasDrafts} from "./base/drafts.js";
 import {icon, logo} from "./base/icons.js";
-import {button, countdown} from "./base/parts.js";
+import {button, copier, countdown, sure} from "./base/parts.js";
+import {ifAllowed} from "./base/rights.js";
+import {homeOf, namespace, restart, session} from "./base/session.js";
 
+/** An item is shown to who has one of the rights that it `needs`. */
 const MENU = [
-  ["", [["Secrets", "secrets", "key"], ["Leases", "leases", "clock"]]],
-  ["Access", [["People", "people", "people"], ["Policies", "policies", "shield"], ["Login methods", "logins", "door"]]],
-  ["Server", [["Cluster", "cluster", "nodes"], ["All settings", "paths", "sliders", "sys/"]]],
+  ["", [
+    {text: "Secrets", page: "secrets", image: "key"},
+    {text: "Leases", page: "leases", image: "clock", needs: ["list sys/leases/lookup/*"]}]],
+  ["Access", [
+    {text: "People", page: "people", image: "people", needs: ["list identity/entity/id/", "list identity/group/id/", "list auth/*"]},
+    {text: "Policies", page: "policies", image: "shield", needs: ["list sys/policies/acl/", "any sys/policies/acl/*"]},
+    {text: "Login methods", page: "logins", image: "door", needs: ["read sys/auth", "any sys/auth/*", "list auth/*"]}]],
+  ["Server", [
+    {text: "Cluster", page: "cluster", image: "nodes", needs: ["read sys/storage/raft/autopilot/state"]},
+    {text: "Snapshots", page: "snapshots", image: "database", needs: ["any sys/storage/raft/snapshot", "any sys/storage/raft/snapshot-auto/*"]},
+    {text: "Audit log", page: "audit", image: "list", needs: ["read sys/audit"]},
+    {text: "All settings", page: "paths", image: "sliders", path: "sys/", needs: ["sudo sys/*", "list sys/*", "read sys/mounts"]}]],
 ];
 
-const OF_ALL = ["cluster"]; // is the whole server's, and not part of a namespace
+const OF_ALL = ["cluster", "snapshots", "audit"]; // the whole server's, and not part of a namespace
 const FEW = 12; // namespaces that the menu has room for
 
 const image = logo(); // made once: the frame is made anew for each page
@@ -34,11 +47,20 @@ export async function renewed() {
   me = (await orElse(null, read("auth/token/lookup-self")))?.data ?? null;
 }
 
-async function leave() {
-  await write("auth/token/revoke-self").catch(() => null); // it may have ended by itself
-  session.end();
-  location.replace(homeOf(namespace()));
+function leave() {
+  session.logOut();
+  restart();
 }
+
+/** The token stays valid: others may be using it, and its child tokens and leases would end with it. */
+async function logOut() {
+  if (hasDrafts()) await sure("Log out, and discard your unsaved changes?", {verb: "Log out"});
+  leave();
+}
+
+const revocation = () => button("Revoke token", () => write("auth/token/revoke-self").then(leave), {kind: "danger", image: "warning", needs: "update auth/token/revoke-self",
+  asks: [`Revoke the token of ${me.display_name}?`, {verb: "Revoke", typed: me.policies.includes("root") ? "root" : undefined,
+    about: "It stops working everywhere, and so do all tokens and credentials that were created with it. This cannot be undone."}]});
 
 /** Where one is, and can go from here: up to where one's token is from, and down. Nothing where nobody uses namespaces. */
 function where() {
@@ -53,15 +75,21 @@ function where() {
 }
 
 const who = () => h("div", {className: "who"},
-  me && [h("b", null, me.display_name), h("span", null, `Policies: ${me.policies.join(", ")}`), h("br"), me.expire_time ? ["Session expires in ", countdown(left())] : "Session does not expire"],
-  button("Log out", leave, {image: "door"}));
+  me && [h("b", null, me.display_name), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), me.expire_time ? ["Session expires in ", countdown(left())] : "Session does not expire"],
+  h("div", {className: "session"}, copier(() => session.token, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
 
 /** Which of the menu the page belongs to: what is below a mount, to the engines or the login methods. */
 function current() {
   const [, name = "secrets", path = ""] = /^#\/(\w+)\/?([^?]*)/.exec(location.hash) ?? [];
   if (name === "namespaces") return name;
-  if (name === "paths" ? path === "sys/" : name !== "enable" && MENU.some(([, items]) => items.some(([, page]) => page === name))) return name;
+  if (name === "paths" ? path === "sys/" : name !== "enable" && MENU.some(([, items]) => items.some(({page}) => page === name))) return name;
   return path.startsWith("auth") ? "logins" : "secrets";
+}
+
+function section([title, all], here) {
+  const items = all.filter(({page}) => !(namespace() && OF_ALL.includes(page)));
+  return [title && ifAllowed(items.flatMap(({needs}) => needs), h("h2", null, title)), items.map(({text, page, image, path, needs}) =>
+    ifAllowed(needs, h("a", {href: link(page, path), ariaCurrent: page === here ? "page" : null}, icon(image), text)))];
 }
 
 export function frame() {
@@ -72,12 +100,7 @@ export function frame() {
       this.ariaExpanded = String(element.classList.toggle("opened"));
     }}, icon("menu"), "Menu"),
     where(),
-    h("nav", {ariaLabel: "Pages"}, MENU.map(([title, items]) => [title && h("h2", null, title),
-      items.filter(([, page]) => !(namespace() && OF_ALL.includes(page))).map(([text, page, image, path]) => {
-        const item = h("a", {href: link(page, path)}, icon(image), text);
-        if (page === here) item.ariaCurrent = "page";
-        return item;
-      })])),
+    h("nav", {ariaLabel: "Pages"}, MENU.map(one => section(one, here))),
     who());
   return element;
 }

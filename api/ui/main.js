@@ -3,10 +3,14 @@
 // of that name in pages/ or, for what is below a mount, in engines/: its default export makes it.
 //
 // All but the API is imported when it is needed: the server is asked while the browser still loads the login page.
-import {ask, homeOf, namespace, offeredLogins, session} from "./base/api.js";
+import {ask, offeredLogins} from "./base/api.js";
+import {keepDrafts, restoreDrafts} from "./base/drafts.js";
+import {clearMessages, messages} from "./base/messages.js";
+import {forgetRights, rightsKnown} from "./base/rights.js";
+import {homeOf, namespace, session} from "./base/session.js";
 
 const BEFORE = /^\/ui\/vault\/(auth\/.+\/oidc\/callback|(?:.+\/)?identity\/oidc\/provider\/[^/]+\/authorize)$/;
-const PAGES = ["secrets", "enable", "leases", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap"];
+const PAGES = ["secrets", "enable", "leases", "people", "policies", "logins", "cluster", "namespaces", "mount", "paths", "unwrap", "audit", "snapshots", "oidc"];
 const MISSING = "This page cannot be loaded. If the server was updated, reload to get the new pages.";
 
 function missing() {
@@ -80,12 +84,16 @@ async function show() {
   const mine = ++latest;
   const main = document.getElementById("page");
   main.ariaBusy = "true";
+  forgetRights();
   const made = [await page().catch(failure)].flat(Infinity).filter(Boolean);
   const frame = await menu();
+  await rightsKnown();
   if (mine !== latest) return;
   main.ariaBusy = null;
   surround(frame);
-  main.replaceChildren(...made);
+  keepDrafts(main, shown);
+  main.replaceChildren(messages, ...made);
+  restoreDrafts(main);
   const title = main.querySelector("h1");
   document.title = title ? `${title.textContent} – Coffer` : "Coffer";
   if (shown !== null && shown !== location.hash) {
@@ -97,5 +105,7 @@ async function show() {
 }
 
 addEventListener("hashchange", show);
-if (!BEFORE.test(location.pathname)) menu().then(frame => shown === null && surround(frame));
+addEventListener("click", ({target}) => target.closest("a[href^='#']") && clearMessages());
+if (!location.pathname.endsWith("/callback")) session.join();
 show();
+if (!BEFORE.test(location.pathname)) menu().then(frame => shown === null && surround(frame));

@@ -162,6 +162,8 @@ extern const struct field sys_policy_fields[], sys_policies_acl_fields[], sys_ca
 /* leases.c */
 int sys_leases_lookup(struct request *req);
 int sys_leases_list(struct request *req);
+/* Adds display_name, entity_id and meta of the token with this hash, if the caller may know of that token. */
+void sys_lease_add_holder(struct request *req, json_t *data, const char *hash);
 int sys_leases_renew(struct request *req);
 int sys_leases_revoke(struct request *req);
 int sys_leases_revoke_prefix(struct request *req);

@@ -67,13 +67,18 @@ static json_t *describe_token(struct request *req, const struct token *token, co
     return data;
 }
 
-static json_t *describe_lease(struct request *req, const struct lease *lease)
+void sys_lease_add_holder(struct request *req, json_t *data, const char *hash)
 {
     struct token *token;
-    json_t *data = lease_describe(req, lease);
-    if (*lease->token != '\0' && token_lookup_hash(req, lease->token, &token) == OK &&
+    if (*hash != '\0' && token_lookup_hash(req, hash, &token) == OK &&
         namespace_is_within(token->namespace, req->token->namespace))
         add_holder(data, token);
+}
+
+static json_t *describe_lease(struct request *req, const struct lease *lease)
+{
+    json_t *data = lease_describe(req, lease);
+    sys_lease_add_holder(req, data, lease->token);
     return data;
 }
 

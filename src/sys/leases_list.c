@@ -19,6 +19,7 @@
 const struct field sys_leases_list_fields[] = {
     LIST_FIELDS,
     {"detailed", FIELD_BOOL, "Return a page of the leases at any depth below the prefix, with role, state and times."},
+    {"holders", FIELD_BOOL, "With detailed: also return who holds each lease, and whether it is renewable."},
     {"summary", FIELD_BOOL, "Return the number of leases in each state, for a page of those below the prefix."},
     {"cursor", FIELD_STRING, "With detailed or summary: the next_cursor of the previous page."},
     {"role", FIELD_STRING, "With detailed or summary: only leases of this role."},
@@ -114,6 +115,10 @@ static bool describe(void *arg, const struct lease_entry *entry)
         json_object_set_new(lease, "issue_time", time_or_null(entry->issued_s));
         json_object_set_new(lease, "expire_time", time_or_null(entry->expires_s));
         json_object_set_new(lease, "revoke_error", json_string(entry->error));
+        if (field_bool(page->req, "holders", false)) {
+            json_object_set_new(lease, "renewable", json_boolean(entry->is_renewable));
+            sys_lease_add_holder(page->req, lease, entry->holder);
+        }
     }
     json_array_append_new(page->leases, lease);
     return json_array_size(page->leases) < page->limit;

@@ -3,14 +3,42 @@
 import shutil
 
 from selenium import webdriver
-from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException, WebDriverException
-from selenium.webdriver.common.by import By
+from selenium.common.exceptions import (
+    ElementClickInterceptedException,
+    JavascriptException,
+    StaleElementReferenceException,
+    TimeoutException,
+)
 
 from .process import wait_for
 
-OPTIONS = ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--ignore-certificate-errors", "--disable-background-networking")
-ELEMENTS = "//*[self::a or self::button or self::summary]"
+OPTIONS = ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--ignore-certificate-errors", "--disable-background-networking",
+           # Less work for the CPU: no graphics card is emulated, nothing is animated, and no process is started in advance.
+           "--disable-gpu", "--force-prefers-reduced-motion", "--disable-extensions", "--disable-component-extensions-with-background-pages",
+           "--disable-features=SpareRendererForSitePerProcess,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,AutofillServerCommunication,OptimizationHints")
+ELEMENTS = ".//*[self::a or self::button or self::summary]"
 INPUTS = "*[self::input or self::textarea or self::select]"
+# Each command to the driver takes several messages to the browser, so as much as possible is done in one script.
+POLL = """const given = [...arguments], done = given.pop(), until = Date.now() + 2000;
+function check() { CHECK }
+(function poll() {
+  const found = check(...given);
+  if (found || Date.now() > until) done(found);
+  else setTimeout(poll, 25);
+})();"""
+FIND = """const [path, number] = arguments;
+if (document.querySelector("main[aria-busy]")) return null; // what is shown is about to be replaced
+const found = document.evaluate(path, document.querySelector("dialog[open]") ?? document, null, XPathResult.ORDERED_NODE_SNAPSHOT_TYPE);
+return Array.from({length: found.snapshotLength}, (_, n) => found.snapshotItem(n)).filter(one => number !== null || one.checkVisibility())[number ?? 0];"""
+TEXT = "document.body?.innerText.replaceAll('\\t', ' ')"
+PREPARE = """const [field, text] = arguments;
+field.focus();
+if (field.type === "select-one") { // typing into one would depend on the time between the keys
+  field.value = [...field.options].find(option => option.text.startsWith(text)).value;
+  for (const type of ["input", "change"]) field.dispatchEvent(new Event(type, {bubbles: true}));
+} else if (field.type === "file") field.value = "";
+else field.select();
+return field.type;"""
 
 
 class Browser:
@@ -28,6 +56,7 @@ class Browser:
     def new_tab(self):
         """Which knows nothing of what was done in the one before."""
         before = self.driver.current_window_handle
+        self.driver.execute_script("if (location.protocol.startsWith('http')) localStorage.clear()")
         self.driver.switch_to.new_window("tab")
         new = self.driver.current_window_handle
         self.driver.switch_to.window(before)
@@ -37,55 +66,63 @@ class Browser:
     def open(self, address):
         self.driver.get(address)
 
-    def _shown(self, by, value):
+    def _poll(self, check, *arguments):
+        """What a script returns, which the page runs again for a while until that is something."""
         try:
-            return next((one for one in self.driver.find_elements(by, value) if one.is_displayed()), None)
-        except StaleElementReferenceException:
-            return None  # another page came meanwhile
+            return self.driver.execute_async_script(POLL.replace("CHECK", check), *arguments)
+        except TimeoutException:
+            return None  # another page is on its way
+        except JavascriptException as error:
+            if "unloaded" not in str(error):  # the same
+                raise
+            return None
 
-    def _first(self, what, by, value):
-        return wait_for(what, lambda: self._shown(by, value), timeout=10)
+    def _act(self, what, path, action, number=None):
+        """On the first element at an XPath that is shown, or the one of that number. An open dialog covers everything else."""
+        def attempt():
+            try:
+                element = self._poll(FIND, path, number)
+                if element:
+                    action(element)
+                return element is not None
+            except (StaleElementReferenceException, ElementClickInterceptedException):
+                return False  # replaced or moved meanwhile
+        wait_for(what, attempt, timeout=10)
 
     def text(self):
-        try:
-            return self.driver.find_element(By.TAG_NAME, "body").text
-        except (NoSuchElementException, StaleElementReferenceException):
-            return ""  # another page is on its way
-        except WebDriverException as error:
-            if "does not belong to the document" not in str(error):  # the same, when Chromium notices it first
-                raise
-            return ""
+        return self._poll(f"return {TEXT}") or ""
 
     def sees(self, text):
-        wait_for(f"the page says {text!r}", lambda: text in self.text(), timeout=10)
+        wait_for(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text), timeout=10)
+
+    def waits(self):
+        """Until no page is loading and no button is at work."""
+        wait_for("the page is at rest", lambda: self._poll("return !document.querySelector('[aria-busy]')"), timeout=10)
 
     def press(self, text):
         """A link or a button by its name: what stands on it, or what a screen reader says of it. In a dialog, one of the dialog's."""
-        named = f"{ELEMENTS}[normalize-space()='{text}' or @aria-label='{text}']"
-        in_dialog = self._shown(By.XPATH, "//dialog[@open]") is not None
-        self._first(f"there is {text!r} to press", By.XPATH, f"//dialog[@open]{named}" if in_dialog else named).click()
+        self._act(f"there is {text!r} to press", f"{ELEMENTS}[normalize-space()='{text}' or @aria-label='{text}']", lambda element: element.click())
+
+    def confirm(self, verb, question):
+        """Answers a dialog that asks this."""
+        self._act(f"a dialog asks {question!r}", f"self::dialog[contains(., '{question}')]//button[normalize-space()='{verb}']", lambda yes: yes.click())
+
+    def _replace(self, field, text):
+        kind = self.driver.execute_script(PREPARE, field, text)
+        if kind == "file":
+            field.send_keys(text)
+        elif kind != "select-one":
+            self.driver.execute_cdp_cmd("Input.insertText", {"text": text})  # as if pasted
 
     def fill(self, **fields):
         """Inputs by their names; a choice by its text."""
         for name, text in fields.items():
-            field = self._first(f"there is a field {name!r}", By.NAME, name)
-            if field.tag_name != "select":
-                field.clear()
-            field.send_keys(text)
+            self._act(f"there is a field {name!r}", f".//*[@name='{name}']", lambda field, text=text: self._replace(field, text))
 
     def fill_labelled(self, label, text, number=0):
-        """An input by its label; of the inputs of a table's rows, whose labels are all alike, one by its number."""
-        path = f"//{INPUTS}[@aria-label='{label}'] | //label[b[normalize-space()='{label}'] or normalize-space()='{label}']//{INPUTS}"
-        wait_for(f"there is a field {label!r}", lambda: self._type_into(path, number, text), timeout=10)
-
-    def _type_into(self, path, number, text):
-        try:
-            fields = self.driver.find_elements(By.XPATH, path)
-            if len(fields) > number:
-                fields[number].send_keys(text)
-            return len(fields) > number
-        except StaleElementReferenceException:
-            return False  # another page came meanwhile
+        """Types on in an input by its label; of the inputs of a table's rows, whose labels are all alike, one by its number."""
+        path = f".//{INPUTS}[@aria-label='{label}'] | .//label[b[normalize-space()='{label}'] or normalize-space()='{label}']//{INPUTS}"
+        self._act(f"there is a field {label!r}", path, lambda field: field.send_keys(text), number)
 
     def type(self, text):
         """Where the focus is."""

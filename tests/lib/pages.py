@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures for the web UI: a server that has it, and somebody at a real browser."""
+import json
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -34,30 +35,60 @@ def site(shared_nodes) -> Node:
     return node
 
 
-def _begin(site: Node, browser: Browser, token: str) -> None:
-    browser.open(f"{site.address}/ui/")
+def log_in(site: Node, browser: Browser, token: str, page: str = "#/secrets/") -> None:
+    """Without the login page. Where the web UI is open already, it stays loaded."""
+    if not browser.driver.current_url.startswith(f"{site.address}/ui/"):
+        browser.open(f"{site.address}/ui/")
     browser.driver.execute_script("sessionStorage.setItem('token', arguments[0])", token)
-    browser.open(f"{site.address}/ui/?again")
+    visit(browser, page)
     browser.sees("Log out")
+
+
+def token_with(site: Node, name: str, policy: str) -> str:
+    site.root.write(f"sys/policies/acl/{name}", policy=policy).ok()
+    return site.root.write("auth/token/create", policies=[name]).ok(200).auth["client_token"]
+
+
+def rules(capabilities: dict[str, str]) -> str:
+    """A policy: {"secret/*": "read list"}."""
+    return "\n".join(f'path "{path}" {{ capabilities = {json.dumps(names.split())} }}' for path, names in capabilities.items())
 
 
 @pytest.fixture
 def inside(site: Node, browser: Browser) -> Browser:
     """Logged in with the root token."""
-    _begin(site, browser, site.keys.root_token)
+    log_in(site, browser, site.keys.root_token)
     return browser
 
 
 @pytest.fixture
 def enters(site: Node, browser: Browser) -> Callable[[str, str], str]:
     """Logs somebody in whose token has this policy, and gives the token."""
-    def log_in(name: str, policy: str) -> str:
-        site.root.write(f"sys/policies/acl/{name}", policy=policy).ok()
-        token = site.root.write("auth/token/create", policies=[name]).ok(200).auth["client_token"]
-        _begin(site, browser, token)
+    def enter(name: str, policy: str) -> str:
+        token = token_with(site, name, policy)
+        log_in(site, browser, token)
         return token
-    return log_in
+    return enter
+
+
+@pytest.fixture(scope="module")
+def shared_tab(chromium: Browser) -> Browser:
+    chromium.new_tab()
+    return chromium
+
+
+@pytest.fixture
+def tab(shared_tab: Browser) -> Iterator[Browser]:
+    """The same for all tests of a module, which saves loading the web UI for each. They begin with log_in()."""
+    yield shared_tab
+    shared_tab.driver.execute_script("document.querySelector('dialog')?.close()")
+    assert shared_tab.complaints() == []
 
 
 def visit(browser: Browser, page: str) -> None:
-    browser.driver.execute_script("location.hash = arguments[0]", page)
+    """Shows a page, anew if it is the open one, and waits until it is there."""
+    browser.driver.execute_async_script("""const [page, done] = arguments;
+        history.pushState(null, "", page);
+        dispatchEvent(new Event("hashchange"));
+        const check = () => (document.querySelector("main[aria-busy]") ? setTimeout(check, 10) : done());
+        check();""", page)

@@ -2,9 +2,8 @@
 // What the server answered, whoever was asked.
 import {write} from "./api.js";
 import {h} from "./dom.js";
+import {textOf} from "./json.js";
 import {button, copier, countdown, download, notice, table} from "./parts.js";
-
-const textOf = of => (typeof of === "string" ? of : JSON.stringify(of, null, 2));
 
 /** One value; a click selects all of it. */
 export function value(of) {
@@ -19,7 +18,7 @@ export function value(of) {
 
 /** Names and values of an object. */
 export const values = object => table(["Name", "Value", ""], Object.entries(object).map(([name, of]) =>
-  [name, value(of), of !== null && of !== "" && copier(() => textOf(of))]));
+  [name, value(of), of !== null && of !== "" && h("div", {className: "actions"}, copier(() => textOf(of)))]));
 
 /** A credential's time, running, and what can be done about it. */
 export function lease({lease_id: id, lease_duration: seconds, renewable}) {
@@ -28,11 +27,12 @@ export function lease({lease_id: id, lease_duration: seconds, renewable}) {
     renewable && button("Renew", async () => {
       const renewed = await write("sys/leases/renew", {lease_id: id});
       time.replaceChildren(countdown(renewed.lease_duration));
-    }, {type: "button"}),
+    }, {type: "button", needs: "update sys/leases/renew"}),
     button("Revoke now", async () => {
       await write("sys/leases/revoke", {lease_id: id});
       what.replaceChildren("The lease was revoked. These credentials no longer work.");
-    }, {type: "button", kind: "danger"}));
+    }, {type: "button", kind: "danger", needs: "update sys/leases/revoke",
+      asks: [`Revoke these credentials of ${id.replace(/\/[^/]*$/, "")}?`, {about: "They stop working immediately.", verb: "Revoke"}]}));
   return what;
 }
 
@@ -40,12 +40,11 @@ export function lease({lease_id: id, lease_duration: seconds, renewable}) {
 export function answerView(answer, item = () => null) {
   if (answer === null) return notice("", h("p", null, "Done."));
   if (answer.file) return h("p", null, button(`Save the response (${answer.file.size.toLocaleString("en")} bytes)`, () => download("answer", answer.file), {type: "button"}));
-  const {data, auth, wrap_info: wrapped, warnings} = answer;
+  const {data, auth, wrap_info: wrapped} = answer;
   const rest = data || auth || wrapped ? data : "request_id" in answer ? null : answer;
   const {keys, ...others} = rest ?? {};
   const isList = Array.isArray(keys) && keys.every(key => typeof key === "string");
   return h("div", {role: "status"},
-    (warnings ?? []).map(text => notice("warn", h("p", null, text))),
     answer.lease_id && lease(answer),
     isList && h("ul", {className: "known"}, keys.map(key => h("li", null, item(key) ? h("a", {href: item(key)}, key) : key))),
     Object.keys(isList ? others : rest ?? {}).length > 0 && values(isList ? others : rest),

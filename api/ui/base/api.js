@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The HTTP API, asked as every client asks it.
 import {again} from "./dom.js";
+import {parse} from "./json.js";
+import {announce} from "./messages.js";
+import {namespace, session} from "./session.js";
 
 /** What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. */
 export class Refused extends Error {
@@ -10,46 +13,35 @@ export class Refused extends Error {
   }
 }
 
-const TOKEN = "token";
-
-/** The token, kept for this tab alone and until it is closed. hasEnded: it was good until a moment ago. */
-export const session = {
-  hasEnded: false,
-  get token() {
-    return sessionStorage.getItem(TOKEN);
-  },
-  begin(token) {
-    this.hasEnded = false;
-    sessionStorage.setItem(TOKEN, token);
-  },
-  end: () => sessionStorage.clear(),
-};
-
-const OF_PROVIDER = /^\/ui\/vault\/(.+)\/identity\/oidc\/provider\//;
-
-/** Where one is: "team/app", or "" at the root. It stands in the address, so that a link leads there. */
-export const namespace = () => (OF_PROVIDER.exec(location.pathname)?.[1] ?? new URLSearchParams(location.search).get("namespace") ?? "").replace(/^\/+|\/+$/g, "");
-
-/** The first page of a namespace. Whatever was known of another one is forgotten on the way there. */
-export const homeOf = name => `/ui/${name && `?namespace=${encodeURIComponent(name).replaceAll("%2F", "/")}`}`;
-
 const SILENT = "The server is not responding. Your input is still here: try again in a moment.";
 const NOWHERE = "namespace not found";
-const MOVED = "This node is no longer the leader. Reload the page to go to the new leader.";
+const BAD_NAME = /(^|\/)\.\.?(\/|$)|\/\//; // the browser or the server would turn it into another path
+
+/** {is_self, leader_address}, which every node answers itself. */
+export const leader = () => ask("GET", "sys/leader", {token: null, within: ""});
+
+/** The error for a node that has become a standby, with a link to this page on the leader. */
+export async function moved() {
+  const address = (await leader().catch(() => null))?.leader_address;
+  if (!/^https?:/.test(address)) return new Error("This node is no longer the leader, and no other is known yet. Try again in a moment.");
+  return Object.assign(new Error(`This node is no longer the leader. The leader is now ${address}, where you have to log in again.`),
+    {link: ["Go to the leader", `${address}/ui/${location.search}${location.hash}`]});
+}
 
 async function bodyOf(response) {
   const isJson = response.headers.get("Content-Type")?.startsWith("application/json");
   if (response.ok && !isJson && response.status !== 204) return {file: await response.blob()};
   const text = await response.text();
-  return text ? JSON.parse(text) : null;
+  return text ? parse(text) : null;
 }
 
 /**
- * Asks, and gives the answer's JSON; null where there is none; {file} when it is something else. Throws Refused.
+ * Asks, and gives the answer's JSON; null where there is none; {file} when it is something else. Throws Refused. Warnings are announced.
  * path: as on the command line, "secret/data/my app". within: the namespace; "" for what is the whole server's. wrap: for how
  * long the answer is kept for whoever gets the token that comes instead.
  */
 export async function ask(method, path, {query = {}, body, token = session.token, within = namespace(), wrap} = {}) {
+  if (BAD_NAME.test(path)) throw new Error(`${path} is not a valid path: no part between slashes may be empty, "." or "..".`);
   const headers = {"X-Vault-Request": "true"};
   const asked = new URLSearchParams(query).toString();
   if (token) headers["X-Vault-Token"] = token;
@@ -62,18 +54,21 @@ export async function ask(method, path, {query = {}, body, token = session.token
     .catch(() => {
       throw new Error(SILENT);
     });
-  if (response.type === "opaqueredirect") throw new Refused(307, {errors: [MOVED]});
+  if (response.type === "opaqueredirect") throw await moved();
   const answer = await bodyOf(response);
   if (response.status === 403 && token && token === session.token) await endIfOver(token);
   if (response.status === 404 && answer?.errors?.[0] === NOWHERE) throw new Error(`There is no namespace ${within}/. It may have been deleted.`);
   if (!response.ok) throw new Refused(response.status, answer, {method: query.list ? "LIST" : query.scan ? "SCAN" : method, path});
+  for (const warning of answer?.warnings ?? []) announce("warn", warning);
   return answer;
 }
 
+/** Whether the server rejects the token itself. Unlike lookup-self, this path needs no policy. */
+export const isInvalid = async token => (await fetch("/v1/sys/internal/ui/mounts", {headers: {"X-Vault-Token": token}, redirect: "manual"})).status === 403;
+
 /** "permission denied" is also what a token hears that has ended: then the login takes the place of the page. */
 async function endIfOver(token) {
-  const {status} = await fetch("/v1/auth/token/lookup-self", {headers: {"X-Vault-Token": token}, redirect: "manual"});
-  if (status !== 403 || token !== session.token) return;
+  if (!await isInvalid(token) || token !== session.token) return;
   session.end();
   session.hasEnded = true;
   again();
@@ -85,7 +80,7 @@ export const remove = path => ask("DELETE", path);
 
 const isUnknown = error => error instanceof Refused && [403, 404].includes(error.status);
 
-/** What `asking` gives, or `other` where the server knows of nothing, or does not say. */
+/** What `asking` gives, or `other` where the server knows of nothing, or does not say. Only for what a page can leave out without a word. */
 export const orElse = (other, asking) => asking.catch(error => {
   if (isUnknown(error)) return other;
   throw error;
@@ -97,11 +92,22 @@ export const orNone = (other, asking) => asking.catch(error => {
   throw error;
 });
 
-/** The names in a directory; none where there is no such directory. Throws where they may not be listed. */
-export const names = async path => (await orNone(null, read(path, {list: "true"})))?.data?.keys ?? [];
+/** The data at a path; null where there is none. */
+export const dataAt = async path => (await orNone(null, read(path)))?.data ?? null;
 
-/** The same, and none either where they may not be listed. */
-export const keys = path => orElse([], names(path));
+/** {value} of what `asking` gives, or {refused}: the error, where the token's policies do not allow it. */
+export const attempt = asking => asking.then(value => ({value}), error => {
+  if (error instanceof Refused && error.status === 403) return {refused: error};
+  throw error;
+});
+
+const list = async path => (await orNone(null, read(path, {list: "true"})))?.data;
+
+/** The names in a directory; none where there is no such directory. Throws where they may not be listed. */
+export const names = async path => (await list(path))?.keys ?? [];
+
+/** The same with what the list says about each: {name: info}. */
+export const described = async path => (await list(path))?.key_info ?? {};
 
 const typed = mounts => Object.fromEntries(Object.entries(mounts ?? {}).map(([path, mount]) => [path, {...mount, type: mount.type.replace(/^ns_/, "")}]));
 

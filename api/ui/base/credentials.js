@@ -1,41 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 // Engines that make credentials out of roles: a button for each role, and the credentials with their time running.
 import {lease} from "./answer.js";
-import {names, read, Refused} from "./api.js";
+import {read} from "./api.js";
 import {h, link} from "./dom.js";
+import {form} from "./form.js";
 import {hiddenValues} from "./hidden.js";
-import {action, button, empty, field, head, panel, problem, table} from "./parts.js";
+import {text} from "./inputs.js";
+import {filtered, listing, listView, longTable} from "./list.js";
+import {action, button, empty, head, panel} from "./parts.js";
 
-/** Roles that may not be listed are named by who knows them. */
-function byName(get) {
-  const name = h("input", {name: "role", required: true, autocomplete: "off"});
-  return h("form", {className: "inline"}, field("Role", name), button("Get credentials", () => get(name.value), {kind: "main"}));
-}
+const FEW = 10; // so many roles need no filter
 
-async function group(mount, {title, roles, creds, none, create}, shown) {
+/** An engine answers null for what a kind of credentials does not have. */
+const present = data => Object.fromEntries(Object.entries(data).filter(([, value]) => value !== null));
+
+async function group(mount, {title, roles, creds, none, create, settings}, shown) {
   const get = async role => {
     const answer = await read(`${mount}${creds}${role}`);
-    shown.replaceChildren(panel(`Credentials for ${role}`, answer.lease_id ? lease(answer) : null, hiddenValues(answer.data, {open: ["username"]})));
+    shown.replaceChildren(panel(`Credentials for ${role}`, answer.lease_id ? lease(answer) : null, hiddenValues(present(answer.data), {open: ["username", "arn"]})));
     shown.scrollIntoView({block: "nearest"});
   };
-  try {
-    const all = await names(mount + roles);
-    if (all.length === 0) return none && empty(none, create ?? action("Create a role", link("paths", mount, {at: `/${roles}{name}`, verb: "post"}), {image: "plus"}));
-    return panel(title, table(["Role", ""], all.map(role => [role, h("div", {className: "actions"},
-      action("Settings", link("paths", mount, {at: `/${roles}{name}`, name: role}), {kind: "quiet"}),
-      button("Get credentials", () => get(role), {kind: "main", ariaLabel: `Get credentials for ${role}`}))])));
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error;
-    return none && panel(title, problem(error), byName(get));
-  }
+  const row = role => [role, h("div", {className: "actions"},
+    action("Settings", settings?.(role) ?? link("paths", mount, {at: `/${roles}{name}`, name: role}), {kind: "quiet", needs: `read ${mount}${roles}${role}`, ariaLabel: `Settings of ${role}`}),
+    button("Get credentials", () => get(role), {kind: "main", needs: `read ${mount}${creds}${role}`, ariaLabel: `Get credentials for ${role}`}))];
+  const rows = all => longTable(["Role", ""], all, row);
+  const listed = await listing(mount + roles, [mount + creds]);
+  if (listed.names.length === 0 && !none) return null;
+  return [
+    listView(listed, all => (all.length > FEW ? [h("h2", null, title), filtered("Find a role", all, rows)] : panel(title, rows(all))), empty(none, create)),
+    listed.refused && none && form({fields: [text("role", "Role, by its name", {required: true})], verb: "Get credentials", kind: "", submit: ({role}) => get(role)}),
+  ];
 }
 
-/** groups: [{title, roles: "roles/", creds: "creds/", none, create}]; where there is none yet, `none` says what to do, and `create` leads there. */
+/**
+ * groups: [{title, roles: "roles/", creds: "creds/", none, create, settings(role)}]; where there is none yet, `none` says what to
+ * do, and `create` leads there.
+ */
 export async function credentialsPage(mount, {about, groups, actions = []}) {
   const shown = h("section", {role: "status"});
   return [
     head(mount, {trail: [["Secrets", link("secrets")]], about, actions: [
-      action("Leases", link("leases", mount), {image: "clock"}), ...actions, action("All settings", link("paths", mount), {image: "sliders"})]}),
+      action("Leases", link("leases", mount), {image: "clock", needs: `list sys/leases/lookup/${mount}*`}), ...actions, action("All settings", link("paths", mount), {image: "sliders"})]}),
     shown, await Promise.all(groups.map(one => group(mount, one, shown))),
   ];
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What has changed between two texts, or two objects of them, line by line.
 import {h} from "./dom.js";
+import {textOf} from "./json.js";
 import {badge, panel} from "./parts.js";
 
 const CELLS_MAX = 4e6; // beyond it a change of many lines is shown as one
@@ -56,8 +57,6 @@ export function differenceOf(before, after) {
   });
   return h("pre", {className: "difference"}, shown);
 }
-
-const textOf = value => (value === undefined ? "" : typeof value === "string" ? value : JSON.stringify(value, null, 2));
 
 /** The fields that differ between two secrets. */
 export function changedFields(before, after) {

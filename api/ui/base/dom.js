@@ -36,4 +36,6 @@ export function go(address) {
   else location.hash = address;
 }
 
-export const again = () => dispatchEvent(new Event("hashchange"));
+export function again() {
+  dispatchEvent(new Event("hashchange"));
+}

@@ -1,32 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finding a secret by typing a part of its name, in all folders that one may list.
-import {Refused, each, names, read} from "./api.js";
+import {Refused, each, read} from "./api.js";
 import {h, link} from "./dom.js";
 import {icon} from "./icons.js";
-import {longList} from "./parts.js";
+import {longList, openFirst, searchField, wordsOf} from "./list.js";
 
 const AT_ONCE = 6; // connections that a browser opens to a server
 const SOON_MS = 100;
 
-/** All names below a path, by the lists of its folders: for who may list, but not scan. */
-async function walked(above, folder, told) {
-  const keys = await names(above + folder).catch(error => {
-    if (!(error instanceof Refused)) throw error;
-    told.hidden++;
-    return [];
-  });
-  const below = await each(keys.filter(key => key.endsWith("/")), key => walked(above, folder + key, told), 3);
-  return [...keys.filter(key => !key.endsWith("/")).map(key => folder + key), ...below.flat()];
+/** All paths below a folder, by the lists of its folders: for who may list, but not scan. */
+async function walked(store, folder, told) {
+  const {names, refused} = await store.list(folder);
+  if (refused) told.hidden++;
+  const below = await each(names.filter(key => key.endsWith("/")), key => walked(store, folder + key, told), 3);
+  return [...names.filter(key => !key.endsWith("/")).map(key => folder + key), ...below.flat()];
 }
 
-const scanned = async (above, told) => {
+/** The paths of all secrets below a folder. told.hidden counts the folders that may not be listed. */
+export async function secretsBelow(store, folder, told) {
   try {
-    return (await read(above, {scan: "true"}))?.data?.keys ?? [];
+    return ((await read(store.above(folder), {scan: "true"}))?.data?.keys ?? []).filter(key => !key.endsWith("/")).map(key => folder + key);
   } catch (error) {
-    if (error instanceof Refused) return walked(above, "", told);
+    if (error instanceof Refused) return walked(store, folder, told);
     throw error;
   }
-};
+}
 
 /** A name, with what was typed marked in it. */
 function marked(name, word) {
@@ -36,30 +34,31 @@ function marked(name, word) {
 
 /**
  * A field to search in, and below what it finds `resting`: all of it while nothing is typed, and then what rest(words)
- * leaves of it. places: [{at: "secret/", above: "secret/metadata/"}], the mounts or folders, and where their names are listed.
+ * leaves of it. places: [{store, folder}], with a store of engines/kv/store.js.
  */
 export function finder(label, places, resting, rest = words => (resting.hidden = words.length > 0)) {
   const told = {hidden: 0};
   const found = []; // [{path, lower}]
   const results = h("div", {className: "results"}), count = h("p", {className: "quiet-text", role: "status"});
-  const input = h("input", {type: "search", placeholder: label, ariaLabel: label, spellcheck: false, "data-first": "", oninput: search});
-  const wanted = () => input.value.toLowerCase().split(/\s+/).filter(Boolean);
+  const {element, input} = searchField(label, search, enter);
+  const wanted = () => wordsOf(input.value);
   const pending = [...places];
   let isLoading = false, waits = places.length, isSoon = false, listed = "";
+  let opensFirst = false; // Enter was pressed before the search was complete
 
   /** Of hundreds of mounts, those come first whose names are typed. */
   async function loadAll() {
     while (pending.length > 0) {
-      const typed = pending.findIndex(({at}) => wanted().some(word => at.toLowerCase().includes(word)));
+      const typed = pending.findIndex(({store}) => wanted().some(word => store.mount.toLowerCase().includes(word)));
       await load(...pending.splice(Math.max(0, typed), 1));
     }
   }
-  async function load({at, above}) {
-    const keys = await scanned(above, told);
-    for (const key of keys) if (!key.endsWith("/")) found.push({path: at + key, lower: (at + key).toLowerCase()});
+  async function load({store, folder}) {
+    for (const key of await secretsBelow(store, folder, told)) found.push({path: store.mount + key, lower: (store.mount + key).toLowerCase()});
     waits--;
     if (waits === 0) show();
     else if (!isSoon) setTimeout(showSome, SOON_MS); // hundreds of mounts answer one after another
+    if (waits === 0 && opensFirst) openFirst(results);
     isSoon = waits > 0;
   }
   function showSome() {
@@ -83,10 +82,15 @@ export function finder(label, places, resting, rest = words => (resting.hidden =
     listed = list;
     results.replaceChildren(longList(hits, ({path}) => h("a", {href: link("kv", path)}, icon("key"), h("span", null, marked(path, words.at(-1))))));
   }
+  function enter() {
+    opensFirst = waits > 0;
+    if (!opensFirst && !openFirst(results)) openFirst(resting);
+  }
   function search() {
     if (!isLoading) Promise.all(Array.from({length: AT_ONCE}, loadAll)).catch(error => (count.textContent = error.message));
     isLoading = true;
+    opensFirst = false;
     show();
   }
-  return [h("div", {className: "find", role: "search"}, icon("search"), input), count, results, resting];
+  return [element, count, results, resting];
 }

@@ -1,85 +1,180 @@
 // SPDX-License-Identifier: Apache-2.0
-// Inputs for what an operation takes, made out of its description (OpenAPI schemas).
-import {h} from "./dom.js";
+// Forms. Pages make them here and nowhere else, so that all behave alike:
+//
+// - form() keeps what was typed as a draft, and names a required input that is empty.
+// - createForm() refuses a name that exists.
+// - editForm() sends only what was changed, and shows a colleague's change before it overwrites it.
+import {attempt, dataAt, names, read, Refused, write} from "./api.js";
+import {changedFields} from "./difference.js";
+import {again, go, h} from "./dom.js";
+import {keepsDraft} from "./drafts.js";
+import {isSame, textOf} from "./json.js";
+import {announce} from "./messages.js";
+import {button, sure} from "./parts.js";
+import {may} from "./rights.js";
 
-const HIDDEN = /(^|_)(password|passwd|bindpass|secret|secret_key|secret_id|token|pin)$/;
-
-const lines = text => text.split("\n").filter(line => line !== "");
-
-/** What may be a text or something else: text, unless it is JSON of a list or an object. */
-const anyOf = text => {
+/** What is typed, for comparing; read() throws while that is not valid. */
+function stateOf(input) {
   try {
-    return /^\s*[[{]/.test(text) ? JSON.parse(text) : text;
-  } catch {
-    return text;
+    return JSON.stringify(input.read());
+  } catch (error) {
+    return error;
   }
-};
+}
 
-/** How a type is written in a field, and read from it; what it is when a field that had something is emptied. */
-const TYPES = {
-  name: {show: String, read: text => text, empty: ""},
-  string: {show: String, read: text => text, empty: ""},
-  integer: {show: String, read: text => text, empty: ""}, // also "1h": the server knows durations
-  boolean: {show: String, read: text => text === "true", empty: false},
-  array: {show: list => [list].flat().join("\n"), read: lines, empty: [], hint: "one per line"},
-  object: {show: of => JSON.stringify(of, null, 2), read: JSON.parse, empty: {}, hint: "JSON"},
-  any: {show: of => (typeof of === "string" ? of : JSON.stringify(of, null, 2)), read: anyOf, empty: ""},
-};
+/** The inputs of a form, and their values when it was made or last saved. */
+class Inputs {
+  constructor(parts) {
+    this.parts = parts.filter(part => !(part instanceof Node)).flatMap(part => [part, ...part.inputs ?? []]);
+    this.all = this.parts.filter(part => part.read);
+    this.showRelevant();
+    this.markSaved();
+  }
+  markSaved() {
+    this.saved = new Map(this.all.map(input => [input, stateOf(input)]));
+  }
+  shown = () => this.all.filter(({element}) => !element.hidden && !element.parentElement?.hidden);
+  changed = () => this.shown().filter(input => stateOf(input) !== this.saved.get(input));
+  showRelevant() {
+    const conditional = this.parts.filter(({when}) => when);
+    const values = conditional.length > 0 && valuesOf(this.all);
+    for (const {element, when} of conditional) element.hidden = !when(values);
+  }
+  checkRequired() {
+    const missing = this.shown().find(input => input.required && !input.read()?.length);
+    missing?.input.focus();
+    if (missing) throw new Error(`Fill in "${missing.label}".`);
+  }
+}
 
-const isEmpty = of => of === undefined || of === null || of === "" || of === false || (typeof of === "object" && Object.keys(of).length === 0);
+const valuesOf = inputs => Object.fromEntries(inputs.map(input => [input.name, input.read()]).filter(([, value]) => value !== undefined));
 
-function inputFor(name, type, text) {
-  if (type === "boolean")
-    return h("select", {name}, ["", "true", "false"].map(option => h("option", {selected: option === text}, option)));
-  if (HIDDEN.test(name)) return h("input", {name, type: "password", autocomplete: "off", value: text});
-  if (type === "integer" || type === "name") return h("input", {name, autocomplete: "off", value: text});
-  return h("textarea", {name, rows: Math.min(20, text.split("\n").length), spellcheck: false, value: text});
+/**
+ * fields: inputs (inputs.js) and other elements. submit(values, {changes, inputs, retry, discard}) may return a text, or elements
+ * to show below the form. cancel: the address that Cancel leads to. actions: more buttons. layout(form): what stands around the
+ * form and belongs to its draft. name: of the draft, where a page has two forms with the same verb. Other options are the button's.
+ */
+export function form({fields, submit, verb = "Save", name = verb, cancel, actions, className = "panel", layout = element => element, ...options}) {
+  const parts = fields.flat().filter(Boolean), inputs = new Inputs(parts);
+  const result = h("div", {className: "outcome", role: "status"});
+  const discard = () => {
+    inputs.markSaved();
+    whole.querySelector(".restored")?.remove();
+  };
+  const [main, said] = button(verb, async () => {
+    result.replaceChildren();
+    inputs.checkRequired();
+    const outcome = await submit(valuesOf(inputs.shown()), {changes: valuesOf(inputs.changed()), inputs: inputs.all, retry: () => main.click(), discard});
+    discard();
+    if (typeof outcome === "string") return outcome;
+    result.replaceChildren(...h("div", null, outcome).childNodes);
+    return result.scrollIntoView({block: "nearest"});
+  }, {kind: "main", ...options});
+  const leave = () => {
+    discard();
+    go(cancel);
+  };
+  const element = h("form", {className, noValidate: true, oninput: () => inputs.showRelevant(), onchange: () => inputs.showRelevant()}, parts.map(part => part.element ?? part),
+    h("div", {className: "actions"}, main, said, cancel && h("button", {type: "button", className: "quiet", onclick: leave}, "Cancel"), actions), result);
+  const whole = h("div", null, layout(element));
+  return keepsDraft(name, whole, {isChanged: () => inputs.changed().length > 0, discard});
+}
+
+// ---- Creating ----
+
+const isLostRace = error => error instanceof Refused && /check-and-set/.test(error.message);
+
+const capitalized = what => what.replace(/^the /, "The ");
+
+const taken = (what, href) => Object.assign(new Error(`${capitalized(what)} already exists. Nothing was changed.`), {link: href && ["Open it", href]});
+
+/** true or false; undefined where the token may not find out. */
+async function exists(path) {
+  try {
+    return await read(path) !== null;
+  } catch (error) {
+    if ([400, 404].includes(error.status)) return false;
+    if (error.status !== 403) throw error;
+  }
+  const [, directory, name] = /^(.*\/)(.*)$/s.exec(path);
+  const {value: all} = await attempt(names(directory)).catch(() => ({}));
+  if (all?.includes(name)) return true;
+  return !all || all.some(one => one.toLowerCase() === name.toLowerCase()) ? undefined : false; // some names ignore case
+}
+
+/** Throws if there is something at the path. Who may overwrite it but not see it is asked. */
+export async function refuseExisting(what, path, href) {
+  const isThere = await exists(path);
+  if (isThere) throw taken(what, href);
+  if (isThere === undefined && await may(`update ${path}`))
+    await sure(`Overwrite ${what}, if it exists?`, {about: "Your policies do not let you see whether it does.", verb: "Save anyway"});
+}
+
+const withoutEmpty = values => Object.fromEntries(Object.entries(values).filter(([, value]) => value !== "" && value?.length !== 0));
+
+/**
+ * A form for something new. All of these are functions of the values: what, its name in a sentence ("the role web"); path, where
+ * it is read and written; body, by default all that is filled in but `name`; send, instead of writing the body to the path; href,
+ * its page; done, by default going there. checksItself: the server refuses an existing name, by itself or by check-and-set.
+ */
+export function createForm({what, path, body = ({name, ...rest}) => rest, send, href, done = values => go(href(values)), checksItself, ...options}) {
+  return form({verb: "Create", ...options, async submit(values) {
+    if (!checksItself) await refuseExisting(what(values), path(values), href?.(values));
+    const answer = await (send ? send(values) : write(path(values), withoutEmpty(body(values)))).catch(error => {
+      throw isLostRace(error) ? taken(what(values), href?.(values)) : error;
+    });
+    return done(values, answer);
+  }});
+}
+
+// ---- Editing ----
+
+/** What saving would do to the colleague's values of the inputs that both have changed; null if there are none. */
+function fieldClash({what, before, theirs, changes, inputs}) {
+  const both = inputs.filter(({name}) => name in changes && !isSame(before?.[name], theirs[name]) && !isSame(changes[name], theirs[name]));
+  const shown = record => Object.fromEntries(both.map(({name, label, describe = textOf}) => [label, describe(record[name])]));
+  return both.length > 0 ? {title: `Somebody else has changed ${what} since you started editing`, difference: changedFields(shown(theirs), shown(changes))} : null;
+}
+
+function conflict({title, difference, verb = "Save mine anyway"}, overwrite, giveUp) {
+  return Object.assign(new Error(title), {view: h("div", {className: "notice warn conflict", role: "alert"}, h("h2", null, title),
+    difference && [h("p", null, "Saving yours would make these changes to theirs:"), difference],
+    h("div", {className: "actions"}, button(verb, overwrite, {type: "button", kind: "danger", asks: null}), button("Continue with theirs", giveUp, {type: "button"})))});
+}
+
+function saved() {
+  announce("", "Saved.");
+  again();
 }
 
 /**
- * A field, with what it is for. `present`: what the server has. read() gives undefined where nothing was there and
- * nothing is given: that is not sent.
+ * A form for a record that exists; for settings that are not made yet, `record` is null and all values are sent. what: its name
+ * in a sentence. Before saving, it is loaded again: from `path`, or by load(). save(changes, theirs) writes, by default the changes
+ * to the path; theirs is null if the record is gone. clash: as fieldClash(). done: by default, the page is shown anew.
+ * savesUnchanged: saving means something even if nothing was typed. canRecreate: the form has all that the record needs.
  */
-export function field(name, {type = "any", description = ""}, present) {
-  const kind = TYPES[type] ?? TYPES.any;
-  const before = present === undefined || present === null ? "" : kind.show(present);
-  const input = inputFor(name, type, before);
-  const initial = input.value;
-  const help = [description, kind.hint && `(${kind.hint})`].filter(Boolean).join(" ");
-  return {
-    element: h("label", null, h("b", null, name), input, help && h("small", null, help)),
-    isChanged: () => input.value !== initial,
-    read() {
-      if (input.value === "") return before === "" ? undefined : kind.empty;
-      return kind.read(input.value);
-    },
-  };
-}
-
-/** Taken for the sake of old clients, as its description says. */
-const isIdle = ({description = ""}) => /^Old |without effect/i.test(description);
-
-/** What is mostly filled in, in this order; anything else is folded while it has no value. */
-const FIRST = ["name", "type", "plugin_name", "connection_url", "username", "password", "common_name", "alt_names", "policy",
-  "policies", "token_policies", "db_name", "creation_statements", "credential_type", "policy_arns", "role_arns", "policy_document",
-  "access_key", "secret_key", "region", "url", "userdn", "binddn", "bindpass", "oidc_discovery_url", "oidc_client_id", "oidc_client_secret",
-  "default_role", "allowed_roles", "allowed_domains", "allow_subdomains", "allowed_users", "key_type", "plaintext", "ciphertext", "input",
-  "signature", "public_key", "ttl", "default_ttl", "max_ttl", "token_ttl", "token_max_ttl", "description"];
-const FEW = 8; // so many fields need no folding
-
-/** Fields for all properties that do something. */
-export function fields(properties, present = {}) {
-  const rank = name => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
-  const all = Object.entries(properties).filter(([, schema]) => !isIdle(schema)).sort(([a], [b]) => rank(a) - rank(b))
-    .map(([name, schema]) => [name, field(name, schema, present[name])]);
-  const isShown = ([name]) => all.length <= FEW || rank(name) < FIRST.length || !isEmpty(present[name]);
-  const elementsOf = some => some.map(([, one]) => one.element);
-  const [shown, folded] = [all.filter(isShown), all.filter(one => !isShown(one))];
-  const given = some => Object.fromEntries(some.map(([name, one]) => [name, one.read()]).filter(([, of]) => of !== undefined));
-  return {
-    elements: shown.length === 0 ? elementsOf(folded)
-      : [elementsOf(shown), folded.length > 0 && h("details", null, h("summary", null, `${folded.length} more settings`), elementsOf(folded))],
-    read: () => given(all),
-    changed: () => given(all.filter(([, one]) => one.isChanged())),
-  };
+export function editForm({what, record, path, load = () => dataAt(path), save = changes => write(path, changes), clash = fieldClash, done = saved, savesUnchanged, canRecreate = true, ...options}) {
+  let before = record;
+  async function submit(values, state) {
+    const {changes, inputs, retry, discard} = state;
+    const theirs = await load();
+    if (!theirs && before && !canRecreate) throw new Error(`${capitalized(what)} has been deleted since you started editing.`);
+    const found = theirs ? clash({what, before, theirs, values, changes: before ? changes : values, inputs})
+      : before && {title: `${capitalized(what)} has been deleted since you started editing`, verb: "Create it again"};
+    if (found) throw conflict(found, () => {
+      before = theirs;
+      retry();
+    }, () => {
+      discard();
+      again();
+    });
+    if (theirs && before && Object.keys(changes).length === 0 && !savesUnchanged) return "Nothing has changed.";
+    try {
+      return done(await save(theirs && record ? changes : withoutEmpty(values), theirs, values));
+    } catch (error) {
+      if (isLostRace(error) && !isSame(theirs, await load())) return submit(values, state);
+      throw error;
+    }
+  }
+  return form({needs: path && `write ${path}`, ...options, submit});
 }

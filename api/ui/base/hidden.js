@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Secret values: each is shown when it is asked for, and can be copied without being shown.
 import {h, seen} from "./dom.js";
+import {textOf} from "./json.js";
 import {copier, download, table} from "./parts.js";
-
-const textOf = value => (typeof value === "string" ? value : JSON.stringify(value, null, 2));
 
 function row([name, of], isOpen) {
   const text = textOf(of);

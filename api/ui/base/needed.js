@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The rule that somebody needs who was refused.
-import {namespace, orElse, read} from "./api.js";
+import {orElse, read} from "./api.js";
+import {fromHome} from "./rights.js";
 
 const NEEDED = {SEE: ["read", "list"], GET: ["read"], LIST: ["list"], SCAN: ["scan"], POST: ["create", "update"], PUT: ["create", "update"], PATCH: ["patch"], DELETE: ["delete"]};
 
@@ -16,16 +17,10 @@ async function needsSudo({method, path}) {
   return Boolean(found && paths[found]["x-vault-sudo"]);
 }
 
-/** A policy is written where the token is from: from there, the path begins with the namespace that one is in. */
-async function seenFromHome(path) {
-  const home = namespace() && (await orElse(null, read("auth/token/lookup-self")).catch(() => null))?.data?.namespace_path;
-  return namespace() ? `${namespace()}/`.slice((home ?? "").length) + path : path;
-}
-
 /** Writes the rule for what was refused into the element. */
 export async function showRule(element, error) {
   const capabilities = NEEDED[error.method];
   element.textContent = ruleOf(error.path, capabilities);
-  const [path, isSudo] = await Promise.all([seenFromHome(error.path), needsSudo(error)]);
+  const [path, isSudo] = await Promise.all([fromHome(error.path), needsSudo(error)]);
   element.textContent = ruleOf(path, isSudo ? [...capabilities, "sudo"] : capabilities);
 }

@@ -3,6 +3,8 @@
 import {Refused} from "./api.js";
 import {h} from "./dom.js";
 import {icon} from "./icons.js";
+import {clearMessages} from "./messages.js";
+import {ifAllowed} from "./rights.js";
 
 /** The head of a page: the way to it, its name, what it is for, and what can be done with it. */
 export const head = (title, {trail = [], about, actions} = {}) => h("header", {className: "head"},
@@ -10,9 +12,9 @@ export const head = (title, {trail = [], about, actions} = {}) => h("header", {c
   h("div", {className: "title"}, h("h1", {tabIndex: -1}, title), actions && h("div", {className: "actions"}, actions)),
   about && h("p", {className: "about"}, about));
 
-/** The pages beside this one: [[text, href, isThis]]. */
-export const tabs = (label, all) => h("nav", {className: "tabs", ariaLabel: label}, all.map(([text, href, isThis]) =>
-  h("a", isThis ? {href, ariaCurrent: "page"} : {href}, text)));
+/** The pages beside this one: [[text, href, isThis, needs]]. */
+export const tabs = (label, all) => h("nav", {className: "tabs", ariaLabel: label}, all.map(([text, href, isThis, needs]) =>
+  (isThis ? h("a", {href, ariaCurrent: "page"}, text) : ifAllowed(needs, h("a", {href}, text)))));
 
 export const panel = (title, ...content) => h("section", {className: "panel"}, title && h("h2", null, title), content);
 
@@ -27,9 +29,9 @@ export function table(headings, rows) {
       (n === 0 ? h("th", {scope: "row"}, cell) : h("td", {"data-of": headings?.[n] ?? ""}, cell)))))));
 }
 
-/** One of several things to choose, in a list of class "cards". settings: where it is changed. */
+/** One of several things to choose, in a list of class "cards". settings: {href, needs}, where it is changed. */
 export const card = (image, text, href, about, settings) => h("li", {className: "card"}, icon(image), h("a", {href}, text), h("small", null, about),
-  settings && h("a", {href: settings, className: "more", title: "Settings", ariaLabel: `Settings of ${text}`}, icon("sliders")));
+  settings && ifAllowed(settings.needs, h("a", {href: settings.href, className: "more", title: "Settings", ariaLabel: `Settings of ${text}`}, icon("sliders"))));
 
 /** Where there is nothing, and what one may do about it. */
 export const empty = (text, ...actions) => h("div", {className: "empty"}, h("p", null, text), actions);
@@ -40,41 +42,61 @@ export const badge = (text, kind = "") => h("span", {className: `badge ${kind}`}
 
 const DOING = {SEE: "see anything in", GET: "read", LIST: "list the names in", SCAN: "search in", POST: "write to", PUT: "write to", PATCH: "change", DELETE: "delete"};
 
-/** What went wrong. Who is not allowed to do something is told what to ask for. */
-export function problem(error) {
-  if (!(error instanceof Refused && error.status === 403 && error.method in DOING)) return notice("bad", h("p", null, error.message));
+function ruleFor(refused) {
   const rule = h("pre");
-  const show = async () => (await import("./needed.js")).showRule(rule, error);
-  return notice("bad", h("p", null, h("strong", null, error.message), ` – you may not ${DOING[error.method]} `, h("code", null, error.path), "."),
-    h("details", {ontoggle: show}, h("summary", null, "What to ask an administrator for"), rule, copier(() => rule.textContent, "Copy the rule")));
+  const show = async () => (await import("./needed.js")).showRule(rule, refused);
+  return h("details", {ontoggle: show}, h("summary", null, "What to ask an administrator for"), rule, copier(() => rule.textContent, "Copy the rule"));
 }
+
+const mayNot = ({method, path}) => [`you may not ${DOING[method]} `, h("code", null, path), "."];
+
+/** What went wrong. Who is not allowed to do something is told what to ask for. An error may bring a `link` or its own `view`. */
+export function problem(error) {
+  if (error.view) return error.view;
+  if (error instanceof Refused && error.status === 403 && error.method in DOING)
+    return notice("bad", h("p", null, h("strong", null, error.message), " – ", mayNot(error)), ruleFor(error));
+  return notice("bad", h("p", null, error.message, error.link && [" ", h("a", {href: error.link[1]}, error.link[0])]));
+}
+
+/** Says that a refusal has left a gap in the page: incomplete("Some people may be missing", refused). Nothing without a refusal. */
+export const incomplete = (what, refused) => refused && notice("plain", h("p", null, `${what}: `, mayNot(refused)), ruleFor(refused));
+
+/** The user has answered a question with Cancel. It ends the work of a button, which says nothing about it. */
+class Cancelled extends Error {}
 
 /**
  * A button that does something, and says beside it what the work returns as a text, or what went wrong. While it is at work
  * it cannot be pressed again. The first of a form is also pressed by the Enter key. kind: "main", "danger", "quiet".
+ * needs: see rights.js. asks: the arguments of sure(), or a function that returns them. A "danger" button must have it; null
+ * means that the page around the button is the question.
  */
-export function button(text, work, {kind = "", image, ...properties} = {}) {
+export function button(text, work, {kind = "", image, needs, asks, ...properties} = {}) {
+  if (kind.includes("danger") && asks === undefined) throw new Error(`The button "${text}" must ask before it acts.`);
   const said = h("div", {className: "said"});
   const pressed = async event => {
     event.preventDefault();
     said.replaceChildren();
+    clearMessages();
     element.disabled = true;
     element.ariaBusy = "true";
     try {
+      if (asks) await sure(...(typeof asks === "function" ? asks() : asks));
       const done = await work(event);
       if (typeof done === "string") said.replaceChildren(notice("", h("p", null, done)));
     } catch (error) {
-      said.replaceChildren(problem(error));
+      if (!(error instanceof Cancelled)) said.replaceChildren(problem(error));
+      said.scrollIntoView({block: "nearest"});
     }
     element.disabled = false;
     element.ariaBusy = null;
   };
   const element = h("button", {type: "submit", className: kind, onclick: pressed, ...properties}, image && icon(image), text);
-  return [element, said];
+  return [ifAllowed(needs, element), said];
 }
 
 /** A link that looks like a button. */
-export const action = (text, href, {kind = "", image} = {}) => h("a", {className: `button ${kind}`, href}, image && icon(image), text);
+export const action = (text, href, {kind = "", image, needs, ...properties} = {}) =>
+  ifAllowed(needs, h("a", {className: `button ${kind}`, href, ...properties}, image && icon(image), text));
 
 /** Copies what `get` gives, and says so. */
 export function copier(get, label = "Copy") {
@@ -88,16 +110,17 @@ export function copier(get, label = "Copy") {
 }
 
 /**
- * Asks before something that cannot be undone, or concerns others. typed: what has to be typed first, where a mistake
- * would cost most.
+ * Asks before something that cannot be undone, or concerns others; Cancel ends the work of the button that asked. typed:
+ * what has to be typed first, where a mistake would cost most.
  */
 export function sure(question, {about, verb, typed} = {}) {
-  return new Promise(resolve => {
+  return new Promise((resolve, reject) => {
     const given = h("input", {autocomplete: "off", oninput: () => (yes.disabled = given.value !== typed)});
     const yes = h("button", {className: "danger full", value: "yes", disabled: Boolean(typed)}, verb);
     const dialog = h("dialog", {ariaLabel: question, onclose() {
       dialog.remove();
-      resolve(dialog.returnValue === "yes");
+      if (dialog.returnValue === "yes") resolve();
+      else reject(new Cancelled());
     }}, h("form", {method: "dialog"}, h("h2", null, question), about && h("p", null, about),
       typed && h("label", null, h("b", null, "Type ", h("code", null, typed), " to continue"), given),
       h("div", {className: "actions"}, yes, h("button", {type: "button", onclick: () => dialog.close("no")}, "Cancel"))));
@@ -177,25 +200,5 @@ export function download(name, content, type = "text/plain") {
   setTimeout(() => URL.revokeObjectURL(address), 60000);
 }
 
-const CHUNK = 100;
-const ROW_REM = 2.75; // as .long li in style.css
-
-/** A list of any length: the rows are made when they come near the view. */
-export function longList(items, row) {
-  const list = h("ul", {className: "long"});
-  const near = new IntersectionObserver(seen => {
-    for (const {isIntersecting, target} of seen) if (isIntersecting) fill(target);
-  }, {rootMargin: "1500px"});
-  const fill = place => {
-    near.unobserve(place);
-    place.replaceWith(...items.slice(place.from, place.from + CHUNK).map(item => h("li", null, row(item))));
-  };
-  for (let from = 0; from < items.length; from += CHUNK) {
-    const place = Object.assign(h("li", {role: "presentation"}), {from});
-    place.style.height = `${Math.min(CHUNK, items.length - from) * ROW_REM}rem`;
-    list.append(place);
-    if (from === 0) fill(place);
-    else near.observe(place);
-  }
-  return list;
-}
+/** "1 lease", "2,000 leases" */
+export const counted = (count, one, many = `${one}s`) => `${count.toLocaleString("en")} ${count === 1 ? one : many}`;

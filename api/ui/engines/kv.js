@@ -1,32 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Secrets that people store: folders, and what is in them.
-import {orElse, write} from "../base/api.js";
+import {values} from "../base/answer.js";
 import {again, h, link} from "../base/dom.js";
 import {hiddenValues} from "../base/hidden.js";
-import {action, button, empty, head, notice, panel, problem, sure, tabs, when} from "../base/parts.js";
+import {isSame} from "../base/json.js";
+import {action, badge, button, empty, head, notice, panel, problem, tabs, when} from "../base/parts.js";
+import {may} from "../base/rights.js";
 import {editPage, newPage} from "./kv/edit.js";
 import {folderPage, trail} from "./kv/folder.js";
 import {handover} from "./kv/handover.js";
 import {storeOf} from "./kv/store.js";
 import {versionsPage} from "./kv/versions.js";
 
-/** What this token may do with a secret: everything, where the server does not say. */
-async function rights(store, path) {
-  const at = store.writable(path);
-  const granted = (await orElse(null, write("sys/capabilities-self", {paths: [at]})))?.data?.[at] ?? ["root"];
-  const may = what => granted.includes(what) || granted.includes("root");
-  return {edit: may("update"), remove: may("delete")};
-}
-
 function deletedView(store, path, secret) {
   const one = secret.versions.find(({version}) => version === secret.version);
-  if (!one) return empty("There is no secret here.", action("Create it", link("kv", store.mount + path, {edit: 1}), {kind: "main"}));
+  if (!one && secret.current !== 0 && secret.version > 0) return empty(`There is no version ${secret.version} of this secret.`);
+  if (!one) return empty("There is no secret here.", action("Create it", link("kv", store.mount + path, {edit: 1}), {kind: "main", needs: `write ${store.writable(path)}`}));
   if (one.destroyed) return notice("warn", h("p", null, `Version ${one.version} was destroyed. Earlier ones are under Versions.`));
   return notice("warn", h("p", null, `Version ${one.version} was deleted `, when(one.deletion_time), "."),
     button("Undo the deletion", async () => {
       await store.change("undelete", path, one.version);
       again();
-    }, {kind: "main"}));
+    }, {kind: "main", needs: `update ${store.mount}undelete/${path}`}));
 }
 
 function valuesView(store, path, secret) {
@@ -35,29 +30,48 @@ function valuesView(store, path, secret) {
   return panel(null, hiddenValues(secret.data, {actions: handover(store, path, secret, given)}), given);
 }
 
-async function secretPage(store, path, query) {
+const customView = (store, path, {custom = {}}) => Object.keys(custom).length > 0 && panel("Custom metadata", values(custom),
+  h("div", {className: "actions"}, action("Change", link("paths", store.mount, {at: "/metadata/{path}", path, verb: "post"}), {kind: "quiet", needs: `update ${store.above(path)}`})));
+
+/** Deletes what is in view, and not what somebody else has saved since. */
+function deletion(store, path, secret, isLatest) {
   const name = store.mount + path;
-  const [secret, may] = await Promise.all([store.read(path, query.version), rights(store, path)]);
-  const {trail: above, title} = trail(store.mount, path);
-  if (secret.refused) return [head(title, {trail: above}), problem(secret.refused)];
-  if (query.edit) return editPage(store, path, secret);
-  const isOld = secret.version > 0 && secret.version !== secret.current;
   const remove = async () => {
-    const what = secret.version ? `version ${secret.version} of ${name}` : name;
-    if (!await sure(`Delete ${what}?`, {about: secret.version ? "You can undo this." : "This cannot be undone.", verb: "Delete"})) return;
+    const now = isLatest && await store.read(path);
+    if (now && !isSame([now.version, now.data], [secret.version, secret.data])) throw new Error(`Somebody else has changed ${name} since you opened it. Nothing was deleted: reload the page.`);
     await store.remove(path, secret);
     again();
   };
-  const top = head(title, {trail: above, actions: secret.data && [
-    may.edit ? action("Edit", link("kv", name, {edit: 1, ...(secret.version ? {version: secret.version} : {})}), {kind: "main", image: "edit"})
-      : h("span", {className: "badge"}, "you may only read it"),
-    may.remove && button("Delete", remove, {kind: "danger"}),
-  ], about: secret.version > 0 && [`Version ${secret.version}`, isOld ? ` – the latest is ${secret.current}` : null,
-    secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time)])]});
-  const views = secret.versions.length > 0 && tabs("Views", [["Secret", link("kv", name), !query.view],
+  return button("Delete", remove, {kind: "danger", needs: isLatest ? `delete ${store.writable(path)}` : `update ${store.mount}delete/${path}`,
+    asks: secret.version ? [`Delete version ${secret.version} of ${name}?`, {about: "You can undo this.", verb: "Delete"}] : [`Delete ${name}?`, {about: "This cannot be undone.", verb: "Delete"}]});
+}
+
+async function secretHead(store, path, secret) {
+  const {trail: above, title} = trail(store.mount, path);
+  const isLatest = secret.version === secret.current;
+  const edit = action("Edit", link("kv", store.mount + path, {edit: 1, ...(!isLatest && {version: secret.version})}), {kind: "main", image: "edit"});
+  return head(title, {
+    trail: above,
+    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), deletion(store, path, secret, isLatest)],
+    about: secret.version > 0 && [`Version ${secret.version}`, !isLatest && secret.current > 0 && ` – the latest is ${secret.current}`,
+      secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time)])],
+  });
+}
+
+/** Somebody who types "payments" for the folder "payments/" gets the folder. */
+const isFolder = async (store, path, secret) => !secret.data && secret.versions.length === 0 && (await store.list(`${path}/`)).names.length > 0;
+
+async function secretPage(store, path, query) {
+  const name = store.mount + path;
+  const secret = await store.read(path, query.version);
+  if (!query.edit && await isFolder(store, path, secret)) return folderPage(store, `${path}/`);
+  if (secret.refused) return [await secretHead(store, path, {...secret, version: 0}), problem(secret.refused)];
+  if (query.edit) return editPage(store, path, secret);
+  const top = await secretHead(store, path, secret);
+  const views = secret.hasHistory && tabs("Views", [["Secret", link("kv", name), !query.view],
     [`Versions (${secret.versions.length})`, link("kv", name, {view: "versions"}), query.view === "versions"]]);
-  if (query.view === "versions") return [top, views, versionsPage(store, path, secret, query)];
-  return [top, views, secret.data ? valuesView(store, path, secret) : deletedView(store, path, secret)];
+  if (views && query.view === "versions") return [top, views, versionsPage(store, path, secret, query)];
+  return [top, views, secret.data ? valuesView(store, path, secret) : deletedView(store, path, secret), customView(store, path, secret)];
 }
 
 export default async function kvPage(place, query) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Logging in to an application with what one is here: the server is its identity provider, and has sent the browser to
 // this page (authorization_endpoint, in docs/identity.md). It goes back with a code, or with the reason why there is none.
-import {Refused, read, session} from "../base/api.js";
+import {Refused, read} from "../base/api.js";
 import {h} from "../base/dom.js";
+import {session} from "../base/session.js";
 
 const PAGE = /^\/ui\/vault\/(?:.+\/)?identity\/oidc\/provider\/([^/]+)\/authorize$/;
 /** Refusals that come after the server has found the application's address to be its own. */
@@ -23,7 +24,7 @@ export async function authorizePage() {
   } catch (refused) {
     const answer = refused instanceof Refused ? refused.answer : null;
     if (ITS_OWN.includes(answer?.error)) return goBack(asked.redirect_uri, answer);
-    if (answer?.error === "max_age_violation") session.end();
+    if (answer?.error === "max_age_violation") session.logOut();
     throw answer?.error_description ? new Error(answer.error_description) : refused;
   }
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Enabling a secrets engine or an auth method: a choice, and then what matters.
-import {orElse, read, write} from "../base/api.js";
+import {orElse, read} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
+import {createForm} from "../base/form.js";
+import {check, text} from "../base/inputs.js";
 import {BUILT_IN, ENGINES, METHODS} from "../base/kinds.js";
-import {action, button, card, field, head} from "../base/parts.js";
+import {card, head} from "../base/parts.js";
 import PAGES from "../engines/list.js";
 
 const SIDES = {
@@ -23,31 +25,22 @@ async function choicePage(side, {kinds, title, back}) {
     h("ul", {className: "cards"}, types.map(type => card(kinds[type]?.image, kinds[type]?.title ?? type, link("enable", side, {type}), kinds[type]?.about)))];
 }
 
-function inputOf(setting) {
-  if (setting.type === "check") {
-    const input = h("input", {type: "checkbox", name: setting.name, checked: setting.checked ?? false});
-    return {element: h("label", {className: "check"}, input, setting.label), read: () => (input.checked ? setting.value : undefined)};
-  }
-  const input = h("input", {name: setting.name, value: setting.value ?? "", autocomplete: "off"});
-  return {element: field(setting.label, input, setting.help), read: () => input.value || undefined};
-}
+const inputOf = ({type, name, label, checked, value, help}) => (type === "check" ? check(name, label, {value: checked}) : text(name, label, {value, help}));
 
 function formPage(type, {kinds, back, path: api, above}) {
   const {title = type, about, settings = []} = kinds[type] ?? {};
-  const path = h("input", {name: "path", value: type, required: true, autocomplete: "off", spellcheck: false, "data-first": ""});
-  const description = h("input", {name: "description", autocomplete: "off"});
-  const inputs = settings.map(setting => [setting, inputOf(setting)]);
-  const enable = async () => {
-    const body = {type, description: description.value, config: {}, options: {}};
-    for (const [setting, input] of inputs) if (input.read() !== undefined) body[setting.in][setting.name] = input.read();
-    const name = path.value.replace(/^\/+|\/+$/g, "");
-    await write(api + name, body);
-    go(link(above === "" && PAGES.includes(type) ? type : "paths", `${above}${name}/`));
+  const nameOf = ({path}) => path.replace(/^\/+|\/+$/g, "");
+  const page = (above === "" ? PAGES : ["oidc"]).includes(type) ? type : "paths";
+  const body = values => {
+    const mount = {type, description: values.description, config: {}, options: {}};
+    for (const setting of settings) if (values[setting.name]) mount[setting.in][setting.name] = setting.type === "check" ? setting.value : values[setting.name];
+    return mount;
   };
-  return [head(title, {trail: [back, ["All types", link("enable", above ? "auth" : "secret")]], about}),
-    h("form", {className: "panel"}, field("Path", path, `Its secrets and settings are below ${above}PATH/`), inputs.map(([, {element}]) => element),
-      field("Description", description, "Shown in the list"),
-      h("div", {className: "actions"}, button("Enable", enable, {kind: "main"}), action("Cancel", back[1], {kind: "quiet"})))];
+  return [head(title, {trail: [back, ["All types", link("enable", above ? "auth" : "secret")]], about}), createForm({
+    fields: [text("path", "Path", {value: type, required: true, help: `Its secrets and settings are below ${above}PATH/`, "data-first": ""}), settings.map(inputOf),
+      text("description", "Description", {help: "Shown in the list"})],
+    verb: "Enable", cancel: back[1], checksItself: true, path: values => api + nameOf(values), body, done: values => go(link(page, `${above}${nameOf(values)}/`)),
+  })];
 }
 
 export default (side, {type}) => (type ? formPage(type, SIDES[side] ?? SIDES.secret) : choicePage(side, SIDES[side] ?? SIDES.secret));

@@ -1,22 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-// What is lent out: credentials and logins, by what they are for.
-import {each, names, write} from "../base/api.js";
+// What is lent out: credentials and logins, by what they are for. All leases are loaded, so that the filter misses none.
+import {attempt, each, mounts, read, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
-import {icon} from "../base/icons.js";
-import {badge, button, countdown, empty, head, panel, sure, table, when} from "../base/parts.js";
+import {filtered, folderListing, longTable} from "../base/list.js";
+import {announce} from "../base/messages.js";
+import {badge, button, countdown, counted, empty, head, incomplete, problem, when} from "../base/parts.js";
+import {may} from "../base/rights.js";
 
-const LOOKED_UP = 300; // leases that are asked for one by one; of more, only the names are known
+const LOOKUP = "sys/leases/lookup/";
+const QUERY = {list: "true", detailed: "true", holders: "true", state: "pending,active,revoking,failing"};
+const STATES = {pending: ["being created"], revoking: ["being revoked", "warn"], failing: ["cannot be revoked", "bad"]};
 
-/** Everything that has leases below a prefix: [{prefix, leases: ["…"]}]. */
-async function groupsBelow(prefix) {
-  const keys = await names(`sys/leases/lookup/${prefix}`);
-  const leases = keys.filter(key => !key.endsWith("/"));
-  const below = await each(keys.filter(key => key.endsWith("/")), key => groupsBelow(prefix + key));
-  return [...(leases.length > 0 ? [{prefix, leases}] : []), ...below.flat()];
+async function allPages(prefix) {
+  const pages = [];
+  let cursor = "";
+  do {
+    const {data} = await read(LOOKUP + prefix, {...QUERY, cursor});
+    pages.push(data.leases);
+    cursor = data.next_cursor;
+  } while (cursor);
+  return pages.flat();
 }
 
-/** What the server knows of leases; null in the place of one that has ended meanwhile. */
-const lookUp = (prefix, leases) => each(leases, async key => (await write("sys/leases/lookup", {lease_id: prefix + key}).catch(() => null))?.data ?? null);
+/** The rule of the default policy for sys/leases/lookup outranks a wildcard below it, but only for the list at the top. */
+async function topFolders() {
+  const all = ["auth/", ...Object.keys((await mounts()).secret)], isListable = await Promise.all(all.map(name => may(`list ${LOOKUP}${name}`)));
+  return all.filter((_, n) => isListable[n]);
+}
+
+/** {leases, refused}. Where the prefix may not be listed: those of the folders below it that are known otherwise. */
+async function leasesBelow(prefix) {
+  const {value, refused} = await attempt(allPages(prefix));
+  if (value) return {leases: value};
+  const known = new Set([...(await folderListing(LOOKUP + prefix)).names.filter(name => name.endsWith("/")), ...(prefix ? [] : await topFolders())]);
+  const leases = (await each([...known], name => leasesBelow(prefix + name))).flatMap(below => below.leases);
+  return {leases: [...new Map(leases.map(lease => [lease.lease_id, lease])).values()], refused}; // a mount's path may begin with another of these folders
+}
+
+const prefixOf = ({lease_id: id}) => id.replace(/[^/]*$/, "");
+const isLogin = prefix => prefix.startsWith("auth/");
 
 /** As whom somebody logged in; applications mostly have a role besides. */
 function holderOf({display_name: name = "", meta}) {
@@ -24,70 +46,83 @@ function holderOf({display_name: name = "", meta}) {
   return name.includes(role) ? name : `${name} ${role}`.trim();
 }
 
-/** "auth/userpass/login/ann/" → "Login of ann"; "database/creds/shop/" → "Credentials of shop" */
-function purpose(prefix) {
+const textOf = lease => `${prefixOf(lease)} ${lease.role} ${holderOf(lease)} ${STATES[lease.state]?.[0] ?? ""}`;
+
+/** "auth/userpass/login/ann/" → "Logins of ann"; "database/creds/shop/" → "Credentials for shop" */
+function purpose(prefix, role) {
   const steps = prefix.split("/").filter(Boolean);
-  if (steps[0] === "auth") return steps[1] === "token" ? "Tokens created directly" : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
-  return `Credentials for ${steps.at(-1)}`;
+  if (!isLogin(prefix)) return `Credentials for ${steps.at(-1)}`;
+  if (steps[1] === "token") return role ? `Tokens of the role ${role}` : "Tokens created directly";
+  return role ? `Logins with the role ${role}` : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
 }
 
-const revokeAll = (prefix, done) => button("Revoke all", async () => {
-  if (!await sure(`Revoke everything below ${prefix}?`, {about: "These credentials or logins stop working immediately.", verb: "Revoke all"})) return;
-  await write(`sys/leases/revoke-prefix/${prefix.replace(/\/$/, "")}`);
-  done();
-}, {kind: "quiet danger", ariaLabel: `Revoke all of ${prefix}`});
+const revoke = ({lease_id}) => write("sys/leases/revoke", {lease_id});
 
-async function overview() {
-  const top = head("Leases", {about: "Credentials and logins that are in use now. Each works until it expires or you revoke it."});
-  const groups = await groupsBelow("");
-  if (groups.length === 0) return [top, empty("There are no active leases.")];
-  let rest = LOOKED_UP;
-  const holders = await each(groups, async ({prefix, leases}) => {
-    const isLogin = prefix.startsWith("auth/"); // its path says whose it is
-    rest -= isLogin ? 0 : leases.length;
-    if (isLogin || rest < 0) return "";
-    return [...new Set((await lookUp(prefix, leases)).filter(Boolean).map(holderOf))].join(", ");
-  });
-  const body = table(["For", "Held by", "Path", "Leases", ""], groups.map(({prefix, leases}, n) => [
-    h("a", {href: link("leases", prefix)}, purpose(prefix)), holders[n], h("code", null, prefix), leases.length.toLocaleString("en"), h("div", {className: "actions"}, revokeAll(prefix, again))]));
-  return [top, filter("Filter by role, user or path", body), panel(null, body)];
+async function revokeEach(leases) {
+  const errors = (await each(leases, lease => revoke(lease).then(() => null, error => error))).filter(Boolean);
+  announce(errors.length > 0 ? "warn" : "", `Revoked ${leases.length - errors.length} of ${counted(leases.length, "lease")}. ${errors[0]?.message ?? ""}`);
+  again();
 }
 
-/** A field that leaves those rows of a table that have what is typed. */
-function filter(label, {tBodies: [body]}) {
-  const search = h("input", {type: "search", placeholder: label, ariaLabel: "Filter", "data-first": "", oninput() {
-    for (const row of body.rows) row.hidden = !row.textContent.toLowerCase().includes(this.value.toLowerCase());
-  }});
-  return h("div", {className: "find", role: "search"}, icon("search"), search);
+const consequence = prefix => (isLogin(prefix) ? "Tokens and credentials that were created with them stop working, too." : "They stop working immediately.");
+
+/** All credentials of a role go in one request. Logins of several roles share a path, so they go one by one, as do those of a filter. */
+function revokeAll(leases, title, typed, options) {
+  const prefix = prefixOf(leases[0]), whole = !typed && !isLogin(prefix) && `sys/leases/revoke-prefix/${prefix.slice(0, -1)}`;
+  const work = async () => (whole && await may(`sudo ${whole}`) ? write(whole).then(again) : revokeEach(leases));
+  return button(typed ? `Revoke these ${leases.length.toLocaleString("en")}` : "Revoke all", work, {needs: ["update sys/leases/revoke", ...(whole ? [`sudo ${whole}`] : [])], ...options,
+    asks: [`${title}: revoke ${counted(leases.length, "lease")}${typed && ` matching "${typed}"`}?`, {about: consequence(prefix), verb: "Revoke"}]});
 }
 
-function leaseRow(lease) {
-  const {id, issue_time: issued, ttl, renewable, expire_time: ends, entity_id: entity} = lease;
-  const time = h("span", null, ends ? countdown(ttl) : "never");
-  const actions = h("div", {className: "actions"},
-    renewable && button("Renew", async () => time.replaceChildren(countdown((await write("sys/leases/renew", {lease_id: id})).lease_duration)), {kind: "quiet"}),
-    button("Revoke", async () => {
-      await write("sys/leases/revoke", {lease_id: id});
-      time.replaceChildren(badge("revoked", "bad"));
-      actions.replaceChildren();
-    }, {kind: "quiet danger"}));
-  const holder = holderOf(lease);
-  return [entity ? h("a", {href: link("people", `entity/${entity}`)}, holder) : holder, h("code", null, id.split("/").at(-1).slice(0, 16)), when(issued), time, actions];
-}
+const SOME = 3; // holders that a row names
 
-async function groupPage(prefix) {
-  const keys = await names(`sys/leases/lookup/${prefix}`);
-  const folders = keys.filter(key => key.endsWith("/"));
-  const all = keys.filter(key => !key.endsWith("/"));
-  const known = (await lookUp(prefix, all.slice(0, LOOKED_UP))).filter(Boolean);
-  const body = table(["Held by", "Lease", "Since", "Expires in", ""], known.map(leaseRow));
+function groupRow(leases, typed) {
+  const prefix = prefixOf(leases[0]), role = isLogin(prefix) ? leases[0].role : "", title = purpose(prefix, role);
+  const holders = [...new Set(leases.map(holderOf).filter(Boolean))];
   return [
-    head(purpose(prefix), {trail: [["Leases", link("leases")]], about: prefix, actions: keys.length > 0 && revokeAll(prefix, again)}),
-    folders.length > 0 && panel("By role or person", h("ul", {className: "known"}, folders.map(key => h("li", null, h("a", {href: link("leases", prefix + key)}, key))))),
-    known.length > 1 && filter("Filter by person or application", body), known.length > 0 && panel(null, body),
-    all.length > LOOKED_UP && h("p", null, `${(all.length - LOOKED_UP).toLocaleString("en")} more are not shown.`),
-    keys.length === 0 && empty("There are no active leases here."),
+    h("a", {href: link("leases", prefix, {role, ...(typed && {filter: typed})})}, title),
+    holders.slice(0, SOME).join(", ") + (holders.length > SOME ? ` and ${holders.length - SOME} more` : ""), h("code", null, prefix), leases.length.toLocaleString("en"),
+    h("div", {className: "actions"}, revokeAll(leases, title, typed, {kind: "quiet danger", ariaLabel: `Revoke: ${title}`})),
   ];
 }
 
-export default prefix => (prefix ? groupPage(prefix) : overview());
+function groupsView(leases, typed) {
+  const groups = [...Map.groupBy(leases, lease => `${prefixOf(lease)} ${lease.role}`)].sort(([a], [b]) => a.localeCompare(b));
+  return longTable(["For", "Held by", "Path", "Leases", ""], groups, ([, group]) => groupRow(group, typed));
+}
+
+/** Times are missing where the token may not look the lease up. */
+function timeOf({state, expire_time: ends, revoke_error: error}) {
+  if (state in STATES) return [badge(...STATES[state]), error && h("small", null, " ", error)];
+  return ends ? countdown((Date.parse(ends) - Date.now()) / 1000) : ends === null && "never";
+}
+
+function leaseRow(lease, title) {
+  const {lease_id: id, issue_time: issued, renewable, entity_id: entity} = lease;
+  const holder = holderOf(lease), short = id.split("/").at(-1).slice(0, 16), time = h("span", null, timeOf(lease));
+  const renew = async () => time.replaceChildren(countdown((await write("sys/leases/renew", {lease_id: id})).lease_duration));
+  const end = async () => {
+    await revoke(lease);
+    time.replaceChildren(badge("revoked", "bad"));
+    actions.replaceChildren();
+  };
+  const actions = h("div", {className: "actions"}, renewable && button("Renew", renew, {kind: "quiet", needs: "update sys/leases/renew"}),
+    button("Revoke", end, {kind: "quiet danger", needs: "update sys/leases/revoke",
+      asks: [`${title}: revoke the lease ${short}${holder && ` of ${holder}`}?`, {about: consequence(id), verb: "Revoke"}]}));
+  return [h("code", null, short), entity ? h("a", {href: link("people", `entity/${entity}`)}, holder) : holder, issued && when(issued), time, actions];
+}
+
+const leasesView = title => (leases, typed) => [
+  h("div", {className: "actions total"}, counted(leases.length, "lease"), revokeAll(leases, title, typed, {kind: "danger"})),
+  longTable(["Lease", "Held by", "Since", "Expires in", ""], leases.toSorted((a, b) => (b.issue_time ?? "").localeCompare(a.issue_time ?? "")), lease => leaseRow(lease, title))];
+
+/** With `role`, which may be empty: the leases of one row of the overview. */
+export default async function leasesPage(prefix, {role, filter = ""}) {
+  const {leases: all, refused} = await leasesBelow(prefix);
+  const isGroup = role !== undefined, title = isGroup ? purpose(prefix, role) : "Leases";
+  const leases = isGroup ? all.filter(lease => prefixOf(lease) === prefix && (!isLogin(prefix) || lease.role === role)) : all;
+  const top = head(title, prefix ? {trail: [["Leases", link("leases")]], about: prefix} : {about: "Credentials and logins that are in use now. Each works until it expires or you revoke it."});
+  if (leases.length === 0) return [top, refused ? problem(refused) : empty("There are no active leases here that you may list.")];
+  return [top, filtered("Filter by role, holder or path", leases, isGroup ? leasesView(title) : groupsView, {text: textOf, value: filter}),
+    incomplete("Some leases may be missing", refused)];
+}

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Logging in: by each method that a person uses.
-import {ask, homeOf, namespace, offeredLogins, session} from "../base/api.js";
+import {ask, isInvalid, offeredLogins, orElse} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
+import {hasDrafts} from "../base/drafts.js";
 import {logo} from "../base/icons.js";
 import {METHODS as KINDS} from "../base/kinds.js";
 import {asked, button, choice, field, notice} from "../base/parts.js";
+import {homeOf, namespace, session} from "../base/session.js";
 
 const password = (mount, {username, password}) => [`auth/${mount}/login/${username}`, {password}];
 
@@ -21,10 +23,12 @@ const METHODS = {
 /** What stands at each field. */
 const LABELS = {username: "User name", password: "Password", token: "Token", role: "Role", jwt: "JWT", role_id: "Role ID", secret_id: "Secret ID"};
 const OPEN = ["username", "role", "role_id"]; // what others may see
-const ENDED = "Your session has ended. Log in again to continue: your unsaved changes are kept.";
+const INVALID = "This token is not valid. It may be mistyped, expired or revoked.";
 const BACK = /^\/ui\/vault\/auth\/(.+)\/oidc\/callback$/; // as in Vault, so that roles allow it already
 const BEGUN = "begun"; // the state of a login that has gone to a provider
 const HERE = "here"; // the page that it began on
+const FOR_OPENER = "forOpener"; // this window logs in for a tab that has unsaved changes
+const LAST_METHOD = "loginMethod"; // in localStorage: "type mount"
 
 const opened = namespace(); // what this page was loaded in, and knows things of
 
@@ -48,13 +52,30 @@ async function begin(answer) {
 
 const moveTo = name => history.replaceState(null, "", homeOf(name) + location.hash);
 
-async function visitProvider(mount, {role}) {
+async function providerUrl(mount, role) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
   const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect});
   if (!data.auth_url) throw new Error(`The server returned no login URL. Does the role allow ${redirect}?`);
-  sessionStorage.setItem(HERE, location.pathname + location.search + location.hash);
-  sessionStorage.setItem(BEGUN, new URL(data.auth_url).searchParams.get("state"));
-  location.assign(data.auth_url);
+  return data.auth_url;
+}
+
+/** Leaving this page would lose its drafts, so with drafts the login takes place in another window. */
+async function visitProvider(mount, {role}) {
+  const target = hasDrafts() ? open("") : window; // before any request: only a click may open a window
+  if (!target) throw new Error("Allow this page to open a window: the login needs one, so that your unsaved changes are kept.");
+  const url = await providerUrl(mount, role).catch(error => {
+    if (target !== window) target.close();
+    throw error;
+  });
+  const state = new URL(url).searchParams.get("state");
+  target.sessionStorage.setItem(HERE, location.pathname + location.search + location.hash);
+  target.sessionStorage.setItem(BEGUN, state);
+  if (target !== window) {
+    target.sessionStorage.setItem(FOR_OPENER, "true");
+    target.opener = null;
+    session.expect(state);
+  }
+  target.location.assign(url);
 }
 
 /** Whether this page is where a provider has sent somebody back to; then it ends that login. */
@@ -68,22 +89,38 @@ export async function returned() {
   sessionStorage.removeItem(BEGUN);
   const {auth} = await ask("GET", `auth/${decodeURIComponent(mount)}/oidc/callback`, {query, token: null});
   session.begin((await confirmed(auth)).client_token);
+  if (!sessionStorage.getItem(FOR_OPENER)) return;
+  session.offer(begun);
+  close();
+}
+
+async function enterWithToken(token) {
+  if (!/^[ -~]+$/.test(token) || await isInvalid(token)) throw new Error(token ? INVALID : "Enter a token.");
+  const home = (await orElse(null, ask("GET", "auth/token/lookup-self", {token})))?.data.namespace_path ?? "";
+  if (!`${namespace()}/`.startsWith(home)) moveTo(home.replace(/\/$/, "")); // it is good for nothing elsewhere
+  return begin({auth: {client_token: token}});
 }
 
 async function enter(type, mount, given) {
   const method = METHODS[type];
-  if (type === "oidc") return visitProvider(mount, given);
-  if (method.request) return begin(await anonymous(...method.request(mount, given)));
-  const {data: {namespace_path: home = ""}} = await ask("GET", "auth/token/lookup-self", {token: given.token});
-  if (!`${namespace()}/`.startsWith(home)) moveTo(home.replace(/\/$/, "")); // it is good for nothing elsewhere
-  return begin({auth: {client_token: given.token}});
+  if (type === "oidc") await visitProvider(mount, given);
+  else if (method.request) await begin(await anonymous(...method.request(mount, given)).catch(refusedLogin));
+  else await enterWithToken(given.token.trim());
+  localStorage.setItem(LAST_METHOD, `${type} ${mount}`);
 }
 
-/** Methods that the server tells to strangers, and then all others. */
+/** No policy can allow a login, so the page must not suggest one. */
+function refusedLogin(error) {
+  throw error.status === 403 ? new Error(`The login was refused: ${error.message}. Check the method and its path.`) : error;
+}
+
+/** The method that was used last in this browser, then those that the server tells to strangers, and then all others. */
 function choices(told) {
+  const [, lastType, lastMount] = /^(\w+) (.+)$/.exec(localStorage.getItem(LAST_METHOD)) ?? [];
   const mounts = Object.entries(told).map(([path, {type}]) => ({type, mount: path.slice(0, -1)}));
   const others = Object.keys(METHODS).filter(type => !(`${type}/` in told)).map(type => ({type, mount: type}));
-  return [...mounts.filter(({type}) => type in METHODS), ...others];
+  const rest = [...mounts, ...others].filter(({type, mount}) => type !== lastType || mount !== lastMount);
+  return [{type: lastType, mount: lastMount}, ...rest].filter(({type}) => type in METHODS);
 }
 
 const inputOf = name => field(LABELS[name], h("input", {
@@ -127,5 +164,5 @@ export function loginPage(offered) {
     h("p", {className: "other"}, h("a", {href: link("unwrap")}, "Open a secret that somebody handed to you")));
   method.onchange = show;
   show();
-  return [session.hasEnded && notice("warn", ENDED), page];
+  return [session.hasEnded && notice("warn", `Your session has ended. Log in again to continue${hasDrafts() ? ": your unsaved changes are kept" : ""}.`), page];
 }

@@ -8,8 +8,8 @@ import {action, card, head} from "../base/parts.js";
 export default async function loginsPage() {
   const methods = Object.entries((await mounts()).auth);
   return [
-    head("Login methods", {about: "How people and applications log in here.", actions: action("Enable a login method", link("enable", "auth"), {image: "plus"})}),
-    h("ul", {className: "cards"}, methods.map(([path, mount]) => card(METHODS[mount.type]?.image, path, link("paths", `auth/${path}`), aboutOf(METHODS, mount),
-      !BUILT_IN.includes(mount.type) && link("mount", `auth/${path}`)))),
+    head("Login methods", {about: "How people and applications log in here.", actions: action("Enable a login method", link("enable", "auth"), {image: "plus", needs: "write sys/auth/*"})}),
+    h("ul", {className: "cards"}, methods.map(([path, mount]) => card(METHODS[mount.type]?.image, path, link(mount.type === "oidc" ? "oidc" : "paths", `auth/${path}`), aboutOf(METHODS, mount),
+      !BUILT_IN.includes(mount.type) && {href: link("mount", `auth/${path}`), needs: `read sys/auth/${path}tune`}))),
   ];
 }

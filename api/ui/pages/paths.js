@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Whatever a mount can do, out of its own description: the server makes that of the tables it answers by, so each engine
-// and method is here as soon as it exists. Nothing but lists, and what they name, is asked for unasked.
+// and method is here as soon as it exists. Nothing but lists and stored records is asked for unasked.
 import {answerView} from "../base/answer.js";
-import {ask, keys, read} from "../base/api.js";
+import {mounts, read, Refused} from "../base/api.js";
 import {h, link} from "../base/dom.js";
-import {field, fields} from "../base/form.js";
-import {icon} from "../base/icons.js";
-import {action, button, head, panel, sure, table} from "../base/parts.js";
+import {filtered, folderListing, listView, longList} from "../base/list.js";
+import {action, empty, head, panel, problem, table} from "../base/parts.js";
+import {ifAllowed, may} from "../base/rights.js";
+import {isRecord, operationView, pathIn} from "./paths/operation.js";
 
-const VERBS = ["get", "post", "patch", "delete"];
+const NEEDS = {get: ["read", "list"], post: ["write"], patch: ["patch"], delete: ["delete"]};
+const VERBS = Object.keys(NEEDS);
+const FEW = 40; // so many names need no filter
 
 const documents = new Map();
 
@@ -32,97 +35,69 @@ function listBeside(paths, at) {
   return roles !== at && isList(paths[roles]) ? roles : null;
 }
 
-const pathIn = (mount, at, names) => mount + at.slice(1).replace(/\{(\w+)\}/g, (_, name) => names[name] ?? "");
+/** The path as a right names it: with "*" from the first name on that is not known. */
+const patternOf = (mount, at, names = {}) => mount + at.slice(1).replace(/\{(\w+)\}/g, (whole, name) => names[name] || whole).replace(/\{\w+\}.*/, "*");
+
+const isOpenToAll = item => item["x-vault-unauthenticated"];
 
 const trailOf = mount => (mount === "sys/" ? [] : mount.startsWith("auth/") ? [["Login methods", link("logins")]] : [["Secrets", link("secrets")]]);
 
-/** What can be done below a mount. */
+/** What the token can do below a mount. */
 async function index(mount) {
   const paths = await pathsOf(mount);
   const isListed = at => Object.keys(paths).some(other => other !== at && listAbove(paths, other) === at);
-  const rows = Object.entries(paths).filter(([at]) => !isListed(at)).map(([at, item]) => [
-    h("a", {href: link("paths", mount, {at})}, at.slice(1)),
-    [...new Set(VERBS.map(verb => item[verb]?.summary).filter(Boolean))].join(" "),
-  ]);
-  const body = table(["Path", "What it does"], rows);
-  const search = h("input", {
-    type: "search", placeholder: "What do you want to do?", ariaLabel: "Search", "data-first": "",
-    oninput() {
-      for (const row of body.tBodies[0].rows)
-        row.hidden = !this.value.toLowerCase().split(/\s+/).every(word => row.textContent.toLowerCase().includes(word));
-    },
-  });
+  const all = await Promise.all(Object.entries(paths).filter(([at]) => !isListed(at)).map(async ([at, item]) => ({
+    at, summary: [...new Set(VERBS.map(verb => item[verb]?.summary).filter(Boolean))].join(" "), isUsable: isOpenToAll(item) || await may(`any ${patternOf(mount, at)}`)})));
+  const usable = all.filter(({isUsable}) => isUsable);
+  const view = hits => table(["Path", "What it does"], hits.map(({at, summary}) => [h("a", {href: link("paths", mount, {at})}, at.slice(1)), summary]));
   return [
-    head(mount === "sys/" ? "All settings" : `All of ${mount}`, {trail: trailOf(mount), about: "Every path of the API, with a form for what can be done there.",
-      actions: mount !== "sys/" && action("General settings", link("mount", mount))}),
-    h("div", {className: "find", role: "search"}, icon("search"), search), panel(null, body),
+    head(mount === "sys/" ? "All settings" : `All of ${mount}`, {trail: trailOf(mount), about: "Every path of the API that you may use, with a form for what can be done there.",
+      actions: mount !== "sys/" && action("General settings", link("mount", mount), {needs: `read sys/${mount.startsWith("auth/") ? "" : "mounts/"}${mount}tune`})}),
+    usable.length > 0 ? filtered("What do you want to do?", usable, view, {text: ({at, summary}) => `${at} ${summary}`}) : empty("Your policies allow nothing here."),
   ];
 }
 
-/** "Create a role; others stay." → "Create a role" */
-const nameOf = summary => /^[^.;]*/.exec(summary)[0];
-
-/** One operation with what it takes. */
-function operation(verb, {summary, parameters = [], requestBody}, {present = {}, isOpen}, run) {
-  const isPure = one => !["list", "scan"].includes(one.name);
-  const takes = requestBody
-    ? Object.values(requestBody.content)[0].schema.properties
-    : Object.fromEntries(parameters.filter(isPure).map(one => [one.name, {...one.schema, description: one.description}]));
-  const form = fields(takes, present);
-  const lists = parameters.find(one => one.name === "list");
-  const kind = verb === "delete" ? "danger" : verb === "get" ? "" : "main";
-  const given = () => (verb === "patch" ? form.changed() : form.read());
-  const ways = [
-    !lists?.required && button(lists ? "Read" : nameOf(summary), () => run(verb, given()), {kind}),
-    lists && button("List", () => run(verb, {...form.read(), list: "true"})),
-  ];
-  return h("details", {className: "panel operation", open: isOpen}, h("summary", null, summary),
-    h("form", null, form.elements, h("div", {className: "actions"}, ways)));
+/** The names that the last part of the path could have, as links. */
+async function knownNames(mount, paths, at, names) {
+  const list = listAbove(paths, at) ?? listBeside(paths, at);
+  if (!list || patternOf(mount, list, names).endsWith("*")) return null;
+  const last = paths[at].parameters.at(-1).name, directory = isList(paths[at]) ? (names[last] ?? "").replace(/[^/]*$/, "") : "";
+  const linkTo = key => h("a", {href: link("paths", mount, {...names, at, [last]: directory + key})}, key);
+  const listed = await folderListing(pathIn(mount, list, names) + directory);
+  return listed.names.length > 0 && listView(listed, all => (all.length > FEW && !names[last] ? filtered("Find a name", all, hits => longList(hits, linkTo))
+    : panel(null, h("ul", {className: "known"}, all.map(key => h("li", null, linkTo(key)))))));
 }
 
-async function isMeant(verb, path) {
-  if (path === "sys/seal") return sure("Seal this node?", {about: "It serves no requests until it is unsealed again.", verb: "Seal"});
-  if (verb !== "delete") return true;
-  const isMount = /^sys\/(mounts|auth)\/[^/]+(\/[^/]+)*$/.test(path) && !path.endsWith("/tune");
-  return sure(`Delete ${path}?`, {verb: "Delete", ...(isMount && {typed: path.replace(/^sys\/\w+\//, ""), about: "Everything that is stored there is deleted with it, and its credentials are revoked."})});
+/** {answer, refused}: the record at the path, if it keeps one and all its names are known. */
+async function stored(mount, at, item, names) {
+  if (!isRecord(at, item) || /[*/]$/.test(patternOf(mount, at, names))) return {};
+  return read(pathIn(mount, at, names)).then(answer => ({answer}), error => {
+    if (error instanceof Refused && error.status < 500) return {refused: error.status === 403 && error};
+    throw error;
+  });
+}
+
+async function typeOf(mount) {
+  if (mount === "sys/") return "sys";
+  const {secret, auth} = await mounts();
+  return (mount.startsWith("auth/") ? auth[mount.slice("auth/".length)] : secret[mount])?.type;
 }
 
 /** One path: its names, what is there, and all that can be done with it. */
 async function resource(mount, at, begin, names) {
-  const paths = await pathsOf(mount);
-  const item = paths[at];
+  const paths = await pathsOf(mount), item = paths[at];
   if (!item) throw new Error(`${mount} has no path ${at}.`);
-  const above = listAbove(paths, at);
-  const list = above ?? listBeside(paths, at);
-  const last = (item.parameters ?? []).at(-1)?.name;
-  const directory = isList(item) ? (names[last] ?? "").replace(/[^/]*$/, "") : "";
-  const known = list ? await keys(pathIn(mount, list, names) + directory) : [];
-  const inputs = (item.parameters ?? []).map(one => [one.name, field(one.name, {...one, type: "name"}, names[one.name])]);
-  const answered = h("section", {className: "answer"});
-  const operations = h("section");
-  const linkTo = name => link("paths", mount, {...names, at, [last]: name});
-
-  const run = async (verb, given) => {
-    const path = pathIn(mount, at, Object.fromEntries(inputs.map(([name, one]) => [name, one.read()])));
-    if (!await isMeant(verb, path)) return;
-    const answer = await ask(verb.toUpperCase(), path, item[verb].requestBody ? {body: given} : {query: given});
-    answered.replaceChildren(answerView(answer, key => last && linkTo(given.list ? (names[last] ?? "") + key : key)));
-    answered.scrollIntoView({block: "nearest"});
-  };
-  const show = present => operations.replaceChildren(...VERBS.filter(verb => item[verb]).map((verb, n) =>
-    operation(verb, item[verb], {present: ["post", "patch"].includes(verb) ? present : {}, isOpen: begin ? verb === begin : n === 0 && !present}, run)));
-
-  show();
-  const isRead = item.get && !item.get.parameters.some(one => one.name === "list" && one.required);
-  if (above && isRead && known.some(key => !key.endsWith("/") && directory + key === names[last])) {
-    const answer = await read(pathIn(mount, at, names));
-    answered.replaceChildren(answerView(answer));
-    show(answer.data);
-  }
+  const [known, {answer, refused}, type] = await Promise.all([knownNames(mount, paths, at, names), stored(mount, at, item, names), typeOf(mount)]);
+  const place = {mount, type, at, item, names, record: answer?.data}, pattern = patternOf(mount, at, names);
+  const verbs = VERBS.filter(verb => item[verb] && !(place.record && verb === "get")), first = begin ?? (isRecord(at, item) ? "post" : verbs[0]);
+  const needs = verb => !isOpenToAll(item) && NEEDS[verb].map(capability => `${capability} ${pattern}`);
   return [
-    head(names[last] ? pathIn("", at, names) : at.slice(1), {trail: [...trailOf(mount), [mount === "sys/" ? "All settings" : mount, link("paths", mount)]]}),
-    known.length > 0 && panel(null, h("ul", {className: "known"}, known.map(key => h("li", null, h("a", {href: linkTo(directory + key)}, key))))),
-    inputs.map(([, one]) => one.element), answered, operations,
+    head((pattern.endsWith("*") ? at : `/${pathIn("", at, names)}`).slice(1), {trail: [...trailOf(mount), [mount === "sys/" ? "All settings" : mount, link("paths", mount)]],
+      actions: place.record && item.parameters?.length > 0 && action("New", link("paths", mount, {at}), {image: "plus", needs: `write ${patternOf(mount, at)}`})}),
+    known, refused && problem(refused),
+    verbs.map(verb => ifAllowed(needs(verb), operationView(verb, place, verb === first))),
+    !isOpenToAll(item) && !refused && !await may(`any ${pattern}`) && empty(`Your policies allow nothing at ${pattern}.`),
+    place.record && panel("Stored now", answerView(answer)),
   ];
 }
 

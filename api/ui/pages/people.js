@@ -7,12 +7,12 @@ import {groupPage, groupsPage} from "./people/groups.js";
 import {listPage, newPage} from "./people/list.js";
 import {entityPage, userPage} from "./people/person.js";
 
-const VIEWS = {"": ["People", listPage], groups: ["Groups", groupsPage], applications: ["Applications", applicationsPage]};
+const VIEWS = {"": ["People", listPage], groups: ["Groups", groupsPage, "list identity/group/id/"], applications: ["Applications", applicationsPage, "list auth/*"]};
 
 async function view(name) {
   const {content, actions} = await VIEWS[name][1]();
   return [head("People", {about: "Who can log in, and what each may do.", actions}),
-    tabs("Kinds", Object.entries(VIEWS).map(([page, [text]]) => [text, link("people", page), page === name])), content];
+    tabs("Kinds", Object.entries(VIEWS).map(([page, [text, , needs]]) => [text, link("people", page), page === name, needs])), content];
 }
 
 const DEEPER = {entity: entityPage, user: userPage, group: groupPage, new: newPage};

@@ -1,126 +1,96 @@
 // SPDX-License-Identifier: Apache-2.0
 // Policies: written with help for the paths that exist here, and tried before anybody has them.
-import {mounts as enabled, names, orNone, read, remove, write} from "../base/api.js";
+import {dataAt, remove, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {codeEditor} from "../base/editor.js";
+import {createForm, editForm} from "../base/form.js";
 import {icon} from "../base/icons.js";
-import {action, badge, button, choice, field, head, longList, panel, sure} from "../base/parts.js";
+import {text} from "../base/inputs.js";
+import {filtered, listing, listView, longList} from "../base/list.js";
+import {announce} from "../base/messages.js";
+import {action, badge, button, field, head, when} from "../base/parts.js";
+import {checked, helpFor} from "./policies/help.js";
 
 const BEGINNING = `# Read the secrets of an application
 path "secret/data/my-app/*" {
   capabilities = ["read"]
 }
 `;
+const KEPT = ["policy", "expiration", "cas_required", "allow_slashes_in_identity_templates", "allow_wildcards_in_identity_templates"]; // a write resets what it leaves out
+const MUST_BE_NEW = -1; // as cas
+const TRAIL = [["Policies", link("policies")]];
 
-async function overview() {
-  const all = await names("sys/policies/acl");
-  const list = h("div", null, longList(all, row));
-  const search = h("input", {type: "search", placeholder: "Find a policy", ariaLabel: "Find a policy", "data-first": "", oninput() {
-    list.replaceChildren(longList(all.filter(name => name.includes(this.value.toLowerCase())), row));
-  }});
-  return [head("Policies", {about: "What tokens may do. People get policies from their login, and from their groups.",
-    actions: action("New policy", link("policies", "", {new: 1}), {kind: "main", image: "plus"})}),
-  h("div", {className: "find", role: "search"}, icon("search"), search), panel(null, list)];
-}
+const pathOf = name => `sys/policies/acl/${name}`;
 
 const row = name => (name === "root" ? h("span", {className: "row"}, icon("shield"), name, " ", h("small", null, "may do everything, and cannot be changed"))
   : h("a", {href: link("policies", name)}, icon("shield"), name));
 
-/** The line that an error is about: the server tells it, or the path whose rule is wrong. */
-function lineOf(message, text) {
-  const told = /\bline (\d+)/.exec(message);
-  if (told) return Number(told[1]);
-  const lines = text.split("\n");
-  const start = lines.findIndex(line => line.includes(`"${/path "([^"]*)"/.exec(message)?.[1]}"`));
-  const word = /"([^"]*)"[^"]*$/.exec(message)?.[1];
-  const within = lines.findIndex((line, n) => n >= start && line.includes(`"${word}"`));
-  return start < 0 ? null : (within < 0 ? start : within) + 1;
+const overview = async () => [
+  head("Policies", {about: "What tokens may do. People get policies from their login, and from their groups.",
+    actions: action("New policy", link("policies", "", {new: 1}), {kind: "main", image: "plus", needs: `write ${pathOf("*")}`})}),
+  listView(await listing("sys/policies/acl"), all => filtered("Find a policy", all, hits => longList(hits, row))),
+];
+
+/** A time in this browser's zone; read() gives RFC 3339, or "" for never. */
+function expiry(expiration) {
+  const local = expiration && new Date(Date.parse(expiration) - new Date(expiration).getTimezoneOffset() * 60000).toISOString().slice(0, 16);
+  const input = h("input", {type: "datetime-local", name: "expiration", value: local ?? ""});
+  return {name: "expiration", label: "Expires", element: field("Expires", input, "From then on it grants nothing. Leave empty for never"), read() {
+    if (input.validity.badInput) throw new Error('Complete the date and time under "Expires", or clear them.');
+    return input.value && new Date(input.value).toISOString();
+  }};
 }
 
-const VERBS = {post: ["create", "update"], get: ["read"], patch: ["patch"], delete: ["delete"]};
-
-/** "/data/{path}" of secret/ → the rule that allows everything there. */
-function ruleOf(mount, at, item) {
-  const capabilities = Object.entries(VERBS).filter(([verb]) => item[verb]).flatMap(([, all]) => all);
-  if (item.get?.parameters.some(one => one.name === "list")) capabilities.push("list");
-  const path = mount + at.slice(1).replace(/\{\w+\}$/, "*").replace(/\{\w+\}/g, "+");
-  return `path "${path}" {\n  capabilities = ${JSON.stringify(capabilities).replaceAll(",", ", ")}\n}\n`;
-}
-
-/** The paths of all that is mounted here; a click writes the rule. */
-async function help(editor) {
-  const {secret, auth} = await enabled();
-  const mounts = [...Object.keys(secret), ...Object.keys(auth).map(path => `auth/${path}`)];
-  const list = h("div", {className: "paths"});
-  const mount = choice(mounts, "secret/" in secret ? "secret/" : mounts[0], {name: "mount"});
-  const show = async () => {
-    const {paths} = (await read(mount.value, {help: "1"})).openapi;
-    list.replaceChildren(...Object.entries(paths).map(([at, item]) => h("button", {type: "button", title: item.description ?? "", onclick: () => editor.insert(ruleOf(mount.value, at, item))},
-      h("code", null, at.slice(1) || "/"), " ", h("small", null, item.description))));
+/** The fields and the layout of the form. onFile(name): a file was opened. */
+async function parts(editor, record, onFile) {
+  const file = h("input", {type: "file", name: "file", async onchange() {
+    if (!file.files[0]) return;
+    editor.replace(await file.files[0].text());
+    onFile?.(file.files[0].name.replace(/\.\w+$/, ""));
+  }});
+  const help = await helpFor(editor);
+  return {
+    fields: [{name: "policy", label: "Rules", element: editor.element, read: () => editor.input.value}, field("From a file", file), expiry(record?.expiration)],
+    className: "", verb: "Save", layout: element => h("div", {className: "side"}, element, help),
   };
-  mount.onchange = show;
-  await show();
-  return panel("Paths that exist here", field("Engine", mount, "Click a path to write a rule for it"), list);
 }
 
-/** What the text would allow: asked of the server with a token that has nothing but this, for a moment. */
-async function tried(policy, path) {
-  const name = `try-${crypto.getRandomValues(new Uint32Array(2)).join("-")}`;
-  let accessor;
-  await write(`sys/policies/acl/${name}`, {policy});
-  try {
-    const {auth} = await write("auth/token/create", {policies: [name], no_default_policy: true, ttl: "60s", renewable: false});
-    accessor = auth.accessor;
-    return (await write("sys/capabilities", {token: auth.client_token, paths: [path]})).data[path];
-  } finally {
-    if (accessor) await write("auth/token/revoke-accessor", {accessor});
-    await remove(`sys/policies/acl/${name}`);
-  }
+function store(editor, name, policy, cas) {
+  const body = Object.fromEntries(KEPT.filter(key => policy[key]).map(key => [key, policy[key]]));
+  return checked(editor, () => write(pathOf(name), {...body, cas}));
 }
 
-function trial(editor) {
-  const path = h("input", {name: "tried", placeholder: "secret/data/my-app/database", autocomplete: "off", spellcheck: false});
-  const said = h("div", {role: "status", className: "actions"});
-  return panel("What does it allow?", h("form", null, field("Path", path, "Tests the text in the editor, even before it is saved"),
-    button("Try", async () => {
-      said.replaceChildren();
-      const capabilities = await tried(editor.input.value, path.value);
-      said.replaceChildren(...capabilities.map(one => badge(one === "deny" ? "nothing" : one, one === "deny" ? "bad" : "good")));
-    }), said));
+async function newPage(given) {
+  const editor = codeEditor(BEGINNING, {ariaLabel: "Policy"}), title = text("name", "Name", {value: given, required: true, "data-first": ""});
+  const {fields, ...options} = await parts(editor, null, name => (title.input.value ||= name));
+  return [head("New policy", {trail: TRAIL, about: given && `There is no policy ${given}. It may have expired.`}), createForm({
+    ...options, fields: [title, fields], checksItself: true,
+    what: ({name}) => `the policy ${name}`, href: ({name}) => link("policies", name.toLowerCase()), send: values => store(editor, values.name, values, MUST_BE_NEW),
+  })];
 }
 
 async function editPage(name) {
-  const known = name && (await orNone(null, read(`sys/policies/acl/${name}`)))?.data;
-  const editor = codeEditor(known?.policy ?? BEGINNING, {ariaLabel: "Policy"});
-  const title = h("input", {name: "name", required: true, autocomplete: "off", spellcheck: false, "data-first": ""});
-  const file = h("input", {type: "file", name: "file", async onchange() {
-    editor.replace(await file.files[0].text());
-    title.value ||= file.files[0].name.replace(/\.\w+$/, "");
-  }});
-  const save = async () => {
-    const to = name || title.value.trim();
-    if (!to) throw new Error("Give the policy a name.");
-    if (!name && await orNone(null, read(`sys/policies/acl/${to}`))) throw new Error(`A policy named ${to} already exists.`);
-    editor.mark(null);
-    try {
-      await write(`sys/policies/acl/${to}`, {policy: editor.input.value});
-    } catch (error) {
-      if (error.status === 400) editor.mark(lineOf(error.message, editor.input.value));
-      throw error;
-    }
-    return name ? "Saved. It applies to everybody who has this policy from now on." : go(link("policies", to));
-  };
-  const drop = async () => {
-    if (!await sure(`Delete the policy ${name}?`, {about: "Everybody who has this policy loses its permissions immediately.", verb: "Delete"})) return;
-    await remove(`sys/policies/acl/${name}`);
-    go(link("policies"));
-  };
+  const path = pathOf(name), record = await dataAt(path);
+  if (!record) return newPage(name);
+  if (name === "root") return head(name, {trail: TRAIL, about: "It may do everything, and cannot be changed."});
+  const editor = codeEditor(record.policy, {ariaLabel: "Policy"});
+  const drop = button("Delete", () => remove(path).then(() => go(link("policies"))), {kind: "danger", needs: `delete ${path}`,
+    asks: [`Delete the policy ${name}?`, {about: "Everybody who has this policy loses its permissions immediately.", verb: "Delete"}]});
   return [
-    head(name || "New policy", {trail: [["Policies", link("policies")]], actions: known && button("Delete", drop, {kind: "danger"})}),
-    h("div", {className: "side"}, h("form", null, !name && field("Name", title), editor.element, field("From a file", file),
-      h("div", {className: "actions"}, button("Save", save, {kind: "main"}))),
-    h("aside", {ariaLabel: "Help"}, trial(editor), await help(editor))),
+    head(name, {trail: TRAIL, actions: name !== "default" && drop, about: [`Version ${record.version}`, record.modified && [", saved ", when(record.modified)], " ",
+      record.expiration && badge(["expires ", when(record.expiration)], "warn")]}),
+    editForm({
+      ...await parts(editor, record), what: `the policy ${name}`, path, record,
+      save: (changes, theirs, values) => store(editor, name, theirs ? {...theirs, ...changes} : {...record, ...values}, theirs?.version ?? MUST_BE_NEW),
+      done() {
+        announce("", "Saved. It applies to everybody who has this policy from now on.");
+        go(link("policies", name));
+      },
+    }),
   ];
 }
 
-export default (name, query) => (name || query.new ? editPage(name) : overview());
+export default function policiesPage(name, query) {
+  if (name) return editPage(name);
+  return query.new ? newPage() : overview();
+}

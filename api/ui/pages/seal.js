@@ -49,23 +49,34 @@ export function initPage({type}) {
   return page;
 }
 
-export function unsealPage({progress, t: needed, type}) {
-  if (type !== "shamir") {
-    setTimeout(again, 5000);
-    return h("section", {className: "narrow"}, h("h1", null, "This node is sealed"),
-      h("p", null, "It will unseal itself as soon as it reaches the service that keeps its key. This page checks again every few seconds."));
-  }
+const CHECK_MS = 3000;
+
+/** Shows the page anew when the node has unsealed itself, or others have entered keys. Not while a key is being typed. */
+function watch(key, progress) {
+  const timer = setInterval(async () => {
+    if (!key.isConnected) return clearInterval(timer);
+    const now = await ask("GET", "sys/seal-status", {token: null, within: ""}).catch(() => null);
+    return now && (!now.sealed || (now.progress !== progress && !key.value)) && again();
+  }, CHECK_MS);
+}
+
+const WHY_SEALED = {
+  shamir: ["It cannot read its data until enough key holders have entered their unseal keys here."],
+  auto: ["If somebody sealed it, it stays sealed until enough recovery keys are entered here, or until it is restarted.",
+    "If it has just started, it unseals itself as soon as it reaches the service that keeps its key."],
+  migration: ["Its seal is being changed. Entering enough of the present keys here approves that change."],
+};
+
+export function unsealPage({progress, t: needed, recovery_seal: isAuto, migration}) {
   const key = h("input", {name: "key", type: "password", autocomplete: "off", required: true, "data-first": ""});
+  const send = body => put("sys/unseal", body).then(again);
+  watch(key, progress);
   return h("form", {className: "narrow"},
     logo(), h("h1", null, "This node is sealed"),
-    h("p", null, "It cannot read its data until enough key holders have entered their unseal keys here."),
+    WHY_SEALED[migration ? "migration" : isAuto ? "auto" : "shamir"].map(text => h("p", null, text)),
     h("p", null, h("progress", {max: needed, value: progress, ariaLabel: "Keys entered"}), ` ${progress} of ${needed} keys entered.`),
-    field("Unseal key", key),
-    h("div", {className: "actions"}, button("Unseal", async () => {
-      await put("sys/unseal", {key: key.value});
-      again();
-    }, {kind: "main"}), progress > 0 && button("Start again", async () => {
-      await put("sys/unseal", {reset: true});
-      again();
-    }, {kind: "quiet", type: "button"})));
+    field(migration ? "Unseal or recovery key" : isAuto ? "Recovery key" : "Unseal key", key),
+    h("div", {className: "actions"}, button("Unseal", () => send({key: key.value.trim(), ...(migration && {migrate: true})}), {kind: "main"}),
+      progress > 0 && button("Start again", () => send({reset: true}), {kind: "quiet", type: "button",
+        asks: ["Discard the keys that were entered so far?", {about: "Their holders have to enter them again.", verb: "Start again"}]})));
 }

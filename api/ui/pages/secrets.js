@@ -5,14 +5,13 @@ import {h, link} from "../base/dom.js";
 import {finder} from "../base/finder.js";
 import {BUILT_IN, ENGINES, aboutOf} from "../base/kinds.js";
 import {action, card, empty, head} from "../base/parts.js";
+import {storeAt} from "../engines/kv/store.js";
 import PAGES from "../engines/list.js";
 
 /** The page of a mount: its engine's, or the form for each of its paths. */
 const pageOf = (type, path) => link(PAGES.includes(type) ? type : "paths", path);
 
-const engine = ([path, mount]) => card(ENGINES[mount.type]?.image, path, pageOf(mount.type, path), aboutOf(ENGINES, mount), !BUILT_IN.includes(mount.type) && link("mount", path));
-
-const namesAt = ([path, {options}]) => ({at: path, above: options?.version === "2" ? `${path}metadata/` : path});
+const engine = ([path, mount]) => card(ENGINES[mount.type]?.image, path, pageOf(mount.type, path), aboutOf(ENGINES, mount), !BUILT_IN.includes(mount.type) && {href: link("mount", path), needs: `read sys/mounts/${path}tune`});
 
 export default async function secretsPage() {
   const mounts = Object.entries((await enabled()).secret).filter(([, {type}]) => !["system", "identity"].includes(type));
@@ -24,7 +23,7 @@ export default async function secretsPage() {
     for (const one of engines.querySelectorAll("li")) one.hidden = !words.every(word => one.textContent.toLowerCase().includes(word));
   };
   return [
-    head("Secrets engines", {actions: action("Enable an engine", link("enable", "secret"), {image: "plus"})}),
-    stores.length > 0 ? finder("Find a secret by its name", stores.map(namesAt), engines, keepMatching) : engines,
+    head("Secrets engines", {actions: action("Enable an engine", link("enable", "secret"), {image: "plus", needs: "write sys/mounts/*"})}),
+    stores.length > 0 ? finder("Find a secret by its name", stores.map(([path, mount]) => ({store: storeAt(path, mount), folder: ""})), engines, keepMatching) : engines,
   ];
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Opening what somebody handed over: the token for it is all that is needed, and is used up by it.
-import {ask, session} from "../base/api.js";
+import {ask} from "../base/api.js";
 import {h, link} from "../base/dom.js";
 import {hiddenValues} from "../base/hidden.js";
 import {logo} from "../base/icons.js";
 import {button, field, notice} from "../base/parts.js";
+import {session} from "../base/session.js";
 
 const USED = "This token has expired or was already used. If you did not use it, somebody else may have seen the secret: tell the person who sent it.";
 

@@ -34,20 +34,16 @@ def test_somebody_logs_in_with_a_password_and_finds_a_secret_that_the_policy_all
     browser.press("Show password")
     browser.sees("s3cret")
     browser.press("Log out")
-    browser.fill(token="")
+    browser.fill(username="")  # the method is remembered
 
 
-def test_an_engine_that_the_pages_know_nothing_of_is_used_through_its_own_description(site, inside):
-    site.root.write("sys/mounts/codes", type="totp").ok()
-    inside.press("Secrets")
-    inside.press("codes/")
-    inside.press("keys/{name}")
-    inside.fill(name="ann")
-    inside.press("Generate or import a key.")
-    inside.fill(url="otpauth://totp/Example:ann?secret=JBSWY3DPEHPK3PXP&issuer=Example")
-    inside.press("Generate or import a key")
+def test_any_operation_is_used_through_its_own_description(site, inside):
+    inside.press("All settings")
+    inside.fill_labelled("What do you want to do?", "quotas/rate-limit/{name}\n")
+    inside.fill(name="logins", rate="5")
+    inside.press("Limit how many requests each client address may send")
     inside.sees("Done.")
-    assert site.root.read("codes/keys/ann").ok(200).data["account_name"] == "ann"
+    assert site.root.read("sys/quotas/rate-limit/logins").ok(200).data["rate"] == 5
 
 
 def test_the_first_page_weighs_less_than_150_kb(inside):

@@ -22,9 +22,10 @@ PAGES = {
     "secrets": "Secrets engines", "kv/secret/": "app/", "kv/secret/app/db": "Version 1", "kv/secret/app/db?edit=1": "Add a field",
     "kv/secret/app/db?view=versions": "Settings of this secret", "kv/secret/?new=1": "New secret", "enable/secret": "Databases", "enable/secret?type=kv": "Keep earlier",
     "mount/secret/": "Disable secret/", "unwrap": "Open a secret", "leases": "in use now", "logins": "token/", "policies": "default", "policies/default": "Paths that exist here", "people": "People", "people/groups": "Groups",
-    "people/applications": "Applications", "people/new": "New person", "people/group/": "New group", "namespaces": "New namespace", "cluster": "Snapshots", "paths/sys/": "All settings", "paths/sys/?at=/mounts/{path}": "Enable a secrets engine",
+    "people/applications": "Applications", "people/new": "New person", "people/group/": "New group", "namespaces": "New namespace", "cluster": "Nodes", "paths/sys/": "All settings", "paths/sys/?at=/mounts/{path}": "Enable a secrets engine",
     "pki/authority/": "Issue a certificate", "transit/cipher/": "New key", "transit/cipher/letters": "Decrypt", "ssh/shell/": "Create the authority", "aws/cloudy/": "no roles yet",
-    "people/user/userpass/ann": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",
+    "people/user/userpass/bob": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",
+    "audit/?new=1": "Write to", "snapshots/?new=1": "Save one every", "oidc/auth/sso/": "Enter the provider", "aws/cloudy/?new=role": "Inline policy", "totp/codes/shop": "Current code",
 }
 
 
@@ -41,15 +42,18 @@ def person(site: Node) -> str:
     """The ID of somebody who has logged in."""
     site.root.write("sys/auth/userpass", type="userpass").ok()
     site.root.write("auth/userpass/users/ann", password="a password").ok()
+    site.root.write("auth/userpass/users/bob", password="a password").ok()
     return site.root.write("auth/userpass/login/ann", password="a password").ok().auth["entity_id"]
 
 
 @pytest.fixture(scope="module")
 def engines(site: Node) -> None:
-    for path, kind in {"authority": "pki", "cipher": "transit", "shell": "ssh", "cloudy": "aws"}.items():
+    for path, kind in {"authority": "pki", "cipher": "transit", "shell": "ssh", "cloudy": "aws", "codes": "totp"}.items():
         site.root.write(f"sys/mounts/{path}", type=kind).ok()
     site.root.write("authority/root/generate/internal", common_name="Root").ok()
     site.root.write("cipher/keys/letters").ok()
+    site.root.write("codes/keys/shop", key="JBSWY3DPEHPK3PXP").ok()
+    site.root.write("sys/auth/sso", type="oidc").ok()
 
 
 @pytest.fixture

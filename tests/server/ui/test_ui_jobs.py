@@ -60,6 +60,7 @@ def test_credentials_of_aws_are_two_clicks_away_and_end_when_they_are_revoked(si
     inside.press("Show access_key")
     inside.sees("AKIA")
     inside.press("Revoke now")
+    inside.confirm("Revoke", "cloud/creds/deploy")
     inside.sees("These credentials no longer work")
     assert not site.root.list("sys/leases/lookup/cloud/creds/deploy").data
 
@@ -69,9 +70,10 @@ def test_leases_are_found_by_whom_they_are_for_and_revoked(site, inside):
     site.root.write("auth/lessees/users/dora", password="p").ok()
     token = site.root.write("auth/lessees/login/dora", password="p").ok(200).auth["client_token"]
     inside.press("Leases")
-    inside.fill_labelled("Filter", "dora")
+    inside.fill_labelled("Filter by role, holder or path", "dora")
     inside.press("Logins of dora")
     inside.press("Revoke")
+    inside.confirm("Revoke", "lessees-dora")
     inside.sees("revoked")
     assert site.client(token).read("auth/token/lookup-self").status == 403
 
@@ -157,14 +159,19 @@ def test_a_certificate_is_issued_looked_at_and_revoked(site, inside):
     inside.fill(common_name="shop.example.com", ttl="24h")
     inside.press("Issue")
     inside.sees("The private key is shown only once")
-    inside.press("View details")
+    details = inside.driver.find_element("link text", "View details").get_attribute("hash")
+    inside.press("Secrets")
+    inside.press("certificates/")
+    inside.sees("One certificate expires within a week")
+    visit(inside, details)
     inside.sees("CN=Example Root")
     inside.press("Revoke")
     inside.press("Revoke")
     inside.sees("revoked")
     assert len(site.root.list("certificates/certs/revoked").ok(200).data["keys"]) == 1
     visit(inside, "#/pki/certificates/")
-    inside.sees("One certificate expires within a week")
+    inside.sees("revoked")
+    assert "within a week" not in inside.text()
 
 
 def test_a_text_is_encrypted_and_decrypted_and_signed_and_verified(site, inside):
@@ -195,6 +202,7 @@ def test_the_clusters_page_says_what_needs_looking_at(site, inside):
     inside.press("Cluster")
     inside.sees("There is only one node")
     inside.sees("There is no audit log")
+    inside.press("Snapshots")
     inside.press("Restore a snapshot")
     inside.press("Restore")
     inside.sees("Choose a snapshot file first")

@@ -111,7 +111,7 @@ def test_a_new_secret_does_not_take_the_place_of_one_that_is_there(site, inside)
     inside.fill_labelled("Key", "key")
     inside.fill_labelled("Value", "mine")
     inside.press("Save")
-    inside.sees("Somebody else has saved version 1")
+    inside.sees("The secret secret/taken already exists")
     assert site.root.read("secret/data/taken").ok(200).data["data"] == {"key": "theirs"}
 
 

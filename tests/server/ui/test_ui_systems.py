@@ -85,6 +85,7 @@ def test_a_database_is_connected_and_lets_in_whoever_gets_credentials_until_they
     username, password = shown(inside)
     assert database.may(username, password, "INSERT INTO orders VALUES (1)")
     inside.press("Revoke now")
+    inside.confirm("Revoke", "shop/creds/clerk")
     inside.sees("These credentials no longer work")
     wait_for("the user is gone", lambda: username not in database.users())
 
@@ -103,13 +104,17 @@ def test_the_credentials_of_an_application_are_found_by_its_name_and_revoked(sit
         token = site.root.write("auth/approle/login", **login).ok(200).auth["client_token"]
         users[name] = site.client(token).read("orders/creds/app").ok(200).data["username"]
     inside.press("Leases")
-    inside.fill_labelled("Filter", "billing")
+    inside.fill_labelled("Filter by role, holder or path", "billing")
     inside.press("Credentials for app")
-    inside.fill_labelled("Filter", "billing")
     inside.press("Revoke")
+    inside.confirm("Revoke", "billing")
     inside.sees("revoked")
     wait_for("the user of one is gone", lambda: users["billing"] not in database.users())
     assert users["website"] in database.users()
+    inside.press("Leases")
+    inside.press("Revoke: Credentials for app")
+    inside.confirm("Revoke", "revoke 1 lease?")
+    wait_for("the other is gone, too", lambda: users["website"] not in database.users())
 
 
 @pytest.mark.skipif(not os.path.exists("/usr/sbin/sshd") or os.getuid() != 0, reason="sshd wants to be root's")
@@ -132,7 +137,7 @@ def test_somebody_logs_in_to_a_server_with_the_key_that_the_page_has_signed(site
 
 
 def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens_to_leases(site, inside, downloads, tmp_path):
-    inside.press("Cluster")
+    inside.press("Snapshots")
     inside.press("Download a snapshot")
     snapshot = downloads(".snap")
     site.root.write("secret/data/later", data={"a": "1"}).ok()
@@ -141,11 +146,11 @@ def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens
     for file in (tmp_path / "letter.txt", snapshot):
         inside.fill(snapshot=str(file))
         inside.press("Restore")
-        inside.sees("Restore this snapshot?")
-        inside.press("Restore")
+        inside.confirm("Restore", file.name)
         inside.sees("the snapshot is damaged" if file is not snapshot else "A snapshot was restored")
     assert site.root.read("secret/data/later").status == 404
     inside.press("Let them expire")
+    inside.confirm("Let them expire", "in quarantine")
     wait_for("there is nothing to choose any more", lambda: "A snapshot was restored" not in inside.text())
     assert "quarantine" not in site.root.read("sys/health").json
 
@@ -159,7 +164,7 @@ def test_the_snapshot_of_another_cluster_is_restored_and_opened_with_its_keys(no
     browser.open(new.address)
     browser.fill(method="Tokens", token=new.keys.root_token)
     browser.press("Log in")
-    browser.press("Cluster")
+    browser.press("Snapshots")
     browser.press("Restore a snapshot")
     browser.fill(snapshot=str(tmp_path / "old.snap"))
     browser.fill_labelled("It is from another cluster, whose unseal keys are needed afterwards", " ")

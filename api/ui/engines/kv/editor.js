@@ -2,6 +2,7 @@
 // The fields of a secret, to be written one by one or as JSON.
 import {h} from "../../base/dom.js";
 import {icon} from "../../base/icons.js";
+import {keepsNumbers, parse} from "../../base/json.js";
 
 /** A textarea makes \n of every line end: what had others gets them back. */
 function withLineEnds(text, before) {
@@ -10,6 +11,8 @@ function withLineEnds(text, before) {
 }
 
 const isFlat = data => Object.values(data).every(value => typeof value === "string");
+
+const hasNumber = value => typeof value === "number" || (typeof value === "object" && Object.values(value ?? {}).some(hasNumber));
 
 function row(name, value) {
   const key = h("input", {value: name, ariaLabel: "Key", placeholder: "Key", autocomplete: "off", spellcheck: false});
@@ -44,16 +47,17 @@ function asJson(data) {
   return {element: input, read() {
     let given;
     try {
-      given = JSON.parse(input.value);
+      given = parse(input.value);
     } catch (error) {
       throw new Error(`This is not valid JSON: ${error.message}`);
     }
     if (given === null || typeof given !== "object" || Array.isArray(given)) throw new Error("A secret must be a JSON object: { \"key\": \"value\" }.");
+    if (!keepsNumbers && hasNumber(given)) throw new Error("This browser might round the numbers in this secret. Use a newer one, or the command line.");
     return given;
   }};
 }
 
-/** {element, read()}; read() throws what is wrong with what was typed. */
+/** The input "data" of a form; read() throws what is wrong with what was typed. */
 export function editor(data) {
   const said = h("p", {className: "refused", role: "alert"});
   let now = isFlat(data) ? asFields(data) : asJson(data);
@@ -72,6 +76,7 @@ export function editor(data) {
   }});
   const show = h("input", {type: "checkbox", onchange: () => place.classList.toggle("masked", !show.checked)});
   return {
+    name: "data",
     element: h("div", null, h("div", {className: "actions"},
       h("label", {className: "check"}, json, "JSON"), h("label", {className: "check"}, show, "Show all values")), said, place),
     read: () => now.read(),

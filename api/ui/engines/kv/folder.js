@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // A folder of secrets: what is in it, and all that is below it by typing.
-import {names, Refused} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
 import {finder} from "../../base/finder.js";
 import {icon} from "../../base/icons.js";
-import {action, empty, head, longList, panel, problem} from "../../base/parts.js";
+import {listView, longList} from "../../base/list.js";
+import {action, empty, head, panel} from "../../base/parts.js";
 
 /** "secret/a/b" → links to all folders above it, and its own name. */
 export function trail(mount, path) {
@@ -19,23 +19,21 @@ const entry = (place, key) => h("a", {href: link("kv", place + key)}, icon(key.e
 export async function folderPage(store, path) {
   const place = store.mount + path;
   const {trail: above, title} = trail(store.mount, path);
-  const create = action("New secret", link("kv", place, {new: 1}), {kind: "main", image: "plus"});
-  const top = head(title, {trail: above, actions: [path === "" && action("Settings", link("mount", place), {image: "sliders"}), create]});
-  try {
-    const keys = await names(store.above(path));
-    if (keys.length === 0) return [top, empty("There are no secrets here yet.")];
-    const list = panel(null, longList(keys, key => entry(place, key)));
-    return [top, finder(`Find a secret below ${place}`, [{at: place, above: store.above(path)}], list)];
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error;
-    return [top, problem(error), openByName(place)];
-  }
+  const listed = await store.list(path);
+  const view = all => finder(`Find a secret below ${place}`, [{store, folder: path}], panel(null, longList(all, key => entry(place, key))));
+  return [
+    head(title, {trail: above, actions: [
+      path === "" && place !== "cubbyhole/" && action("Settings", link("mount", place), {image: "sliders", needs: `read sys/mounts/${place}tune`}),
+      action("New secret", link("kv", place, {new: 1}), {kind: "main", image: "plus", needs: `create ${store.writable(path)}*`})]}),
+    listView(listed, view, empty("There are no secrets here yet.")),
+    listed.refused && openByName(place),
+  ];
 }
 
 /** For who may read a secret, but not see the names beside it. */
 function openByName(place) {
   const name = h("input", {name: "name", autocomplete: "off"});
-  return panel("Open a secret by its name", h("form", {className: "inline", onsubmit(event) {
+  return panel("Open a secret or folder by its name", h("form", {className: "inline", onsubmit(event) {
     event.preventDefault();
     if (name.value) location.hash = link("kv", place + name.value);
   }}, h("label", null, h("b", null, "Name"), name), h("button", null, "Open")));

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Giving a secret to somebody who may not read it here: what they get is good for one look, and for an hour.
-import {ask, homeOf, namespace} from "../../base/api.js";
+import {ask} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
 import {button, copier, notice} from "../../base/parts.js";
+import {homeOf, namespace} from "../../base/session.js";
 
 const LIFE = "1h";
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Secrets with and without versions, read and written in the same way.
-import {ask, orElse, read, remove, Refused, write} from "../../base/api.js";
+import {ask, each, names, orElse, read, remove, Refused, write} from "../../base/api.js";
+import {folderListing} from "../../base/list.js";
 
 /** {answer}, null where there is nothing; {refused: error} for a caller who may not know. */
 const found = asking => asking.then(answer => ({answer}), error => {
@@ -17,6 +18,13 @@ class Plain {
   /** Where names are listed, secrets are written, and all of a secret is deleted. */
   above = path => this.mount + path;
   writable = path => this.mount + path;
+  /** {names, refused}, as in list.js. A folder that a policy names is left out if it is known to be empty. */
+  async list(folder) {
+    const {names: all, refused} = await folderListing(this.above(folder), [this.writable(folder)]);
+    if (!refused) return {names: all};
+    const isEmpty = await each(all, async name => name.endsWith("/") && (await orElse(null, names(this.above(folder + name))))?.length === 0);
+    return {names: all.filter((_, n) => !isEmpty[n]), refused};
+  }
   async read(path) {
     const {answer, refused} = await found(read(this.mount + path));
     return {data: answer?.data ?? null, refused, versions: []};
@@ -32,18 +40,20 @@ class Plain {
 /** What is to be deleted later has a time for it already. */
 const isDeleted = ({deletion_time: time}) => Boolean(time) && Date.parse(time) <= Date.now();
 
-/** With versions: {data, version, current, versions: [{version, created_time, isDeleted, destroyed}]}, the newest first. */
+/** With versions: {data, version, current, custom, versions: [{version, created_time, isDeleted, destroyed}]}, the newest first. */
 class Versioned extends Plain {
+  hasVersions = true;
   above = path => `${this.mount}metadata/${path}`;
   writable = path => `${this.mount}data/${path}`;
   async read(path, version) {
     const about = (await orElse(null, read(`${this.mount}metadata/${path}`)))?.data;
     const asked = Number(version ?? about?.current_version ?? 0);
     const {answer, about: deleted, refused} = await found(read(`${this.mount}data/${path}`, {version: asked}));
-    const versions = Object.entries(about?.versions ?? {}).map(([number, of]) => ({...of, version: Number(number), isDeleted: isDeleted(of)}));
+    const own = answer?.data?.metadata ?? deleted; // of this version: all there is for who may not read the metadata
+    const versions = Object.entries(about?.versions ?? (own ? {[own.version]: own} : {})).map(([number, of]) => ({...of, version: Number(number), isDeleted: isDeleted(of)}));
     return {
-      data: answer?.data?.data ?? null, refused, version: answer?.data?.metadata?.version ?? asked,
-      current: about?.current_version ?? answer?.data?.metadata?.version ?? deleted?.version ?? 0,
+      data: answer?.data?.data ?? null, refused, version: own?.version ?? asked, custom: (about ?? own)?.custom_metadata ?? {},
+      current: about?.current_version ?? (version ? undefined : own?.version ?? 0), hasHistory: Boolean(about),
       versions: versions.sort((a, b) => b.version - a.version),
     };
   }
@@ -70,7 +80,10 @@ const mountOf = place => read(`sys/internal/ui/mounts/${place}`).catch(error => 
   throw new Refused(403, {errors: ["permission denied"]}, {method: "SEE", path: place.replace(/\/.*/, "/*")});
 });
 
+/** mount: "secret/", with what sys/internal/ui/mounts says about it. */
+export const storeAt = (mount, {type, options}) => (type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount));
+
 export async function storeOf(place) {
-  const {path: mount, type, options} = (await mountOf(place)).data;
-  return type === "kv" && options?.version === "2" ? new Versioned(mount) : new Plain(mount);
+  const {data} = await mountOf(place);
+  return storeAt(data.path, data);
 }

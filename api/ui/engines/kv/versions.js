@@ -2,22 +2,20 @@
 // The versions of a secret: compare two, bring one back, or destroy it.
 import {changedFields} from "../../base/difference.js";
 import {again, go, h, link} from "../../base/dom.js";
-import {badge, button, choice, panel, problem, sure, table, when} from "../../base/parts.js";
+import {badge, button, choice, panel, problem, table, when} from "../../base/parts.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
 function row(store, path, secret, one) {
   const name = store.mount + path;
-  const change = (text, what, properties) => button(text, async () => {
-    if (what === "destroy" && !await sure(`Destroy version ${one.version} of ${name}?`, {about: "This cannot be undone.", verb: "Destroy"})) return;
-    await store.change(what, path, one.version);
-    again();
-  }, {kind: "quiet", ariaLabel: `${text} version ${one.version}`, ...properties});
+  const change = (text, what, about) => button(text, () => store.change(what, path, one.version).then(again), {
+    kind: what === "destroy" ? "quiet danger" : "quiet", ariaLabel: `${text} version ${one.version}`, needs: `update ${store.mount}${what}/${path}`,
+    asks: about && [`${text} version ${one.version} of ${name}?`, {about, verb: text}]});
   return [
     h("a", {href: link("kv", name, {version: one.version})}, `Version ${one.version}`), when(one.created_time),
     [state(one), one.version === secret.current && badge("latest", "good")],
-    !one.destroyed && h("div", {className: "actions"}, one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete"),
-      change("Destroy", "destroy", {kind: "quiet danger"})),
+    !one.destroyed && h("div", {className: "actions"}, one.isDeleted ? change("Undelete", "undelete") : change("Delete", "delete", "You can undo this."),
+      change("Destroy", "destroy", "This cannot be undone.")),
   ];
 }
 
@@ -30,7 +28,7 @@ function comparison(store, path, {versions}, query) {
   const shown = h("div", {className: "compared"});
   const compare = async () => {
     const [before, after] = await Promise.all([store.read(path, from.value), store.read(path, to.value)]);
-    shown.replaceChildren(...[after.refused ? problem(after.refused) : changedFields(before.data ?? {}, after.data ?? {})].flat());
+    shown.replaceChildren(...[before.refused || after.refused ? problem(before.refused ?? after.refused) : changedFields(before.data ?? {}, after.data ?? {})].flat());
   };
   return panel("Compare", h("form", {className: "inline"}, h("label", null, h("b", null, "From"), from), h("label", null, h("b", null, "To"), to),
     button("Compare", compare)), shown);
@@ -39,7 +37,6 @@ function comparison(store, path, {versions}, query) {
 export function versionsPage(store, path, secret, query) {
   const name = store.mount + path;
   const removeAll = async () => {
-    if (!await sure(`Delete ${name} with all its versions?`, {about: "This cannot be undone.", verb: "Delete all", typed: name})) return;
     await store.removeAll(path);
     go(link("kv", name.replace(/[^/]*$/, "")));
   };
@@ -48,6 +45,7 @@ export function versionsPage(store, path, secret, query) {
     panel("Versions", table(["Version", "Saved", "State", ""], secret.versions.map(one => row(store, path, secret, one)))),
     h("div", {className: "actions"},
       h("a", {className: "button", href: link("paths", store.mount, {at: "/metadata/{path}", path})}, "Settings of this secret"),
-      button("Delete all versions", removeAll, {kind: "danger"})),
+      button("Delete all versions", removeAll, {kind: "danger", needs: `delete ${store.above(path)}`,
+        asks: [`Delete ${name} with all its versions?`, {about: "This cannot be undone.", verb: "Delete all", typed: name}]})),
   ];
 }

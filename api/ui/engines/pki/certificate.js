@@ -3,7 +3,8 @@
 import {orElse, read, write} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
 import {hiddenValues} from "../../base/hidden.js";
-import {badge, button, copier, download, head, notice, panel, sure, table, when} from "../../base/parts.js";
+import {badge, button, copier, download, head, notice, panel, table, when} from "../../base/parts.js";
+import {alternativeNames} from "./names.js";
 
 /** Its names and dates: the list tells them, of the certificate that comes after everything before it. */
 async function described(mount, serial) {
@@ -31,20 +32,17 @@ export function issuedView(mount, {certificate, private_key: key, ca_chain: chai
 export async function certificatePage(mount, serial) {
   const [{data}, about] = await Promise.all([read(`${mount}cert/${serial}`), described(mount, serial)]);
   const revoked = Number(data.revocation_time) > 0;
-  const title = about.common_name || serial;
+  const names = alternativeNames(data.certificate), title = about.common_name || names[0] || serial;
   const pem = () => data.certificate;
-  const revoke = async () => {
-    if (!await sure(`Revoke the certificate of ${title}?`, {about: "Clients that check the revocation list will reject it. This cannot be undone.", verb: "Revoke"})) return;
-    await write(`${mount}revoke`, {serial_number: serial});
-    again();
-  };
-  const rows = [["Names", (about.dns_names ?? []).join(", ")], ["Issued by", about.issuer], ["Valid from", about.not_before && when(about.not_before)],
+  const revocation = button("Revoke", () => write(`${mount}revoke`, {serial_number: serial}).then(again), {kind: "danger", needs: `update ${mount}revoke`,
+    asks: [`Revoke the certificate of ${title}?`, {about: "Clients that check the revocation list will reject it. This cannot be undone.", verb: "Revoke"}]});
+  const rows = [["Names", names.join(", ")], ["Issued by", about.issuer], ["Valid from", about.not_before && when(about.not_before)],
     ["Valid until", about.not_after && [when(about.not_after), ` – ${new Date(about.not_after).toLocaleString()}`]],
     ["Key", about.key_type && `${about.key_type} ${about.key_bits || ""}`], ["Serial number", h("code", null, serial)]];
   return [
-    head(title, {trail: [["Secrets", link("secrets")], [mount, link("pki", mount)]], about: revoked ? badge("revoked", "bad") : null, actions: [
+    head(title, {trail: [["Secrets", link("secrets")], [mount, link("pki", mount)]], about: revoked ? [badge("revoked", "bad"), " ", when(data.revocation_time * 1000)] : null, actions: [
       save("Download", `${fileName(title)}.pem`, pem), save("With its chain", `${fileName(title)}-chain.pem`, async () => `${pem().trim()}\n${await chainOf(mount)}`),
-      !revoked && button("Revoke", revoke, {kind: "danger"})]}),
+      !revoked && revocation]}),
     panel(null, table(null, rows.filter(([, value]) => value))),
     panel("Certificate", h("pre", null, pem()), copier(pem)),
   ];

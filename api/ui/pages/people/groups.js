@@ -1,42 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 // Groups: whoever is in one has its policies.
-import {orElse, read, remove, write} from "../../base/api.js";
-import {choices, policyChoices} from "../../base/choices.js";
+import {attempt, dataAt, described, remove, write} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
-import {action, button, empty, field, head, panel, sure, table} from "../../base/parts.js";
-import {nameOf} from "./list.js";
+import {createForm, editForm} from "../../base/form.js";
+import {choices, policyChoices, text} from "../../base/inputs.js";
+import {filtered, longTable} from "../../base/list.js";
+import {action, button, empty, head, incomplete, problem} from "../../base/parts.js";
+import {allEntities, nameOf} from "./methods.js";
+
+const TRAIL = [["People", link("people")], ["Groups", link("people", "groups")]];
+
+const row = ([id, {name, num_member_entities: members}]) => [h("a", {href: link("people", `group/${id}`)}, name), members];
 
 export async function groupsPage() {
-  const groups = Object.entries((await orElse(null, read("identity/group/id", {list: "true"})))?.data?.key_info ?? {});
+  const {value = {}, refused} = await attempt(described("identity/group/id"));
+  const groups = Object.entries(value).sort(([, a], [, b]) => a.name.localeCompare(b.name));
   return {
-    actions: action("New group", link("people", "group/"), {kind: "main", image: "plus"}),
-    content: groups.length === 0 ? empty("There are no groups yet. A group gives policies to many people at once.")
-      : panel(null, table(["Group", "Members"], groups.map(([id, {name, num_member_entities: members}]) => [h("a", {href: link("people", `group/${id}`)}, name), members]))),
+    actions: action("New group", link("people", "group/"), {kind: "main", image: "plus", needs: "write identity/group"}),
+    content: refused ? problem(refused) : groups.length === 0 ? empty("There are no groups yet. A group gives policies to many people at once.")
+      : filtered("Find a group", groups, hits => longTable(["Group", "Members"], hits, row), {text: ([, {name}]) => name}),
   };
 }
 
+async function members(group) {
+  if (group.type === "external") return h("p", null, "Its members come from your directory or identity provider.");
+  const {entities, refused} = await allEntities();
+  return incomplete("Members cannot be chosen", refused) ?? choices("member_entity_ids", "Members", entities.map(entity => [entity.id, nameOf(entity)]), group.member_entity_ids ?? []);
+}
+
+const inputs = async group => [text("name", "Name", {value: group.name, required: true}), await members(group), await policyChoices("policies", group.policies)];
+
+const newPage = async () => [head("New group", {trail: TRAIL}), createForm({
+  verb: "Save", fields: await inputs({}), what: ({name}) => `the group ${name}`, path: ({name}) => `identity/group/name/${name}`,
+  send: values => write("identity/group", values),
+  done: (_, answer) => go(link("people", answer ? `group/${answer.data.id}` : "groups")), // no answer: it was overwritten, as the user has confirmed
+})];
+
 /** id: "" for a new one. */
 export async function groupPage(id) {
-  const group = id ? (await read(`identity/group/id/${id}`)).data : {name: "", policies: [], member_entity_ids: [], type: "internal"};
-  const people = Object.entries((await orElse(null, read("identity/entity/id", {list: "true"})))?.data?.key_info ?? {});
-  const isExternal = group.type === "external"; // its members are those of a group elsewhere
-  const name = h("input", {name: "name", value: group.name, required: true, autocomplete: "off", spellcheck: false});
-  const members = choices("Members", people.map(([of, entity]) => [of, nameOf(entity)]), group.member_entity_ids ?? []);
-  const policies = await policyChoices(group.policies ?? []);
-  const save = async () => {
-    if (!name.value) throw new Error("Give the group a name.");
-    const answer = await write(id ? `identity/group/id/${id}` : "identity/group", {name: name.value, policies: policies.read(), ...(!isExternal && {member_entity_ids: members.read()})});
-    if (id) return "Saved.";
-    return go(link("people", `group/${answer.data.id}`));
-  };
-  const drop = async () => {
-    if (!await sure(`Delete the group ${group.name}?`, {about: "Its members lose the policies that they have through it.", verb: "Delete"})) return;
-    await remove(`identity/group/id/${id}`);
-    go(link("people", "groups"));
-  };
-  return [
-    head(group.name || "New group", {trail: [["People", link("people")], ["Groups", link("people", "groups")]], actions: id && button("Delete", drop, {kind: "danger"})}),
-    h("form", {className: "panel"}, field("Name", name), isExternal ? h("p", null, "Its members come from your directory or identity provider.") : members.element,
-      policies.element, h("div", {className: "actions"}, button("Save", save, {kind: "main"}))),
-  ];
+  if (!id) return newPage();
+  const path = `identity/group/id/${id}`, record = await dataAt(path);
+  if (!record) throw new Error("There is no such group. It may have been deleted.");
+  const drop = button("Delete", () => remove(path).then(() => go(link("people", "groups"))), {kind: "danger", needs: `delete ${path}`,
+    asks: [`Delete the group ${record.name}?`, {about: "Its members lose the policies that they have through it.", verb: "Delete"}]});
+  return [head(record.name, {trail: TRAIL, actions: drop}), editForm({what: `the group ${record.name}`, path, record, fields: await inputs(record), canRecreate: false})];
 }

@@ -1,83 +1,73 @@
 // SPDX-License-Identifier: Apache-2.0
 // One person: what they may do and through what, their groups, and their ways to log in.
-import {each, orElse, read, remove, write} from "../../base/api.js";
-import {policyChoices} from "../../base/choices.js";
+import {attempt, dataAt, each, remove, write} from "../../base/api.js";
 import {again, go, h, link} from "../../base/dom.js";
-import {action, asked, badge, button, empty, head, notice, panel, sure, table} from "../../base/parts.js";
-import {nameOf} from "./list.js";
+import {editForm} from "../../base/form.js";
+import {policyChoices} from "../../base/inputs.js";
+import {action, asked, badge, button, head, notice, panel, table} from "../../base/parts.js";
+import {ifAllowed} from "../../base/rights.js";
+import {grantsPanel, loginSource} from "./grants.js";
+import {aliasName, allEntities, mountsOf, nameOf} from "./methods.js";
 
-/** [[policy, through]] → a row for each policy, with everything that it comes through. */
-function policyTable(granted) {
-  const policies = [...new Set(granted.map(([policy]) => policy))].sort();
-  if (policies.length === 0) return empty("No policies: they may log in, and nothing else.");
-  return table(["Policy", "Through"], policies.map(policy => [h("a", {href: link("policies", policy)}, policy),
-    granted.filter(([name]) => name === policy).map(([, through], n) => [n > 0 && ", ", through])]));
+const TRAIL = [["People", link("people")]];
+
+function userActions({path, name, mount_type: type}, done) {
+  const at = `auth/${path}users/${name}`;
+  const changePassword = async () => {
+    const password = await asked(`New password of ${name}`, {type: "password", autocomplete: "new-password"});
+    return password && write(`${at}/password`, {password}).then(() => "The password was changed.");
+  };
+  return type === "userpass" && h("div", {className: "actions"},
+    button("Change password", changePassword, {kind: "quiet", needs: `update ${at}/password`}),
+    action("Settings", link("paths", `auth/${path}`, {at: "/users/{username}", username: name}), {kind: "quiet", needs: `read ${at}`}),
+    button("Remove", () => remove(at).then(done), {kind: "quiet danger", needs: `delete ${at}`, asks: [`Remove the login ${name} at ${path}?`,
+      {about: "They cannot log in with it any more. Their current tokens work until they expire, or until you revoke them under Leases.", verb: "Remove"}]}));
 }
 
-/** What a login gives by itself: of users that this server keeps. */
-async function ofLogin(path, name) {
-  const user = (await orElse(null, read(`auth/${path}users/${name}`)))?.data;
-  return (user?.token_policies ?? user?.policies ?? []).map(policy => [policy, `login at ${path}`]);
+/** field: the one of the record that has its policies. Other options are those of editForm(). */
+async function policiesPanel(title, field, {path, record, ...options}) {
+  const fields = [await policyChoices(field, record[field])];
+  return ifAllowed(`update ${path}`, h("details", {className: "panel"}, h("summary", null, title), editForm({path, record, fields, className: "", canRecreate: false, ...options})));
 }
 
-function userActions(path, name, done) {
-  return h("div", {className: "actions"},
-    button("Change password", async () => {
-      const password = await asked(`New password of ${name}`, {type: "password", autocomplete: "new-password"});
-      if (!password) return null;
-      await write(`auth/${path}users/${name}/password`, {password});
-      return "The password was changed.";
-    }, {kind: "quiet"}),
-    action("Settings", link("paths", `auth/${path}`, {at: "/users/{username}", username: name}), {kind: "quiet"}),
-    button("Remove", async () => {
-      if (!await sure(`Remove the login ${name} at ${path}?`, {about: "They cannot log in with it any more. Their current tokens work until they expire, or until you revoke them under Leases.", verb: "Remove"})) return;
-      await remove(`auth/${path}users/${name}`);
-      done();
-    }, {kind: "quiet danger"}));
-}
-
-async function policiesPanel(title, chosen, save) {
-  const policies = await policyChoices(chosen);
-  return h("details", {className: "panel"}, h("summary", null, title), h("form", null, policies.element,
-    h("div", {className: "actions"}, button("Save", async () => {
-      await save(policies.read());
-      again();
-    }, {kind: "main"}))));
-}
-
-/** Somebody who has not logged in yet: "userpass/ann". */
+/** The page of an entity where the user has one, since that knows more. "userpass/ann" */
 export async function userPage(place) {
-  const [, path, name] = /^(.*\/)([^/]+)$/.exec(place);
-  const granted = await ofLogin(path, name);
-  const user = (await read(`auth/${path}users/${name}`)).data;
+  const [, path, name] = /^(.*\/)([^/]+)$/.exec(place), at = `auth/${path}users/${name}`;
+  const [record, {entities, refused}, mounts] = await Promise.all([dataAt(at), allEntities(), mountsOf(["userpass", "ldap"])]);
+  if (!record) throw new Error(`There is no user ${name} at ${path}.`);
+  const entity = entities.find(({aliases}) => aliases.some(alias => alias.mount_path === `auth/${path}` && alias.name === name));
+  if (entity) return entityPage(entity.id);
+  const user = {name, path, mount_type: mounts.find(mount => mount.path === path)?.type}, isLdap = user.mount_type === "ldap";
   return [
-    head(name, {trail: [["People", link("people")]], about: "Has not logged in yet.", actions: userActions(path, name, () => go(link("people")))}),
-    panel("What they may do", policyTable([["default", "everybody has it"], ...granted])),
-    await policiesPanel("Change the policies of this login", user.token_policies ?? [], token_policies => write(`auth/${path}users/${name}`, {token_policies})),
+    head(name, {trail: TRAIL, about: !refused && "Has not logged in yet.", actions: userActions(user, () => go(link("people")))}),
+    grantsPanel([await loginSource(user), {policies: [], gap: refused && "You may not list entities, so their groups are not known."}]),
+    await policiesPanel("Change the policies of this login", isLdap ? "policies" : "token_policies", {what: `the user ${name}`, path: at, record,
+      save: (changes, {groups}) => write(at, isLdap ? {groups, ...changes} : changes)}), // an LDAP user is written whole
   ];
 }
 
+async function groupSource(id) {
+  const {value: group, refused} = await attempt(dataAt(`identity/group/id/${id}`));
+  return {id, through: `group ${group?.name ?? id}`, href: link("people", `group/${id}`), policies: group?.policies ?? [], gap: refused && `You may not read the group ${id}.`};
+}
+
+const locking = (path, entity) => button(entity.disabled ? "Let in again" : "Lock out", () => write(path, {disabled: !entity.disabled}).then(again), {
+  kind: entity.disabled ? "main" : "danger", needs: `update ${path}`,
+  asks: !entity.disabled && [`Lock out ${nameOf(entity)}?`, {about: "None of their logins and tokens works until you let them in again.", verb: "Lock out"}]});
+
 /** Somebody who has logged in, by whichever way: an entity. */
 export async function entityPage(id) {
-  const entity = (await read(`identity/entity/id/${id}`)).data;
-  const aliases = (entity.aliases ?? []).map(one => ({...one, path: one.mount_path.replace(/^auth\//, "")}));
-  const groups = await each(entity.group_ids ?? [], async group => (await orElse({data: {id: group, name: group, policies: []}}, read(`identity/group/id/${group}`))).data);
-  const logins = (await each(aliases, ({path, name}) => ofLogin(path, name))).flat();
-  const groupLink = group => h("a", {href: link("people", `group/${group.id}`)}, `group ${group.name}`);
-  const granted = [["default", "everybody has it"], ...logins, ...(entity.policies ?? []).map(policy => [policy, "assigned directly"]),
-    ...groups.flatMap(group => (group.policies ?? []).map(policy => [policy, groupLink(group)]))];
-  const turn = async () => {
-    if (!entity.disabled && !await sure(`Lock out ${nameOf(entity)}?`, {about: "None of their logins and tokens works until you let them in again.", verb: "Lock out"})) return;
-    await write(`identity/entity/id/${id}`, {disabled: !entity.disabled});
-    again();
-  };
+  const path = `identity/entity/id/${id}`, entity = await dataAt(path);
+  if (!entity) throw new Error("There is no such person. They may have been deleted.");
+  const aliases = (entity.aliases ?? []).filter(one => one.mount_path).map(one => ({...one, path: one.mount_path.replace(/^auth\//, "")}));
+  const [groups, logins] = await Promise.all([each(entity.group_ids ?? [], groupSource), each(aliases, loginSource)]);
+  const isInherited = group => (entity.inherited_group_ids ?? []).includes(group.id);
   return [
-    head(nameOf(entity), {trail: [["People", link("people")]], actions: button(entity.disabled ? "Let in again" : "Lock out", turn, {kind: entity.disabled ? "main" : "danger"})}),
+    head(nameOf(entity), {trail: TRAIL, actions: locking(path, entity)}),
     entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works.")),
-    panel("What they may do", policyTable(granted)),
-    await policiesPanel("Change the directly assigned policies", entity.policies ?? [], policies => write(`identity/entity/id/${id}`, {policies})),
-    groups.length > 0 && panel("Groups", groups.map(group => [groupLink(group), " ", (entity.inherited_group_ids ?? []).includes(group.id) && badge("through another group"), h("br")])),
-    panel("Ways to log in", table(["Name", "Method", ""], aliases.map(one => [one.name, h("a", {href: link("paths", one.mount_path)}, one.path),
-      one.mount_type === "userpass" && userActions(one.path, one.name, again)]))),
+    grantsPanel([...logins, {through: "assigned directly", policies: entity.policies ?? []}, ...groups]),
+    await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity}),
+    groups.length > 0 && panel("Groups", groups.map(group => [h("a", {href: group.href}, group.through), " ", isInherited(group) && badge("through another group"), h("br")])),
+    panel("Ways to log in", table(["Name", "Method", ""], aliases.map(one => [aliasName(one), h("a", {href: link("paths", one.mount_path)}, one.path), userActions(one, again)]))),
   ];
 }

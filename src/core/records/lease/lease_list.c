@@ -45,6 +45,8 @@ static int read_lease(struct request *req, struct lease_entry *entry)
     bool is_revoked = lease->state == LEASE_REVOKING;
     entry->role = role_in(req, lease);
     entry->error = lease->error;
+    entry->holder = lease->token;
+    entry->is_renewable = lease->renewable && !is_revoked;
     entry->status = status_of(req, lease);
     entry->is_locked_out = is_revoked && lease->is_locked_out && !lease->comes_round;
     entry->issued_s = lease->issued_s;
@@ -71,6 +73,7 @@ static int read_token(struct request *req, struct lease_entry *entry)
     if (rc != OK)
         return rc;
     entry->role = role_of(token);
+    entry->holder = strrchr(entry->id, '/') + 1;
     entry->status = STATUS_ACTIVE;
     entry->issued_s = token->created_s;
     entry->expires_s = token->expires_s;
@@ -103,7 +106,7 @@ static int enter(struct walk *walk, const char *dir, const char *after)
 
 static int visit(struct walk *walk, const char *id)
 {
-    struct lease_entry entry = {.id = id, .role = "", .error = ""};
+    struct lease_entry entry = {.id = id, .role = "", .error = "", .holder = ""};
     int rc = walk->tree->read(walk->req, &entry);
     if (rc == OK && !walk->listing->visit(walk->listing->arg, &entry))
         walk->room = 1;

@@ -28,9 +28,11 @@ extern const char *const lease_status_names[STATUS_COUNT];
 /* Its strings live as long as the request's transaction. */
 struct lease_entry {
     const char *id;
-    const char *role;  /* or "" */
-    const char *error; /* of the last attempt to revoke it; or "" */
+    const char *role;   /* or "" */
+    const char *error;  /* of the last attempt to revoke it; or "" */
+    const char *holder; /* the hash of the token that it was issued to, or that it is; or "" */
     enum lease_status status;
+    bool is_renewable;           /* by its lease ID, which a token never is */
     bool is_locked_out;          /* its credential no longer works */
     int64_t issued_s, expires_s; /* 0: unknown, or never */
 };

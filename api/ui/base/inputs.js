@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// The inputs of a form. Each is {name, label, element, input, read()}. All take these options, and those of their element:
+// value; help; required; when(values), which says whether it is shown and sent.
+import {h} from "./dom.js";
+import {listing, matches, wordsOf} from "./list.js";
+import {choice, field} from "./parts.js";
+
+function labelled(make, read) {
+  return (name, label, {help, required, when, ...properties} = {}) => {
+    const input = make({name, ariaRequired: required ? "true" : null, ...properties});
+    return {name, label, input, required, when, element: field(label, input, help), read: () => read(input.value)};
+  };
+}
+
+const line = ({value, ...properties}) => h("input", {autocomplete: "off", spellcheck: false, value: value ?? "", ...properties});
+const area = ({value, ...properties}) => h("textarea", {rows: 4, spellcheck: false, value: value ?? "", ...properties});
+
+export const text = labelled(line, typed => typed.trim());
+export const password = labelled(properties => line({type: "password", autocomplete: "new-password", ...properties}), typed => typed);
+export const textArea = labelled(area, typed => typed);
+
+/** A list with an item on each line. */
+export const lines = labelled(({value, ...properties}) => area({rows: 2, value: value?.join("\n"), ...properties}),
+  typed => typed.split("\n").map(one => one.trim()).filter(Boolean));
+
+/** A list of short items, separated by commas. */
+export const commaList = labelled(({value, ...properties}) => line({value: value?.join(", "), ...properties}), typed => typed.split(/[\s,]+/).filter(Boolean));
+
+const UNITS = [["h", 3600], ["m", 60], ["s", 1]];
+
+/** 5400 → "90m" */
+function durationText(seconds) {
+  const [unit, length] = UNITS.find(([, of]) => seconds % of === 0);
+  return `${seconds / length}${unit}`;
+}
+
+/** value: seconds, or a text like "1h". 0 is shown as empty, and empty is read as "". */
+export const timeSpan = (name, label, {value, ...options} = {}) => text(name, label, {value: value > 0 ? durationText(value) : value || "", ...options});
+
+/** options: [[value, text]] or [value] */
+export const select = (name, label, options, more) => labelled(({value, ...properties}) => choice(options, value, properties), chosen => chosen)(name, label, more);
+
+/** One name of a listing: chosen where the list is complete, and otherwise typed. */
+export function nameFrom(name, label, {names, refused}, options) {
+  if (!refused && names.length > 0) return select(name, label, names, options);
+  return text(name, label, {required: true, value: names[0], help: names.length > 1 && `Your policies name ${names.join(", ")}`, ...options});
+}
+
+export function check(name, label, {value = false, when} = {}) {
+  const input = h("input", {type: "checkbox", name, checked: value});
+  return {name, label, input, when, element: h("label", {className: "check"}, input, label), read: () => input.checked};
+}
+
+const MANY = 20; // so many choices get a filter
+
+/** Several of many. all: [[value, text]] or [value]. What is chosen but not among them stays. */
+export function choices(name, label, all, chosen = []) {
+  const texts = new Map([...chosen.map(value => [value, value]), ...all.map(one => [one].flat()).map(([value, shown = value]) => [value, shown])]);
+  const boxes = [...texts].map(([value, shown]) => {
+    const box = h("input", {type: "checkbox", checked: chosen.includes(value)});
+    return {value, box, element: h("label", {className: "check"}, box, h("span", null, shown))};
+  });
+  const filter = h("input", {type: "search", placeholder: "Filter", ariaLabel: `Filter ${label}`, onkeydown: ({key}) => key !== "Enter", oninput() {
+    for (const {element} of boxes) element.hidden = !matches(element.textContent, wordsOf(filter.value));
+  }});
+  return {
+    name, label,
+    element: h("fieldset", null, h("legend", null, label), boxes.length > MANY && filter,
+      boxes.length > 0 ? h("div", {className: "many"}, boxes.map(({element}) => element)) : h("small", null, "There are none to choose from yet.")),
+    read: () => boxes.filter(({box}) => box.checked).map(({value}) => value),
+    describe: values => (values ?? []).map(value => texts.get(value) ?? value).sort().join("\n"),
+  };
+}
+
+/** A choice of all policies but `default`, which logins get anyway. They are typed where they may not be listed. */
+export async function policyChoices(name, chosen) {
+  const {names, refused} = await listing("sys/policies/acl");
+  if (refused) return commaList(name, "Policies", {value: chosen, help: "Separated by commas. You may not list the policies that exist"});
+  return choices(name, "Policies", names.filter(one => !["default", "root"].includes(one)), chosen ?? []);
+}
+
+/** Inputs that are seldom needed, behind a summary. */
+export const folded = (summary, inputs, {when} = {}) => ({inputs, when, element: h("details", null, h("summary", null, summary), inputs.map(({element}) => element))});

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// Lists of any length. A filter covers all items, also those that have no row yet, and a refusal is never shown as "none".
+import {attempt, names} from "./api.js";
+import {h} from "./dom.js";
+import {icon} from "./icons.js";
+import {empty, incomplete, panel, problem, table} from "./parts.js";
+import {namedBelow} from "./rights.js";
+
+/**
+ * {names, refused}: the names in a directory. Where it may not be listed, `refused` is the error, and the names are those that
+ * the token's policies have in it or in the `related` directories ("database/creds/").
+ */
+export async function folderListing(directory, related = []) {
+  const {value, refused} = await attempt(names(directory));
+  return {names: value ?? await namedBelow([directory.replace(/\/?$/, "/"), ...related]), refused};
+}
+
+/** The same for a directory without folders. */
+export async function listing(directory, related) {
+  const {names: all, refused} = await folderListing(directory, related);
+  return {names: refused ? [...new Set(all.map(name => name.replace(/\/$/, "")))] : all, refused};
+}
+
+/** view(names), with a note if they are not all. Without names: `none`, or the refusal. */
+export function listView({names: all, refused}, view, none) {
+  if (all.length === 0) return refused ? problem(refused) : none;
+  return [view(all), incomplete("Only what your policies name is shown", refused)];
+}
+
+const CHUNK = 100;
+const ROW_REM = 2.75; // as .long li in style.css
+
+/** A list of any length: the rows are made when they come near the view. */
+export function longList(items, row) {
+  const list = h("ul", {className: "long"});
+  const near = new IntersectionObserver(seen => {
+    for (const {isIntersecting, target} of seen) if (isIntersecting) fill(target);
+  }, {rootMargin: "1500px"});
+  const fill = place => {
+    near.unobserve(place);
+    place.replaceWith(...items.slice(place.from, place.from + CHUNK).map(item => h("li", null, row(item))));
+  };
+  for (let from = 0; from < items.length; from += CHUNK) {
+    const place = Object.assign(h("li", {role: "presentation"}), {from});
+    place.style.height = `${Math.min(CHUNK, items.length - from) * ROW_REM}rem`;
+    list.append(place);
+    if (from === 0) fill(place);
+    else near.observe(place);
+  }
+  return list;
+}
+
+/** A table of any length, which grows on request. row(item) gives its cells. */
+export function longTable(headings, items, row) {
+  const place = h("div"), rows = [];
+  const grow = () => {
+    rows.push(...items.slice(rows.length, rows.length + CHUNK).map(row));
+    const rest = items.length - rows.length;
+    place.replaceChildren(table(headings, rows));
+    if (rest > 0) place.append(h("div", {className: "actions"}, h("button", {type: "button", onclick: grow}, "Show more"), `${rest.toLocaleString("en")} not shown yet`));
+  };
+  grow();
+  return place;
+}
+
+export const wordsOf = text => text.toLowerCase().split(/\s+/).filter(Boolean);
+
+export const matches = (text, words) => words.every(word => text.toLowerCase().includes(word));
+
+/** Follows the first link that is shown in an element; false if there is none. */
+export function openFirst(element) {
+  const first = [...element.querySelectorAll("a")].find(one => one.offsetParent !== null);
+  first?.click();
+  return Boolean(first);
+}
+
+/** {element, input}. onEnter is called only if something is typed. */
+export function searchField(label, oninput, onEnter) {
+  const input = h("input", {type: "search", placeholder: label, ariaLabel: label, spellcheck: false, "data-first": "", oninput, onkeydown({key}) {
+    if (key === "Enter" && input.value.trim()) onEnter();
+  }});
+  return {input, element: h("div", {className: "find", role: "search"}, icon("search"), input)};
+}
+
+/** A search field above view(hits, typed), the items whose text(item) has all typed words. Enter opens the first. */
+export function filtered(label, items, view, {text = String, value = ""} = {}) {
+  const results = h("div");
+  const show = () => {
+    const words = wordsOf(input.value), hits = items.filter(item => matches(text(item), words));
+    results.replaceChildren(hits.length > 0 ? panel(null, view(hits, input.value.trim())) : empty(`None of the ${items.length.toLocaleString("en")} matches.`));
+  };
+  const {element, input} = searchField(label, show, () => openFirst(results));
+  input.value = value;
+  show();
+  return [element, results];
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// A part of a page that follows the server.
+import {h} from "./dom.js";
+import {notice, problem} from "./parts.js";
+import {rightsKnown} from "./rights.js";
+
+const EVERY_MS = 2000;
+
+/** Replaces only what differs, so that the focus, a selection and a button's message stay. */
+function patch(shown, fresh) {
+  if (shown.isEqualNode(fresh) || shown.className === "said" || shown.ariaBusy) return;
+  const [before, after] = [[...shown.childNodes], [...fresh.childNodes]];
+  if (before.length !== after.length || !shown.cloneNode().isEqualNode(fresh.cloneNode())) shown.replaceWith(fresh);
+  else for (const [n, child] of before.entries()) patch(child, after[n]);
+}
+
+/** What view() makes, made again every few seconds while it is in sight. If that fails, the old state is not left standing. */
+export async function live(view) {
+  const element = h("div", null, h("div", null, await view()));
+  const failed = error => [notice("warn", h("p", null, "The present state is not known. This page keeps trying.")), problem(error)];
+  const refresh = async () => {
+    if (!document.hidden && element.isConnected) {
+      const fresh = h("div", null, await view().catch(failed));
+      await rightsKnown();
+      if (!element.querySelector("details[open]")) patch(element.firstChild, fresh);
+    }
+    if (element.isConnected || document.querySelector("main[aria-busy]")) setTimeout(refresh, EVERY_MS);
+  };
+  setTimeout(refresh, EVERY_MS);
+  return element;
+}

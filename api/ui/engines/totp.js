@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// One-time passwords: the current code of a shared account, and keys for authenticator apps.
+import {orElse, read, remove, write} from "../base/api.js";
+import {go, h, link} from "../base/dom.js";
+import {createForm, form} from "../base/form.js";
+import {hiddenValues} from "../base/hidden.js";
+import {icon} from "../base/icons.js";
+import {password, select, text} from "../base/inputs.js";
+import {filtered, listing, listView, longList} from "../base/list.js";
+import {action, button, copier, countdown, empty, head, notice, panel} from "../base/parts.js";
+
+const trailOf = mount => [["Secrets", link("secrets")], [mount, link("totp", mount)]];
+
+async function overview(mount) {
+  const row = name => h("a", {href: link("totp", mount + name)}, icon("clock"), name);
+  const keys = await listing(`${mount}keys`, [`${mount}code/`]);
+  return [
+    head(mount, {trail: [["Secrets", link("secrets")]], about: "Generates and verifies time-based one-time passwords.", actions: [
+      action("New key", link("totp", mount, {new: 1}), {kind: "main", image: "plus", needs: `write ${mount}keys/*`}), action("All settings", link("paths", mount), {image: "sliders"})]}),
+    listView(keys, all => filtered("Find a key", all, hits => longList(hits, row)), empty("There are no keys yet.")),
+    keys.refused && form({fields: [text("name", "Key, by its name", {required: true})], verb: "Open", kind: "", submit: ({name}) => go(link("totp", mount + name))}),
+  ];
+}
+
+/** On a canvas, because the Content-Security-Policy allows no images from data. */
+async function qrCode(png) {
+  const image = await createImageBitmap(new Blob([Uint8Array.from(atob(png), one => one.charCodeAt(0))]));
+  const canvas = h("canvas", {width: image.width, height: image.height, className: "qr", role: "img", ariaLabel: "QR code of the key"});
+  canvas.getContext("2d").drawImage(image, 0, 0);
+  return canvas;
+}
+
+const generatedView = async (page, {barcode, url}) => [
+  notice("warn", h("p", null, "Scan this with an authenticator app now. The key is shown only once.")),
+  await qrCode(barcode), hiddenValues({url}, {actions: action("Continue", page, {kind: "main"})})];
+
+/** Services show a key as a URL, or in groups of four characters. */
+function keyOf({source, secret, issuer, account_name}) {
+  if (source === "generate") return {generate: true, issuer, account_name};
+  return secret.trim().startsWith("otpauth:") ? {url: secret.trim()} : {key: secret.replace(/\s/g, "").toUpperCase()};
+}
+
+function newPage(mount) {
+  const isGenerated = ({source}) => source === "generate", href = ({name}) => link("totp", mount + name);
+  return [head("New key", {trail: trailOf(mount)}), createForm({
+    fields: [
+      text("name", "Name", {required: true, "data-first": ""}),
+      select("source", "Purpose", [["import", "Show the codes of an account at another service"], ["generate", "Verify codes from somebody's authenticator app"]]),
+      password("secret", "Key from that service", {required: true, when: values => !isGenerated(values), help: "The text beside its QR code, or an otpauth:// URL"}),
+      text("issuer", "Issuer", {required: true, when: isGenerated, help: "The name of your service, as the app shows it"}),
+      text("account_name", "Account", {required: true, when: isGenerated}),
+    ],
+    what: ({name}) => `the key ${name}`, path: ({name}) => `${mount}keys/${name}`, href, body: keyOf, cancel: link("totp", mount),
+    done: (values, answer) => (isGenerated(values) ? generatedView(href(values), answer.data) : go(href(values))),
+  })];
+}
+
+/** The time that is left is shown only if the key's period is known. */
+function codePanel(path, period) {
+  const shown = h("div", {className: "actions", role: "status"});
+  const show = async () => {
+    const {code} = (await read(path)).data;
+    shown.replaceChildren(h("span", null, h("code", {className: "otp"}, code), " ",
+      period && h("small", null, "valid for ", countdown(period - Date.now() / 1000 % period, () => shown.replaceChildren()))), copier(() => code) ?? "");
+  };
+  return panel("Current code", shown, h("div", {className: "actions"}, button("Show the code", show, {kind: "main", needs: `read ${path}`})));
+}
+
+const verification = path => form({
+  fields: [h("h2", null, "Verify a code"), text("code", "Code", {required: true, inputMode: "numeric"})], verb: "Verify", kind: "", needs: `update ${path}`,
+  submit: async body => ((await write(path, body)).data.valid ? "The code is valid." : notice("bad", h("p", null, "The code is not valid."))),
+});
+
+async function keyPage(mount, name) {
+  const path = `${mount}keys/${name}`, key = (await orElse(null, read(path)))?.data; // who may use a key need not know it
+  const drop = button("Delete", () => remove(path).then(() => go(link("totp", mount))), {kind: "danger", needs: `delete ${path}`,
+    asks: [`Delete the key ${name} of ${mount}?`, {about: "Its codes can no longer be generated or verified. This cannot be undone.", verb: "Delete"}]});
+  return [head(name, {trail: trailOf(mount), about: key && [key.issuer, key.account_name].filter(Boolean).join(": "), actions: drop}),
+    h("div", {className: "halves"}, codePanel(`${mount}code/${name}`, key?.period), verification(`${mount}code/${name}`))];
+}
+
+export default function totpPage(place, query) {
+  const [, mount, name] = /^(.*\/)([^/]*)$/.exec(place);
+  if (query.new) return newPage(mount);
+  return name ? keyPage(mount, name) : overview(mount);
+}

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Audit devices: where every request and response is recorded.
+import {dataAt, remove} from "../base/api.js";
+import {again, go, h, link} from "../base/dom.js";
+import {createForm} from "../base/form.js";
+import {check, select, text} from "../base/inputs.js";
+import {action, badge, button, empty, head, panel, table} from "../base/parts.js";
+
+const TYPES = [["file", "A file on each node"], ["socket", "A log server"], ["syslog", "The syslog of each node"]];
+
+const targetOf = ({type, options}) => options?.file_path ?? options?.path ?? options?.address ?? type;
+
+function row([path, device], isLast) {
+  const name = path.slice(0, -1), about = `${isLast ? "It is the only one: no request is recorded afterwards. " : ""}Its hash key is deleted, so values can no longer be searched for in its log.`;
+  return [name, device.type, [h("code", null, targetOf(device)), " ", device.options?.log_raw === "true" && badge("secrets in plaintext", "bad")], device.description,
+    h("div", {className: "actions"}, button("Disable", () => remove(`sys/audit/${name}`).then(again), {kind: "quiet danger", ariaLabel: `Disable ${name}`, needs: `delete sys/audit/${name}`,
+      asks: [`Disable the audit device ${name}?`, {about, verb: "Disable", typed: name}]}))];
+}
+
+async function overview() {
+  const devices = Object.entries(await dataAt("sys/audit") ?? {});
+  return [
+    head("Audit log", {about: "Every request and response is recorded before it takes effect. If no device can record it, it is refused.",
+      actions: action("Enable a device", link("audit", "", {new: 1}), {kind: "main", image: "plus", needs: "write sys/audit/*"})}),
+    devices.length === 0 ? empty("There is no audit device, and so no record of who read which secret.")
+      : panel(null, table(["Device", "Type", "Writes to", "Description", ""], devices.map(one => row(one, devices.length === 1)))),
+  ];
+}
+
+const of = wanted => ({type}) => type === wanted;
+
+const inputs = () => [
+  select("type", "Write to", TYPES, {"data-first": ""}),
+  text("file_path", "File", {value: "/var/log/coffer/audit.log", required: true, when: of("file"), help: "Its directory must be writable on every node. Or: stdout"}),
+  check("sync", "Wait until each entry is on disk (slower)", {when: of("file")}),
+  text("address", "Address", {placeholder: "logs.example.com:9090", required: true, when: of("socket"), help: "Host and port, or the path of a socket"}),
+  select("socket_type", "Protocol", ["tcp", "udp", "unix"], {when: of("socket")}),
+  text("facility", "Facility", {value: "AUTH", when: of("syslog")}),
+  text("tag", "Tag", {value: "coffer", when: of("syslog")}),
+  check("elide_list_responses", "Of a list, record only the number of its items"),
+  text("name", "Name", {help: "Leave empty to name it by its type"}),
+  text("description", "Description"),
+];
+
+const deviceOf = ({name, type, description, ...options}) =>
+  ({type, description, options: Object.fromEntries(Object.entries(options).filter(([, value]) => value).map(([key, value]) => [key, String(value)]))});
+
+const newPage = () => [
+  head("Enable an audit device", {trail: [["Audit log", link("audit")]], about: "Secrets and tokens are recorded as hashes. Two devices keep the server working when one fails."}),
+  createForm({verb: "Enable", fields: inputs(), checksItself: true, path: ({name, type}) => `sys/audit/${name || type}`, body: deviceOf, done: () => go(link("audit")), cancel: link("audit"),
+    actions: action("All options", link("paths", "sys/", {at: "/audit/{path}", verb: "post"}), {kind: "quiet"})}),
+];
+
+export default (_, query) => (query.new ? newPage() : overview());

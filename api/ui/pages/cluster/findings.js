@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// What needs attention in a cluster. A finding is [what, why, ...ways to mend it].
+import {attempt, dataAt, read, write} from "../../base/api.js";
+import {again, h, link} from "../../base/dom.js";
+import {action, button, counted, notice, panel, when} from "../../base/parts.js";
+import {schedules} from "../snapshots/schedule.js";
+
+const SKEW_MS = 2000;
+
+const aboutNodes = ({servers, failure_tolerance: spare}) => [
+  ...Object.values(servers).filter(node => !node.healthy).map(node => [`${node.name} is not healthy`, node.sealed ? "It is sealed. Enter the unseal keys on that node."
+    : `It is ${node.behind} entries behind, and last responded ${node.last_contact} ago.`]),
+  Object.keys(servers).length === 1 ? ["There is only one node", "If it fails, the service is down. Three nodes survive the loss of one."]
+    : spare === 0 && ["The cluster cannot survive a node failure", Object.values(servers).every(node => node.healthy) ? "The loss of one stops the cluster. Add another: three nodes survive the loss of one."
+      : "The loss of one more stops the cluster. Bring back the nodes that are missing."],
+];
+
+/** After a restore the server does not know which credentials live on elsewhere: it holds those that seem to have ended. */
+function aboutRestore({since, leases = [], tokens = 0}) {
+  const choose = (text, what, body, asks) => button(text, async () => {
+    await write(`sys/storage/raft/quarantine/${what}`, body);
+    again();
+  }, {asks, needs: `update sys/storage/raft/quarantine/${what}`});
+  const count = leases.length + tokens;
+  return [["A snapshot was restored ", when(since)], count === 0 ? "Credentials that expire before you decide are kept: they may have been renewed after the snapshot was made."
+    : `${count} ${count === 1 ? "credential or login" : "credentials and logins"} would have expired by now, but may have been renewed after the snapshot was made.`,
+  choose("Keep them for a day", "extend", {ttl: "24h"}), choose("Let them expire", "revoke", {},
+    ["Let the credentials and logins in quarantine expire?", {about: "Those that were renewed after the snapshot was made stop working.", verb: "Let them expire"}])];
+}
+
+const aboutHealth = health => [
+  health.disk_space !== undefined && health.disk_space !== "enough" && ["The disk is filling up", "Nothing can be written once it is full."],
+  Math.abs(health.clock_skew_ms) > SKEW_MS && ["The clocks of the nodes differ", `By ${health.clock_skew_ms} ms. Check that NTP is running.`],
+];
+
+const aboutSnapshots = all => (all.length === 0
+  ? [["No snapshots are scheduled", "Without one, a mistake or the loss of all nodes cannot be undone.", action("Schedule snapshots", link("snapshots", "", {new: 1}))]]
+  : all.filter(({consecutive_errors: errors}) => errors > 0).map(one => [`The snapshots "${one.name}" fail`, one.last_snapshot_error, action("Settings", link("snapshots", one.name))]));
+
+const aboutAudit = devices => [Object.keys(devices ?? {}).length === 0
+  && ["There is no audit log", "There is no record of who read which secret.", action("Enable one", link("audit", "", {new: 1}))]];
+
+const aboutLeases = ({data: {lease_count: stuck}}) => [stuck > 0 && [`${counted(stuck, "credential")} cannot be revoked`,
+  "The system that they belong to is not responding, or rejects the request.", action("View leases", link("paths", "sys/", {at: "/leases"}))]];
+
+/** Those that are made once for the page: [what is checked, load(), findings(what was loaded)] */
+const CHECKS = [
+  ["the scheduled snapshots", schedules, aboutSnapshots],
+  ["the audit log", () => dataAt("sys/audit"), aboutAudit],
+  ["the leases", () => read("sys/leases/count", {type: "irrevocable", include_child_namespaces: "true"}), aboutLeases],
+];
+const RESTORE_CHECK = ["the restored snapshot", () => dataAt("sys/storage/raft/quarantine"), held => [held && aboutRestore(held)]];
+
+/** [{subject, findings}]; without findings where the token may not check. */
+export const checkSetup = health => Promise.all([...(health.quarantine ? [RESTORE_CHECK] : []), ...CHECKS].map(async ([subject, load, about]) => {
+  const {value, refused} = await attempt(load());
+  return {subject, findings: refused ? null : () => about(value)};
+}));
+
+export function findingsView(state, health, checks) {
+  const findings = [...aboutNodes(state), ...aboutHealth(health), ...checks.flatMap(check => check.findings?.() ?? [])].filter(Boolean);
+  const unchecked = checks.filter(check => !check.findings).map(({subject}) => subject);
+  const gap = unchecked.length > 0 && h("p", {className: "quiet-text"}, `Not checked, because your policies do not allow it: ${unchecked.join(", ")}.`);
+  if (findings.length === 0) return notice("", h("p", null, h("strong", null, gap ? "The nodes are in order." : "Everything is in order.")), gap);
+  return panel("Needs attention", h("ul", {className: "findings"}, findings.map(([what, why, ...ways]) =>
+    h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways)))), gap);
+}

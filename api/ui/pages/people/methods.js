@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// The login methods, as the pages about people and applications need them.
+import {attempt, described, each, mounts} from "../../base/api.js";
+import {listing} from "../../base/list.js";
+
+/** Where each method keeps its roles, and what its path calls their name. */
+export const ROLES = {approle: ["role", "role_name"], kubernetes: ["role", "name"], jwt: ["role", "name"], oidc: ["role", "name"], aws: ["role", "role"], cert: ["certs", "name"]};
+
+/** [{path, type}] of those that the token may know of. */
+export const mountsOf = async types => Object.entries((await mounts()).auth).filter(([, {type}]) => types.includes(type)).map(([path, {type}]) => ({path, type}));
+
+/** {found: [{name, path, type}], refused}: what is in a directory of each of these methods. */
+export async function namesAt(types, directoryOf) {
+  const lists = await each(await mountsOf(types), async mount => ({mount, ...await listing(`auth/${mount.path}${directoryOf(mount.type)}`)}));
+  return {found: lists.flatMap(({mount, names}) => names.map(name => ({name, ...mount}))), refused: lists.find(({refused}) => refused)?.refused};
+}
+
+/** The role of an alias's latest login, where its method records it. */
+export const roleOf = ({metadata}) => metadata?.role_name ?? metadata?.role;
+
+/** An AppRole's alias is named by its role ID, which says nothing to people. */
+export const aliasName = alias => (alias.mount_type === "approle" && roleOf(alias)) || alias.name;
+
+/** Who has no name but a made-up one is called as they log in. */
+export const nameOf = ({name, aliases}) => (/^entity_\w+$/.test(name) && aliases?.length ? aliasName(aliases[0]) : name);
+
+/** {entities: [{id, name, aliases}], refused}. Only the list of aliases has their metadata. */
+export async function allEntities() {
+  const {value: info = {}, refused} = await attempt(described("identity/entity/id"));
+  const hasAppRoles = Object.values(info).some(({aliases = []}) => aliases.some(alias => alias.mount_type === "approle"));
+  const {value: details = {}} = hasAppRoles ? await attempt(described("identity/entity-alias/id")) : {};
+  return {refused, entities: Object.entries(info).map(([id, {name, aliases = []}]) => ({id, name, aliases: aliases.map(alias => ({...alias, ...details[alias.id]}))}))};
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// What helps to write a policy: the line of a mistake, the paths that exist here, and a trial.
+import {mounts as enabled, read, remove, write} from "../../base/api.js";
+import {h} from "../../base/dom.js";
+import {badge, button, choice, field, panel} from "../../base/parts.js";
+import {ifAllowed} from "../../base/rights.js";
+
+/** The line that an error is about: the server tells it, or the path whose rule is wrong. */
+function lineOf(message, text) {
+  const told = /\bline (\d+)/.exec(message);
+  if (told) return Number(told[1]);
+  const lines = text.split("\n");
+  const start = lines.findIndex(line => line.includes(`"${/path "([^"]*)"/.exec(message)?.[1]}"`));
+  const word = /"([^"]*)"[^"]*$/.exec(message)?.[1];
+  const within = lines.findIndex((line, n) => n >= start && line.includes(`"${word}"`));
+  return start < 0 ? null : (within < 0 ? start : within) + 1;
+}
+
+const NOT_CODE = /"(?:\\.|[^"\\\n])*"|#.*|\/\/.*/g; // strings and comments
+
+/** Sends the editor's text by send(), and marks the line of a mistake. Word processors turn quotes into ones that HCL takes for letters. */
+export async function checked(editor, send) {
+  const text = editor.input.value, curly = text.split("\n").findIndex(line => /[“”„‘’]/.test(line.replace(NOT_CODE, "")));
+  editor.mark(null);
+  try {
+    return await send();
+  } catch (error) {
+    if (error.status !== 400 || /check-and-set|expiration time/.test(error.message)) throw error;
+    editor.mark(curly < 0 ? lineOf(error.message, text) : curly + 1);
+    throw curly < 0 ? error : new Error(`Line ${curly + 1} has typographic quotes. Replace them by straight ones: "`);
+  }
+}
+
+const VERBS = {post: ["create", "update"], get: ["read"], patch: ["patch"], delete: ["delete"]};
+
+/** "/data/{path}" of secret/ → the rule that allows everything there. */
+function ruleOf(mount, at, item) {
+  const capabilities = Object.entries(VERBS).filter(([verb]) => item[verb]).flatMap(([, all]) => all);
+  if (item.get?.parameters.some(one => one.name === "list")) capabilities.push("list");
+  const path = mount + at.slice(1).replace(/\{\w+\}$/, "*").replace(/\{\w+\}/g, "+");
+  return `path "${path}" {\n  capabilities = ${JSON.stringify(capabilities).replaceAll(",", ", ")}\n}\n`;
+}
+
+/** The paths of all that is mounted here; a click writes the rule. */
+async function help(editor) {
+  const {secret, auth} = await enabled();
+  const mounts = [...Object.keys(secret), ...Object.keys(auth).map(path => `auth/${path}`)];
+  const list = h("div", {className: "paths"});
+  const mount = choice(mounts, "secret/" in secret ? "secret/" : mounts[0], {name: "mount"});
+  const show = async () => {
+    const {paths} = (await read(mount.value, {help: "1"})).openapi;
+    list.replaceChildren(...Object.entries(paths).map(([at, item]) => h("button", {type: "button", title: item.description ?? "", onclick: () => editor.insert(ruleOf(mount.value, at, item))},
+      h("code", null, at.slice(1) || "/"), " ", h("small", null, item.description))));
+  };
+  mount.onchange = show;
+  await show();
+  return panel("Paths that exist here", field("Engine", mount, "Click a path to write a rule for it"), list);
+}
+
+/** What the text would allow: asked of the server with a token that has nothing but this, for a moment. */
+async function tried(policy, path) {
+  const name = `try-${crypto.getRandomValues(new Uint32Array(2)).join("-")}`;
+  let accessor;
+  await write(`sys/policies/acl/${name}`, {policy, ttl: "60s"}); // it ends by itself if the tab is closed meanwhile
+  try {
+    const {auth} = await write("auth/token/create", {policies: [name], no_default_policy: true, ttl: "60s", renewable: false});
+    accessor = auth.accessor;
+    return (await write("sys/capabilities", {token: auth.client_token, paths: [path]})).data[path];
+  } finally {
+    if (accessor) await write("auth/token/revoke-accessor", {accessor});
+    await remove(`sys/policies/acl/${name}`);
+  }
+}
+
+function trial(editor) {
+  const path = h("input", {name: "tried", placeholder: "secret/data/my-app/database", autocomplete: "off", spellcheck: false});
+  const said = h("div", {role: "status", className: "actions"});
+  return panel("What does it allow?", h("form", null, field("Path", path, "Tests the text in the editor, even before it is saved"),
+    button("Try", async () => {
+      said.replaceChildren();
+      const capabilities = await checked(editor, () => tried(editor.input.value, path.value));
+      said.replaceChildren(...capabilities.map(one => badge(one === "deny" ? "nothing" : one, one === "deny" ? "bad" : "good")));
+    }), said));
+}
+
+export const helpFor = async editor => h("aside", {ariaLabel: "Help"}, ifAllowed("update auth/token/create", trial(editor)), await help(editor));

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The guided forms of the web UI set up things that then work: audit devices, snapshots, AWS, MariaDB and authenticator keys."""
+from pathlib import Path
+
+import pytest
+
+from lib.browser import Browser
+from lib.databases import PASSWORD, MariaDB
+from lib.moto import ALLOW_ALL, Moto
+from lib.node import Node
+from lib.pages import log_in, rules, token_with, visit
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+
+SCHEDULES = "sys/storage/raft/snapshot-auto"
+
+
+def test_an_audit_device_is_enabled_once_and_disabled_by_its_name(site: Node, tab: Browser, tmp_path: Path) -> None:
+    log_in(site, tab, token_with(site, "auditor", rules({"sys/audit": "read sudo", "sys/audit/*": "update sudo"})))
+    tab.press("Audit log")
+    tab.press("Enable a device")
+    tab.fill(file_path=str(tmp_path / "audit.log"))
+    tab.press("Enable")
+    tab.sees(str(tmp_path / "audit.log"))
+    assert '"path":"sys/audit"' in (tmp_path / "audit.log").read_text() and "Disable" not in tab.text()
+    log_in(site, tab, site.keys.root_token, "#/audit/?new=1")
+    tab.fill(file_path=str(tmp_path / "other.log"))
+    tab.press("Enable")
+    tab.sees("already in use")
+    tab.press("Cancel")
+    tab.press("Disable file")
+    tab.type("file")
+    tab.confirm("Disable", "no request is recorded afterwards")
+    tab.sees("There is no audit device")
+
+
+def test_snapshots_are_scheduled_with_one_field_and_the_schedule_is_not_overwritten(site: Node, tab: Browser, tmp_path: Path) -> None:
+    log_in(site, tab, token_with(site, "backups", rules({f"{SCHEDULES}/*": "create read update list sudo"})))
+    tab.press("Snapshots")
+    tab.press("Schedule snapshots")
+    tab.fill(path_prefix=str(tmp_path))
+    tab.press("Schedule")
+    tab.sees("hourly saved")
+    assert len(list(tmp_path.glob("hourly-*.snap"))) == 1
+    log_in(site, tab, site.keys.root_token, "#/snapshots/?new=1")
+    tab.press("Schedule")
+    tab.sees("The schedule hourly already exists")
+    tab.press("Open it")
+    tab.fill(retain="3")
+    site.root.write(f"{SCHEDULES}/config/hourly", interval="2h").ok()
+    tab.press("Save")
+    tab.sees("Saved.")
+    assert site.root.read(f"{SCHEDULES}/config/hourly").data.items() >= {"retain": 3, "interval": 7200, "local_max_space": 10**10}.items()
+    tab.press("Delete")
+    tab.confirm("Delete", "the schedule hourly")
+    wait_for("it is gone", lambda: site.root.list(f"{SCHEDULES}/config").status == 404)
+
+
+def test_snapshots_are_scheduled_to_s3(site: Node, tab: Browser, moto: Moto) -> None:
+    moto.iam.put_user_policy(UserName="coffer", PolicyName="s3", PolicyDocument=ALLOW_ALL.replace("sts:", "s3:"))
+    s3 = moto.client("s3", moto.access_key, moto.secret_key)
+    s3.create_bucket(Bucket="backups")
+    log_in(site, tab, site.keys.root_token, "#/snapshots/?new=1")
+    tab.fill(name="offsite", storage_type="In S3", aws_s3_bucket="backups", aws_access_key_id=moto.access_key, aws_secret_access_key=moto.secret_key)
+    tab.press("S3-compatible storage")
+    tab.fill(aws_s3_endpoint=moto.url)
+    tab.fill_labelled("Put the bucket into the path, not the host name", " ")
+    tab.press("Schedule")
+    tab.sees("offsite saved")
+    assert site.root.read(f"{SCHEDULES}/status/offsite").data["last_snapshot_url"].startswith(f"{moto.url}/backups/coffer/offsite-")
+    site.root.delete(f"{SCHEDULES}/config/offsite").ok()
+
+
+def test_an_aws_engine_is_set_up_and_its_credentials_show_only_what_they_have(site: Node, tab: Browser, moto: Moto) -> None:
+    site.root.write("sys/mounts/aws", type="aws").ok()
+    log_in(site, tab, site.keys.root_token, "#/aws/aws/")
+    tab.press("AWS account")
+    tab.press("Other endpoints")
+    tab.fill(**moto.root_config())
+    tab.press("Save")
+    tab.sees("One is stored")
+    tab.press("aws/")
+    tab.press("New role")
+    tab.fill(name="deploy", policy_document=ALLOW_ALL)
+    tab.press("Create")
+    tab.press("Get credentials for deploy")
+    tab.sees("secret_key")
+    assert len(moto.users()) == 1 and "_token" not in tab.text() and "New role" in tab.text()
+    site.root.delete("sys/mounts/aws").ok()
+
+
+def test_a_role_for_mariadb_may_read_the_database_of_its_connection_and_no_other(site: Node, tab: Browser) -> None:
+    database = MariaDB()
+    try:
+        for name in ("shop_eu", "shop2eu"):
+            database.do(f"CREATE DATABASE {name}; CREATE TABLE {name}.orders (n int)")
+        site.root.write("sys/mounts/db", type="database").ok()
+        site.root.write("db/config/shop", plugin_name=database.plugin, connection_url=f"{database.url}shop_eu", username="admin", password=PASSWORD, allowed_roles="*").ok()
+        log_in(site, tab, site.keys.root_token, "#/database/db/?new=connection")
+        tab.fill(name="shop", host=f"127.0.0.1:{database.port}", database="other", username="u", password="p")
+        tab.press("Connect")
+        tab.sees("The connection shop already exists")
+        visit(tab, "#/database/db/?new=role")
+        tab.fill(name="reader")
+        tab.press("Create")
+        tab.sees("Get credentials")
+        user = site.root.read("db/creds/reader").ok(200).data
+        assert [bool(database.may(user["username"], user["password"], f"SELECT 1 FROM {table}")) for table in ("shop_eu.orders", "shop2eu.orders", "mysql.user")] == [True, False, False]
+        site.root.delete("sys/mounts/db").ok()
+    finally:
+        database.close()
+
+
+def test_a_generated_totp_key_is_shown_as_a_qr_code_and_its_code_is_verified(site: Node, tab: Browser) -> None:
+    site.root.write("sys/mounts/totp", type="totp").ok()
+    log_in(site, tab, site.keys.root_token, "#/totp/totp/?new=1")
+    tab.fill(name="ann", source="Verify", issuer="Shop", account_name="ann@example.com")
+    tab.press("Create")
+    tab.sees("Scan this")
+    assert tab.driver.find_element("css selector", "canvas").get_attribute("width") == "200"
+    tab.press("Continue")
+    tab.fill(code=site.root.read("totp/code/ann").ok(200).data["code"])
+    tab.press("Verify")
+    tab.sees("The code is valid")
