@@ -122,7 +122,9 @@ def test_each_of_many_codes_that_are_exchanged_at_once_is_good_once(server: Node
 def test_a_code_of_an_earlier_version_is_good_once_after_an_upgrade(nodes: Any) -> None:
     if not released.binary().exists():
         pytest.skip("the released program is not built: tests/lib/released.py")
-    node = nodes.node(binary=released.binary()).ready()
+    node = nodes.node(binary=released.binary())
+    node.start()
+    node.ready()
     node.root.write("sys/auth/userpass", type="userpass").ok(204)
     node.root.write("auth/userpass/users/ann", password="p").ok(204)
     ann = node.client(node.client().write("auth/userpass/login/ann", password="p").ok(200).auth["client_token"])
