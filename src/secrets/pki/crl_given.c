@@ -79,40 +79,34 @@ static int answer_list(struct request *req, fill_fn *fill)
 
 /* ---- Several lists as one ---- */
 
-/* By serial numbers. Few have a reason. */
-struct noted {
-    json_t *times, *reasons;
-};
-
-static void note_reason(const X509_REVOKED *one, const char *serial, json_t *reasons)
+static int compare_serials(const X509_REVOKED *a, const X509_REVOKED *b)
 {
-    ASN1_ENUMERATED *reason = X509_REVOKED_get_ext_d2i(one, NID_crl_reason, NULL, NULL);
-    if (reason != NULL)
-        json_object_set_new(reasons, serial, json_integer(ASN1_ENUMERATED_get(reason)));
-    ASN1_ENUMERATED_free(reason);
+    return ASN1_INTEGER_cmp(X509_REVOKED_get0_serialNumber(a), X509_REVOKED_get0_serialNumber(b));
 }
 
-/* Notes since when each is revoked; if lists do not agree, since the first of the times. */
-static void note_all(struct request *req, X509_CRL *crl, const struct noted *noted)
+static int compare_times(const X509_REVOKED *a, const X509_REVOKED *b)
 {
-    STACK_OF(X509_REVOKED) *all = X509_CRL_get_REVOKED(crl);
-    for (int i = 0; i < sk_X509_REVOKED_num(all); i++) {
-        const X509_REVOKED *one = sk_X509_REVOKED_value(all, i);
-        json_t *serial = serial_text(X509_REVOKED_get0_serialNumber(one));
-        const char *name = json_string_value(serial);
-        int64_t since_s = time_s(X509_REVOKED_get0_revocationDate(one)),
-                known_s = json_int(noted->times, name, since_s);
-        if (known_s != since_s)
-            reply_warn(req,
-                       "Duplicate serial %s with different revocation times detected, using oldest revocation time",
-                       name);
-        json_object_set_new(noted->times, name, json_integer(since_s < known_s ? since_s : known_s));
-        note_reason(one, name, noted->reasons);
-        json_decref(serial);
-    }
+    int64_t a_s = time_s(X509_REVOKED_get0_revocationDate(a)), b_s = time_s(X509_REVOKED_get0_revocationDate(b));
+    return (a_s > b_s) - (a_s < b_s);
 }
 
-static int note_list(struct request *req, const struct ca *ca, size_t at, const char *pem, const struct noted *noted)
+static int compare_entries(const X509_REVOKED *const *a, const X509_REVOKED *const *b)
+{
+    int order = compare_serials(*a, *b);
+    return order != 0 ? order : compare_times(*a, *b);
+}
+
+static void keep_only_reason(X509_REVOKED *entry)
+{
+    int reason = X509_REVOKED_get_ext_by_NID(entry, NID_crl_reason, -1);
+    for (int i = X509_REVOKED_get_ext_count(entry) - 1; i >= 0; i--)
+        if (i != reason)
+            X509_EXTENSION_free(X509_REVOKED_delete_ext(entry, i));
+}
+
+/* The entries are moved and not copied: a list may have hundreds of thousands. */
+static int take_entries(struct request *req, const struct ca *ca, size_t at, const char *pem,
+                        STACK_OF(X509_REVOKED) * all)
 {
     size_t rest;
     X509_CRL *given = x509_crl_of_pem(pem, strlen(pem), &rest);
@@ -121,32 +115,54 @@ static int note_list(struct request *req, const struct ca *ca, size_t at, const 
         return fail(req, ERR_INVALID, "failed decoding crl %zu: invalid crl; should be one PEM block only", at);
     }
     bool is_its_own = X509_CRL_verify(given, X509_get0_pubkey(ca->certificate)) == 1;
-    if (is_its_own)
-        note_all(req, given, noted);
+    for (X509_REVOKED *entry; is_its_own && (entry = sk_X509_REVOKED_pop(X509_CRL_get_REVOKED(given))) != NULL;) {
+        keep_only_reason(entry);
+        must_have(sk_X509_REVOKED_push(all, entry) > 0 ? entry : NULL);
+    }
     X509_CRL_free(given);
     return is_its_own ? OK : fail(req, ERR_INVALID, "CRL index: %zu was not signed by requested issuer", at);
+}
+
+/* first has the same serial number, and the same time or an earlier one. Frees duplicate. */
+static void merge_duplicate(struct request *req, X509_REVOKED *first, X509_REVOKED *duplicate)
+{
+    if (compare_times(first, duplicate) != 0) {
+        json_t *serial = serial_text(X509_REVOKED_get0_serialNumber(first));
+        reply_warn(req, "Duplicate serial %s with different revocation times detected, using oldest revocation time",
+                   json_string_value(serial));
+        json_decref(serial);
+    }
+    if (X509_REVOKED_get_ext_count(first) == 0 && X509_REVOKED_get_ext_count(duplicate) > 0)
+        must_have(X509_REVOKED_add_ext(first, X509_REVOKED_get_ext(duplicate, 0), -1) == 1 ? first : NULL);
+    X509_REVOKED_free(duplicate);
+}
+
+/* Takes over the entries. */
+static void add_distinct(struct request *req, STACK_OF(X509_REVOKED) * all, X509_CRL *crl)
+{
+    X509_REVOKED *last = NULL;
+    sk_X509_REVOKED_sort(all);
+    for (int i = 0; i < sk_X509_REVOKED_num(all); i++) {
+        X509_REVOKED *entry = sk_X509_REVOKED_value(all, i);
+        if (last != NULL && compare_serials(last, entry) == 0)
+            merge_duplicate(req, last, entry);
+        else
+            last = must_have(X509_CRL_add0_revoked(crl, entry) == 1 ? entry : NULL);
+    }
+    sk_X509_REVOKED_zero(all);
 }
 
 static int combine(struct request *req, const struct ca *ca, X509_CRL *crl)
 {
     const json_t *given = field_json(req, "crls");
-    struct noted noted = {json_object(), json_object()};
-    json_t *since_s;
-    const char *serial;
+    STACK_OF(X509_REVOKED) *all = must_have(sk_X509_REVOKED_new(compare_entries));
     int rc = OK;
-    request_own(req, noted.times);
-    request_own(req, noted.reasons);
     for (size_t i = 0; rc == OK && i < json_array_size(given); i++)
-        rc = note_list(req, ca, i, json_string_value(json_array_get(given, i)), &noted);
-    if (rc != OK)
-        return rc;
-    json_object_foreach(noted.times, serial, since_s)
-    {
-        if (crl_add(crl, serial, json_integer_value(since_s),
-                    (int)json_int(noted.reasons, serial, CRL_REASON_UNSPECIFIED)) == NULL)
-            return fail(req, ERR_INVALID, "%s cannot stand on a list", serial);
-    }
-    return OK;
+        rc = take_entries(req, ca, i, json_string_value(json_array_get(given, i)), all);
+    if (rc == OK)
+        add_distinct(req, all, crl);
+    sk_X509_REVOKED_pop_free(all, X509_REVOKED_free);
+    return rc;
 }
 
 int pki_crl_combine(struct request *req)
