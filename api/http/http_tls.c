@@ -31,6 +31,8 @@ static int fail_ssl(struct err *err, const char *what, const char *file)
     if ((ERR_GET_LIB(code) == ERR_LIB_PEM && ERR_GET_REASON(code) == PEM_R_NO_START_LINE) ||
         ERR_GET_LIB(code) == ERR_LIB_OSSL_DECODER)
         reason = "it contains none in PEM format";
+    if (ERR_GET_LIB(code) == ERR_LIB_UI)
+        reason = "it is encrypted, and there is no terminal to ask for its passphrase";
     ERR_clear_error();
     return err_set(err, ERR_INVALID, "%s %s: %s", what, file, reason != NULL ? reason : "unknown reason");
 }

@@ -6,6 +6,9 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/text.h"
+#include "cli/data/document.h"
+#include "cli/prompt.h"
 
 #define FILE_BYTES_MAX ((size_t)64 << 20)
 
@@ -35,32 +38,88 @@ int data_args_read_file(struct cli *cli, const char *path, struct buf *ret, stru
     return file_read(path, FILE_BYTES_MAX, ret, err);
 }
 
-/* A whole JSON object: @file.json, or - for standard input. */
+/* Not all commands that take data have the options about it. */
+static bool wants_binary(const struct cli *cli)
+{
+    return json_flag(cli->options, "binary", false);
+}
+
+/* Only if the command has the option that the hint is about. */
+static void add_hint(struct cli *cli, const char *option, const char *hint, struct err *err)
+{
+    for (const struct option_def *def = cli->command->options; err != NULL && def != NULL && def->name != NULL; def++)
+        if (strcmp(def->name, option) == 0)
+            err_set(err, err->code, "%s", cli_printf(cli, "%s\n\nHint: %s", err_text(err), hint));
+}
+
+/* `format` is NULL if nothing says which it is. A file of JSON is read as such whatever its name. */
+static int parse_document(const struct document_format *format, struct buf *text, json_t **ret_fields, struct err *err)
+{
+    json_t *fields = NULL;
+    int rc = document_json.parse(buf_str(text), text->len, ret_fields, err);
+    if (rc == OK || format == NULL || format == &document_json)
+        return rc;
+    rc = format->parse(buf_str(text), text->len, &fields, err);
+    if (rc == OK && json_object_size(fields) == 0) /* writing it would empty the secret */
+        rc = err_set(err, ERR_INVALID, "it contains no values");
+    if (rc == OK)
+        *ret_fields = json_incref(fields);
+    json_decref(fields);
+    return rc;
+}
+
+/* Several fields at once: @file, or - for standard input. */
 static int take_object(struct cli *cli, const char *arg, json_t *data, struct err *err)
 {
+    const char *path = *arg == '@' ? arg + 1 : arg, *name = json_str(cli->options, "input-format", NULL);
+    const struct document_format *format = name != NULL ? document_format_named(name) : document_format_of_file(path);
     struct buf text = BUF_INIT;
-    json_t *object = NULL;
-    int rc = data_args_read_file(cli, *arg == '@' ? arg + 1 : arg, &text, err);
-    if (rc)
-        goto out;
-    rc = json_parse_exactly(buf_str(&text), text.len, &object, err);
-    if (rc == OK && !json_is_object(object))
-        rc = err_set(err, ERR_INVALID, "not a JSON object");
-    else if (rc == OK)
-        json_object_update(data, object);
-    json_decref(object);
-out:
+    json_t *fields = NULL;
+    if (name != NULL && format == NULL)
+        return err_set(err, ERR_INVALID, "-input-format must be json, yaml or env");
+    if (wants_binary(cli))
+        return err_set(err, ERR_INVALID, "-binary needs the name of a field: name=@file or name=-");
+    int rc = data_args_read_file(cli, path, &text, err);
+    if (rc == OK)
+        rc = parse_document(format, &text, &fields, err);
+    if (rc == OK)
+        json_object_update(data, fields);
+    if (rc == ERR_INVALID && format == NULL && text.len > 0)
+        add_hint(cli, "input-format", "for a .env or YAML file, add -input-format=env or -input-format=yaml.", err);
+    json_decref(fields);
     buf_close(&text);
     return rc;
 }
 
-/* What stands after the '=' as a JSON text: as it is, from a file, or from standard input. */
-static int read_value(struct cli *cli, const char *text, json_t **ret_value, struct err *err)
+/* `arg` is key=-. */
+static int read_typed_or_piped(struct cli *cli, const char *arg, struct buf *ret, struct err *err)
 {
+    if (wants_binary(cli) || !prompt_is_possible(cli))
+        return read_stdin(cli, ret, err);
+    return prompt_value(cli_printf(cli, "Value of %.*s (will be hidden): ", (int)strcspn(arg, "="), arg), ret, err);
+}
+
+static int make_value(struct cli *cli, struct buf *content, bool is_file, json_t **ret_value, struct err *err)
+{
+    const char *bytes = buf_str(content);
+    *ret_value = is_file && wants_binary(cli) ? text_base64(bytes, content->len) : json_stringn(bytes, content->len);
+    if (*ret_value != NULL)
+        return OK;
+    err_set(err, ERR_INVALID, "the value is not valid UTF-8");
+    if (is_file)
+        add_hint(cli, "binary", "-binary stores any file, and \"coffer kv get -binary\" restores it.", err);
+    return ERR_INVALID;
+}
+
+/* What stands after the '=' as a JSON text: as it is, from a file, or from standard input. */
+static int read_value(struct cli *cli, const char *arg, json_t **ret_value, struct err *err)
+{
+    const char *text = strchr(arg, '=') + 1;
+    bool is_stdin = strcmp(text, "-") == 0;
     struct buf content = BUF_INIT;
     int rc = OK;
-    if (strcmp(text, "-") == 0) {
-        rc = read_stdin(cli, &content, err);
+    if (is_stdin) {
+        rc = read_typed_or_piped(cli, arg, &content, err);
     } else if (*text == '@') {
         rc = data_args_read_file(cli, text + 1, &content, err);
         if (rc)
@@ -68,11 +127,8 @@ static int read_value(struct cli *cli, const char *text, json_t **ret_value, str
     } else {
         buf_puts(&content, text[0] == '\\' && text[1] == '@' ? text + 1 : text);
     }
-    if (!rc) {
-        *ret_value = json_stringn(content.data != NULL ? (char *)content.data : "", content.len);
-        if (*ret_value == NULL)
-            rc = err_set(err, ERR_INVALID, "the value is not valid UTF-8");
-    }
+    if (!rc)
+        rc = make_value(cli, &content, is_stdin || *text == '@', ret_value, err);
     buf_close(&content);
     return rc;
 }
@@ -97,7 +153,7 @@ static int take_argument(struct cli *cli, const char *arg, json_t *data, struct 
         return take_object(cli, arg, data, err);
     if (equals == NULL)
         return err_set(err, ERR_INVALID, "format must be key=value");
-    rc = read_value(cli, equals + 1, &value, err);
+    rc = read_value(cli, arg, &value, err);
     if (!rc)
         add_value(data, arg, (size_t)(equals - arg), value);
     return rc;

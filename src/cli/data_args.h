@@ -1,11 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * data_args.h — data on the command line: key=value, key=@file, key=- (standard input), key=\@text, @file.json, -.
+ * data_args.h — data on the command line: key=value, key=@file, key=- (standard input), key=\@text, and @file or - for
+ * a whole document (data/document.h). On a terminal, key=- asks for the value without showing it.
  */
 #ifndef COFFER_CLI_DATA_ARGS_H
 #define COFFER_CLI_DATA_ARGS_H
 
 #include "cli/cli_private.h"
+
+/* Options that a command may offer for its data. */
+#define DATA_INPUT_FORMAT_OPTION                                                                                       \
+    {                                                                                                                  \
+        "input-format", OPTION_TEXT,                                                                                   \
+            "Format of @FILE or -: json, yaml or env. The default follows the file's name, and is json otherwise.",    \
+            NULL, NULL                                                                                                 \
+    }
+#define DATA_BINARY_OPTION                                                                                             \
+    {                                                                                                                  \
+        "binary", OPTION_FLAG, "Store the values of K=@FILE and K=- in base64, so that they may contain any bytes.",   \
+            NULL, NULL                                                                                                 \
+    }
 
 /*
  * The arguments from `first` on as one object (a new reference). A key given twice becomes a list. Standard input can

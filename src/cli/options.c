@@ -248,6 +248,29 @@ static bool is_taken_anywhere(const struct cli *cli, const char *arg)
     return false;
 }
 
+static const struct option_def *find_written(const struct cli *cli, const char *arg)
+{
+    const char *name = arg + (arg[1] == '-' ? 2 : 1);
+    return find_option(cli->command, name, strcspn(name, "="));
+}
+
+/*
+ * One of the command's own options would be taken for data, and the command would run without it. Obeying it is no
+ * way out: data from elsewhere could then pass for -address. Too many arguments are refused later, with their count.
+ */
+static int check_late_options(const struct cli *cli, struct err *err)
+{
+    if (cli->command->args_max != ARGS_ANY && cli->argc > cli->command->args_max)
+        return OK;
+    for (int i = 0; i < cli->argc; i++)
+        if (is_option(cli->argv[i]) && find_written(cli, cli->argv[i]) != NULL)
+            return err_set(
+                err, ERR_INVALID,
+                "Nothing was done. Put -%s directly after \"coffer %s\". If it is meant as data, put -- there.",
+                find_written(cli, cli->argv[i])->name, cli->command->name);
+    return OK;
+}
+
 /* Goes through the arguments, where an option can only be one of those taken anywhere, or a mistake. */
 static int parse_arguments(struct cli *cli, int argc, char **argv, struct err *err)
 {
@@ -269,14 +292,13 @@ static int parse_arguments(struct cli *cli, int argc, char **argv, struct err *e
                 "The following arguments will not be parsed as flags: [%s]\n",
                 buf_str(&late));
     buf_close(&late);
-    return rc;
+    return rc ? rc : check_late_options(cli, err);
 }
 
 /* Whether this option is none of ours, but the first word for another program. */
 static bool is_passed_on(const struct cli *cli, const char *arg)
 {
-    const char *name = arg + (arg[1] == '-' ? 2 : 1);
-    return cli->command->flags & COMMAND_PASSES_ON && find_option(cli->command, name, strcspn(name, "=")) == NULL;
+    return cli->command->flags & COMMAND_PASSES_ON && find_written(cli, arg) == NULL;
 }
 
 /* What follows "--", or is for another program, is arguments, whatever it looks like. */
@@ -304,6 +326,7 @@ static int apply_environment(struct cli *cli, const struct option_def *table, st
 int options_parse(struct cli *cli, int argc, char **argv, struct err *err)
 {
     int used, i, rc;
+    cli->argc = 0;
     cli->argv = arena_alloc(&cli->arena, (size_t)(argc + 1) * sizeof *cli->argv);
     for (i = 0; i < argc && is_option(argv[i]) && !is_passed_on(cli, argv[i]); i += used) {
         rc = parse_one(cli, argc - i, argv + i, &used, err);
@@ -340,6 +363,8 @@ int options_set_format(struct cli *cli, struct err *err)
         return err_set(err, ERR_INVALID, "This command does not support the -format=raw option.");
     else if (strcasecmp(text, "raw") == 0)
         cli->format = FORMAT_RAW;
+    else if (strcasecmp(text, "env") == 0 && cli->command->flags & COMMAND_ENV)
+        cli->format = FORMAT_ENV;
     else
         return err_set(err, ERR_INVALID, "Invalid output format: %s", text);
     return OK;

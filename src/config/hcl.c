@@ -292,6 +292,9 @@ static int parse_hcl(struct hcl *hcl, const char *text, size_t len, struct err *
     int rc = next(&p);
     if (rc == OK)
         rc = parse_body(&p, 1, HCL_END, &hcl->root);
+    if (rc != OK && p.lexer.quote_line != 0)
+        rc = err_set(err, ERR_INVALID, "line %d, column %d: a typographic quote; use straight double quotes (\")",
+                     p.lexer.quote_line, p.lexer.quote_column);
     hcl_lexer_close(&p.lexer);
     return rc;
 }

@@ -28,6 +28,23 @@ static size_t odd_blank(const struct hcl_lexer *lexer)
     return 0;
 }
 
+/*
+ * Word processors put typographic quotes in the place of straight ones. They count as letters, and stored policies may
+ * have them, so they are only noted: as the likely cause if the text turns out to be invalid.
+ */
+static void note_typographic_quote(struct hcl_lexer *lexer, const char *from, const char *to)
+{
+    static const char *const quotes[] = {"“", "”", "„", "‘", "’", "‚", "«", "»"};
+    for (const char *at = from; at < to && lexer->quote_line == 0; at++) {
+        for (size_t i = 0; (unsigned char)*at >= 0x80 && i < sizeof quotes / sizeof quotes[0]; i++) {
+            if ((size_t)(to - at) < strlen(quotes[i]) || memcmp(at, quotes[i], strlen(quotes[i])) != 0)
+                continue;
+            lexer->quote_line = lexer->line;
+            lexer->quote_column = (int)(at - lexer->line_start) + 1;
+        }
+    }
+}
+
 void hcl_lexer_init(struct hcl_lexer *lexer, const char *text, size_t len, struct arena *arena, struct err *err)
 {
     *lexer = (struct hcl_lexer){
@@ -235,6 +252,12 @@ static void take_text(struct hcl_lexer *lexer, struct hcl_token *token, enum hcl
     token->len = len;
 }
 
+static int fail_unclosed_string(struct hcl_lexer *lexer, const struct hcl_token *token, const char *what)
+{
+    note_typographic_quote(lexer, token->source > lexer->line_start ? token->source : lexer->line_start, lexer->at);
+    return fail_here(lexer, what);
+}
+
 static int lex_string(struct hcl_lexer *lexer, struct hcl_token *token)
 {
     int rc = OK;
@@ -242,7 +265,7 @@ static int lex_string(struct hcl_lexer *lexer, struct hcl_token *token)
     lexer->at++;
     while (rc == OK && lexer->at < lexer->end && *lexer->at != '"') {
         if (*lexer->at == '\n')
-            return fail_here(lexer, "a string is not closed on its line");
+            return fail_unclosed_string(lexer, token, "a string is not closed on its line");
         if (*lexer->at == '\\')
             rc = lex_escape(lexer);
         else if (*lexer->at == '$' && peek(lexer, 1) == '{')
@@ -253,7 +276,7 @@ static int lex_string(struct hcl_lexer *lexer, struct hcl_token *token)
     if (rc != OK)
         return rc;
     if (lexer->at == lexer->end)
-        return fail_here(lexer, "a string is not closed");
+        return fail_unclosed_string(lexer, token, "a string is not closed");
     lexer->at++;
     take_text(lexer, token, HCL_STRING, lexer->scratch.data, lexer->scratch.len);
     return OK;
@@ -391,6 +414,7 @@ static void lex_name(struct hcl_lexer *lexer, struct hcl_token *token)
     const char *start = lexer->at;
     while (lexer->at < lexer->end && is_name_char(*lexer->at) && odd_blank(lexer) == 0)
         lexer->at++;
+    note_typographic_quote(lexer, start, lexer->at);
     take_text(lexer, token, HCL_NAME, start, (size_t)(lexer->at - start));
 }
 

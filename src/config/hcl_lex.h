@@ -47,6 +47,7 @@ struct hcl_lexer {
     /* Is shown each comment that is passed over, as it stands in the text; NULL: nobody wants them. */
     void (*on_comment)(void *arg, const char *source, size_t len, int line);
     void *on_comment_arg;
+    int quote_line, quote_column; /* of the first typographic quote where a straight one belongs; 0: none */
     struct arena *arena;
     struct buf scratch;
     struct err *err;

@@ -71,6 +71,31 @@ static void check_names(struct report *report, const char *file, X509 *certifica
     GENERAL_NAMES_free(names);
 }
 
+static int ask_passphrase(char *passphrase, int size, int is_writing, void *is_encrypted)
+{
+    *(bool *)is_encrypted = true;
+    return PEM_def_callback(passphrase, size, is_writing, NULL);
+}
+
+/* Why the key cannot be used with the context's certificate; NULL if it can. */
+static const char *find_key_problem(SSL_CTX *context, const char *path)
+{
+    bool is_encrypted = false;
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return strerror(errno);
+    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, ask_passphrase, &is_encrypted);
+    fclose(file);
+    if (key == NULL && is_encrypted)
+        return "the key is encrypted, and its passphrase was not given or is wrong. A service needs the key "
+               "unencrypted: openssl pkey -in KEY -out NEW";
+    if (key == NULL)
+        return "not the private key of the certificate: the file contains no private key in PEM format";
+    bool matches = SSL_CTX_use_PrivateKey(context, key) == 1 && SSL_CTX_check_private_key(context) == 1;
+    EVP_PKEY_free(key);
+    return matches ? NULL : "not the private key of the certificate";
+}
+
 static void check_tls(struct report *report, const struct config_listener *listener)
 {
     const char *name = "Check Listener TLS", *file = listener->tls_cert_file, *key = listener->tls_key_file;
@@ -85,15 +110,14 @@ static void check_tls(struct report *report, const struct config_listener *liste
         return;
     }
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    const char *problem;
     if (file == NULL || key == NULL)
         report_add(report, VERDICT_FAIL, name, "%s: tls_cert_file and tls_key_file are required", listener->address);
     else if (SSL_CTX_use_certificate_chain_file(context, file) != 1)
         report_add(report, VERDICT_FAIL, name, "%s: %s", file,
                    access(file, R_OK) != 0 ? strerror(errno) : "not a certificate in PEM format");
-    else if (SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) != 1 ||
-             SSL_CTX_check_private_key(context) != 1)
-        report_add(report, VERDICT_FAIL, name, "%s: %s", key,
-                   access(key, R_OK) != 0 ? strerror(errno) : "not the private key of the certificate");
+    else if ((problem = find_key_problem(context, key)) != NULL)
+        report_add(report, VERDICT_FAIL, name, "%s: %s", key, problem);
     else {
         report_add(report, VERDICT_OK, name, "%s: certificate and key match", listener->address);
         check_validity(report, file, "the certificate", SSL_CTX_get0_certificate(context));

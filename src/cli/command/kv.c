@@ -10,6 +10,7 @@
 #include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/output/secret_reply.h"
+#include "cli/prompt.h"
 
 /* With -mount the key is the first argument all the same; -mount alone names the mount's root. */
 static int take_data(struct cli *cli, json_t **ret_data)
@@ -17,6 +18,19 @@ static int take_data(struct cli *cli, json_t **ret_data)
     if (cli->argc < 2)
         return cli_mistake("Must supply data");
     return data_args_take(cli, 1, ret_data) ? EXIT_OK : EXIT_LOCAL;
+}
+
+/* Version 1 of the engine has no check-and-set. At least -cas=0 does not replace a secret that can be seen to exist. */
+static int check_cas_of_version_1(struct cli *cli, const struct kv_place *place, int64_t cas)
+{
+    const char *path = kv_path(cli, place, "data");
+    json_t *existing;
+    if (place->version > 1 || cas < 0)
+        return EXIT_OK;
+    if (cas == 0 && api_preflight(cli, path, &existing) == OK)
+        return cli_refuse("Error writing data to %s: the secret exists, and -cas=0 forbids replacing it", path);
+    fputs("WARNING! Version 1 of the kv engine has no check-and-set: -cas does not protect this write.\n", stderr);
+    return EXIT_OK;
 }
 
 static int kv_put(struct cli *cli)
@@ -28,6 +42,8 @@ static int kv_put(struct cli *cli)
     int code = take_data(cli, &data);
     if (!code)
         code = kv_find_place(cli, &place);
+    if (!code)
+        code = check_cas_of_version_1(cli, &place, cas);
     if (code) {
         json_decref(data);
         return code;
@@ -68,6 +84,17 @@ static int print_field(struct cli *cli, json_t *secret, const struct kv_place *p
     return output_field(cli, value, field, "map");
 }
 
+/* -format=env and -binary print the secret's own fields and nothing else. */
+static int print_bare(struct cli *cli, json_t *secret, const struct kv_place *place, const char *path)
+{
+    const char *field = output_wanted_field(cli);
+    json_t *data = kv_fields(place, secret);
+    output_warnings(secret);
+    if (data == NULL)
+        return cli_refuse("No data found at %s", path);
+    return option_flag(cli, "binary") ? output_binary(json_object_get(data, field), field) : output_env(cli, data);
+}
+
 static json_t *version_query(struct cli *cli, int64_t version)
 {
     return version > 0 ? json_pack("{s:s}", "version", cli_printf(cli, "%" PRId64, version)) : NULL;
@@ -78,18 +105,24 @@ static int kv_get(struct cli *cli)
     struct kv_place place;
     json_t *secret, *query = NULL;
     const char *path;
+    if (option_flag(cli, "binary") && output_wanted_field(cli) == NULL)
+        return cli_mistake("-binary needs -field");
     int code = kv_find_place(cli, &place);
     if (code)
         return code;
     path = kv_path(cli, &place, "data");
     if (place.version > 1)
         query = version_query(cli, option_number(cli, "version", 0));
+    else if (option_number(cli, "version", 0) > 0)
+        fputs("WARNING! Version 1 of the kv engine keeps no old versions: -version has no effect.\n", stderr);
     if (api_read(cli, path, query, &secret))
         return cli_fail(cli, "Error reading %s", path);
     if (secret == NULL)
         return output_no_value(cli, path);
     if (json_map_at(secret, "wrap_info") != NULL)
         return output_secret(cli, secret);
+    if (cli->format == FORMAT_ENV || option_flag(cli, "binary"))
+        return print_bare(cli, secret, &place, path);
     if (output_wanted_field(cli) != NULL)
         return print_field(cli, secret, &place, path);
     if (cli->format != FORMAT_TABLE)
@@ -135,6 +168,9 @@ static int change_versions(struct cli *cli, const char *kind, const char *title)
     code = kv_find_place(cli, &place);
     if (!code && place.version < 2)
         code = cli_mistake("%s not supported on KV Version 1", title);
+    if (!code && strcmp(kind, "destroy") == 0)
+        code = prompt_confirm(cli, "This destroys %zu of the versions of %s%s.", json_array_size(versions), place.mount,
+                              place.key);
     if (code) {
         json_decref(versions);
         return code;
@@ -231,6 +267,8 @@ static int kv_enable_versioning(struct cli *cli)
 
 static const struct option_def put_options[] = {
     KV_MOUNT_OPTION,
+    DATA_BINARY_OPTION,
+    DATA_INPUT_FORMAT_OPTION,
     {"cas", OPTION_NUMBER,
      "Check-and-set: write only if this is the current version. 0: only if the key does not exist.", NULL, NULL},
     {0},
@@ -238,6 +276,7 @@ static const struct option_def put_options[] = {
 
 static const struct option_def get_options[] = {
     KV_MOUNT_OPTION,
+    {"binary", OPTION_FLAG, "With -field: print the bytes of a value that was stored with -binary.", NULL, NULL},
     {"version", OPTION_NUMBER, "Version to read. The default is the latest.", NULL, NULL},
     {0},
 };
@@ -245,6 +284,13 @@ static const struct option_def get_options[] = {
 static const struct option_def versions_options[] = {
     KV_MOUNT_OPTION,
     {"versions", OPTION_LIST, "Version numbers, such as 1,2,3.", NULL, NULL},
+    {0},
+};
+
+static const struct option_def destroy_options[] = {
+    KV_MOUNT_OPTION,
+    {"versions", OPTION_LIST, "Version numbers, such as 1,2,3.", NULL, NULL},
+    PROMPT_YES_OPTION,
     {0},
 };
 
@@ -262,13 +308,18 @@ const struct command kv_commands[] = {
      "$ coffer kv get -mount=secret app/db\n",
      NULL, 0, 0, 0},
     {"kv put", kv_put, "Write a secret", "KEY [DATA K=V...]",
-     "Writes the data as a new version of the key. It replaces all fields of the previous version.\n\n"
-     "$ coffer kv put -mount=secret app/db user=web password=@password.txt\n",
+     "Writes the data as a new version of the key. It replaces all fields of the previous version. K=@FILE reads a "
+     "value from a file, and K=- from standard input; on a terminal, it asks for the value without showing it. @FILE "
+     "alone reads all fields from a JSON, YAML or .env file.\n\n"
+     "$ coffer kv put -mount=secret app/db user=web password=@password.txt\n"
+     "$ coffer kv put -mount=secret app/env @.env\n",
      put_options, 1, ARGS_ANY, COMMAND_FIELD},
     {"kv get", kv_get, "Read a secret", "KEY",
-     "Shows the latest version of a key, or the one given with -version.\n\n"
-     "$ coffer kv get -mount=secret -field=password app/db\n",
-     get_options, 1, 1, COMMAND_FIELD},
+     "Shows the latest version of a key, or the one given with -version. -format=env prints its fields as a .env file, "
+     "which a shell can read too.\n\n"
+     "$ coffer kv get -mount=secret -field=password app/db\n"
+     "$ coffer kv get -mount=secret -format=env app/env\n",
+     get_options, 1, 1, COMMAND_FIELD | COMMAND_ENV},
     {"kv patch", kv_patch, "Update some fields of a secret", "KEY [DATA K=V...]",
      "Creates a new version with the given fields changed. The other fields stay as they are.\n\n"
      "$ coffer kv patch -mount=secret app/db user=admin\n",
@@ -285,7 +336,7 @@ const struct command kv_commands[] = {
     {"kv destroy", kv_destroy, "Destroy versions of a key permanently", "KEY",
      "Permanently removes the data of the given versions.\n\n"
      "$ coffer kv destroy -mount=secret -versions=1,2 app/db\n",
-     versions_options, 1, 1, COMMAND_FIELD},
+     destroy_options, 1, 1, COMMAND_FIELD},
     {"kv rollback", kv_rollback, "Restore an old version of a key", "KEY",
      "Writes the data of an old version as a new version.\n\n"
      "$ coffer kv rollback -mount=secret -version=2 app/db\n",

@@ -22,8 +22,12 @@ extern const struct option_def kv_mount_option[];
 
 /* Finds the place that -mount and the first argument name. Prints the error and returns its exit code. */
 int kv_find_place(struct cli *cli, struct kv_place *ret_place) MUST_CHECK;
+/* The same for any argument. */
+int kv_find_place_of(struct cli *cli, const char *argument, struct kv_place *ret_place) MUST_CHECK;
 /* The path to call; `kind` is "data", "metadata", "delete", … and has no meaning for version 1. */
 const char *kv_path(struct cli *cli, const struct kv_place *place, const char *kind);
+/* The fields in the response to a read; borrowed. NULL if there is no secret, or its version is deleted. */
+json_t *kv_fields(const struct kv_place *place, const json_t *secret);
 /* "== Secret Path ==" and the path. */
 void kv_print_path(const char *title, const char *path);
 /* An answer that carries metadata of a version: the path, then the metadata. */

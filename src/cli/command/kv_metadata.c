@@ -6,6 +6,7 @@
 #include "cli/command/kv.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/prompt.h"
 
 /* Finds the metadata path, which only version 2 has. */
 static int find_metadata(struct cli *cli, const char **ret_path)
@@ -116,6 +117,8 @@ static int metadata_delete(struct cli *cli)
     const char *path = NULL;
     json_t *reply;
     int code = find_metadata(cli, &path);
+    if (!code)
+        code = prompt_confirm(cli, "This deletes %s with all its versions.", path);
     if (code)
         return code;
     if (api_call(cli, "DELETE", path, NULL, NULL, &reply))
@@ -132,6 +135,8 @@ static int metadata_delete(struct cli *cli)
     }
 
 static const struct option_def put_options[] = {SETTINGS_OPTIONS, {0}};
+
+static const struct option_def delete_options[] = {KV_MOUNT_OPTION, PROMPT_YES_OPTION, {0}};
 
 static const struct option_def patch_options[] = {
     SETTINGS_OPTIONS,
@@ -159,6 +164,6 @@ const struct command kv_metadata_commands[] = {
     {"kv metadata delete", metadata_delete, "Delete a key and all its versions", "KEY",
      "Permanently deletes a key with its metadata and all versions.\n\n"
      "$ coffer kv metadata delete -mount=secret app/db\n",
-     kv_mount_option, 1, 1, COMMAND_FORMAT},
+     delete_options, 1, 1, COMMAND_FORMAT},
     {0},
 };

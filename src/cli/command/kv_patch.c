@@ -129,6 +129,8 @@ int kv_patch(struct cli *cli)
 
 const struct option_def kv_patch_options[] = {
     KV_MOUNT_OPTION,
+    DATA_BINARY_OPTION,
+    DATA_INPUT_FORMAT_OPTION,
     {"cas", OPTION_NUMBER, "Check-and-set: patch only if this is the current version.", NULL, NULL},
     {"method", OPTION_TEXT,
      "patch: merge on the server, in one request; rw: read, merge and write back. The default tries both, in this "

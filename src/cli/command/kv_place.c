@@ -27,15 +27,24 @@ static void read_mount(struct cli *cli, const json_t *secret, struct kv_place *p
     place->version = atoi(json_str(json_map_at(data, "options"), "version", "1"));
 }
 
-int kv_find_place(struct cli *cli, struct kv_place *ret_place)
+/* The API and policies have data/ and metadata/ in their paths, so people type them here, too. */
+static void hint_at_api_path(const struct kv_place *place)
 {
-    const char *mount = option_text(cli, "mount"), *path = cli->argc ? cli_trim_path(cli, cli->argv[0]) : "";
+    static const char *const parts[] = {"data/", "metadata/"};
+    for (size_t i = 0; place->version > 1 && i < sizeof parts / sizeof *parts; i++)
+        if (strncmp(place->key, parts[i], strlen(parts[i])) == 0)
+            fprintf(stderr,
+                    "Hint: kv commands add \"%s\" themselves, so this path is in a folder of that name. You may mean "
+                    "%s%s. If not, write: -mount=%s %s\n",
+                    parts[i], place->mount, place->key + strlen(parts[i]), place->mount, place->key);
+}
+
+int kv_find_place_of(struct cli *cli, const char *argument, struct kv_place *ret_place)
+{
+    const char *mount = option_text(cli, "mount"), *path = cli_trim_path(cli, argument);
     struct kv_place place = {.mount = "", .key = path, .version = 1};
     json_t *secret = NULL;
-    int rc;
-    if (!cli->argc && mount == NULL)
-        return cli_mistake("Not enough arguments (expected >0, got 0)");
-    rc = api_preflight(
+    int rc = api_preflight(
         cli, cli_printf(cli, "sys/internal/ui/mounts/%s", mount != NULL ? cli_trim_path(cli, mount) : path), &secret);
     if (rc && cli->status != 404)
         return cli_fail(cli, NULL);
@@ -43,10 +52,19 @@ int kv_find_place(struct cli *cli, struct kv_place *ret_place)
         read_mount(cli, secret, &place);
     if (mount != NULL && !*place.mount)
         place.mount = cli_mount_path(cli, mount);
-    if (mount == NULL)
+    if (mount == NULL) {
         place.key = key_below(path, place.mount);
+        hint_at_api_path(&place);
+    }
     *ret_place = place;
     return EXIT_OK;
+}
+
+int kv_find_place(struct cli *cli, struct kv_place *ret_place)
+{
+    if (!cli->argc && option_text(cli, "mount") == NULL)
+        return cli_mistake("Not enough arguments (expected >0, got 0)");
+    return kv_find_place_of(cli, cli->argc ? cli->argv[0] : "", ret_place);
 }
 
 const char *kv_path(struct cli *cli, const struct kv_place *place, const char *kind)
@@ -56,6 +74,12 @@ const char *kv_path(struct cli *cli, const struct kv_place *place, const char *k
     if (!*place->key)
         return cli_printf(cli, "%s%s", place->mount, kind);
     return cli_printf(cli, "%s%s/%s", place->mount, kind, place->key);
+}
+
+json_t *kv_fields(const struct kv_place *place, const json_t *secret)
+{
+    json_t *data = json_map_at(secret, "data");
+    return place->version < 2 ? data : json_map_at(data, "data");
 }
 
 void kv_print_path(const char *title, const char *path)

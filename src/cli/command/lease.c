@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "cli/client/api.h"
@@ -59,6 +60,29 @@ static int revoke_prefix(struct cli *cli, const char *prefix, bool sync)
     return cli_success(cli, "Success! Revoked any leases with prefix: %s", prefix);
 }
 
+/* A lease ID ends in a random part: 24 or more letters and digits, or in old versions of Vault a UUID. */
+static bool looks_like_lease_id(const char *id)
+{
+    static const char letters_and_digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789~";
+    const char *slash = strrchr(id, '/');
+    return slash != NULL &&
+           (strspn(slash + 1, letters_and_digits) >= 24 || strspn(slash + 1, "0123456789abcdef-") == 36);
+}
+
+/* The server reports success for a lease that does not exist, and so for a prefix given without -prefix. */
+static int check_not_prefix(struct cli *cli, const char *id)
+{
+    json_t *listed = NULL;
+    if (looks_like_lease_id(id))
+        return EXIT_OK;
+    const char *hint = cli_printf(cli, "To revoke all leases below it, run: coffer lease revoke -prefix %s", id);
+    if (api_list(cli, cli_printf(cli, "sys/leases/lookup/%s", id), NULL, &listed) == OK &&
+        json_array_size(json_list_at(json_map_at(listed, "data"), "keys")) > 0)
+        return cli_refuse("Nothing was revoked: %s is a prefix of leases, not a lease ID.\n\nHint: %s", id, hint);
+    fprintf(stderr, "WARNING! %s does not look like a lease ID. %s\n", id, hint);
+    return EXIT_OK;
+}
+
 static int lease_revoke(struct cli *cli)
 {
     const char *id = cli_trim_path(cli, cli->argv[0]);
@@ -72,6 +96,8 @@ static int lease_revoke(struct cli *cli)
         return revoke_prefix(cli, id, sync);
     if (api_write(cli, "sys/leases/revoke", json_pack("{s:s, s:b}", "lease_id", id, "sync", sync), &secret))
         return cli_fail(cli, "Error revoking lease %s", id);
+    if (check_not_prefix(cli, id))
+        return EXIT_REMOTE;
     if (!sync)
         return cli_success(cli, "All revocation operations queued successfully!");
     return cli_success(cli, "Success! Revoked lease: %s", id);

@@ -123,8 +123,9 @@ static int logical_path_help(struct cli *cli)
     return output_value(cli, json_map_at(reply, "openapi") != NULL ? json_map_at(reply, "openapi") : reply);
 }
 
-static const struct option_def force_option[] = {
+static const struct option_def write_options[] = {
     {"force", OPTION_FLAG, "Send the request without data, as some paths require.", "f", NULL},
+    DATA_INPUT_FORMAT_OPTION,
     {0},
 };
 
@@ -137,21 +138,21 @@ static const struct option_def list_options[] = {
 const struct command logical_commands[] = {
     {"read", logical_read, "Read secrets and settings, and create credentials", "PATH [DATA K=V...]",
      "Reads a path. The result depends on the engine mounted there: kv returns a stored secret, an aws role creates "
-     "new credentials. K=V pairs are sent as query parameters.\n\n"
+     "new credentials. K=V pairs are sent as query parameters. -format=env prints the data as shell variables.\n\n"
      "$ coffer read aws/creds/my-ec2-role\n",
-     NULL, 1, ARGS_ANY, COMMAND_FIELD | COMMAND_RAW},
+     NULL, 1, ARGS_ANY, COMMAND_FIELD | COMMAND_RAW | COMMAND_ENV},
     {"write", logical_write, "Write secrets, settings and other data", "PATH [DATA K=V...]",
      "Writes data to a path. A value that begins with @ is read from that file, and the value - from standard input. A "
-     "single @file.json or - supplies all data as a JSON object.\n\n"
+     "single @FILE or - supplies all data, as JSON, YAML or .env.\n\n"
      "$ coffer write auth/approle/role/aws-app token_policies=aws-dynamic-read token_ttl=1h\n"
      "$ coffer write aws/roles/my-ec2-role credential_type=iam_user policy_document=@policy.json\n"
      "$ coffer write -f auth/approle/role/aws-app/secret-id\n",
-     force_option, 1, ARGS_ANY, COMMAND_FIELD},
+     write_options, 1, ARGS_ANY, COMMAND_FIELD},
     {"patch", logical_patch, "Update some fields of stored data", "PATH [DATA K=V...]",
      "Sends a JSON merge patch: the given fields change, the others stay as they are. Data is given as for "
      "\"write\".\n\n"
      "$ coffer patch pki/roles/web max_ttl=72h\n",
-     force_option, 1, ARGS_ANY, COMMAND_FIELD},
+     write_options, 1, ARGS_ANY, COMMAND_FIELD},
     {"delete", logical_delete, "Delete secrets and settings", "PATH [DATA K=V...]",
      "Deletes the data at a path. It is not an error if there is none.\n\n"
      "$ coffer delete aws/roles/my-ec2-role\n",

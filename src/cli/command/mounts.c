@@ -8,6 +8,7 @@
 #include "cli/client/api.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/prompt.h"
 #include "cli/output/secret_reply.h"
 #include "cli/nearest.h"
 
@@ -118,6 +119,9 @@ static int mount_disable(struct cli *cli, const struct mount_kind *kind)
 {
     const char *path = cli_mount_path(cli, cli->argv[0]);
     json_t *reply;
+    if (prompt_confirm(cli, "This deletes all data of the %s at %s, and revokes all that it has issued.", kind->name,
+                       path))
+        return EXIT_LOCAL;
     if (api_call(cli, "DELETE", cli_printf(cli, "%s%s", kind->api, cli_trim_path(cli, path)), NULL, NULL, &reply))
         return cli_fail(cli, "Error disabling %s at %s", kind->name, path);
     output_warnings(reply);
@@ -393,7 +397,7 @@ const struct command secrets_commands[] = {
     {"secrets disable", secrets_disable, "Disable a secrets engine", "PATH",
      "Unmounts a secrets engine, revokes its leases and deletes its data.\n\n"
      "$ coffer secrets disable aws/\n",
-     NULL, 1, 1, 0},
+     prompt_yes_option, 1, 1, 0},
     {"secrets list", secrets_list, "List the secrets engines", "",
      "Lists the mounted secrets engines. With -detailed, also shows their settings.\n\n"
      "$ coffer secrets list -detailed\n",
@@ -421,7 +425,7 @@ const struct command auth_commands[] = {
     {"auth disable", auth_disable, "Disable an auth method", "PATH",
      "Disables an auth method, revokes the tokens that it issued and deletes its data.\n\n"
      "$ coffer auth disable apps/\n",
-     NULL, 1, 1, 0},
+     prompt_yes_option, 1, 1, 0},
     {"auth list", auth_list, "List the auth methods", "",
      "Lists the enabled auth methods. With -detailed, also shows their settings.\n\n"
      "$ coffer auth list\n",

@@ -6,6 +6,7 @@
 #include "cli/data_args.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/prompt.h"
 #include "cli/output/secret_reply.h"
 
 static const char *namespace_path(struct cli *cli)
@@ -150,8 +151,16 @@ static int say_deleted(struct cli *cli)
     return cli_success(cli, "Success! Namespace deletion scheduled: %s", cli_mount_path(cli, cli->argv[0]));
 }
 
+static int confirm_deletion(struct cli *cli)
+{
+    return prompt_confirm(cli, "This deletes the namespace %s with all its secrets, policies and tokens.",
+                          cli_mount_path(cli, cli->argv[0]));
+}
+
 static int namespace_delete(struct cli *cli)
 {
+    if (confirm_deletion(cli))
+        return EXIT_LOCAL;
     json_t *query = option_flag(cli, "force") ? json_pack("{s:s}", "force", "true") : NULL, *secret;
     if (api_call(cli, "DELETE", namespace_path(cli), query, NULL, &secret))
         return cli_fail(cli, "Error deleting namespace");
@@ -163,6 +172,8 @@ static int namespace_delete(struct cli *cli)
 
 static int namespace_delete_sealed(struct cli *cli)
 {
+    if (confirm_deletion(cli))
+        return EXIT_LOCAL;
     json_t *query = option_flag(cli, "force") ? json_pack("{s:s}", "force", "true") : NULL, *secret;
     if (api_call(cli, "DELETE", cli_printf(cli, "%s/delete-sealed", namespace_path(cli)), query, NULL, &secret))
         return cli_fail(cli, "Error deleting sealed namespace");
@@ -235,11 +246,13 @@ static const struct option_def patch_options[] = {
 static const struct option_def delete_options[] = {
     {"force", OPTION_FLAG, "Drop the leases that cannot be revoked. What they stand for stays. Requires sudo.", NULL,
      NULL},
+    PROMPT_YES_OPTION,
     {0},
 };
 
 static const struct option_def delete_sealed_options[] = {
     {"force", OPTION_FLAG, "Also delete all namespaces below it.", NULL, NULL},
+    PROMPT_YES_OPTION,
     {0},
 };
 

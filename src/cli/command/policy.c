@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/command/policy_lint.h"
+#include "cli/data/unicode.h"
 #include "cli/data_args.h"
 #include "cli/output/output.h"
 
@@ -47,22 +49,34 @@ static int policy_read(struct cli *cli)
     return EXIT_OK;
 }
 
+/* NULL if it is not text. Owned by the command. */
+static json_t *decode_policy(struct cli *cli, struct buf *file)
+{
+    struct buf text = BUF_INIT;
+    json_t *policy = json_stringn(buf_str(file), file->len);
+    if (policy == NULL && unicode_to_utf8(file->data, file->len, &text, NULL) == OK)
+        policy = json_stringn(buf_str(&text), text.len);
+    buf_close(&text);
+    return cli_keep(cli, policy);
+}
+
 static int policy_write(struct cli *cli)
 {
     const char *name = policy_name(cli);
-    struct buf text = BUF_INIT;
+    struct buf file = BUF_INIT;
     struct err err = {0};
-    json_t *body, *secret;
-    if (data_args_read_file(cli, cli->argv[1], &text, &err)) {
-        buf_close(&text);
+    json_t *secret;
+    if (data_args_read_file(cli, cli->argv[1], &file, &err)) {
+        buf_close(&file);
         return cli_refuse("Error opening policy file: %s", err_text(&err));
     }
-    body = json_pack("{s:s%}", "policy", buf_str(&text), text.len);
-    buf_close(&text);
-    if (body == NULL)
+    json_t *policy = decode_policy(cli, &file);
+    buf_close(&file);
+    if (policy == NULL)
         return cli_refuse("Error reading policy: it is not valid UTF-8");
-    if (api_write(cli, cli_printf(cli, "sys/policies/acl/%s", name), body, &secret))
+    if (api_write(cli, cli_printf(cli, "sys/policies/acl/%s", name), json_pack("{s:O}", "policy", policy), &secret))
         return cli_fail(cli, "Error uploading policy");
+    policy_lint(cli, cli_text(policy));
     output_warnings(secret);
     if (strcmp(name, cli->argv[0]) != 0)
         fprintf(stderr, "Policy name was converted from \"%s\" to \"%s\"\n", cli->argv[0], name);
@@ -92,7 +106,8 @@ const struct command policy_commands[] = {
      "$ coffer policy read default\n",
      NULL, 1, 1, COMMAND_FORMAT},
     {"policy write", policy_write, "Create or replace a policy", "NAME FILE",
-     "Uploads the policy in FILE (HCL or JSON), or on standard input if FILE is -.\n\n"
+     "Uploads the policy in FILE (HCL or JSON), or on standard input if FILE is -. Warns of rules that no request can "
+     "match.\n\n"
      "$ echo 'path \"aws/creds/my-ec2-role\" { capabilities = [\"read\"] }' | coffer policy write aws-dynamic-read -\n",
      NULL, 2, 2, 0},
     {"policy fmt", NULL, "Format a policy file", "",

@@ -17,6 +17,7 @@
 #include "cli/command/send_file.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/prompt.h"
 #include "cli/output/text.h"
 
 /* ---- The file ---- */
@@ -111,6 +112,8 @@ static int snapshot_save(struct cli *cli)
 
 static int snapshot_restore(struct cli *cli)
 {
+    if (prompt_confirm(cli, "This replaces all data of the cluster with that of %s.", cli->argv[0]))
+        return EXIT_LOCAL;
     bool is_forced = option_flag(cli, "force");
     int code = send_file(cli, is_forced ? "sys/storage/raft/snapshot-force" : "sys/storage/raft/snapshot", "Restoring",
                          "Error installing the snapshot");
@@ -226,6 +229,7 @@ static const struct option_def extend_options[] = {
 
 static const struct option_def restore_options[] = {
     {"force", OPTION_FLAG, "Also accept a snapshot of another cluster.", NULL, NULL},
+    PROMPT_YES_OPTION,
     {0},
 };
 

@@ -6,12 +6,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/text.h"
+#include "cli/data/dotenv.h"
 #include "cli/options.h"
 #include "cli/output/secret_reply.h"
 
 static int print(struct buf *text)
 {
-    fwrite(text->data, 1, text->len, stdout);
+    fwrite(buf_str(text), 1, text->len, stdout);
     buf_close(text);
     return EXIT_OK;
 }
@@ -74,6 +76,34 @@ int output_field(struct cli *cli, const json_t *value, const char *name, const c
     return print(&text);
 }
 
+int output_env(struct cli *cli, const json_t *fields)
+{
+    const char *field = output_wanted_field(cli);
+    json_t *value = field != NULL ? json_object_get(fields, field) : NULL;
+    struct buf text = BUF_INIT;
+    struct err err = {0};
+    if (value != NULL)
+        fields = cli_keep(cli, json_pack("{s:O}", field, value));
+    else if (field != NULL && strcmp(field, "data") != 0)
+        return cli_mistake("Field \"%s\" not present in secret", field);
+    if (dotenv_format(fields, &text, &err))
+        return cli_mistake("Cannot print as env: %s", err_text(&err));
+    return print(&text);
+}
+
+int output_binary(const json_t *value, const char *name)
+{
+    struct buf bytes = BUF_INIT;
+    if (value == NULL)
+        return cli_mistake("Field \"%s\" not present in secret", name);
+    if (isatty(STDOUT_FILENO))
+        return cli_mistake("Binary data is not printed to a terminal; redirect the output to a file");
+    if (json_is_string(value) && text_decode(json_string_value(value), false, &bytes) == OK)
+        return print(&bytes);
+    buf_close(&bytes);
+    return cli_mistake("Field \"%s\" is not in base64; read it without -binary", name);
+}
+
 int output_table(const struct table *table)
 {
     struct buf text = BUF_INIT;
@@ -92,8 +122,12 @@ int output_secret(struct cli *cli, json_t *secret)
     struct table table;
     if (secret == NULL)
         return EXIT_OK;
-    if (cli->format == FORMAT_TABLE)
+    if (cli->format == FORMAT_TABLE || cli->format == FORMAT_ENV)
         output_warnings(secret);
+    if (cli->format == FORMAT_ENV && json_map_at(secret, "data") == NULL)
+        return cli_mistake("Cannot print as env: the response has no data");
+    if (cli->format == FORMAT_ENV)
+        return output_env(cli, json_map_at(secret, "data"));
     if (field != NULL)
         return output_field(cli, secret_field(cli, secret, field), field, "secret");
     if (cli->format != FORMAT_TABLE)

@@ -18,6 +18,10 @@ int output_list(struct cli *cli, const char *path, json_t *secret);
 int output_value(struct cli *cli, const json_t *value);
 /* One value bare; a field that is NULL is a mistake: `where` says in what it was looked for. */
 int output_field(struct cli *cli, const json_t *value, const char *name, const char *where);
+/* -format=env: the fields of an object as shell assignments; with -field, only that one. */
+int output_env(struct cli *cli, const json_t *fields);
+/* Decodes a field that holds base64, and prints its bytes. */
+int output_binary(const json_t *value, const char *name);
 int output_table(const struct table *table);
 /* Table format: the rows; else the value. */
 int output_table_or_value(struct cli *cli, const struct table *table, const json_t *value);

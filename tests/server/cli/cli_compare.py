@@ -36,6 +36,7 @@ INTENDED = [
     (r"^kv delete -versions=1 %N/a$", "err", "whoever names a version does not want to lose the whole key"),
     (r"^kv delete -versions=1 %N/a$", "out", "the same"),
     (r"^kv delete -versions=1 %N/a$", "code", "the same"),
+    (r"^lease revoke (-sync )?bad$", "err", "what cannot be a lease ID gets a warning"),
     (r"^kv enable-versioning %N$", "err", "a warning of the server is shown"),
 ]
 

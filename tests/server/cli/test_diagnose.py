@@ -166,3 +166,12 @@ def test_nodes_that_auto_join_cannot_find_are_warned_of(nodes):
     node = nodes.node(storage_extra='retry_join {\n auto_join = "provider=k8s"\n}')
     node.config_file.write_text(node.config())
     assert worst(diagnose(node)[1], "Check Auto-Join")[1].startswith("auto_join: provider=k8s: this node does not run in a Kubernetes pod")
+
+
+def test_an_encrypted_tls_key_is_named_as_such(configured, tmp_path):
+    node, encrypted = configured, tmp_path / "encrypted.key"
+    subprocess.run(["openssl", "pkey", "-in", node.key_file, "-aes256", "-passout", "pass:hunter2", "-out", encrypted], check=True)
+    node.config_file.write_text(node.config().replace(str(node.key_file), str(encrypted)))
+    for words in (["operator", "diagnose"], ["server"]):
+        done = node.cli("--wait", node.binary, *words, f"-config={node.config_file}", binary="setsid", stdin="")
+        assert done.returncode == 1 and "is encrypted" in done.stdout + done.stderr, done.stdout + done.stderr

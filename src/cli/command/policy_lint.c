@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/command/policy_lint.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "config/hcl.h"
+
+struct rule {
+    const char *path;  /* without a leading slash, which the server ignores */
+    bool only_lists;   /* it has no capability but list and scan */
+    const char *mount; /* NULL if the path is in no known mount */
+    bool is_kv2;
+};
+
+/* Each check returns why the rule never matches, or NULL. */
+
+static const char *check_quotes(struct cli *cli, const struct rule *rule)
+{
+    (void)cli;
+    return strstr(rule->path, "“") != NULL || strstr(rule->path, "”") != NULL
+               ? "the typographic quotes count as part of the path. Use straight ones"
+               : NULL;
+}
+
+static const char *check_wildcard(struct cli *cli, const struct rule *rule)
+{
+    const char *star = strchr(rule->path, '*');
+    (void)cli;
+    return star != NULL && star[1] != '\0' ? "* is a wildcard only at the end. Use + for one whole segment" : NULL;
+}
+
+static const char *check_empty_segment(struct cli *cli, const struct rule *rule)
+{
+    (void)cli;
+    return strstr(rule->path, "//") != NULL ? "no request has two slashes in a row" : NULL;
+}
+
+static const char *check_api_prefix(struct cli *cli, const struct rule *rule)
+{
+    if (rule->mount != NULL || strncmp(rule->path, "v1/", 3) != 0)
+        return NULL;
+    return cli_printf(cli, "policies leave out the v1/ of the URL. Use \"%s\"", rule->path + 3);
+}
+
+static bool fits_kv2_route(const char *below)
+{
+    static const char *const routes[] = {"data/",    "metadata/",          "delete/", "undelete/", "destroy/",
+                                         "subkeys/", "detailed-metadata/", "config/"};
+    size_t len = strcspn(below, "/*+{");
+    bool is_whole_segment = below[len] == '/' || below[len] == '\0';
+    for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+        if (strncmp(below, routes[i], len) == 0 && (len == 0 || !is_whole_segment || routes[i][len] == '/'))
+            return true;
+    return false;
+}
+
+static const char *check_kv2_route(struct cli *cli, const struct rule *rule)
+{
+    const char *mount = rule->mount, *below = rule->is_kv2 ? rule->path + strlen(mount) : "";
+    if (rule->only_lists && strncmp(below, "data/", 5) == 0)
+        return cli_printf(cli, "%s is a kv engine of version 2, which lists at \"%smetadata/%s\"", mount, mount,
+                          below + 5);
+    if (fits_kv2_route(below))
+        return NULL;
+    return cli_printf(
+        cli, "%s is a kv engine of version 2. Use \"%sdata/%s\" to read and write, and \"%smetadata/%s\" to list",
+        mount, mount, below, mount, below);
+}
+
+static const char *(*const checks[])(struct cli *, const struct rule *) = {
+    check_quotes, check_wildcard, check_empty_segment, check_api_prefix, check_kv2_route};
+
+static bool only_lists(const struct hcl_item *item)
+{
+    const struct hcl_item *found = item->body != NULL ? hcl_find(item->body, "capabilities") : NULL;
+    const json_t *capabilities = found != NULL ? found->value : NULL;
+    size_t n = (size_t)json_list_has(capabilities, "list") + (size_t)json_list_has(capabilities, "scan");
+    return n > 0 && n == json_array_size(capabilities);
+}
+
+static struct rule rule_of(const struct hcl_item *item, json_t *mounts)
+{
+    struct rule rule = {.path = item->labels[0] + (item->labels[0][0] == '/'), .only_lists = only_lists(item)};
+    const char *path;
+    json_t *mount;
+    json_object_foreach(mounts, path, mount)
+    {
+        if (strncmp(rule.path, path, strlen(path)) != 0)
+            continue;
+        rule.mount = path;
+        rule.is_kv2 = strcmp(json_str(mount, "type", ""), "kv") == 0 &&
+                      strcmp(json_str(json_map_at(mount, "options"), "version", ""), "2") == 0;
+    }
+    return rule;
+}
+
+static void check_rule(struct cli *cli, const struct hcl_item *item, json_t *mounts)
+{
+    struct rule rule = rule_of(item, mounts);
+    const char *why = NULL;
+    for (size_t i = 0; why == NULL && i < sizeof checks / sizeof *checks; i++)
+        why = checks[i](cli, &rule);
+    if (why != NULL)
+        fprintf(stderr, "WARNING! The rule for \"%s\" has no effect: %s.\n", item->labels[0], why);
+}
+
+void policy_lint(struct cli *cli, const char *text)
+{
+    struct hcl *hcl = NULL;
+    struct err err = {0};
+    json_t *reply = NULL;
+    if (hcl_parse(text, strlen(text), &hcl, &err) != OK)
+        return;
+    if (api_preflight(cli, "sys/internal/ui/mounts", &reply) != OK)
+        reply = NULL;
+    const struct hcl_body *root = hcl_root(hcl);
+    for (const struct hcl_item *item = root->items; item != NULL && item < root->items + root->n_items; item++)
+        if (strcmp(item->key, "path") == 0 && item->n_labels == 1)
+            check_rule(cli, item, json_map_at(json_map_at(reply, "data"), "secret"));
+    hcl_free(hcl);
+}

@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+coffer_fuzz(dotenv SOURCES fuzz_dotenv.c LINK coffer_cli)
+coffer_fuzz(yaml SOURCES fuzz_yaml.c LINK coffer_cli)
