@@ -86,6 +86,10 @@ int sys_ui_resultant_acl(struct request *req);
 struct acl;
 int sys_caller_acl(struct request *req, struct acl **ret_acl);
 
+/* move.c */
+int sys_move(struct request *req);
+extern const struct field sys_move_fields[];
+
 /* remount.c */
 int sys_remount(struct request *req);
 int sys_remount_status(struct request *req);

@@ -267,6 +267,8 @@ static const struct route routes[] = {
      sys_namespace_fields, NULL},
     {"namespaces/*path", OP_DELETE, sys_namespaces_delete, ROUTE_NAMESPACED | ROUTE_BLOCKS | ROUTE_FREES,
      "Delete a namespace, with all that is in it; its leases are revoked.", sys_namespace_delete_fields, NULL},
+    {"kv/move", OP_UPDATE, sys_move, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS | ROUTE_PUBLIC_FIELDS,
+     "Move a secret of a kv engine, with all its versions and metadata.", sys_move_fields, NULL},
     {"remount", OP_UPDATE, sys_remount, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_INJECT | ROUTE_BLOCKS,
      "Move a mount to another path; its leases and tokens are revoked.", sys_remount_fields, NULL},
     {"remount/status/:migration_id", OP_READ, sys_remount_status, ROUTE_NAMESPACED, "Read the result of a move.", NULL,

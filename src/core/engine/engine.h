@@ -23,6 +23,7 @@
 
 struct request;
 struct core;
+struct mount;
 struct names;
 struct importer;
 struct target_caller;
@@ -80,6 +81,9 @@ enum route_flag {
     ROUTE_OPEN_ROOT = 1 << 16,
     ROUTE_TRIMS = 1 << 17, /* what its path ends in is the same with a slash behind it: so it is for policies, too */
     ROUTE_NAMESPACED = 1 << 18, /* a route of sys/ that exists in all namespaces; without this, only in the root */
+    /* Needs a token, but no rule for its own path unless one forbids it: it asks request_would_be_allowed(). */
+    ROUTE_CHECKS_RIGHTS = 1 << 19,
+    ROUTE_PUBLIC_FIELDS = 1 << 20, /* its fields are paths: the audit log does not hash them */
 };
 
 enum field_type {
@@ -170,6 +174,11 @@ struct type_alias {
 /* Whether an auth method locks users out, and what it gives to login_as(). */
 enum lockout_names { LOCKOUT_NONE, LOCKOUT_LOWER_CASE, LOCKOUT_EXACT };
 
+struct mount_path {
+    const struct mount *mount;
+    const char *path; /* below the mount; canonical */
+};
+
 enum engine_kind { ENGINE_SECRET, ENGINE_AUTH, ENGINE_SYSTEM };
 
 struct engine {
@@ -220,6 +229,9 @@ struct engine {
      * other code than OK: of none that there is. NULL: the method has no roles, or knows them too late.
      */
     int (*login_role)(struct request *req, const char **ret_name);
+    /* For sys/kv/move: checks the caller's rights, and moves a secret between two mounts of this engine, or within one.
+     */
+    int (*move)(struct request *req, const struct mount_path *from, const struct mount_path *to);
     /* Clears away what has ended by itself, and is no lease: about once an hour, on a thread that may wait. */
     int (*tidy)(struct request *req);
     /* How many secrets are kept here, for metrics; it may look at all of their names. NULL: nobody asks. */
@@ -261,6 +273,15 @@ void fields_into(const struct request *req, json_t *record);
 void optional_fields_into(const struct request *req, const char *const *names, json_t *record);
 /* The whole body or query as sent (an object, maybe empty); borrowed. What no field has checked may be any JSON. */
 json_t *request_data(const struct request *req);
+
+/* ---- ROUTE_CHECKS_RIGHTS ---- */
+
+/*
+ * Whether the caller's policies would allow another request: to this path below req->mount, with this body or query,
+ * and without response wrapping. Its route must exist, and must not fold or trim its path.
+ */
+int request_would_be_allowed(struct request *req, enum operation operation, const char *path, const json_t *body,
+                             bool *ret_allowed) MUST_CHECK;
 
 /* ---- ROUTE_LOGIN: who is asked for; see lockout.h ---- */
 

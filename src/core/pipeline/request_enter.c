@@ -3,6 +3,7 @@
  * request_enter.c — the steps up to the handler's door: where the request is answered, what it is for, who asks, and
  * whether they may.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -318,6 +319,35 @@ static void set_page_size(struct request *req, int64_t page_limit)
     json_decref(number);
 }
 
+static bool allows(struct acl_verdict verdict, bool needs_sudo)
+{
+    return verdict.allowed && (verdict.sudo || !needs_sudo);
+}
+
+/* No rule denies the path, and none allows it with limits that this request exceeds. */
+static bool is_unregulated(const struct acl *acl, const char *path, struct acl_verdict verdict)
+{
+    return verdict.granted_by == NULL && !(acl_capabilities(acl, path, false) & CAP_UPDATE);
+}
+
+int request_would_be_allowed(struct request *req, enum operation operation, const char *path, const json_t *body,
+                             bool *ret_allowed)
+{
+    const char *whole = arena_join(&req->arena, req->namespace->path, req->mount->path, path, NULL);
+    const struct route *route = NULL;
+    json_t *captures = NULL;
+    struct acl *acl;
+    int rc = router_match(request_routes(req), path, operation, &route, &captures);
+    assert(rc == OK && !(route->flags & (ROUTE_FOLDS | ROUTE_TRIMS)));
+    json_decref(captures);
+    if ((rc = policy_acl(req, req->token, whole, &acl)) != OK)
+        return rc;
+    const struct acl_request question = {.operation = operation, .path = whole, .body = body, .fields = route->fields};
+    *ret_allowed = allows(acl_decide(acl, &question), (route->flags & ROUTE_SUDO) != 0);
+    acl_unref(acl);
+    return OK;
+}
+
 static int check_policies(struct request *req)
 {
     struct acl *acl;
@@ -333,9 +363,10 @@ static int check_policies(struct request *req)
                                          .fields = req->route != NULL ? req->route->fields : NULL,
                                          .wrap_ttl_s = req->wrap_ttl_s};
     struct acl_verdict verdict = acl_decide(acl, &question);
-    if (!verdict.allowed || (has_flag(req, ROUTE_SUDO) && !verdict.sudo))
+    bool is_left_to_handler = has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(acl, path, verdict);
+    if (!is_left_to_handler && !allows(verdict, has_flag(req, ROUTE_SUDO)))
         rc = deny(req);
-    else if (verdict.granted_by != NULL)
+    else if (verdict.granted_by != NULL && !has_flag(req, ROUTE_CHECKS_RIGHTS)) /* its handler may still refuse */
         req->granted_by = arena_strdup(&req->arena, verdict.granted_by);
     if (verdict.names_filter != NULL)
         req->names_filter = arena_strdup(&req->arena, verdict.names_filter);

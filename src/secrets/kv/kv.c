@@ -160,11 +160,16 @@ const struct route kv_v2_routes[] = {
 /* ---- The engine ---- */
 
 /* An empty or missing version is 1. A value that is none of both was refused when the mount was made. */
+bool kv_is_versioned(const struct mount *mount)
+{
+    return strcmp(json_str(mount->options, "version", "1"), "2") == 0;
+}
+
 static const struct route *routes_of(const struct request *req)
 {
     if (req->mount->is_upgrading)
         return kv_upgrading_routes;
-    return strcmp(json_str(req->mount->options, "version", "1"), "2") == 0 ? kv_v2_routes : kv_v1_routes;
+    return kv_is_versioned(req->mount) ? kv_v2_routes : kv_v1_routes;
 }
 
 static int mounted(struct request *req)
@@ -206,6 +211,7 @@ const struct engine kv_engine = {
     .routes_of = routes_of,
     .mounted = mounted,
     .upgrade = kv_upgrade,
+    .move = kv_move,
     .count = count,
     .import = &kv_importer,
     .aliases = aliases,

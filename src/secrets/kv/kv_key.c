@@ -32,16 +32,21 @@ int kv_key_load(struct request *req, struct kv_key *ret_key)
     return kv_key_load_at(req, key_path(req), &req->arena, ret_key);
 }
 
+const char *kv_key_new_id(struct request *req)
+{
+    char id[25];
+    random_base62(id, sizeof id - 1);
+    return arena_strdup(&req->arena, id);
+}
+
 int kv_key_load_or_make(struct request *req, struct kv_key *ret_key)
 {
     int rc = kv_key_load(req, ret_key);
     if (rc != ERR_NOTFOUND)
         return rc;
-    char id[25];
-    random_base62(id, sizeof id - 1);
     int64_t now_ns = request_time_ns(req);
-    *ret_key = (struct kv_key){
-        .arena = &req->arena, .id = arena_strdup(&req->arena, id), .created_ns = now_ns, .updated_ns = now_ns};
+    *ret_key =
+        (struct kv_key){.arena = &req->arena, .id = kv_key_new_id(req), .created_ns = now_ns, .updated_ns = now_ns};
     return OK;
 }
 
@@ -177,13 +182,18 @@ int kv_version_load(struct request *req, const struct kv_key *key, int64_t numbe
     return OK;
 }
 
+int kv_version_put_text(struct request *req, const struct kv_key *key, int64_t number, const struct buf *text)
+{
+    return mount_put_text(req, version_path(req, key, number), text);
+}
+
 static int save_version(struct request *req, const struct kv_key *key, int64_t number, const json_t *data)
 {
     struct buf text = BUF_INIT;
     buf_puts(&text, "{");
     json_add(&text, "data", data);
     buf_puts(&text, "}");
-    int rc = mount_put_text(req, version_path(req, key, number), &text);
+    int rc = kv_version_put_text(req, key, number, &text);
     buf_close(&text);
     return rc;
 }

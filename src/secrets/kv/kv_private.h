@@ -28,7 +28,13 @@ extern const struct field kv_list_fields[];
 
 /* Converts some of what version 1 has left: engine.h. */
 int kv_upgrade(struct request *req, bool *ret_more);
+/* Fails as every request does meanwhile. */
+int kv_refuse_upgrading(struct request *req);
 extern const struct importer kv_importer;
+
+bool kv_is_versioned(const struct mount *mount);
+/* The engine's move(). */
+int kv_move(struct request *req, const struct mount_path *from, const struct mount_path *to);
 
 /*
  * The keys below a directory of the storage, however deep; an empty array when there are none. It belongs to the
@@ -59,6 +65,8 @@ int kv_limits_take_fields(struct request *req, struct kv_limits *limits) MUST_CH
 int kv_key_load(struct request *req, struct kv_key *ret_key) MUST_CHECK;
 /* The same by the path of its record, into an arena of the caller's. */
 int kv_key_load_at(struct request *req, const char *path, struct arena *arena, struct kv_key *ret_key) MUST_CHECK;
+/* Random; owned by the request. */
+const char *kv_key_new_id(struct request *req);
 /* The key that the path names, or a new one without versions. */
 int kv_key_load_or_make(struct request *req, struct kv_key *ret_key) MUST_CHECK;
 int kv_key_save(struct request *req, const struct kv_key *key) MUST_CHECK;
@@ -81,6 +89,9 @@ json_t *kv_time(int64_t wall_ns);
 int kv_version_load(struct request *req, const struct kv_key *key, int64_t number, json_t **ret_data) MUST_CHECK;
 /* Appends {"data": …}, as it is stored and as it is answered. */
 int kv_version_text(struct request *req, const struct kv_key *key, int64_t number, struct buf *ret_text) MUST_CHECK;
+/* Stores such a text. */
+int kv_version_put_text(struct request *req, const struct kv_key *key, int64_t number,
+                        const struct buf *text) MUST_CHECK;
 /* Adds a version to the key, drops those that are too many, and writes all of it. */
 int kv_version_add(struct request *req, struct kv_key *key, const struct kv_limits *config, const json_t *data,
                    struct kv_version *ret_version) MUST_CHECK;

@@ -85,7 +85,7 @@ int kv_upgrade(struct request *req, bool *ret_more)
 
 /* ---- What is answered meanwhile ---- */
 
-static int refuse(struct request *req)
+int kv_refuse_upgrading(struct request *req)
 {
     return fail(req, ERR_INVALID,
                 "Upgrading from non-versioned to versioned data. This backend will be unavailable for a brief period "
@@ -93,17 +93,17 @@ static int refuse(struct request *req)
 }
 
 const struct route kv_upgrading_routes[] = {
-    {"", OP_LIST, refuse, 0, NULL, NULL, NULL},
-    {"", OP_SCAN, refuse, 0, NULL, NULL, NULL},
-    {"", OP_READ, refuse, 0, NULL, NULL, NULL},
-    {"", OP_UPDATE, refuse, 0, NULL, NULL, NULL},
-    {"", OP_PATCH, refuse, 0, NULL, NULL, NULL},
-    {"", OP_DELETE, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_LIST, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_SCAN, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_READ, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_UPDATE, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_PATCH, refuse, 0, NULL, NULL, NULL},
-    {"*path", OP_DELETE, refuse, 0, NULL, NULL, NULL},
+    {"", OP_LIST, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"", OP_SCAN, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"", OP_READ, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"", OP_UPDATE, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"", OP_PATCH, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"", OP_DELETE, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_LIST, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_SCAN, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_READ, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_UPDATE, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_PATCH, kv_refuse_upgrading, 0, NULL, NULL, NULL},
+    {"*path", OP_DELETE, kv_refuse_upgrading, 0, NULL, NULL, NULL},
     {0},
 };

@@ -153,3 +153,11 @@ def test_a_quota_is_for_an_existing_namespace_and_goes_with_it(root: Client, tea
     assert unique in root.list("sys/quotas/storage").ok(200).data["keys"]
     root.delete(f"sys/namespaces/{unique}").ok()
     wait_for("the quota is gone", lambda: root.read(f"sys/quotas/storage/{unique}").status == 404)
+
+
+def test_a_move_counts_only_what_it_adds(root: Client, team: Client, unique: str) -> None:
+    fill(team)
+    team.write("sys/kv/move", **{"from": "kv/long/0", "to": "kv/long/x"}).ok(204)
+    team.write("sys/kv/move", **{"from": "kv/long/1", "to": "kv/" + "deep/" * 100 + "x"}).refused(429, FULL)
+    team.read("kv/long/1").ok(200)
+    assert used(root, unique) <= LIMIT

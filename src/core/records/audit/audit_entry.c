@@ -200,15 +200,30 @@ static const json_t *mount_setting(const struct request *req, const char *name)
     return req->mount != NULL ? json_object_get(req->mount->config, name) : NULL;
 }
 
+/* The parameters that are logged without a hash; a new reference, or NULL. */
+static json_t *plain_request_keys(const struct request *req)
+{
+    json_t *configured = (json_t *)mount_setting(req, "audit_non_hmac_request_keys");
+    if (req->route == NULL || !(req->route->flags & ROUTE_PUBLIC_FIELDS))
+        return json_incref(configured);
+    json_t *keys = json_array();
+    json_array_extend(keys, configured);
+    for (const struct field *field = req->route->fields; field->name != NULL; field++)
+        json_array_append_new(keys, json_string(field->name));
+    return keys;
+}
+
 static void add_request_data(const struct audit_format *format, struct buf *out, const struct request *req)
 {
-    const struct audit_data data = {.plain_keys = mount_setting(req, "audit_non_hmac_request_keys")};
     struct buf text = BUF_INIT;
     if (json_object_size(req->data) == 0)
         return;
+    json_t *plain_keys = plain_request_keys(req);
+    const struct audit_data data = {.plain_keys = plain_keys};
     json_put(&text, req->data);
     json_put_name(out, "data");
     audit_put_data(format, out, &data, (const char *)text.data, text.len);
+    json_decref(plain_keys);
     buf_close(&text);
 }
 

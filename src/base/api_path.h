@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* api_path.h — what a decoded path of the API must not contain, whether it comes from a URL or from a parameter. */
+#ifndef COFFER_BASE_API_PATH_H
+#define COFFER_BASE_API_PATH_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+
+/* ERR_INVALID for invalid UTF-8, and for control and invisible characters. */
+int api_path_check_characters(const char *path, size_t len, struct err *err) MUST_CHECK;
+/* ERR_INVALID for ".", "..", and an empty segment that is not the last. */
+int api_path_check_segments(const char *path, struct err *err) MUST_CHECK;
+
+#endif
