@@ -41,7 +41,7 @@ enum command_flags {
     COMMAND_DETAILED = 8,   /* -detailed */
     COMMAND_LOCAL = 16,     /* calls no server: no HTTP options */
     COMMAND_PASSES_ON = 32, /* from the first argument or foreign option on, all is for another program */
-    COMMAND_ENV = 256,      /* -format=env */
+    COMMAND_ENV = 64,       /* -format=env */
 };
 
 #define ARGS_ANY (-1)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/command/kv_secret.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
@@ -324,6 +325,29 @@ const struct command kv_commands[] = {
      "Creates a new version with the given fields changed. The other fields stay as they are.\n\n"
      "$ coffer kv patch -mount=secret app/db user=admin\n",
      kv_patch_options, 1, ARGS_ANY, COMMAND_FIELD},
+    {"kv edit", kv_edit, "Edit a secret in your editor", "KEY",
+     "Opens the fields of a key in $VISUAL or $EDITOR, and stores what you save, unless somebody else has changed the "
+     "key meanwhile. The file is kept in memory, not on a disk.\n\n"
+     "$ coffer kv edit -mount=secret app/db\n",
+     kv_edit_options, 1, 1, 0},
+    {"kv diff", kv_diff, "Compare secrets, versions or folders", "OLD [NEW]",
+     "Lists the fields that were added, removed or changed, without their values. With one key, it compares the latest "
+     "version with the one before. Folders end in a slash.\n\n"
+     "$ coffer kv diff -mount=secret app/db\n"
+     "$ coffer kv diff -mount=secret staging/ prod/\n",
+     kv_diff_options, 1, 2, COMMAND_FORMAT},
+    {"kv cp", kv_cp, "Copy a secret or a folder", "FROM TO",
+     "Copies the latest version of a key, without its metadata. If FROM ends in a slash, it copies all keys below it. "
+     "Running the command again continues an interrupted copy.\n\n"
+     "$ coffer kv cp -mount=secret staging/ test/\n",
+     kv_cp_options, 2, 2, 0},
+    {"kv mv", kv_mv, "Move a secret or a folder", "FROM TO",
+     "Moves a key on the server, atomically, with all its versions and metadata. It never replaces another key. If "
+     "FROM ends in a slash, it moves all keys below it, one by one. Running the command again continues an interrupted "
+     "move.\n\n"
+     "$ coffer kv mv -mount=secret app/db app/postgres\n"
+     "$ coffer kv mv secret/payments/ billing/payments/\n",
+     kv_mount_option, 2, 2, 0},
     {"kv delete", kv_delete, "Delete versions of a key", "KEY",
      "Deletes the latest version of a key, or those given with -versions. \"kv undelete\" restores them. With version "
      "1 of the engine, the key is deleted permanently.\n\n"

@@ -44,7 +44,9 @@ static const struct rule rules[] = {
     {"namespace create", NULL, "", NULL, 1},
     {"namespace *", NULL, NULL, complete_namespace, 1},
 
+    {"kv get", "format", "table json yaml env", NULL, 0},
     {"*", "format", "table json yaml", NULL, 0},
+    {"*", "input-format", "json yaml env", NULL, 0},
     {"*", "method", "token " METHODS, NULL, 0},
     {"*", "namespace", NULL, complete_namespace, 0},
     {"*", "policy", NULL, complete_policy, 0},

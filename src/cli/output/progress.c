@@ -54,3 +54,9 @@ void progress_draw(const struct progress *progress)
     fprintf(stderr, "\r%s%.*s" ERASE_TO_END, buf_str(&line), room, *label);
     buf_close(&line);
 }
+
+void progress_clear(void)
+{
+    if (progress_has_terminal())
+        fputs("\r" ERASE_TO_END, stderr);
+}

@@ -19,5 +19,7 @@ struct progress {
 /* Whether both outputs go to a terminal that can redraw a line. */
 bool progress_has_terminal(void);
 void progress_draw(const struct progress *progress);
+/* Erases the bar, if there is a terminal, so that a message can take its line. */
+void progress_clear(void);
 
 #endif

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kv edit: a secret in the user's editor, saved only if nobody else has changed it meanwhile. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/json_text.h"
+#include "cli/client/api.h"
+#include "cli/command/kv_secret.h"
+#include "cli/data/document.h"
+#include "cli/editor.h"
+#include "cli/options.h"
+#include "cli/prompt.h"
+
+/* Not an exit code: the editor is to be opened once more. */
+#define EDIT_AGAIN (-1)
+
+struct edit {
+    struct cli *cli;
+    struct kv_place place;
+    const struct document_format *format;
+    struct kv_secret base; /* what the write replaces */
+    json_t *draft;         /* the fields that the text was made of, */
+    json_t *draft_as_read; /* and what the text says while it is unchanged */
+    struct buf text;
+};
+
+static int parse_text(struct edit *edit, json_t **ret_fields, struct err *err)
+{
+    int rc = edit->format->parse(buf_str(&edit->text), edit->text.len, ret_fields, err);
+    if (rc == OK)
+        cli_keep(edit->cli, *ret_fields);
+    return rc;
+}
+
+/* `fields` may be NULL. */
+static int set_draft(struct edit *edit, json_t *fields)
+{
+    struct err err = {0};
+    edit->draft = fields;
+    buf_clear(&edit->text);
+    if (edit->format != &document_json)
+        buf_printf(&edit->text, "# %s: save to store it; an empty file changes nothing.\n",
+                   kv_name(edit->cli, &edit->place));
+    else if (json_object_size(fields) == 0)
+        buf_puts(&edit->text, "{}\n");
+    if ((json_object_size(fields) > 0 && edit->format->format(fields, &edit->text, &err) != OK) ||
+        parse_text(edit, &edit->draft_as_read, &err) != OK)
+        return cli_mistake("Cannot edit as %s: %s\n\nHint: add -input-format=json", edit->format->name, err_text(&err));
+    return EXIT_OK;
+}
+
+/* What was not edited keeps its exact value, even where the format has none for it: 1.0 in YAML, a number in .env. */
+static json_t *keep_unedited(json_t *edited, const json_t *as_read, json_t *exact)
+{
+    if (exact != NULL && json_equal(edited, as_read))
+        return json_incref(exact);
+    if (!json_is_object(edited))
+        return json_incref(edited);
+    json_t *kept = json_object(), *value;
+    const char *name;
+    json_object_foreach(edited, name, value)
+    {
+        json_object_set_new(kept, name,
+                            keep_unedited(value, json_object_get(as_read, name), json_object_get(exact, name)));
+    }
+    return kept;
+}
+
+/* After an error was printed: the user's work is not thrown away without a question. */
+static int offer_again(struct edit *edit, const char *question, int code)
+{
+    return prompt_is_possible(edit->cli) && prompt_yes(question) ? EDIT_AGAIN : code;
+}
+
+/* ---- A colleague has saved first ---- */
+
+static void name_conflict(const char *name)
+{
+    struct buf quoted = BUF_INIT;
+    json_put_string(&quoted, name, strlen(name));
+    fprintf(stderr, "Both of you changed %s; your value would replace theirs.\n", buf_str(&quoted));
+    buf_close(&quoted);
+}
+
+/* NULL stands for an absent field. */
+static bool is_same(const json_t *a, const json_t *b)
+{
+    return a == b || json_equal(a, b);
+}
+
+/* Their fields, with those that the user has added, changed or removed. Owned by the command. */
+static json_t *merge(struct edit *edit, json_t *mine, json_t *theirs)
+{
+    json_t *merged = cli_keep(edit->cli, json_object()), *touched = cli_keep(edit->cli, json_copy(mine)), *unused;
+    const char *name;
+    json_object_update(merged, theirs);
+    json_object_update(touched, edit->base.fields);
+    json_object_foreach(touched, name, unused)
+    {
+        json_t *old = json_object_get(edit->base.fields, name), *new = json_object_get(mine, name);
+        if (is_same(old, new))
+            continue;
+        if (!is_same(json_object_get(theirs, name), old) && !is_same(json_object_get(theirs, name), new))
+            name_conflict(name);
+        if (new != NULL)
+            json_object_set(merged, name, new);
+        else
+            json_object_del(merged, name);
+    }
+    return merged;
+}
+
+static int resolve_conflict(struct edit *edit, json_t *mine, const struct kv_secret *theirs)
+{
+    cli_refuse("Not saved: somebody else has changed %s meanwhile.", kv_name(edit->cli, &edit->place));
+    json_t *merged = merge(edit, mine, theirs->fields);
+    edit->base = *theirs;
+    int code = set_draft(edit, merged);
+    return code ? code : offer_again(edit, "Edit their version, with your changes applied?", EXIT_REMOTE);
+}
+
+/* ---- Saving ---- */
+
+/* Version 1 of the engine has only the read before the write; in version 2, check-and-set closes the gap. */
+static int save(struct edit *edit, json_t *fields)
+{
+    struct cli *cli = edit->cli;
+    const char *path = kv_path(cli, &edit->place, "data");
+    struct kv_secret now;
+    json_t *reply;
+    int rc = kv_secret_read(cli, &edit->place, 0, &now);
+    if (rc == OK && (now.version != edit->base.version || !is_same(now.fields, edit->base.fields)))
+        return resolve_conflict(edit, fields, &now);
+    if (rc == OK && kv_secret_write(cli, &edit->place, fields, edit->base.version, &reply) == OK)
+        return kv_print_written(cli, reply, path);
+    return offer_again(edit, "Edit again?", cli_fail(cli, "Error writing data to %s", path));
+}
+
+static int edit_once(struct edit *edit)
+{
+    struct err err = {0};
+    json_t *edited = NULL;
+    if (editor_edit(edit->cli, edit->format->name, &edit->text, &err) != OK)
+        return cli_mistake("Not saved: %s", err_text(&err));
+    bool is_blank = *cli_trim(edit->cli, buf_str(&edit->text), "") == '\0';
+    if (!is_blank && parse_text(edit, &edited, &err) != OK)
+        return offer_again(edit, "Edit again?", cli_mistake("Not saved: %s", err_text(&err)));
+    if (json_object_size(edited) == 0)
+        return cli_success(edit->cli, "No changes: the file has no values.");
+    json_t *fields = cli_keep(edit->cli, keep_unedited(edited, edit->draft_as_read, edit->draft));
+    return json_equal(fields, edit->base.fields) ? cli_success(edit->cli, "No changes.") : save(edit, fields);
+}
+
+static int edit_secret(struct edit *edit)
+{
+    struct cli *cli = edit->cli;
+    if (kv_is_folder(&edit->place, cli->argv[0]))
+        return cli_mistake("%s is a folder; give the name of a secret", cli->argv[0]);
+    if (kv_secret_read(cli, &edit->place, 0, &edit->base) != OK)
+        return cli_fail(cli, "Error reading %s", kv_path(cli, &edit->place, "data"));
+    int code = set_draft(edit, edit->base.fields);
+    if (code)
+        return code;
+    while ((code = edit_once(edit)) == EDIT_AGAIN)
+        continue;
+    return code;
+}
+
+int kv_edit(struct cli *cli)
+{
+    const char *format = option_text(cli, "input-format");
+    struct edit edit = {.cli = cli, .format = format != NULL ? document_format_named(format) : &document_yaml};
+    if (edit.format == NULL)
+        return cli_mistake("-input-format must be json, yaml or env");
+    api_stop_wrapping(cli);
+    int code = kv_find_place(cli, &edit.place);
+    if (!code)
+        code = edit_secret(&edit);
+    buf_close(&edit.text);
+    return code;
+}
+
+const struct option_def kv_edit_options[] = {
+    KV_MOUNT_OPTION,
+    {"input-format", OPTION_TEXT, "Format to edit in: yaml, json or env. The default is yaml.", NULL, NULL},
+    {0},
+};

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * kv_secret.h — whole secrets and folders of them, alike for both versions of the engine. The functions return the
+ * errors of client/api.h, for cli_fail().
+ */
+#ifndef COFFER_CLI_KV_SECRET_H
+#define COFFER_CLI_KV_SECRET_H
+
+#include "cli/command/kv.h"
+
+struct kv_secret {
+    json_t *fields;  /* owned by the command; NULL if there is no secret, or this version is deleted */
+    int64_t version; /* 0 if there is no secret, and in version 1 of the engine */
+};
+
+/* version 0: the latest. */
+int kv_secret_read(struct cli *cli, const struct kv_place *place, int64_t version,
+                   struct kv_secret *ret_secret) MUST_CHECK;
+/* Version 1 of the engine ignores cas. ret_reply is as of api_write(). */
+int kv_secret_write(struct cli *cli, const struct kv_place *place, json_t *fields, int64_t cas,
+                    json_t **ret_reply) MUST_CHECK;
+
+/* Whether the argument that named the place names a folder: it ends in a slash, or is a mount. */
+bool kv_is_folder(const struct kv_place *place, const char *argument);
+/* The names of all secrets in a folder and below, relative to it: a sorted array, owned by the command. */
+int kv_folder_names(struct cli *cli, const struct kv_place *folder, json_t **ret_names) MUST_CHECK;
+/* The place of a name within a folder. */
+struct kv_place kv_place_within(struct cli *cli, const struct kv_place *folder, const char *name);
+/* Mount and key, as a user writes them. */
+const char *kv_name(struct cli *cli, const struct kv_place *place);
+
+/* The commands that build on this, and their options. */
+int kv_edit(struct cli *cli);
+int kv_diff(struct cli *cli);
+int kv_cp(struct cli *cli);
+int kv_mv(struct cli *cli);
+extern const struct option_def kv_edit_options[], kv_diff_options[], kv_cp_options[];
+
+#endif

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * kv cp and kv mv. A folder is done secret by secret, and a secret that is done already is recognised as such. So
+ * running a command again finishes what an earlier run has left.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "cli/client/api.h"
+#include "cli/client/failover.h"
+#include "cli/command/kv_secret.h"
+#include "cli/options.h"
+#include "cli/output/progress.h"
+
+#define RETRY_FOR_MS    15000 /* enough for several elections */
+#define RETRY_PAUSE_US  200000
+#define REDRAW_EVERY_MS 100
+#define REFUSALS_SHOWN  20
+
+enum outcome {
+    DONE,
+    MISSING, /* there is nothing at the source */
+    REFUSED, /* this secret cannot be done, others may; the reason is in transfer->why */
+    FAILED,  /* a call failed: see cli_fail() */
+};
+
+struct transfer;
+
+struct action {
+    const char *doing, *done;
+    enum outcome (*attempt)(struct transfer *transfer, const struct kv_place *from, const struct kv_place *to);
+};
+
+struct transfer {
+    struct cli *cli;
+    const struct action *action;
+    struct kv_place from, to;
+    struct failover failover; /* has no addresses for a single secret */
+    bool may_be_done;         /* an earlier attempt at this secret got no clear answer */
+    const char *why;
+    size_t total, counts[FAILED];
+    int64_t drawn_ms;
+};
+
+static bool failure_says(struct cli *cli, const char *words)
+{
+    return strstr(buf_str(&cli->failure), words) != NULL;
+}
+
+/* The server's own sentence, without the request around it. */
+static enum outcome refused_by_server(struct transfer *transfer)
+{
+    struct cli *cli = transfer->cli;
+    json_t *reply = cli_keep(cli, json_read(cli->body.data, cli->body.len));
+    const char *error = cli_text(json_array_get(json_list_at(reply, "errors"), 0)), *item = strstr(error, "\t* ");
+    transfer->why = cli_trim(cli, item != NULL ? item + 3 : error, "");
+    return REFUSED;
+}
+
+/* ---- One secret ---- */
+
+static enum outcome move_secret(struct transfer *transfer, const struct kv_place *from, const struct kv_place *to)
+{
+    struct cli *cli = transfer->cli;
+    json_t *body = json_pack("{s:s, s:s}", "from", kv_name(cli, from), "to", kv_name(cli, to));
+    if (api_fetch(cli, "POST", "sys/kv/move", NULL, body) == OK)
+        return DONE;
+    if (cli->status == 404 && failure_says(cli, "there is no secret at"))
+        return transfer->may_be_done ? DONE : MISSING;
+    if (cli->status == 413 || failure_says(cli, "already exists at") || failure_says(cli, "this move needs"))
+        return refused_by_server(transfer);
+    return FAILED;
+}
+
+static enum outcome failed_copy(struct transfer *transfer)
+{
+    long status = transfer->cli->status;
+    return status == 400 || status == 403 || status == 413 ? refused_by_server(transfer) : FAILED;
+}
+
+static enum outcome copy_secret(struct transfer *transfer, const struct kv_place *from, const struct kv_place *to)
+{
+    struct cli *cli = transfer->cli;
+    struct kv_secret source, present = {0};
+    bool overwrites = option_flag(cli, "overwrite");
+    json_t *reply;
+    if (kv_secret_read(cli, from, 0, &source) != OK)
+        return failed_copy(transfer);
+    if (source.fields == NULL)
+        return MISSING;
+    /* Who may not read the destination can still write it: check-and-set protects it, or nothing has to. */
+    bool is_known = kv_secret_read(cli, to, 0, &present) == OK;
+    if (!is_known && !(cli->status == 403 && (to->version > 1 || overwrites)))
+        return failed_copy(transfer);
+    if (json_equal(source.fields, present.fields))
+        return DONE;
+    if (!overwrites && (present.fields != NULL || present.version > 0)) {
+        transfer->why = cli_printf(cli, "another secret exists at %s; -overwrite replaces it", kv_name(cli, to));
+        return REFUSED;
+    }
+    int64_t cas = overwrites && !is_known ? -1 : present.version;
+    return kv_secret_write(cli, to, source.fields, cas, &reply) == OK ? DONE : failed_copy(transfer);
+}
+
+static const struct action moving = {"moving", "Moved", move_secret}, copying = {"copying", "Copied", copy_secret};
+
+static int report_failure(const struct transfer *transfer, const struct kv_place *from)
+{
+    struct cli *cli = transfer->cli;
+    if (transfer->action == &moving && cli->status == 404 && failure_says(cli, "unsupported path"))
+        return cli_refuse("This server cannot move secrets. \"coffer kv cp\" copies their latest versions.");
+    return cli_fail(cli, "Error %s %s", transfer->action->doing, kv_name(cli, from));
+}
+
+static int transfer_secret(struct transfer *transfer)
+{
+    struct cli *cli = transfer->cli;
+    const char *from = kv_name(cli, &transfer->from);
+    switch (transfer->action->attempt(transfer, &transfer->from, &transfer->to)) {
+    case DONE:
+        return cli_success(cli, "Success! %s %s to %s", transfer->action->done, from, kv_name(cli, &transfer->to));
+    case MISSING:
+        return cli_refuse("No value found at %s\n\nHint: if it is a folder, write %s/", from, from);
+    case REFUSED:
+        return cli_refuse("Error %s %s: %s", transfer->action->doing, from, transfer->why);
+    case FAILED:
+        break;
+    }
+    return report_failure(transfer, &transfer->from);
+}
+
+/* ---- A folder ---- */
+
+static void draw_progress(struct transfer *transfer, size_t finished, const char *note)
+{
+    char counts[48], label[128];
+    if (!progress_has_terminal() || (*note == '\0' && clock_steady_ms() - transfer->drawn_ms < REDRAW_EVERY_MS))
+        return;
+    snprintf(counts, sizeof counts, "%zu/%zu", finished, transfer->total);
+    snprintf(label, sizeof label, "%s %zu of %zu secrets%s", transfer->action->doing, finished, transfer->total, note);
+    progress_draw(&(struct progress){.total = (int64_t)transfer->total,
+                                     .done = (int64_t)finished,
+                                     .started = (int64_t)finished,
+                                     .labels = (const char *[]){label, counts, NULL}});
+    transfer->drawn_ms = clock_steady_ms();
+}
+
+/* Waits out an election or a rate limit. */
+static enum outcome attempt_patiently(struct transfer *transfer, size_t finished, const struct kv_place *from,
+                                      const struct kv_place *to)
+{
+    struct cli *cli = transfer->cli;
+    int64_t give_up_ms = clock_steady_ms() + RETRY_FOR_MS;
+    enum outcome outcome;
+    transfer->may_be_done = false;
+    while ((outcome = transfer->action->attempt(transfer, from, to)) == FAILED && failover_may_help(cli) &&
+           !failure_says(cli, "storage quota") && clock_steady_ms() < give_up_ms) {
+        transfer->may_be_done = transfer->may_be_done || cli->status != 429;
+        draw_progress(transfer, finished, ", waiting for the server");
+        usleep(RETRY_PAUSE_US);
+        failover_next(&transfer->failover, cli);
+    }
+    return outcome;
+}
+
+static int report_folder(const struct transfer *transfer, bool was_stopped)
+{
+    struct cli *cli = transfer->cli;
+    const char *done = transfer->action->done, *to = cli_mount_path(cli, kv_name(cli, &transfer->to));
+    size_t n = transfer->counts[DONE];
+    if (transfer->counts[MISSING] > 0)
+        fprintf(stderr, "Skipped as deleted: %zu\n", transfer->counts[MISSING]);
+    if (!was_stopped && transfer->counts[REFUSED] == 0)
+        return cli_success(cli, "Success! %s %zu secret%s to %s", done, n, n == 1 ? "" : "s", to);
+    return cli_refuse("%s%s %zu of %zu secrets to %s; %zu refused. Run the command again to continue with the rest.",
+                      was_stopped ? "\n" : "", done, n, transfer->total, to, transfer->counts[REFUSED]);
+}
+
+static int transfer_names(struct transfer *transfer, const json_t *names)
+{
+    struct cli *cli = transfer->cli;
+    for (size_t i = 0; i < transfer->total; i++) {
+        struct kv_place from = kv_place_within(cli, &transfer->from, cli_text(json_array_get(names, i)));
+        struct kv_place to = kv_place_within(cli, &transfer->to, cli_text(json_array_get(names, i)));
+        draw_progress(transfer, i, "");
+        enum outcome outcome = attempt_patiently(transfer, i, &from, &to);
+        if (outcome == FAILED) {
+            progress_clear();
+            return report_failure(transfer, &from) == EXIT_OK ? EXIT_OK : report_folder(transfer, true);
+        }
+        if (++transfer->counts[outcome] <= REFUSALS_SHOWN && outcome == REFUSED) {
+            progress_clear();
+            cli_refuse("%s: %s", kv_name(cli, &from), transfer->why);
+        }
+    }
+    progress_clear();
+    return report_folder(transfer, false);
+}
+
+/* A second run would take what has arrived within the source for work that is left. */
+static int check_no_overlap(const struct transfer *transfer, const json_t *names)
+{
+    struct cli *cli = transfer->cli;
+    const char *source = cli_mount_path(cli, kv_name(cli, &transfer->from));
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        struct kv_place to = kv_place_within(cli, &transfer->to, cli_text(json_array_get(names, i)));
+        if (strncmp(kv_name(cli, &to), source, strlen(source)) == 0)
+            return cli_mistake("%s would be within %s itself. Go by way of another folder.", kv_name(cli, &to), source);
+    }
+    return EXIT_OK;
+}
+
+static int transfer_folder(struct transfer *transfer)
+{
+    struct cli *cli = transfer->cli;
+    const char *folder = cli_mount_path(cli, kv_name(cli, &transfer->from));
+    json_t *names;
+    if (kv_folder_names(cli, &transfer->from, &names) != OK)
+        return cli_fail(cli, "Error listing %s", folder);
+    transfer->total = json_array_size(names);
+    if (transfer->total == 0)
+        return cli_refuse("No value found at %s", folder);
+    if (check_no_overlap(transfer, names))
+        return EXIT_LOCAL;
+    failover_init(&transfer->failover, cli);
+    return transfer_names(transfer, names);
+}
+
+/* ---- The commands ---- */
+
+static void print_rule(struct cli *cli, const struct kv_place *place, bool is_folder, const char *kind,
+                       const char *capabilities)
+{
+    struct kv_place covered = is_folder ? kv_place_within(cli, place, "*") : *place;
+    printf("path \"%s\" {\n  capabilities = [%s%s]\n}\n", kv_path(cli, &covered, kind), capabilities,
+           is_folder && strstr(capabilities, "delete") != NULL ? ", \"list\"" : "");
+}
+
+/* The rights of a move are not those of the path that it is sent to. */
+static int print_move_policy(const struct transfer *transfer, bool is_folder)
+{
+    struct cli *cli = transfer->cli;
+    print_rule(cli, &transfer->from, is_folder, "metadata", "\"read\", \"delete\"");
+    if (transfer->from.version > 1) {
+        print_rule(cli, &transfer->from, is_folder, "data", "\"read\"");
+        print_rule(cli, &transfer->from, is_folder, "undelete", "\"update\"");
+    }
+    if (transfer->from.version > 1 && transfer->to.version > 1)
+        print_rule(cli, &transfer->to, is_folder, "metadata", "\"create\"");
+    print_rule(cli, &transfer->to, is_folder, "data", "\"create\"");
+    return EXIT_OK;
+}
+
+static int run(struct cli *cli, const struct action *action)
+{
+    struct transfer transfer = {.cli = cli, .action = action};
+    int code = kv_find_place_of(cli, cli->argv[0], &transfer.from);
+    if (!code)
+        code = kv_find_place_of(cli, cli->argv[1], &transfer.to);
+    if (code)
+        return code;
+    bool is_folder = kv_is_folder(&transfer.from, cli->argv[0]);
+    const char *slash = strrchr(transfer.from.key, '/');
+    if (!is_folder && kv_is_folder(&transfer.to, cli->argv[1]))
+        transfer.to = kv_place_within(cli, &transfer.to, slash != NULL ? slash + 1 : transfer.from.key);
+    if (action == &moving && option_flag(cli, "output-policy"))
+        return print_move_policy(&transfer, is_folder);
+    api_stop_wrapping(cli);
+    return is_folder ? transfer_folder(&transfer) : transfer_secret(&transfer);
+}
+
+int kv_cp(struct cli *cli)
+{
+    return run(cli, &copying);
+}
+
+int kv_mv(struct cli *cli)
+{
+    return run(cli, &moving);
+}
+
+const struct option_def kv_cp_options[] = {
+    KV_MOUNT_OPTION,
+    {"overwrite", OPTION_FLAG, "Replace secrets that exist at the destination.", NULL, NULL},
+    {0},
+};
