@@ -20,7 +20,7 @@ function row([path, device], isLast) {
 async function overview() {
   const devices = Object.entries(await dataAt("sys/audit") ?? {});
   return [
-    head("Audit log", {about: "Every request and response is recorded before it takes effect. If no device can record it, it is refused.",
+    head("Audit log", {about: "Audit devices record every request and response. Once there is one, a request that none can record is refused.",
       actions: action("Enable a device", link("audit", "", {new: 1}), {kind: "main", image: "plus", needs: "write sys/audit/*"})}),
     devices.length === 0 ? empty("There is no audit device, and so no record of who read which secret.")
       : panel(null, table(["Device", "Type", "Writes to", "Description", ""], devices.map(one => row(one, devices.length === 1)))),

@@ -9,7 +9,7 @@ import {action, button, head} from "../../base/parts.js";
 export const CONFIG = "sys/storage/raft/snapshot-auto/config/";
 const TRAIL = [["Snapshots", link("snapshots")]];
 const GB = 1e9;
-const USUAL = {storage_type: "local", interval: 3600, retain: 24, path_prefix: "/var/lib/coffer/snapshots", local_max_space: 10 * GB};
+const USUAL = {storage_type: "local", interval: 3600, retain: 24, path_prefix: "/var/lib/coffer/backups", local_max_space: 10 * GB};
 
 /** [{name, …its status}] */
 export const schedules = async () => each(await names(CONFIG), async name => {
