@@ -10,10 +10,13 @@ import {CONFIG, newSchedulePage, schedulePage, schedules} from "./snapshots/sche
 
 const SNAPSHOT = "sys/storage/raft/snapshot";
 
+/** For "never", the server answers the year 1. */
+const isSet = time => Date.parse(time) > 0;
+
 function latestOf(status) {
   if (status.isUnknown) return "You may not read its status.";
   if (status.consecutive_errors > 0) return [badge("failed", "bad"), " ", status.last_snapshot_error];
-  return status.last_snapshot_end ? [badge("saved", "good"), " ", when(status.last_snapshot_end)] : "none yet";
+  return isSet(status.last_snapshot_end) ? [badge("saved", "good"), " ", when(status.last_snapshot_end)] : "none yet";
 }
 
 async function schedulesView() {
@@ -21,7 +24,7 @@ async function schedulesView() {
   if (refused) return problem(refused);
   if (all.length === 0) return empty("No snapshots are scheduled. Without one, a mistake or the loss of all nodes cannot be undone.");
   return panel("Schedules", table(["Name", "Latest", "Next"], all.map(one =>
-    [h("a", {href: link("snapshots", one.name)}, one.name), latestOf(one), one.next_snapshot_start && when(one.next_snapshot_start)])));
+    [h("a", {href: link("snapshots", one.name)}, one.name), latestOf(one), isSet(one.next_snapshot_start) && when(one.next_snapshot_start)])));
 }
 
 function restoring() {
