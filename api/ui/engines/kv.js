@@ -7,8 +7,9 @@ import {isSame} from "../base/json.js";
 import {action, badge, button, empty, head, notice, panel, problem, tabs, when} from "../base/parts.js";
 import {may} from "../base/rights.js";
 import {editPage, newPage} from "./kv/edit.js";
-import {folderPage, trail} from "./kv/folder.js";
+import {folderPage, moving, trail} from "./kv/folder.js";
 import {handover} from "./kv/handover.js";
+import {movePage} from "./kv/move.js";
 import {storeOf} from "./kv/store.js";
 import {versionsPage} from "./kv/versions.js";
 
@@ -52,7 +53,7 @@ async function secretHead(store, path, secret) {
   const edit = action("Edit", link("kv", store.mount + path, {edit: 1, ...(!isLatest && {version: secret.version})}), {kind: "main", image: "edit"});
   return head(title, {
     trail: above,
-    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), deletion(store, path, secret, isLatest)],
+    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), moving(store, path), deletion(store, path, secret, isLatest)],
     about: secret.version > 0 && [`Version ${secret.version}`, !isLatest && secret.current > 0 && ` – the latest is ${secret.current}`,
       secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time)])],
   });
@@ -78,5 +79,6 @@ export default async function kvPage(place, query) {
   const store = await storeOf(place);
   const path = place.slice(store.mount.length);
   if (query.new) return newPage(store, path);
+  if (query.move) return movePage(store, path);
   return path === "" || path.endsWith("/") ? folderPage(store, path) : secretPage(store, path, query);
 }

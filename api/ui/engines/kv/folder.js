@@ -14,6 +14,10 @@ export function trail(mount, path) {
   return {trail: above.slice(0, -1), title: steps.length === 0 ? mount : steps.at(-1) + (path.endsWith("/") ? "/" : "")};
 }
 
+/** A move removes the secret with all its versions from where it is. */
+export const moving = (store, path) => store.mount !== "cubbyhole/"
+  && action("Move", link("kv", store.mount + path, {move: 1}), {needs: `delete ${store.above(path)}${path.endsWith("/") ? "*" : ""}`});
+
 const entry = (place, key) => h("a", {href: link("kv", place + key)}, icon(key.endsWith("/") ? "folder" : "key"), h("span", null, key));
 
 export async function folderPage(store, path) {
@@ -24,6 +28,7 @@ export async function folderPage(store, path) {
   return [
     head(title, {trail: above, actions: [
       path === "" && place !== "cubbyhole/" && action("Settings", link("mount", place), {image: "sliders", needs: `read sys/mounts/${place}tune`}),
+      path !== "" && listed.names.length > 0 && moving(store, path),
       action("New secret", link("kv", place, {new: 1}), {kind: "main", image: "plus", needs: `create ${store.writable(path)}*`})]}),
     listView(listed, view, empty("There are no secrets here yet.")),
     listed.refused && openByName(place),

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// Moving a secret or a folder. The server moves each secret whole, with its versions, and never overwrites one.
+import {each, Refused, write} from "../../base/api.js";
+import {go, h, link} from "../../base/dom.js";
+import {secretsBelow} from "../../base/finder.js";
+import {form} from "../../base/form.js";
+import {text} from "../../base/inputs.js";
+import {longTable} from "../../base/list.js";
+import {announce} from "../../base/messages.js";
+import {counted, head, notice, sure} from "../../base/parts.js";
+import {trail} from "./folder.js";
+
+const ABOUT = "Applications and policies that use the old path have to be changed.";
+
+/** The server's refusal names the right that is missing, which is never one for its own path. */
+const move = (from, to) => write("sys/kv/move", {from, to}).catch(error => {
+  throw error instanceof Refused ? new Refused(error.status, error.answer) : error;
+});
+
+/** A destination that ends in "/" is a folder, in which the secret keeps its name. */
+async function moveSecret(from, typed) {
+  const to = typed.endsWith("/") ? typed + from.split("/").at(-1) : typed;
+  await sure(`Move ${from} to ${to}?`, {about: ABOUT, verb: "Move"});
+  await move(from, to);
+  announce("", `Moved from ${from}.`);
+  go(link("kv", to));
+}
+
+/** [[path, why]] of those that stay. Anything but a refusal of one secret stops the rest. */
+async function moveEach(paths, from, to, progress) {
+  let stop = null;
+  const staying = await each(paths, async path => {
+    const error = stop ?? await move(path, to + path.slice(from.length)).then(() => null, failure => failure);
+    if (error && ![400, 403, 404].includes(error.status)) stop = error;
+    progress.value++;
+    return error && [path, error.message];
+  });
+  return staying.filter(Boolean);
+}
+
+async function moveFolder(store, folder, typed, progress) {
+  const from = store.mount + folder, to = typed.replace(/\/?$/, "/"), told = {hidden: 0};
+  if (to.startsWith(from)) throw new Error("A folder cannot be moved into itself.");
+  const paths = (await secretsBelow(store, folder, told)).map(path => store.mount + path);
+  const unseen = told.hidden > 0 ? ` What is in ${counted(told.hidden, "folder")} that you may not list stays.` : "";
+  if (paths.length === 0) throw new Error(`There is nothing to move in ${from}.${unseen}`);
+  await sure(`Move ${counted(paths.length, "secret")} from ${from} to ${to}?`, {about: ABOUT + unseen, verb: "Move"});
+  Object.assign(progress, {max: paths.length, value: 0, hidden: false});
+  const staying = await moveEach(paths, from, to, progress);
+  const summary = `Moved ${(paths.length - staying.length).toLocaleString("en")} of ${counted(paths.length, "secret")} from ${from}.${unseen}`;
+  progress.hidden = true;
+  if (staying.length > 0) return [notice("warn", h("p", null, `${summary} Moving again tries the rest.`)), longTable(["Secret", "Why it was not moved"], staying, row => row)];
+  announce("", summary);
+  return go(link("kv", to));
+}
+
+export function movePage(store, path) {
+  const from = store.mount + path, isFolder = path.endsWith("/"), {trail: above, title} = trail(store.mount, path);
+  const progress = h("progress", {hidden: true, ariaLabel: "Secrets moved"});
+  return [
+    head(`Move ${title}`, {trail: [...above, [title, link("kv", from)]], about: "All versions and metadata move along. Nothing at the destination is overwritten."}),
+    form({
+      fields: [text("to", "New path", {value: from, required: true, help: "With its engine, which may be another key/value engine", "data-first": ""}), progress],
+      verb: "Move", cancel: link("kv", from), submit: ({to}) => (isFolder ? moveFolder(store, path, to.replace(/^\/+/, ""), progress) : moveSecret(from, to.replace(/^\/+/, ""))),
+    }),
+  ];
+}

@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Moving secrets and folders in the web UI."""
+import pytest
+
+from lib.browser import Browser
+from lib.node import Node
+from lib.pages import log_in, rules, token_with
+
+pytestmark = pytest.mark.coffer_only
+
+
+def test_a_team_member_moves_a_secret_with_its_versions_where_the_policy_allows_it(site: Node, tab: Browser) -> None:
+    for value in ("one", "two"):
+        site.root.write("secret/data/team/old", data={"key": value}).ok()
+    log_in(site, tab, token_with(site, "team", rules({"secret/data/team/*": "create read", "secret/metadata/team/*": "read list delete"})), "#/kv/secret/team/old")
+    tab.press("Move")
+    tab.fill(to="secret/other/")
+    tab.press("Move")
+    tab.confirm("Move", "secret/team/old to secret/other/old")
+    tab.sees('this move needs "create" on secret/data/other/old')
+    tab.fill(to="secret/team/new")
+    tab.press("Move")
+    tab.confirm("Move", "secret/team/old to secret/team/new")
+    tab.sees("Versions (2)")
+    assert site.root.list("secret/metadata/team").ok(200).data["keys"] == ["new"]
+
+
+def test_a_folder_is_moved_but_for_a_name_that_exists_and_moving_again_finishes_it(site: Node, tab: Browser) -> None:
+    for path in ("from/a", "from/deep/b", "from/taken", "to/taken"):
+        site.root.write(f"secret/data/{path}", data={"at": path}).ok()
+    log_in(site, tab, site.keys.root_token, "#/kv/secret/from/")
+    tab.press("Move")
+    tab.fill(to="secret/to")
+    tab.press("Move")
+    tab.confirm("Move", "3 secrets from secret/from/ to secret/to/")
+    tab.sees("Moved 2 of 3 secrets")
+    tab.sees("a secret already exists at secret/to/taken")
+    assert site.root.read("secret/data/to/taken").ok(200).data["data"] == {"at": "to/taken"}
+    site.root.delete("secret/metadata/to/taken").ok()
+    tab.press("Move")
+    tab.confirm("Move", "1 secret from")
+    tab.sees("Moved 1 of 1 secret")
+    assert site.root.read("secret/metadata/to", scan="true").ok(200).data["keys"] == ["a", "deep/b", "taken"]
+    assert site.root.list("secret/metadata/from").status == 404
