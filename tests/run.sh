@@ -318,6 +318,8 @@ chaos_lacks() {
         echo "Go"
     elif ! (cd tests/cluster/chaos && go build -o "$TOP/build/chaos/" ./...) >build/chaos.log 2>&1; then
         echo "its Go programs, which cannot be built (build/chaos.log)"
+    elif ! PYTHONPATH=tests "$VENV/bin/python" -c 'from clients.build import build; build("openbao-go")' >build/chaos.log 2>&1; then
+        echo "OpenBao's Go client, which cannot be built (build/chaos.log)"
     fi
 }
 
