@@ -94,7 +94,6 @@ WANTED = [
     Wanted("It leaves no empty line before a table.", OTHER_CLIENT, "operator rekey -init .*", r"words\.0", ("new: operator",)),
     Wanted("Where there is no namespace, it does not say that only the path is empty.", OTHER_CLIENT,
            "(kv get|read|list) -ns=nobodys .*", r"stderr|words\.0", ("namespaces",)),
-    Wanted("What cannot be a lease ID gets a warning.", OTHER_CLIENT, "lease revoke -sync nonsense", "stderr", ("leases",)),
     Wanted("A warning of the server is shown.", OTHER_CLIENT, "kv enable-versioning old", "stderr", ("kv",)),
     Wanted("What is wrapped is printed as asked for; bao looks for the secret in it.", OTHER_CLIENT,
            r"kv get -wrap-ttl=5m -field=wrapping_token kv/w|unwrap -field=wrapping_token \$wrap", "exit code|stderr|words.0",
