@@ -45,6 +45,7 @@
       (url, part, text, flags))
 
 static struct {
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): they are parts of a declaration */
 #define MEMBER(type, gives, name, parameters, arguments) type(*name) parameters;
     FUNCTIONS(MEMBER)
 #undef MEMBER

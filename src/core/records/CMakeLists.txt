@@ -21,4 +21,4 @@ coffer_layer(coffer_core_records SOURCES
     rotation/root_rotation.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
     token/token_name.c
-    LINK coffer_core_engine coffer_config coffer_target)
+    LINK coffer_core_engine coffer_archive coffer_config coffer_target)
