@@ -71,6 +71,7 @@ def sources():
 
 # Comparisons that look as if they were of secrets, and what they are.
 NO_SECRETS = {
+    ("raft/cluster/cluster_digest.c", "a->digest"): "a checksum of ciphertext that every node has",
     ("src/base/template.c", "parser->at"): "a word of the text",
     ("src/config/hcl.c", "p->token.text"): "a word of the text",
     ("src/core/pipeline/wrapping.c", "req->token->hash"): "both tokens were found, by their keyed hashes",
