@@ -42,3 +42,5 @@ foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3
     add_test(NAME sim_${bug} COMMAND coffer_sim --seeds ${seeds} --seconds 60 --bug ${bug})
     set_tests_properties(sim_${bug} PROPERTIES TIMEOUT 300)
 endforeach()
+# A leader gives up the last entry of a restore, and leads on: no write that rests on the old state may follow it.
+add_test(NAME sim_undecided_restore COMMAND coffer_sim --seeds 87601-87601)

@@ -115,7 +115,14 @@ struct sim_queue {
 };
 
 /* What the leader does for the operator who restores; ends with its epoch. */
-enum sim_restore_phase { RESTORE_NONE, RESTORE_WAITS, RESTORE_COLLECTS, RESTORE_DRAINS, RESTORE_ENDS };
+enum sim_restore_phase {
+    RESTORE_NONE,
+    RESTORE_WAITS,
+    RESTORE_COLLECTS,
+    RESTORE_DRAINS,
+    RESTORE_ENDS,
+    RESTORE_UNDECIDED, /* the last entry was given up, but may still be applied */
+};
 struct sim_restore {
     enum sim_restore_phase phase;
     uint64_t epoch, begin, snapshot, sent; /* snapshot: what is to be restored; sent: how much of it is in the log */

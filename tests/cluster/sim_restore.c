@@ -107,7 +107,8 @@ static void end(struct node *node)
 static void give_up_old(struct node *node)
 {
     struct sim_restore *restore = &node->restore;
-    bool is_between = restore->phase == RESTORE_COLLECTS || restore->phase == RESTORE_DRAINS;
+    bool is_between =
+        restore->phase == RESTORE_COLLECTS || restore->phase == RESTORE_DRAINS || restore->phase == RESTORE_UNDECIDED;
     if (is_between && restore->epoch != node->driver->raft.current_term && node->world->bug != BUG_RESTORE_ANY_EPOCH)
         restore->phase = RESTORE_NONE;
 }
@@ -124,6 +125,9 @@ void sim_restore_go(struct node *node)
         break;
     case RESTORE_DRAINS:
         end(node);
+        break;
+    case RESTORE_UNDECIDED:
+        propose(node, RESTORE_ENDS, (struct sim_command){.step = STEP_ABANDON, .refers = node->restore.begin});
         break;
     default:
         break;
@@ -143,7 +147,11 @@ static void check_swapped(struct node *node, uint64_t index)
 void sim_restore_done(struct node *node, const struct sim_command *command, int rc, uint64_t index)
 {
     struct sim_restore *restore = &node->restore;
-    restore->phase = RESTORE_NONE;
+    bool is_undecided = restore->phase == RESTORE_ENDS && rc == ERR_UNAVAILABLE && sim_node_leads(node) &&
+                        restore->epoch == node->driver->raft.current_term;
+    restore->phase = is_undecided ? RESTORE_UNDECIDED : RESTORE_NONE;
+    if (is_undecided)
+        sim_trace(node->world, "node %u leads on, and does not know whether its restore takes effect", node->number);
     if (rc != OK || command->step == STEP_ABANDON)
         return;
     if (command->step == STEP_END) {

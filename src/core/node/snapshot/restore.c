@@ -215,6 +215,14 @@ static void abandon(struct core *core, uint64_t epoch, uint64_t begin)
 
 /* ---- Swapping ---- */
 
+/* A leader that is handing over refuses entries too, and leads on in the same epoch if nobody takes over. */
+static bool is_undecided(const struct collecting *collecting, int rc)
+{
+    struct cluster_status status;
+    cluster_status(collecting->core->cluster, &status);
+    return rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE || (rc == ERR_NOTLEADER && status.epoch == collecting->epoch);
+}
+
 /*
  * The entry that swaps the states hangs, as on a full disk. It may still be applied, and under whoever were served
  * until then. Its fate is known when something behind it is applied, or another leads.
@@ -226,8 +234,7 @@ static void await_fate(const struct collecting *collecting)
              "it is not yet known whether the restored state is in place. No requests are served until then");
     do
         rc = propose_abandon(collecting->core, collecting->epoch, collecting->begin);
-    while ((rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE) && !core_is_stopping(collecting->core) &&
-           usleep(TRY_AGAIN_US) == 0);
+    while (is_undecided(collecting, rc) && !core_is_stopping(collecting->core) && usleep(TRY_AGAIN_US) == 0);
 }
 
 /* ret_is_done: the state is that of the snapshot. */
