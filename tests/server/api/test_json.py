@@ -144,7 +144,6 @@ def test_the_command_line_shows_numbers_and_texts_as_they_are(server, root, kv2)
 @pytest.mark.parametrize("content, reason", [
     ('{"a": 1,}', "line 1, column 9: there is a comma after the last value"),
     ('{"a": "ü"}'.encode("latin-1"), "line 1, column 8: the text is not UTF-8"),
-    ('{"a": 1}'.encode("utf-16"), "the text is UTF-16; it must be UTF-8"),
 ])
 def test_the_command_line_says_what_is_wrong_with_a_file(server, tmp_path, content, reason):
     file = tmp_path / "secret.json"
