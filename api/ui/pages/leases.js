@@ -67,10 +67,11 @@ async function revokeEach(leases) {
 const consequence = prefix => (isLogin(prefix) ? "Tokens and credentials that were created with them stop working, too." : "They stop working immediately.");
 
 /** All credentials of a role go in one request. Logins of several roles share a path, so they go one by one, as do those of a filter. */
-function revokeAll(leases, title, typed, options) {
+function revokeAll(leases, title, typed, {kind, named}) {
   const prefix = prefixOf(leases[0]), whole = !typed && !isLogin(prefix) && `sys/leases/revoke-prefix/${prefix.slice(0, -1)}`;
   const work = async () => (whole && await may(`sudo ${whole}`) ? write(whole).then(again) : revokeEach(leases));
-  return button(typed ? `Revoke these ${leases.length.toLocaleString("en")}` : "Revoke all", work, {needs: ["update sys/leases/revoke", ...(whole ? [`sudo ${whole}`] : [])], ...options,
+  const text = typed ? `Revoke these ${leases.length.toLocaleString("en")}` : "Revoke all";
+  return button(text, work, {kind, ariaLabel: named ? `${text}: ${title}` : null, needs: ["update sys/leases/revoke", ...(whole ? [`sudo ${whole}`] : [])],
     asks: [`${title}: revoke ${counted(leases.length, "lease")}${typed && ` matching "${typed}"`}?`, {about: consequence(prefix), verb: "Revoke"}]});
 }
 
@@ -82,7 +83,7 @@ function groupRow(leases, typed) {
   return [
     h("a", {href: link("leases", prefix, {role, ...(typed && {filter: typed})})}, title),
     holders.slice(0, SOME).join(", ") + (holders.length > SOME ? ` and ${holders.length - SOME} more` : ""), h("code", null, prefix), leases.length.toLocaleString("en"),
-    h("div", {className: "actions"}, revokeAll(leases, title, typed, {kind: "quiet danger", ariaLabel: `Revoke: ${title}`})),
+    h("div", {className: "actions"}, revokeAll(leases, title, typed, {kind: "quiet danger", named: true})),
   ];
 }
 

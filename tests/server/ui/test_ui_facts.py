@@ -33,7 +33,7 @@ def test_the_logins_of_one_role_are_found_among_all_and_revoked_together(site: N
     log_in(site, tab, token_with(site, "responder", rules({"sys/leases/lookup/*": "list sudo", "sys/leases/revoke": "update"})), "#/leases")
     tab.sees("1,001")
     tab.fill_labelled("Filter by role, holder or path", "leaked")
-    tab.press("Revoke: Logins with the role leaked")
+    tab.press("Revoke these 5: Logins with the role leaked")
     tab.confirm("Revoke", "revoke 5 leases")
     tab.sees("Revoked 5 of 5 leases")
     assert [site.client(token).read("auth/token/lookup-self").status for token in [*leaked, others[0]]] == [403] * 5 + [200]

@@ -112,7 +112,7 @@ def test_the_credentials_of_an_application_are_found_by_its_name_and_revoked(sit
     wait_for("the user of one is gone", lambda: users["billing"] not in database.users())
     assert users["website"] in database.users()
     inside.press("Leases")
-    inside.press("Revoke: Credentials for app")
+    inside.press("Revoke all: Credentials for app")
     inside.confirm("Revoke", "revoke 1 lease?")
     wait_for("the other is gone, too", lambda: users["website"] not in database.users())
 
