@@ -246,6 +246,7 @@ leave_quick_ones() {
 server() {
     build test || return 1
     "$VENV/bin/python" tests/clients/build.py
+    "$VENV/bin/python" tests/lib/released.py
     PYTHONPATH=tests "$VENV/bin/python" -m lib.conda kubernetes terraform
     pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
