@@ -40,5 +40,5 @@ def test_a_folder_is_moved_but_for_a_name_that_exists_and_moving_again_finishes_
     tab.press("Move")
     tab.confirm("Move", "1 secret from")
     tab.sees("Moved 1 of 1 secret")
-    assert sorted(site.root.read("secret/metadata/to", scan="true").ok(200).data["keys"]) == ["a", "deep/b", "taken"]
+    assert site.root.read("secret/metadata/to", scan="true").ok(200).data["keys"] == ["a", "taken", "deep/b"]
     assert site.root.list("secret/metadata/from").status == 404
