@@ -22,9 +22,11 @@ struct http_reply outcome_of(struct request *req)
 {
     struct http_reply reply = {.status = 200};
     add_headers(req, &reply);
-    if (req->rc == OK && req->reply_file.fd >= 0) {
+    if (req->rc == OK && req->reply_type != NULL) {
         reply.content_type = req->reply_type;
-        reply.file = &req->reply_file;
+        reply.file = req->reply_file.fd >= 0 ? &req->reply_file : NULL;
+        reply.body = (const char *)req->reply_bytes.data;
+        reply.body_len = req->reply_bytes.len;
         return reply;
     }
     req->text = request_body(req, &reply.status); /* is wiped and freed with it */

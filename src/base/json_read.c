@@ -64,10 +64,23 @@ static bool take(struct source *source, char c)
 
 /* ---- Strings ---- */
 
+/* Whether eight bytes are printable ASCII without a quote or a backslash. A byte that is not sets its high bit in a
+ * term. */
+static bool are_plain(const char *bytes)
+{
+    const uint64_t ones = 0x0101010101010101;
+    uint64_t word;
+    memcpy(&word, bytes, sizeof word);
+    uint64_t found = word | (word - ones * ' ') | ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones);
+    return (found & ones * 0x80) == 0;
+}
+
 /* Moves over what stands for itself, up to a quote or a backslash. */
 static bool skip_plain(struct source *source)
 {
     const char *at = source->at, *end = source->end;
+    while (end - at >= 8 && are_plain(at))
+        at += 8;
     while (at < end && *at != '"' && *at != '\\') {
         const char *character = at;
         if ((unsigned char)*at >= 0x20 && (unsigned char)*at < 0x80) {

@@ -52,19 +52,33 @@ static int is_visible(const struct dirent *entry)
     return entry->d_name[0] != '.';
 }
 
+/* Remembers the hashed file that it found last: to list a system's directory for each call costs a tenth of a login. */
+static bool has_hashes(const char *dir)
+{
+    static _Thread_local char known[sizeof "9d66eef0.0"];
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", dir, known);
+    if (known[0] != '\0' && access(path, F_OK) == 0)
+        return true;
+    known[0] = '\0';
+    DIR *listing = opendir(dir);
+    for (const struct dirent *entry; listing != NULL && known[0] == '\0' && (entry = readdir(listing)) != NULL;)
+        if (is_hashed(entry->d_name))
+            memcpy(known, entry->d_name, sizeof known - 1);
+    if (listing != NULL)
+        closedir(listing);
+    return known[0] != '\0';
+}
+
 /* All that the files of a directory hold, where libcurl would not find it by their names. */
 static void add_directory(const char *dir, struct buf *all)
 {
     struct dirent **entries = NULL;
-    int n = scandir(dir, &entries, is_visible, alphasort);
-    bool has_hashes = false;
-    for (int i = 0; i < n; i++)
-        has_hashes = has_hashes || is_hashed(entries[i]->d_name);
+    int n = has_hashes(dir) ? 0 : scandir(dir, &entries, is_visible, alphasort);
     for (int i = 0; i < n; i++) {
         char path[PATH_MAX];
         snprintf(path, sizeof path, "%s/%s", dir, entries[i]->d_name);
-        if (!has_hashes)
-            add_file(path, all);
+        add_file(path, all);
         free(entries[i]);
     }
     free(entries);

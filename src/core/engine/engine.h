@@ -374,6 +374,8 @@ typedef int name_info(struct request *req, const char *name, json_t **ret_info);
 int reply_names(struct request *req, name_info *find) MUST_CHECK;
 /* Answers with a file's bytes, which are no JSON. Takes over the descriptor. */
 void reply_file(struct request *req, const struct file_range *file, const char *media_type);
+/* The same with a copy of these bytes; 204 if there are none. */
+int reply_bytes(struct request *req, const char *media_type, const struct buf *bytes) MUST_CHECK;
 /* The whole body is this text, of this type; the reply takes it over (of buf_detach()). */
 void reply_text(struct request *req, const char *content_type, char *text);
 /* The same with a copy of the text, and a status; content_type: NULL for JSON. */

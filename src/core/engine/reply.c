@@ -13,6 +13,8 @@
 #include "core/engine/internal.h"
 #include "core/engine/request.h"
 
+#define SHORT_BODY (256 << 10)
+
 int fail(struct request *req, int code, const char *fmt, ...)
 {
     va_list args;
@@ -92,6 +94,22 @@ void reply_file(struct request *req, const struct file_range *file, const char *
     req->reply_type = media_type;
 }
 
+/* A long body goes into a file in memory, which the front sends piece by piece. */
+int reply_bytes(struct request *req, const char *media_type, const struct buf *bytes)
+{
+    int fd, rc = OK;
+    if (bytes->len == 0) {
+        reply_copy(req, 204, media_type, "");
+    } else if (bytes->len <= SHORT_BODY) {
+        buf_clear(&req->reply_bytes);
+        buf_put(&req->reply_bytes, bytes->data, bytes->len);
+        req->reply_type = media_type;
+    } else if ((rc = file_make_in_memory(bytes->data, bytes->len, &fd, &req->err)) == OK) {
+        reply_file(req, &(struct file_range){.fd = fd, .size = bytes->len}, media_type);
+    }
+    return rc;
+}
+
 void reply_status(struct request *req, int http_status)
 {
     req->http_status = http_status;
@@ -120,6 +138,6 @@ void reply_lease_duration(struct request *req, int64_t seconds)
 
 bool reply_has_body(const struct request *req)
 {
-    return req->has_reply || req->text != NULL || req->reply_file.fd >= 0 || req->auth_reply != NULL ||
+    return req->has_reply || req->text != NULL || req->reply_type != NULL || req->auth_reply != NULL ||
            req->warnings != NULL || req->lease != NULL || req->wrap_info != NULL;
 }

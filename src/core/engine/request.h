@@ -181,7 +181,8 @@ struct request {
     char *text;                   /* the whole body instead of reply, of content_type; or NULL */
     const char *content_type;     /* NULL: JSON */
     struct file_range reply_file; /* instead of a JSON reply; the descriptor, -1 when there is none, is the request's */
-    const char *reply_type;       /* its media type */
+    struct buf reply_bytes;       /* the same for a short one, which needs no descriptor */
+    const char *reply_type;       /* the media type of either; NULL without them */
     json_t *warnings;
     int64_t lease_duration_s;
     struct lease *lease;   /* the lease that this request made */

@@ -31,6 +31,7 @@ static void drop_result(struct request *req)
     if (req->reply_file.fd >= 0)
         close(req->reply_file.fd);
     req->reply_file.fd = -1;
+    req->reply_type = NULL;
     if (req->lease != NULL && req->lease->last_renewal_s == 0) /* one that was to be renewed lives on */
         core_abandon_lease(req->core, req->lease->id);
     req->lease = NULL;

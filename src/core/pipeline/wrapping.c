@@ -186,7 +186,7 @@ static void swap_reply(struct request *req, struct parcel *parcel)
 static int wrap(struct request *req, int (*run)(struct request *req, struct parcel *parcel))
 {
     struct parcel parcel;
-    if (req->reply_file.fd >= 0)
+    if (req->reply_type != NULL)
         return fail(req, ERR_INVALID, "the response is a file, which cannot be wrapped");
     if (failpoint("wrap.before_keep"))
         return fail(req, ERR_UNAVAILABLE, "%s", err_default_text(ERR_UNAVAILABLE));

@@ -2,25 +2,12 @@
 /* fetch.c — what anybody may read: authorities, lists, certificates. As JSON, or as the bytes that others want. */
 #include <string.h>
 
-#include "base/file.h"
 #include "secrets/pki/pki_private.h"
 
 #define TYPE_CERTIFICATE "application/pkix-cert"
 #define TYPE_PEM         "application/pem-certificate-chain"
 #define TYPE_CRL         "application/pkix-crl"
 #define TYPE_CRL_PEM     "application/x-pem-file"
-
-int reply_bytes(struct request *req, const char *media_type, const struct buf *bytes)
-{
-    if (bytes->len == 0) {
-        reply_copy(req, 204, media_type, "");
-        return OK;
-    }
-    int fd, rc = file_make_in_memory(bytes->data, bytes->len, &fd, &req->err);
-    if (rc == OK)
-        reply_file(req, &(struct file_range){.fd = fd, .size = bytes->len}, media_type);
-    return rc;
-}
 
 /* How the path ends says in what form it wants it. */
 static bool ends_in(const struct request *req, const char *end)

@@ -315,9 +315,6 @@ int tidy_round(struct request *req) MUST_CHECK;
 
 /* ---- fetch.c ---- */
 
-/* Answers with these bytes as they are; none: 204. */
-int reply_bytes(struct request *req, const char *media_type, const struct buf *bytes) MUST_CHECK;
-
 /* ---- The handlers, by file ---- */
 
 int pki_config_urls_read(struct request *req);

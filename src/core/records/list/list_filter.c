@@ -130,7 +130,7 @@ int list_filter_reply(struct request *req)
     if (req->names_filter == NULL || req->is_filtered || !reply_has_body(req))
         return OK;
     const json_t *data = reply_tree(req);
-    if (json_object_size(data) == 0 && req->text == NULL && req->reply_file.fd < 0)
+    if (json_object_size(data) == 0 && req->text == NULL && req->reply_type == NULL)
         return OK;
     if (!is_list(data)) {
         log_error("core", "a list of %s cannot be filtered as a policy requires, because it contains more than names",

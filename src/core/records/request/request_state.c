@@ -45,6 +45,7 @@ static void let_go(struct request *req)
     mount_table_unref(req->mounts);
     names_free(req->names);
     reply_drop(req);
+    buf_close(&req->reply_bytes);
     if (req->reply_file.fd >= 0)
         close(req->reply_file.fd);
     while (req->n_owned > 0)
