@@ -280,7 +280,7 @@ static bool begins_number(const struct source *source)
 static json_t *read_number(struct source *source)
 {
     const char *from = source->at;
-    bool is_whole, keeps = (source->flags & KEEPS_NUMBERS) != 0;
+    bool is_whole = false, keeps = (source->flags & KEEPS_NUMBERS) != 0;
     if (!(begins_number(source) || stop(source, "invalid JSON")) || !skip_number(source, &is_whole))
         return NULL;
     size_t len = (size_t)(source->at - from);
