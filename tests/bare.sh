@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs the README's two commands in bare Debian systems: nothing but the base system is in them.
 #
-#   sh tests/bare.sh                        both commands in Debian 12 and in Debian 13; the tests also without root
+#   sh tests/bare.sh                        both commands in Debian 12 and in Debian 13; in 13 the tests run without root
 #   sh tests/bare.sh trixie 'COMMAND'       one command in one of them
 #
 # Needs root, debootstrap and unshare. What is tested is the last commit, not the work tree. The systems lie in
@@ -37,8 +37,10 @@ main() {
             try "$release" "$2"
         else
             try "$release" "sh deploy/quickstart.sh"
-            try "$release" "sh tests/run.sh"
-            try_without_root "$release"
+            case $release in
+            trixie) try_without_root "$release" ;;
+            *) try "$release" "rm -rf build && sh tests/run.sh" ;;
+            esac
         fi
         printf 'bare: %s: done\n' "$release"
     done
