@@ -18,7 +18,8 @@ BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev lib
     libldap-dev libc-ares-dev liboath-dev libqrencode-dev libpng-dev libp11-kit-dev libidn2-dev"
 DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
 TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
-    mariadb-server pgbouncer slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs libjemalloc2"
+    mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs
+    libjemalloc2"
 PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static python3 debian-archive-keyring"
 RELEASE_PACKAGES="git rpm minisign buildah"
 # What is linked in, for the other processor.
@@ -94,7 +95,7 @@ rest_services() {
         case $package in
         openssh-server) service=ssh ;;
         mariadb-server) service=mariadb ;;
-        slapd | postgresql | pgbouncer | haproxy) service=$package ;;
+        slapd | postgresql | pgbouncer | haproxy | redis-server) service=$package ;;
         *) continue ;;
         esac
         as_root systemctl disable --now "$service" >>"$LOG" 2>&1 || true

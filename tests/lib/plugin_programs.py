@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Real plugin programs for tests. tests/plugins/build.py has their names, and builds them on first use."""
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import shutil
+
+import pytest
+from plugins.build import Unavailable, build
+
+
+def program(name: str) -> pathlib.Path:
+    """The path of a built program. Skips the test if it cannot be built here."""
+    try:
+        return build(name)
+    except Unavailable as why:
+        pytest.skip(f"{name}: {why}")
+
+
+@functools.cache
+def sha256(name: str) -> str:
+    return hashlib.sha256(program(name).read_bytes()).hexdigest()
+
+
+def install(name: str, folder: pathlib.Path) -> pathlib.Path:
+    """Copies a program into a plugin directory, under its own name."""
+    folder.mkdir(parents=True, exist_ok=True)
+    return pathlib.Path(shutil.copy(program(name), folder))
+
+
+def stanza(kind: str, name: str, built: str, **settings: object) -> str:
+    """Declares a program where it was built. Only a server that runs as root accepts a file that it could write to."""
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    members = {"command": str(program(built)), "sha256": sha256(built), **settings}
+    return f'plugin "{kind}" "{name}" {{\n' + "".join(f"  {key} = {json.dumps(value)}\n" for key, value in members.items()) + "}\n"
