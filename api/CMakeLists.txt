@@ -3,13 +3,13 @@
 coffer_layer(coffer_http SOURCES
     http/http_body.c http/http_call.c http/http_gate.c http/http_head.c http/http_linger.c http/http_listen.c http/http_proxy.c
     http/http_reply.c http/http_server.c http/http_socket_file.c http/http_stream.c http/http_sweep.c http/http_tls.c
-    http/http_turns.c http/http_worker.c http/proxy_header.c http/tls_watch.c
+    http/http_turns.c http/http_worker.c http/http_websocket.c http/proxy_header.c http/tls_watch.c http/websocket_frame.c
     gateway/call_reply.c gateway/call_request.c gateway/forwarded_for.c gateway/inline_auth.c gateway/params.c gateway/path.c
-    gateway/redirect.c
+    gateway/redirect.c gateway/subprotocol.c
     forward/forward_message.c
     LINK coffer_crypto h2o)
 coffer_layer(coffer_api SOURCES
-    gateway/gateway.c gateway/cors.c gateway/outcome.c gateway/probe.c gateway/second_stop.c gateway/ui.c gateway/upload.c
+    gateway/gateway.c gateway/cors.c gateway/outcome.c gateway/probe.c gateway/second_stop.c gateway/subscribe.c gateway/ui.c gateway/upload.c
     forward/forward.c forward/forward_channel.c forward/forward_serve.c forward/forward_stream.c
     ${CMAKE_CURRENT_BINARY_DIR}/ui_files.c
     LINK coffer_core coffer_config coffer_http)

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "api/gateway/call_reply.h"
+#include "api/gateway/subscribe.h"
 #include "api/forward/forward_private.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -58,12 +59,6 @@ enum fate {
 };
 
 /* ---- Answering ---- */
-
-static void send_reply(struct forward *forward, struct http_call *call, const struct http_reply *reply)
-{
-    metrics_count_response(core_metrics(forward->core), reply->status, call->arrived_ms * 1000);
-    http_reply(call, reply);
-}
 
 static void refuse(struct forward *forward, struct http_call *call, int status, const char *text)
 {
@@ -221,7 +216,7 @@ static enum fate ask(struct job *job, struct channel *channel)
         return FATE_LOST;
     }
     if (outcome == FORWARD_ANSWERED)
-        send_reply(forward, job->call, &reply);
+        subscribe_or_reply(forward->core, job->call, &reply, job->call->arrived_ms * 1000);
     put_idle(forward, channel);
     return outcome == FORWARD_ANSWERED ? FATE_SETTLED : FATE_OPEN;
 }

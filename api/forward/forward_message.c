@@ -179,7 +179,7 @@ int forward_reply_decode(const void *payload, size_t len, struct arena *arena, e
     reply.content_type = type[0] != '\0' ? type : NULL;
     reply.headers = get_headers(&reader, arena, &reply.n_headers);
     reply.body_len = get_body_len(&reader);
-    bool is_status = reply.status >= 200 && reply.status <= 599;
+    bool is_status = (reply.status >= 200 && reply.status <= 599) || reply.status == 101; /* gateway/subscribe.h */
     if (!reader_done(&reader) || outcome > FORWARD_ANSWERED || (outcome == FORWARD_ANSWERED && !is_status))
         return ERR_INVALID;
     *ret_outcome = (enum forward_outcome)outcome;

@@ -7,6 +7,7 @@
 #include "api/gateway/inline_auth.h"
 #include "api/gateway/params.h"
 #include "api/gateway/path.h"
+#include "api/gateway/subprotocol.h"
 #include "base/duration.h"
 #include "base/url.h"
 #include "core/pipeline/wrapping.h"
@@ -201,6 +202,8 @@ const char *call_token(const struct http_call *call)
 static int read_token(const struct http_call *call, struct request *req, struct refusal *refusal)
 {
     const char *token = call_token(call);
+    if (token == NULL)
+        token = subprotocol_token(call, &req->arena);
     if (token == NULL)
         return OK;
     if (strlen(token) > CALL_TOKEN_MAX)

@@ -16,7 +16,10 @@
 #include "api/gateway/probe.h"
 #include "api/gateway/redirect.h"
 #include "api/gateway/second_stop.h"
+#include "api/gateway/subprotocol.h"
+#include "api/gateway/subscribe.h"
 #include "api/http/tls_watch.h"
+#include "api/http/websocket.h"
 #include "api/gateway/ui.h"
 #include "api/gateway/upload.h"
 #include "base/buf.h"
@@ -75,8 +78,9 @@ static enum second_stop find_stop(const struct gateway *gateway, const struct ht
 }
 
 /*
- * Standard clients follow no redirect where snapshots are saved and restored, and none from a unix socket. Other
- * requests are redirected, unless the node is told to forward or may be their second stop.
+ * Standard clients follow no redirect where snapshots are saved and restored, none from a unix socket, and
+ * browsers none of a WebSocket. Other requests are redirected, unless the node is told to forward or may be their
+ * second stop.
  */
 static bool should_forward(const struct request *req, const struct front *front, enum second_stop stop)
 {
@@ -84,7 +88,7 @@ static bool should_forward(const struct request *req, const struct front *front,
     if (!request_was_untouched(req) || req->rc == ERR_SEALED || !may_forward(front->call))
         return false;
     return gateway->config->request_forwarding || call_has_raw_body(req->path) || is_unix(gateway, front->call) ||
-           stop != SECOND_STOP_NO;
+           subprotocol_has_events(front->call) || stop != SECOND_STOP_NO;
 }
 
 static void warn_of_shared_address(struct gateway *gateway)
@@ -111,20 +115,21 @@ static const char *explain_stop(struct request *req, enum second_stop stop)
         len, req->redirect);
 }
 
-/* Returns the status. */
-static int send_outcome(struct request *req, struct http_call *call, enum second_stop stop)
+static void send_outcome(struct request *req, struct http_call *call, enum second_stop stop)
 {
     if (stop != SECOND_STOP_NO && request_was_untouched(req)) {
         call_refuse(call, &(struct refusal){.status = 503, .text = explain_stop(req, stop)});
-        return 503;
+        metrics_count_response(core_metrics(req->core), 503, req->arrived_us);
+        return;
     }
     if (stop != SECOND_STOP_NO)
         req->redirect = NULL; /* its own error, a 503, says whether it may have taken effect */
+    if (req->redirect != NULL && http_websocket_is_asked(call) && strncmp(req->redirect, "http", 4) == 0)
+        req->redirect = arena_join(&req->arena, "ws", req->redirect + 4, NULL); /* some clients take no other scheme */
     struct http_reply reply = outcome_of(req);
-    http_reply(call, &reply);
+    subscribe_or_reply(req->core, call, &reply, req->arrived_us);
     if (reply.file != NULL)
         req->reply_file.fd = -1; /* the front's now */
-    return reply.status;
 }
 
 /* The pipeline's last word, on whatever thread. */
@@ -139,8 +144,7 @@ static void on_done(struct request *req)
             warn_of_shared_address(front->gateway);
         forward_call(front->gateway->forward, front->call, req->opened);
     } else {
-        int status = send_outcome(req, front->call, stop);
-        metrics_count_response(core_metrics(req->core), status, req->arrived_us);
+        send_outcome(req, front->call, stop);
     }
     request_free(req);
 }

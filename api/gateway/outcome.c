@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/engine/request.h"
+#include "core/node/events/events.h"
 #include "core/pipeline/pipeline.h"
 
 static void add_headers(struct request *req, struct http_reply *reply)
@@ -30,6 +31,8 @@ struct http_reply outcome_of(struct request *req)
         return reply;
     }
     req->text = request_body(req, &reply.status); /* is wiped and freed with it */
+    if (reply.status == EVENTS_GRANTED && req->mount->engine->kind != ENGINE_SYSTEM)
+        reply.status = 502; /* a plugin may choose its status, but must not grant subscriptions */
     reply.content_type = req->content_type;
     reply.body = req->text;
     reply.body_len = req->text != NULL ? strlen(req->text) : 0;

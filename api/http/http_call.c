@@ -68,6 +68,16 @@ void call_give_up(struct call *call)
     reply_refuse(req, 503, "the request took too long; " REQUEST_UNCERTAIN);
 }
 
+void call_hand_over(struct call *call)
+{
+    worker_know(call->worker, call);
+    if (call->req != NULL) {
+        call->guard->conn->call = NULL;
+        call->guard->call = NULL;
+    }
+    call_free(call);
+}
+
 /* ---- Copying ---- */
 
 /* h2o leaves the blanks behind a value. */
@@ -83,7 +93,7 @@ static size_t trimmed_len(const h2o_iovec_t *value)
 static void copy_headers(struct http_call *pub, struct arena *arena, const h2o_req_t *req, const struct conn *conn)
 {
     size_t n = req->headers.size;
-    struct http_header *headers = arena_alloc(arena, (n + 2) * sizeof *headers);
+    struct http_header *headers = arena_alloc(arena, (n + 3) * sizeof *headers);
     for (size_t i = 0; i < n; i++) {
         const h2o_header_t *header = &req->headers.entries[i];
         headers[i].name = arena_strndup(arena, header->name->base, header->name->len);
@@ -91,6 +101,9 @@ static void copy_headers(struct http_call *pub, struct arena *arena, const h2o_r
     }
     if (conn->client_certs != NULL)
         headers[n++] = (struct http_header){CLIENT_CERTS, arena_strdup(arena, conn->client_certs)};
+    if (req->upgrade.base != NULL) /* h2o keeps it apart, and only if Connection names it */
+        headers[n++] =
+            (struct http_header){"upgrade", arena_strndup(arena, req->upgrade.base, trimmed_len(&req->upgrade))};
     pub->headers = headers;
     pub->n_headers = n;
 }

@@ -164,14 +164,15 @@ struct worker {
     h2o_context_t ctx;
     h2o_multithread_receiver_t mailbox;
     struct port *ports; /* one for each listener */
-    h2o_linklist_t conns, lingers, newcomers, nexts;
+    h2o_linklist_t conns, lingers, newcomers, nexts, websockets;
     int gate_fd;           /* an epoll: http_gate.c */
     h2o_socket_t *gate;    /* the same, for h2o's loop */
     struct conn *reading;  /* of whose body h2o has just got a piece; NULL when that has closed it */
     atomic_size_t n_conns; /* written by its own thread */
     size_t crowd;          /* the most connections there were since memory was last given back */
     int64_t large_ms;      /* steady clock: of the last large request or answer; 0: none since memory was given back */
-    size_t n_calls;
+    size_t n_calls;        /* WebSockets count as calls */
+    size_t n_websockets;
     struct turns turns;                /* messages that wait */
     int64_t busy_since_us;             /* when the first message came since h2o has looked for more; 0: none has */
     uint64_t known[HTTP_KNOWN_TOKENS]; /* that were good lately, each in its place */
@@ -292,6 +293,8 @@ bool call_is_large(const struct conn *conn, size_t len);
 int call_ask_large(struct conn *conn, h2o_req_t *req, size_t len, struct arena *arena, const char **ret_location);
 /* Answers a request that has waited too long; the handler's own reply will be dropped. */
 void call_give_up(struct call *call);
+/* Frees a call whose request, if it still has one, is answered in another way. */
+void call_hand_over(struct call *call);
 
 /* ---- http_body.c ---- */
 /* Takes a request's body, and wipes what else h2o has of it that may be a secret. */
@@ -307,7 +310,13 @@ void reply_send_stream(h2o_req_t *req, int fd);
 /* Ends those whose clients have left. Their connections may be gone at once: not from within h2o's own list of them. */
 void streams_sweep(struct worker *worker);
 
+/* ---- http_websocket.c ---- */
+/* Ends those whose closing takes too long; while stopping, closes all. */
+void websockets_sweep(struct worker *worker, int64_t now_ms);
+
 /* ---- http_reply.c ---- */
+/* Copies both. A value with control characters is left out. */
+void reply_add_header(h2o_req_t *req, const char *name, const char *value);
 /* Sends it and takes over the body. */
 void reply_send(h2o_req_t *req, const struct reply *reply);
 struct reply_body *reply_body_new(const void *bytes, size_t len);

@@ -25,6 +25,7 @@ static const char *reason_of(int status)
         {403, "Forbidden"},
         {404, "Not Found"},
         {405, "Method Not Allowed"},
+        {410, "Gone"},
         {412, "Precondition Failed"},
         {413, "Request Entity Too Large"},
         {414, "Request URI Too Long"},
@@ -71,7 +72,7 @@ static bool is_header_value(const char *value)
     return true;
 }
 
-static void add_header(h2o_req_t *req, const char *name, const char *value)
+void reply_add_header(h2o_req_t *req, const char *name, const char *value)
 {
     h2o_iovec_t n = h2o_strdup(&req->pool, name, strlen(name));
     h2o_iovec_t v = h2o_strdup(&req->pool, value, strlen(value));
@@ -89,7 +90,7 @@ static void set_header(h2o_req_t *req, const char *name, const char *value)
             return;
         }
     }
-    add_header(req, name, value);
+    reply_add_header(req, name, value);
 }
 
 /* And those that the listener has for the status. */
@@ -97,9 +98,9 @@ static void add_standard_headers(h2o_req_t *req, const char *content_type)
 {
     const struct listener *listener = conn_of(req)->listener;
     if (content_type != NULL)
-        add_header(req, "Content-Type", content_type);
-    add_header(req, "Cache-Control", "no-store");
-    add_header(req, "Strict-Transport-Security", "max-age=31536000; includeSubDomains");
+        reply_add_header(req, "Content-Type", content_type);
+    reply_add_header(req, "Cache-Control", "no-store");
+    reply_add_header(req, "Strict-Transport-Security", "max-age=31536000; includeSubDomains");
     for (size_t i = 0; i < listener->n_status_headers; i++) {
         const struct http_status_header *header = &listener->status_headers[i];
         if (req->res.status >= header->from && req->res.status <= header->to)
@@ -174,12 +175,12 @@ void reply_send(h2o_req_t *req, const struct reply *reply)
     /* With 204, too: clients have always seen it there. */
     add_standard_headers(req, reply->content_type);
     if (reply->status == 503)
-        add_header(req, "Retry-After", RETRY_AFTER_S);
+        reply_add_header(req, "Retry-After", RETRY_AFTER_S);
     for (size_t i = 0; i < reply->n_headers; i++) {
         const struct http_header *header = &reply->headers[i];
         bool replaces_ours =
             strcasecmp(header->name, "Cache-Control") == 0 || strcasecmp(header->name, "Retry-After") == 0;
-        (replaces_ours ? set_header : add_header)(req, header->name, header->value);
+        (replaces_ours ? set_header : reply_add_header)(req, header->name, header->value);
     }
     if (reply->body != NULL) {
         h2o_mem_link_shared(&req->pool, reply->body);

@@ -239,6 +239,7 @@ static void worker_begin(struct worker *worker)
     h2o_linklist_init_anchor(&worker->lingers);
     h2o_linklist_init_anchor(&worker->newcomers);
     h2o_linklist_init_anchor(&worker->nexts);
+    h2o_linklist_init_anchor(&worker->websockets);
     h2o_context_init(&worker->ctx, h2o_evloop_create(), &worker->server->conf);
     expect_leak(worker->ctx.queue);
     h2o_multithread_register_receiver(worker->ctx.queue, &worker->mailbox, on_messages);

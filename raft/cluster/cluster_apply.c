@@ -133,6 +133,7 @@ static void note_position(struct cluster *cluster)
     struct store_position position;
     store_position(cluster->options.store, &position, NULL);
     cluster_time_applied(cluster, position.time_ms);
+    cluster_tell_applied(cluster);
     cluster_note_applied(cluster, &position);
 }
 
@@ -177,6 +178,7 @@ static void work_entries(struct cluster *cluster, struct apply_task *apply)
         entries[i] = cluster_store_entry(apply->entries[i]);
     uint64_t restored = store_restored_index(cluster->options.store);
     cluster_move_hold_back(cluster);
+    (void)failpoint("raft.applier");
     bool is_applied = true;
     for (size_t done = 0, n; done < apply->n && is_applied; done += n) {
         n = until_view(cluster, entries + done, apply->n - done);
@@ -221,6 +223,7 @@ static bool apply_at_once(struct cluster *cluster, struct entry *const *entries,
     (void)failpoint("raft.after_apply");
     store_position(cluster->options.store, &position, NULL);
     cluster_time_applied(cluster, position.time_ms);
+    cluster_tell_applied(cluster);
     cluster->applied_at_once = entries[n - 1]->index;
     cluster->owes_note = true;
     return true;

@@ -286,6 +286,7 @@ struct cluster {
     atomic_uchar format; /* cluster_format() */
     atomic_ullong lead_epoch, lead_until;
     struct cluster_time time;
+    void (*_Atomic on_applied)(void *ctx); /* cluster_watch_applied() */
 };
 
 /* ---- cluster.c ---- */
@@ -444,6 +445,9 @@ void cluster_time_tick(struct cluster *cluster);
 /* ---- cluster_compact.c ---- */
 /* Has the state's file written anew when that is due; may take as long as that takes. */
 void cluster_compact_watch(struct cluster *cluster);
+
+/* ---- cluster_log.c ---- */
+void cluster_tell_applied(struct cluster *cluster);
 
 /* ---- cluster_note.c ---- */
 void cluster_take_note(struct cluster *cluster, const char *node_id, const void *note, size_t len);

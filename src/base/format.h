@@ -10,9 +10,10 @@
  *   2  the list of members has their keys (raft/driver/member.h); what clients store may be any JSON (base/json.h);
  *      the older versions of a transit key have records of their own (secrets/transit/key_store.c)
  *   3  namespaces (core/records/namespace/namespace.h); tokens are stored by their accessor
- * (core/records/token/token_name.c); a table of many mounts is stored in parts (core/records/mount/mount_record.c) 4
- * namespaces with seals of their own (core/records/namespace/realm.h); mounts on their way to another namespace
+ *      (core/records/token/token_name.c); a table of many mounts is stored in parts (core/records/mount/mount_record.c)
+ *   4  namespaces with seals of their own (core/records/namespace/realm.h); mounts on their way to another namespace
  *      (core/records/mount/mount_carry.c)
+ *   5  log entries contain events (storage/txn/batch.h, core/records/event/event_record.h)
  */
 #ifndef COFFER_BASE_FORMAT_H
 #define COFFER_BASE_FORMAT_H
@@ -20,7 +21,7 @@
 #include <stdint.h>
 
 #define FORMAT_FIRST  1
-#define FORMAT_NEWEST 4
+#define FORMAT_NEWEST 5
 
 #define FORMAT_WITH_KEYS      2
 #define FORMAT_ANY_JSON       2
@@ -30,6 +31,7 @@
 #define FORMAT_TOKENS_NAMED   3
 #define FORMAT_REALMS         4
 #define FORMAT_MOUNTS_LEAVE   4
+#define FORMAT_EVENTS         5
 
 /* FORMAT_NEWEST; a build with failpoints takes COFFER_TEST_FORMAT for it, to be the version after this one. */
 uint8_t format_newest(void);

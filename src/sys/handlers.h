@@ -110,6 +110,10 @@ int sys_plugins_deregister(struct request *req);
 int sys_plugins_reload(struct request *req);
 extern const struct field sys_plugin_fields[], sys_plugin_reload_fields[];
 
+/* events.c */
+int sys_events_subscribe(struct request *req);
+extern const struct field sys_events_fields[];
+
 /* loggers.c */
 int sys_monitor(struct request *req);
 extern const struct field sys_monitor_fields[];

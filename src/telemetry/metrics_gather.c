@@ -16,6 +16,7 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/events/events.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/usage.h"
@@ -245,6 +246,16 @@ static void add_requests(json_t *list, struct core *core)
     }
 }
 
+static void add_events(json_t *list, struct core *core)
+{
+    struct events_stats stats = events_stats(core);
+    add(list, M_SUBSCRIPTIONS, (double)stats.subscriptions);
+    add(list, M_EVENTS_QUEUED, (double)stats.queued_bytes);
+    add(list, M_EVENTS_SENT, (double)stats.sent);
+    add(list, M_SUBSCRIPTIONS_SLOW, (double)stats.too_slow);
+    add(list, M_SUBSCRIPTIONS_LOST, (double)stats.lost);
+}
+
 /* ---- The process, by the names that Prometheus' own libraries use ---- */
 
 static int count_files(void)
@@ -303,6 +314,7 @@ json_t *metrics_gather(struct core *core)
     add_audit(list, core_metrics(core));
     add_handled(list, core_metrics(core));
     add_requests(list, core);
+    add_events(list, core);
     add_process(list);
     return list;
 }

@@ -13,6 +13,7 @@ const struct metric_section metrics_sections[] = {
     {"Audit log", M_AUDIT_REQUEST_FAILURE},
     {"Cluster", M_HEALTHY},
     {"Writes", M_COMMIT_SECONDS},
+    {"Events", M_SUBSCRIPTIONS},
     {0},
 };
 
@@ -131,4 +132,12 @@ const struct metric_def metrics_table[METRICS] = {
     [M_COMMIT_WRITES] = {"coffer.commit.writes_total", METRIC_COUNTER, NULL, "Writes committed by this node."},
     [M_COMMIT_CONFLICTS] = {"coffer.commit.conflicts_total", METRIC_COUNTER, NULL,
                             "Requests that were repeated because of a conflicting write."},
+
+    [M_SUBSCRIPTIONS] = {"coffer.events.subscriptions", METRIC_GAUGE, NULL, "Open event subscriptions."},
+    [M_EVENTS_QUEUED] = {"coffer.events.queued_bytes", METRIC_GAUGE, NULL, "Bytes of events waiting to be sent."},
+    [M_EVENTS_SENT] = {"coffer.events.sent_total", METRIC_COUNTER, NULL, "Events sent, counted for each subscriber."},
+    [M_SUBSCRIPTIONS_SLOW] = {"coffer.events.too_slow_total", METRIC_COUNTER, NULL,
+                              "Subscriptions closed with 1013, because their client did not read."},
+    [M_SUBSCRIPTIONS_LOST] = {"coffer.events.lost_total", METRIC_COUNTER, NULL,
+                              "Subscriptions closed with 4410, because their next events could not be read."},
 };

@@ -72,6 +72,11 @@ bool restore_is_entry(const void *data, size_t len)
     return reader_u32(&reader) == MARK && !reader.failed;
 }
 
+bool restore_is_end(const void *data, size_t len)
+{
+    return restore_is_entry(data, len) && len > HEADER_SIZE && ((const uint8_t *)data)[HEADER_SIZE] == STEP_END;
+}
+
 /* ---- The store's own records ---- */
 
 static MDB_val key_of(const char *name)

@@ -34,6 +34,9 @@ void restore_put_record(struct buf *ret, const unsigned char key[STORE_KEY_SIZE]
 void restore_put_abandon(struct buf *ret, uint64_t begin);
 /* Sets form and time of an entry, which are the first form and 0 until then. */
 void restore_stamp(struct buf *entry, uint8_t format, int64_t time_ms);
+/* Whether an entry of the log is one of a restore, not a batch; and whether it is its end. */
+bool restore_is_entry(const void *data, size_t len);
+bool restore_is_end(const void *data, size_t len);
 
 /* The index of the entry that began the restore under way; 0 when none is. */
 int store_view_restoring(struct store_view *view, uint64_t *ret_begin) MUST_CHECK;

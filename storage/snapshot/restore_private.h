@@ -21,9 +21,6 @@ int restore_read(MDB_txn *txn, const struct store_env *env, struct restore_state
 int restore_write(MDB_txn *txn, const struct store_env *env, EVP_MAC_CTX *checksum,
                   const struct restore_state *state) MUST_CHECK;
 
-/* Whether an entry of the log is one of a restore, not a batch. */
-bool restore_is_entry(const void *data, size_t len);
-
 struct restore_step {
     MDB_txn *txn;
     const struct store_env *env;

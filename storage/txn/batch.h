@@ -6,6 +6,9 @@
  *
  *     format u8 (base/format.h) ‖ time u64 (cluster time, ms) ‖ count u32 ‖ count × operation
  *     operation: put 1 ‖ key 32 ‖ value block, or delete 2 ‖ key 32
+ *     and from FORMAT_EVENTS on: event 3 ‖ length u16 ‖ value, or event of a realm 4 ‖ realm 6 ‖ length u16 ‖ value
+ *
+ * Events (txn_event.h) stay in the log: they change nothing in the state.
  *
  * Decoding is of hostile bytes: a peer's, or a disk's.
  */
@@ -36,7 +39,7 @@ struct batch_count {
 };
 const struct batch_count *batch_counted(const struct batch *batch, size_t *ret_n);
 
-/* Starts an entry in an empty buffer; appends a batch to it; sets the count. */
+/* Starts an entry in an empty buffer; appends a batch to it, without its events if the format has none. */
 void entry_begin(struct buf *entry, uint8_t format, int64_t time_ms);
 void entry_add(struct buf *entry, const struct batch *batch);
 
@@ -47,10 +50,20 @@ struct entry_op {
     size_t len;
 };
 /*
- * Walks the operations of an entry. Checks all of it first, so that visit never sees part of a bad one.
+ * Walks the puts and deletes of an entry. Checks all of it first, so that visit never sees part of a bad one.
  * ERR_CORRUPT; ERR_UNSUPPORTED for a form that only a newer program reads; else OK or what visit returned.
  */
 int entry_walk(const void *data, size_t len, int (*visit)(void *arg, const struct entry_op *op), void *arg) MUST_CHECK;
+
+struct entry_event {
+    const char *realm; /* REALM_ID_SIZE characters, not terminated; NULL: the cluster's keys encrypt it */
+    const void *value;
+    size_t len;
+};
+/* The same for its events, in their order. */
+int entry_walk_events(const void *data, size_t len, int (*visit)(void *arg, const struct entry_event *event),
+                      void *arg) MUST_CHECK;
+
 /* The form of an entry, and cluster time when the leader made it; 0 for what is too short for one. */
 uint8_t entry_format(const void *data, size_t len);
 int64_t entry_time_ms(const void *data, size_t len);

@@ -24,12 +24,15 @@ struct batch {
     struct buf reads;   /* ids, ID_SIZE each */
     struct buf changes; /* ids */
     struct buf counts;  /* struct batch_count each */
+    uint32_t n_events;
+    struct buf events; /* encoded as in an entry */
 };
 
 /* Appends an operation's head; batch_end_put() sets the length when the value stands behind it. */
 size_t batch_begin_put(struct batch *batch, const unsigned char key[STORE_KEY_SIZE]);
 void batch_end_put(struct batch *batch, size_t start);
 void batch_put_delete(struct batch *batch, const unsigned char key[STORE_KEY_SIZE]);
+void batch_put_event(struct batch *batch, const struct entry_event *event);
 
 static inline void id_of_record(const unsigned char key[STORE_KEY_SIZE], unsigned char ret_id[ID_SIZE])
 {

@@ -7,11 +7,12 @@
 #include "base/format.h"
 #include "storage/txn/batch.h"
 #include "storage/txn/batch_private.h"
+#include "storage/txn/path.h"
 
 #define COUNT_OFFSET 9
 #define HEADER_SIZE  13
 
-enum { OP_PUT = 1, OP_DELETE = 2 };
+enum { OP_PUT = 1, OP_DELETE = 2, OP_EVENT = 3, OP_REALM_EVENT = 4 };
 
 void batch_free(struct batch *batch)
 {
@@ -21,12 +22,13 @@ void batch_free(struct batch *batch)
     buf_close(&batch->reads);
     buf_close(&batch->changes);
     buf_close(&batch->counts);
+    buf_close(&batch->events);
     free(batch);
 }
 
 size_t batch_size(const struct batch *batch)
 {
-    return batch->ops.len;
+    return batch->ops.len + batch->events.len;
 }
 
 uint64_t batch_index(const struct batch *batch)
@@ -62,6 +64,17 @@ void batch_put_delete(struct batch *batch, const unsigned char key[STORE_KEY_SIZ
     batch->count++;
 }
 
+void batch_put_event(struct batch *batch, const struct entry_event *event)
+{
+    assert(event->len <= UINT16_MAX);
+    buf_put_u8(&batch->events, event->realm != NULL ? OP_REALM_EVENT : OP_EVENT);
+    if (event->realm != NULL)
+        buf_put(&batch->events, event->realm, REALM_ID_SIZE);
+    buf_put_u16(&batch->events, (uint16_t)event->len);
+    buf_put(&batch->events, event->value, event->len);
+    batch->n_events++;
+}
+
 void entry_begin(struct buf *entry, uint8_t format, int64_t time_ms)
 {
     assert(entry->len == 0);
@@ -70,28 +83,46 @@ void entry_begin(struct buf *entry, uint8_t format, int64_t time_ms)
     buf_put_u32(entry, 0);
 }
 
+/* Only here is it known whether events can be written: the format may have been raised since the batch was made. */
 void entry_add(struct buf *entry, const struct batch *batch)
 {
     assert(entry->len >= HEADER_SIZE);
-    uint32_t count;
+    uint32_t count, n_events = entry_format(entry->data, entry->len) >= FORMAT_EVENTS ? batch->n_events : 0;
     memcpy(&count, entry->data + COUNT_OFFSET, sizeof count);
-    count = htobe32(be32toh(count) + batch->count);
+    count = htobe32(be32toh(count) + batch->count + n_events);
     memcpy(entry->data + COUNT_OFFSET, &count, sizeof count);
     buf_put(entry, batch->ops.data, batch->ops.len);
+    if (n_events > 0)
+        buf_put(entry, batch->events.data, batch->events.len);
 }
 
-static bool next_op(struct reader *reader, struct entry_op *ret_op)
+/* An operation of any kind. */
+struct item {
+    bool is_event;
+    struct entry_op op;
+    struct entry_event event;
+};
+
+static bool next_item(struct reader *reader, uint8_t format, struct item *ret)
 {
     uint8_t kind = reader_u8(reader);
-    *ret_op = (struct entry_op){.is_delete = kind == OP_DELETE, .key = reader_bytes(reader, STORE_KEY_SIZE)};
+    ret->is_event = kind == OP_EVENT || kind == OP_REALM_EVENT;
+    if (ret->is_event) {
+        ret->event.realm = kind == OP_REALM_EVENT ? reader_bytes(reader, REALM_ID_SIZE) : NULL;
+        ret->event.len = reader_u16(reader);
+        ret->event.value = reader_bytes(reader, ret->event.len);
+        return !reader->failed && format >= FORMAT_EVENTS;
+    }
+    ret->op = (struct entry_op){.is_delete = kind == OP_DELETE, .key = reader_bytes(reader, STORE_KEY_SIZE)};
     if (kind == OP_PUT)
-        ret_op->value = reader_block(reader, STORE_VALUE_MAX, &ret_op->len);
+        ret->op.value = reader_block(reader, STORE_VALUE_MAX, &ret->op.len);
     return !reader->failed && (kind == OP_PUT || kind == OP_DELETE);
 }
 
-int entry_walk(const void *data, size_t len, int (*visit)(void *arg, const struct entry_op *op), void *arg)
+/* Checks a whole entry, and returns a reader of its operations. */
+static int open_entry(const void *data, size_t len, struct reader *ret_reader)
 {
-    struct entry_op op;
+    struct item item;
     if (len < HEADER_SIZE || len > ENTRY_SIZE_MAX)
         return ERR_CORRUPT;
     struct reader reader = reader_of(data, len);
@@ -100,19 +131,31 @@ int entry_walk(const void *data, size_t len, int (*visit)(void *arg, const struc
     uint32_t count = reader_u32(&reader);
     if (format < FORMAT_FIRST || format > format_newest())
         return format < FORMAT_FIRST ? ERR_CORRUPT : ERR_UNSUPPORTED;
-    struct reader check = reader;
+    *ret_reader = reader;
     for (uint32_t i = 0; i < count; i++)
-        if (!next_op(&check, &op))
+        if (!next_item(&reader, format, &item))
             return ERR_CORRUPT;
-    if (!reader_done(&check))
-        return ERR_CORRUPT;
-    for (uint32_t i = 0; i < count; i++) {
-        next_op(&reader, &op);
-        int rc = visit(arg, &op);
-        if (rc != OK)
-            return rc;
-    }
-    return OK;
+    return reader_done(&reader) ? OK : ERR_CORRUPT;
+}
+
+int entry_walk(const void *data, size_t len, int (*visit)(void *arg, const struct entry_op *op), void *arg)
+{
+    struct reader reader;
+    struct item item;
+    int rc = open_entry(data, len, &reader);
+    while (rc == OK && next_item(&reader, entry_format(data, len), &item))
+        rc = item.is_event ? OK : visit(arg, &item.op);
+    return rc;
+}
+
+int entry_walk_events(const void *data, size_t len, int (*visit)(void *arg, const struct entry_event *event), void *arg)
+{
+    struct reader reader;
+    struct item item;
+    int rc = open_entry(data, len, &reader);
+    while (rc == OK && next_item(&reader, entry_format(data, len), &item))
+        rc = item.is_event ? visit(arg, &item.event) : OK;
+    return rc;
 }
 
 uint8_t entry_format(const void *data, size_t len)

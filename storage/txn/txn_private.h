@@ -50,6 +50,7 @@ struct txn {
     struct buf reads;    /* ids, see batch_private.h */
     struct basis *basis; /* what is being made of the records that are read now; or NULL */
     struct write **writes;
+    struct txn_event *events, *last_event; /* txn_event.c; owned by the arena */
     size_t n_writes, cap_writes;
     struct write *last; /* of what was put or deleted last, without markers; or NULL */
     struct idmap by_id; /* id of a record → its place in writes, plus one */
@@ -100,6 +101,10 @@ static inline bool txn_may_look(struct txn *txn)
 
 void basis_add(struct basis *basis, const unsigned char key[STORE_KEY_SIZE], int rc, const void *value, size_t len);
 void basis_spoil(struct basis *basis);
+
+/* ---- txn_event.c: encrypts the transaction's events into the batch ---- */
+
+int txn_seal_events(struct txn *txn, struct barrier_nonces *nonces, struct batch *batch) MUST_CHECK;
 
 static inline bool write_is_put(const struct write *write)
 {

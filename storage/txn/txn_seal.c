@@ -11,7 +11,7 @@ bool txn_has_writes(const struct txn *txn)
     for (size_t i = 0; i < txn->n_writes; i++)
         if (txn->writes[i]->kind != WRITE_NOTHING)
             return true;
-    return false;
+    return txn->events != NULL;
 }
 
 static void note_changes(struct batch *batch, const struct write *write)
@@ -72,6 +72,8 @@ int txn_seal(struct txn *txn, struct batch **ret_batch, struct err *err)
         if (rc == OK && batch->ops.len > BATCH_SIZE_MAX)
             rc = ERR_TOO_LARGE;
     }
+    if (rc == OK)
+        rc = txn_seal_events(txn, &nonces, batch);
     if (rc == OK) {
         *ret_batch = batch;
         return OK;

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "storage/txn/batch.h"
+#include "storage/txn/path.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,10 +18,21 @@ static int touch(void *arg, const struct entry_op *op)
     return OK;
 }
 
+static int touch_event(void *arg, const struct entry_event *event)
+{
+    unsigned *sum = arg;
+    for (size_t i = 0; event->realm != NULL && i < REALM_ID_SIZE; i++)
+        *sum += (unsigned char)event->realm[i];
+    for (size_t i = 0; i < event->len; i++)
+        *sum += ((const unsigned char *)event->value)[i];
+    return OK;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     volatile unsigned sum = 0;
     (void)!entry_walk(data, size, touch, (void *)&sum);
+    (void)!entry_walk_events(data, size, touch_event, (void *)&sum);
     (void)entry_time_ms(data, size);
     return 0;
 }

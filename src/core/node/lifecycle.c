@@ -16,6 +16,7 @@
 #include "core/commit/commit.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/cluster/leadership.h"
+#include "core/node/events/events.h"
 #include "core/node/expiry/expiry.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
@@ -265,6 +266,7 @@ void core_drop_caches(struct core *core)
     json_decref(core->node->usage); /* it has names of policies and mounts in it */
     core->node->usage = NULL;
     pthread_mutex_unlock(&core->node->mutex);
+    events_review(core->node->events); /* first, since its thread fills the caches */
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();

@@ -16,6 +16,7 @@
 #include "core/engine/internal.h"
 #include "core/node/closing.h"
 #include "core/node/cluster/leadership.h"
+#include "core/node/events/events.h"
 #include "core/node/node_private.h"
 #include "core/node/data_dir.h"
 #include "core/pipeline/in_flight.h"
@@ -91,6 +92,7 @@ static struct core *core_new(const struct core_options *options)
     core->lease_quotas = lease_quotas_new(core);
     core->storage_quotas = storage_quotas_new(core);
     core->in_flight = in_flight_new();
+    core->node->events = events_new(core);
     core->system_mount = bare_system_mount(core);
     return core;
 }
@@ -134,6 +136,13 @@ static int clear_unfinished_init(struct core *core, struct err *err)
     return rc == OK ? core_mark_init(core, false, err) : rc;
 }
 
+static void on_note(void *ctx, const char *node_id, const void *note, size_t len)
+{
+    const struct core *core = ctx;
+    if (!events_take_note(core->node->events, node_id, note, len))
+        realm_on_note(ctx, node_id, note, len);
+}
+
 static int open_cluster(struct core *core, struct err *err)
 {
     const struct cluster_options options = {
@@ -148,7 +157,7 @@ static int open_cluster(struct core *core, struct err *err)
         .store = core->store,
         .on_change = lifecycle_on_cluster_change,
         .on_replaced = lifecycle_on_state_replaced,
-        .on_note = realm_on_note,
+        .on_note = on_note,
         .ctx = core,
     };
     return cluster_open(&options, &core->cluster, err);
@@ -173,6 +182,7 @@ void core_close_files(struct core *core)
     if (core->cluster != NULL)
         cluster_close(core->cluster);
     commit_stop(core->commit);
+    events_free(core->node->events);
     audit_free(core->audit);
     json_decref(core->options.audit);
     quotas_free(core->quotas);
@@ -247,6 +257,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     }
     cluster_set_sealed(core->cluster, true);
     core->commit = commit_start(core->cluster, core->store, &core->metrics, lease_quotas_admission(core->lease_quotas));
+    events_start(core->node->events);
     lifecycle_start(core);
     core->node->realm_keeper = realm_keeper_start(core);
     join_retry_start(core);
@@ -266,6 +277,7 @@ void core_end_work(struct core *core, int drain_ms)
 {
     join_retry_stop(core);
     seal_auto_stop(core);
+    events_stop(core->node->events);
     core_await_requests(core, drain_ms);
     realm_keeper_stop(core->node->realm_keeper);
     lifecycle_stop(core);

@@ -62,6 +62,8 @@ struct node {
     struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
+    struct events *events; /* events/events.h */
+
     json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
 
     pthread_mutex_t realm_mutex; /* realm_seal.h: one change of who has a realm's keys at a time; guards what follows */

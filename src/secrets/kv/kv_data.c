@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "base/json_text.h"
+#include "core/engine/event.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -136,9 +137,19 @@ static int add_and_reply(struct request *req, struct kv_key *key, const struct k
 {
     struct kv_version version;
     int rc = kv_version_add(req, key, config, data, &version);
-    if (rc == OK)
-        reply_version(req, key, &version);
-    return rc;
+    if (rc != OK)
+        return rc;
+    const char *path = arena_join(&req->arena, "data/", capture(req, "path"), NULL);
+    const char *current = arena_printf(&req->arena, "%lld", (long long)key->current);
+    const char *oldest = arena_printf(&req->arena, "%lld", (long long)key->oldest);
+    event_add(req,
+              &(struct event_draft){.type = req->operation == OP_PATCH ? "kv-v2/data-patch" : "kv-v2/data-write",
+                                    .path = path,
+                                    .data_path = path,
+                                    .modified = true,
+                                    .fields = EVENT_FIELDS({"current_version", current}, {"oldest_version", oldest})});
+    reply_version(req, key, &version);
+    return OK;
 }
 
 /* `null` counts as given here: it is stored as it is. */

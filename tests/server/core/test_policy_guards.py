@@ -105,6 +105,6 @@ def test_a_list_has_no_more_names_than_the_least_pagination_limit(root: Client, 
         assert client.request(method, f"{kv}/", query={"after": "b"}).ok(200).data["keys"] == ["c", "d"]
 
 
-def test_capabilities_that_have_no_paths_here_are_accepted_and_grant_nothing(policy_token: PolicyToken, kv: str) -> None:
+def test_subscribe_and_recover_are_accepted_and_allow_no_request(policy_token: PolicyToken, kv: str) -> None:
     client = policy_token(rule(f"{kv}/*", "read", "subscribe", more='subscribe_event_types = ["*"]') + rule(f"{kv}/b", "recover"))
     assert [client.read(f"{kv}/{name}").status for name in "ab"] == [404, 403]

@@ -15,6 +15,7 @@
 #include "api/forward/forward.h"
 #include "api/gateway/gateway.h"
 #include "api/gateway/second_stop.h"
+#include "api/gateway/subscribe.h"
 #include "api/gateway/ui.h"
 #include "base/json.h"
 #include "base/pool.h"
@@ -138,6 +139,12 @@ void metrics_count_response(struct metrics *metrics, int status, int64_t started
 {
     (void)started_us;
     metric_count(&metrics->responses[status]);
+}
+
+void subscribe_or_reply(struct core *core, struct http_call *call, const struct http_reply *reply, int64_t arrived_us)
+{
+    metrics_count_response(core_metrics(core), reply->status, arrived_us);
+    http_reply(call, reply);
 }
 
 void core_set_connections(struct core *core, long (*count)(void *ctx), void *ctx)

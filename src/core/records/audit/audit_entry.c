@@ -230,7 +230,8 @@ static void add_request_data(const struct audit_format *format, struct buf *out,
 /* What lets somebody in is hashed whatever the rule says. */
 static bool is_secret_header(const char *name)
 {
-    static const char *const names[] = {"x-vault-token", "authorization", "proxy-authorization", "cookie"};
+    static const char *const names[] = {"x-vault-token", "authorization", "proxy-authorization", "cookie",
+                                        "sec-websocket-protocol"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (strcmp(name, names[i]) == 0)
             return true;

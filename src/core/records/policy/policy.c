@@ -27,8 +27,8 @@ static const struct {
     {"sudo", CAP_SUDO},
     {"deny", CAP_DENY},
     {"scan", CAP_SCAN},
-    /* For events and for reading from snapshots, which there are no paths for. */
-    {"subscribe", 0},
+    {"subscribe", CAP_SUBSCRIBE},
+    /* For reading from snapshots, which there are no paths for. */
     {"recover", 0},
 };
 
@@ -202,6 +202,19 @@ static int read_expiration(struct rule *rule, json_t *value, struct err *err)
     return OK;
 }
 
+/* Earlier versions stored policies with any value here, and those must still parse: what is no pattern fits no type. */
+static int read_event_types(struct rule *rule, json_t *value, struct err *err)
+{
+    (void)err;
+    if (rule->limits.event_types == NULL)
+        rule->limits.event_types = json_array();
+    if (json_is_array(value))
+        json_array_extend(rule->limits.event_types, value);
+    else
+        json_array_append(rule->limits.event_types, value);
+    return OK;
+}
+
 /* Allows nothing by itself, so that it may be passed over. */
 static int read_nothing(struct rule *rule, json_t *value, struct err *err)
 {
@@ -215,12 +228,12 @@ static const struct {
     const char *key;
     int (*read)(struct rule *rule, json_t *value, struct err *err);
 } rule_keys[] = {
-    {"capabilities", read_capabilities},     {"policy", read_old_policy},
-    {"allowed_parameters", read_allowed},    {"denied_parameters", read_denied},
-    {"required_parameters", read_required},  {"min_wrapping_ttl", read_min_wrap},
-    {"max_wrapping_ttl", read_max_wrap},     {NAMES_FILTER, read_names_filter},
-    {"pagination_limit", read_page_limit},   {"expiration", read_expiration},
-    {"subscribe_event_types", read_nothing}, {"comment", read_nothing},
+    {"capabilities", read_capabilities},         {"policy", read_old_policy},
+    {"allowed_parameters", read_allowed},        {"denied_parameters", read_denied},
+    {"required_parameters", read_required},      {"min_wrapping_ttl", read_min_wrap},
+    {"max_wrapping_ttl", read_max_wrap},         {NAMES_FILTER, read_names_filter},
+    {"pagination_limit", read_page_limit},       {"expiration", read_expiration},
+    {"subscribe_event_types", read_event_types}, {"comment", read_nothing},
 };
 
 /* They narrow what a rule allows, so that to pass over them would allow more than was meant. */
@@ -421,6 +434,7 @@ void policy_unref(struct policy *policy)
         json_decref(policy->rules[i].limits.denied);
         json_decref(policy->rules[i].limits.required);
         json_decref(policy->rules[i].limits.names_filter);
+        json_decref(policy->rules[i].limits.event_types);
     }
     arena_close(&policy->arena);
     free(policy);

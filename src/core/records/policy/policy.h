@@ -30,6 +30,7 @@ enum capability {
     CAP_PATCH = 1 << 7,
     CAP_SCAN = 1 << 8,
     CAP_ROOT = 1 << 9, /* only out of acl_capabilities(): the root policy */
+    CAP_SUBSCRIBE = 1 << 10,
 };
 
 struct policy;
@@ -63,6 +64,13 @@ json_t *capability_list(unsigned capabilities);
 json_t *acl_describe(const struct acl *acl);
 /* Whether any rule grants anything at or below a prefix ("secret/"). */
 bool acl_touches(const struct acl *acl, const char *prefix);
+/* From when on it is out of date, because a policy or rule expires; 0: never. */
+int64_t acl_expires_ns(const struct acl *acl);
+
+/* Whether an event of this type, about this path, may be seen. */
+bool acl_allows_event(const struct acl *acl, const char *path, const char *type);
+/* Shows visit() the fixed beginning of each rule that allows any event. Not for the root policy, which has no rules. */
+void acl_each_event_prefix(const struct acl *acl, void (*visit)(void *arg, const char *prefix, size_t len), void *arg);
 
 /*
  * Rules with templates ("secret/{{identity.entity.id}}") have no values in an ACL until it is filled for somebody. So

@@ -34,6 +34,15 @@ static void merge_values(json_t **slot, json_t *more)
     }
 }
 
+static void merge_list(json_t **slot, json_t *more)
+{
+    if (more == NULL)
+        return;
+    if (*slot == NULL)
+        *slot = json_array();
+    json_array_extend(*slot, more);
+}
+
 /* The least of those that are set. */
 static void merge_least(int64_t *slot, int64_t more)
 {
@@ -45,11 +54,8 @@ static void merge_limits(struct rule_limits *limits, const struct rule_limits *m
 {
     merge_values(&limits->allowed, more->allowed);
     merge_values(&limits->denied, more->denied);
-    if (more->required != NULL) {
-        if (limits->required == NULL)
-            limits->required = json_array();
-        json_array_extend(limits->required, more->required);
-    }
+    merge_list(&limits->required, more->required);
+    merge_list(&limits->event_types, more->event_types);
     merge_least(&limits->min_wrap_s, more->min_wrap_s);
     merge_least(&limits->max_wrap_s, more->max_wrap_s);
     merge_least(&limits->page_limit, more->page_limit);
@@ -63,6 +69,7 @@ static void drop_limits(struct rule_limits *limits)
     json_decref(limits->denied);
     json_decref(limits->required);
     json_decref(limits->names_filter);
+    json_decref(limits->event_types);
     *limits = (struct rule_limits){0};
 }
 

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/glob.h"
 #include "base/json.h"
 #include "core/records/policy/policy_private.h"
 #include "core/engine/field.h"
@@ -42,6 +43,23 @@ bool acl_touches(const struct acl *acl, const char *prefix)
         if ((acl->rules[i].capabilities & ~(unsigned)CAP_DENY) != 0 && pattern_touches(&acl->rules[i].pattern, prefix))
             return true;
     return false;
+}
+
+bool acl_allows_event(const struct acl *acl, const char *path, const char *type)
+{
+    if (acl->is_root)
+        return true;
+    if (acl->n_closures > 0 && closure_find(acl, path, false) != NULL)
+        return false;
+    const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
+    return rule != NULL && (rule->capabilities & CAP_SUBSCRIBE) != 0 && glob_list_fits(rule->limits.event_types, type);
+}
+
+void acl_each_event_prefix(const struct acl *acl, void (*visit)(void *arg, const char *prefix, size_t len), void *arg)
+{
+    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++)
+        if ((rule->capabilities & CAP_SUBSCRIBE) != 0 && json_array_size(rule->limits.event_types) > 0)
+            visit(arg, rule->pattern.text, rule->pattern.first_wild);
 }
 
 static unsigned capability_for(enum operation operation)

@@ -9,8 +9,9 @@ json_t *capability_list(unsigned capabilities)
     static const struct {
         unsigned bit;
         const char *name;
-    } names[] = {{CAP_CREATE, "create"}, {CAP_DELETE, "delete"}, {CAP_LIST, "list"},   {CAP_READ, "read"},
-                 {CAP_SUDO, "sudo"},     {CAP_UPDATE, "update"}, {CAP_PATCH, "patch"}, {CAP_SCAN, "scan"}};
+    } names[] = {{CAP_CREATE, "create"}, {CAP_DELETE, "delete"}, {CAP_LIST, "list"},
+                 {CAP_READ, "read"},     {CAP_SUDO, "sudo"},     {CAP_UPDATE, "update"},
+                 {CAP_PATCH, "patch"},   {CAP_SCAN, "scan"},     {CAP_SUBSCRIBE, "subscribe"}};
     json_t *list = json_array();
     if (capabilities & CAP_ROOT)
         json_array_append_new(list, json_string("root"));
@@ -28,6 +29,8 @@ static json_t *describe_rule(const struct acl_rule *rule)
     json_t *data =
         json_pack("{s:o, s:O*, s:O*, s:O*}", "capabilities", capability_list(rule->capabilities), "allowed_parameters",
                   limits->allowed, "denied_parameters", limits->denied, "required_parameters", limits->required);
+    if (limits->event_types != NULL)
+        json_object_set(data, "subscribe_event_types", limits->event_types);
     if (limits->min_wrap_s > 0)
         json_object_set_new(data, "min_wrapping_ttl", json_integer(limits->min_wrap_s));
     if (limits->max_wrap_s > 0)

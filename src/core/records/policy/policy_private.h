@@ -34,6 +34,7 @@ struct rule_limits {
     int64_t min_wrap_s, max_wrap_s;
     int64_t page_limit;   /* names in one answer to a list; 0: any number */
     json_t *names_filter; /* a string: list_scan_response_keys_filter_path */
+    json_t *event_types;  /* array of globs: subscribe_event_types */
 };
 
 struct rule {
@@ -162,7 +163,5 @@ struct acl {
 
 /* The union of the rules that have not expired by now. */
 struct acl *acl_new_at(struct policy *const *policies, size_t n, int64_t now_ns);
-/* From when on it is out of date; 0: never. */
-int64_t acl_expires_ns(const struct acl *acl);
 
 #endif

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dispatch.c — a round of the dispatcher: who starts and who ends, and how the cursors move. */
+#include "base/clock.h"
+#include "base/format.h"
+#include "core/context/core_private.h"
+#include "core/node/events/events_private.h"
+#include "core/node/events/horizon.h"
+#include "core/records/request/request_run.h"
+#include "raft/log.h"
+#include "storage/snapshot/restore.h"
+#include "storage/txn/batch.h"
+
+#define LIVE_SLICE_US   5000
+#define REPLAY_SLICE_US 2000
+#define TICK_MS         200
+#define STALLED_MS      10000
+
+#define RESTORED "a snapshot was restored"
+
+/* ---- Ending ---- */
+
+static void end_all(struct events *events, const char *reason)
+{
+    EACH_SUBSCRIPTION(sub, &events->open, open_entry) subscription_end(sub, END_GOING_AWAY, reason);
+}
+
+/* What was decrypted and not sent yet is wiped: the client resumes from what it has. */
+static void end_sealed(struct events *events)
+{
+    EACH_SUBSCRIPTION(sub, &events->open, open_entry) outbox_clear(sub);
+    end_all(events, "the node is sealed");
+}
+
+/*
+ * The events of this entry cannot be told. If the live cursor has missed it, it has also missed changes of rights: then
+ * all end, and it begins anew with the next subscription.
+ */
+static void interrupt(struct events *events, const struct cursor *cursor, uint64_t index, const char *reason)
+{
+    if (barrier_is_sealed(events->core->barrier))
+        end_sealed(events);
+    EACH_SUBSCRIPTION(sub, &events->open, open_entry)
+    {
+        bool is_affected = cursor == &events->live ? sub->state != SUB_ARRIVED : sub->cursor == cursor;
+        if (is_affected && position_next_index(subscription_position(sub)) <= index)
+            subscription_end(sub, END_EVENTS_LOST, reason);
+        else if (is_affected && cursor == &events->live)
+            subscription_end(sub, END_GOING_AWAY, reason);
+    }
+}
+
+/* ---- Cursors ---- */
+
+/* NULL, or why its events cannot be told. */
+static const char *read_entry(struct events *events, struct cursor *cursor, const struct entry *entry)
+{
+    if (entry == NULL)
+        return "this node's log no longer has the next events";
+    if (entry->type != ENTRY_COMMAND)
+        return NULL;
+    if (restore_is_entry(entry->data, entry->len))
+        return restore_is_end(entry->data, entry->len) ? RESTORED : NULL;
+    if (entry_format(entry->data, entry->len) < FORMAT_EVENTS)
+        return "a change was made while a node ran an older version";
+    if (cursor == &events->live)
+        deliver_changes(events, entry);
+    return deliver_events(events, cursor, entry) ? NULL : "an event cannot be decrypted";
+}
+
+/* False if it was interrupted. */
+static bool step(struct events *events, struct cursor *cursor)
+{
+    uint64_t index = position_next_index(cursor->told);
+    struct entry *entry = cluster_log_read(events->core->cluster, index);
+    const char *problem = read_entry(events, cursor, entry);
+    if (problem == NULL)
+        cursor->told = (struct log_position){.index = index, .place = PLACE_END, .term = (uint16_t)entry->term};
+    else
+        interrupt(events, cursor, index, problem);
+    entry_unref(entry);
+    return problem == NULL;
+}
+
+/* True: there is more. */
+static bool run_live(struct events *events, uint64_t horizon)
+{
+    int64_t until_us = clock_steady_us() + LIVE_SLICE_US;
+    while (events->n_started > 0 && events->live.told.index < horizon)
+        if (clock_steady_us() > until_us || !step(events, &events->live))
+            return true;
+    return false;
+}
+
+/* Goes to the first position that any of them has. For members that is never backwards. */
+static void seek(struct cursor *cursor, const struct subscriptions *list)
+{
+    struct log_position first = subscription_position(LIST_FIRST(list));
+    EACH_SUBSCRIPTION(sub, list, entry)
+    {
+        if (position_is_before(subscription_position(sub), first))
+            first = subscription_position(sub);
+    }
+    cursor->told = first;
+}
+
+/* One pass through the log serves all who are behind, so its cost does not grow with them. True: there is more. */
+static bool run_replay(struct events *events, struct cursor *cursor)
+{
+    int64_t until_us = clock_steady_us() + REPLAY_SLICE_US;
+    bool is_idle = LIST_EMPTY(&cursor->members);
+    if (is_idle && LIST_EMPTY(&cursor->waiting))
+        return false;
+    seek(cursor, is_idle ? &cursor->waiting : &cursor->members);
+    if (is_idle)
+        EACH_SUBSCRIPTION(sub, &cursor->waiting, entry) subscription_join(sub, cursor);
+    while (position_is_before(cursor->told, events->live.told))
+        if (LIST_EMPTY(&cursor->members) || clock_steady_us() > until_us || !step(events, cursor))
+            return true;
+    EACH_SUBSCRIPTION(sub, &cursor->members, entry) subscription_join(sub, &events->live);
+    return !LIST_EMPTY(&cursor->waiting);
+}
+
+/* ---- Subscriptions ---- */
+
+/* Its token may be newer than a standby's state, which must catch up first. */
+static void start_arrived(struct events *events, uint64_t horizon)
+{
+    EACH_SUBSCRIPTION(sub, &events->arrived, entry)
+    {
+        if (sub->grant.position.index > horizon || !rights_check(sub))
+            continue;
+        if (events->n_started == 0)
+            events->live.told = sub->grant.position;
+        subscription_route(sub);
+    }
+}
+
+static void tend(struct subscription *sub, int64_t now_ms, bool is_review)
+{
+    if (sub->state == SUB_ARRIVED || ((is_review || now_ms >= sub->check_ms) && !rights_check(sub)))
+        return;
+    if (sub->state == SUB_STALLED && now_ms - sub->stalled_ms >= STALLED_MS)
+        subscription_end(sub, END_TOO_SLOW, "the client has not taken its events for 10 s");
+    else if (sub->state != SUB_STALLED && now_ms >= sub->ping_ms)
+        subscription_tell_position(sub);
+}
+
+static void tick(struct events *events, bool is_review)
+{
+    int64_t now_ms = clock_steady_ms();
+    if (!is_review && now_ms - events->ticked_ms < TICK_MS)
+        return;
+    events->ticked_ms = now_ms;
+    if (horizon_is_stale(events->horizon))
+        end_all(events, "this node has been out of touch with a leader for 10 s");
+    EACH_SUBSCRIPTION(sub, &events->open, open_entry) tend(sub, now_ms, is_review);
+}
+
+/* Before any token is looked up in the restored state, so that its client learns the real reason. */
+static void notice_restore(struct events *events)
+{
+    uint64_t restored = store_restored_index(events->core->store);
+    if (restored != events->restored_index && restored > events->live.told.index)
+        interrupt(events, &events->live, restored, RESTORED);
+    events->restored_index = restored;
+}
+
+/* ---- A round ---- */
+
+static bool dispatch(struct events *events, uint64_t horizon, bool is_review)
+{
+    events->round++;
+    notice_restore(events);
+    start_arrived(events, horizon);
+    bool has_more = run_live(events, horizon);
+    tick(events, is_review);
+    has_more |= run_replay(events, &events->near);
+    has_more |= run_replay(events, &events->far);
+    return has_more;
+}
+
+bool dispatch_round(struct events *events, bool is_review)
+{
+    uint64_t horizon = horizon_update(events->horizon, !LIST_EMPTY(&events->open));
+    struct request req = {.is_internal = true, .path = ""};
+    bool has_more = false;
+    if (LIST_EMPTY(&events->open))
+        return false;
+    request_init(&req, events->core);
+    events->req = &req;
+    if (event_id_cluster_tag(events->core->barrier, &events->cluster_tag) != OK)
+        end_sealed(events);
+    else if (request_begin_txn(&req) != OK)
+        end_all(events, "this node cannot read its state");
+    else
+        has_more = dispatch(events, horizon, is_review);
+    events->req = NULL;
+    request_close(&req);
+    return has_more;
+}

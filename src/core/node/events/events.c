@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* events.c — the dispatcher's thread, and what other threads hand to it. */
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/turns.h"
+#include "core/node/events/events_private.h"
+#include "core/node/events/horizon.h"
+#include "core/node/node_private.h"
+#include "raft/log.h"
+
+#define TICK_MS   250
+#define REVIEW_MS 2000 /* a seal does not wait longer for a thread that waits for the disk */
+
+struct limits {
+    size_t of_client, of_tenant, of_node;
+};
+
+struct events *core_events(struct core *core)
+{
+    return core->node->events;
+}
+
+/* ---- From other threads ---- */
+
+static void wake_locked(struct events *events)
+{
+    events->is_woken = true;
+    pthread_cond_signal(&events->woken);
+}
+
+static void wake(struct events *events)
+{
+    pthread_mutex_lock(&events->mutex);
+    wake_locked(events);
+    pthread_mutex_unlock(&events->mutex);
+}
+
+static void on_applied(void *core)
+{
+    struct events *events = core_events(core);
+    if (atomic_load(&events->follows_log))
+        wake(events);
+}
+
+bool events_take_note(struct events *events, const char *node_id, const void *note, size_t len)
+{
+    bool is_taken = horizon_take_note(events->horizon, node_id, note, len);
+    if (is_taken)
+        wake(events);
+    return is_taken;
+}
+
+static void post_locked(struct subscription *sub)
+{
+    if (!sub->is_posted)
+        STAILQ_INSERT_TAIL(&sub->events->inbox, sub, inbox_entry);
+    sub->is_posted = true;
+    wake_locked(sub->events);
+}
+
+void events_post(struct subscription *sub)
+{
+    struct events *events = sub->events;
+    pthread_mutex_lock(&events->mutex);
+    post_locked(sub);
+    pthread_mutex_unlock(&events->mutex);
+}
+
+void events_review(struct events *events)
+{
+    struct timespec until = cond_deadline(REVIEW_MS);
+    pthread_mutex_lock(&events->mutex);
+    uint64_t review = ++events->reviews_wanted;
+    wake_locked(events);
+    while (events->n_clients > 0 && events->reviews_done < review &&
+           pthread_cond_timedwait(&events->reviewed, &events->mutex, &until) == 0)
+        ;
+    pthread_mutex_unlock(&events->mutex);
+}
+
+/* ---- Limits ---- */
+
+static int check_limits(const struct events *events, uint64_t client, struct err *err)
+{
+    const struct limits max =
+        failpoint("events.few_sockets") ? (struct limits){2, 3, 6} : (struct limits){6000, 8000, SUBSCRIPTIONS_MAX};
+    size_t of_client = 0, of_tenant = 0;
+    for (size_t i = 0; i < events->n_clients; i++) {
+        of_client += events->clients[i] == client;
+        of_tenant += TURNS_TENANT_OF(events->clients[i]) == TURNS_TENANT_OF(client);
+    }
+    if (of_client >= max.of_client)
+        return err_set(err, ERR_BUSY, "a client may have at most %zu event subscriptions on a node", max.of_client);
+    if (of_tenant >= max.of_tenant && TURNS_TENANT_OF(client) != 0)
+        return err_set(err, ERR_BUSY, "a tenant may have at most %zu event subscriptions on a node", max.of_tenant);
+    if (events->n_clients >= max.of_node)
+        return err_set(err, ERR_BUSY, "a node serves at most %zu event subscriptions", max.of_node);
+    return OK;
+}
+
+int events_admit(struct events *events, uint64_t client, struct err *err)
+{
+    pthread_mutex_lock(&events->mutex);
+    int rc = check_limits(events, client, err);
+    if (rc == OK)
+        events->clients[events->n_clients++] = client;
+    pthread_mutex_unlock(&events->mutex);
+    return rc;
+}
+
+void subscription_close(struct subscription *sub)
+{
+    struct events *events = sub->events;
+    size_t i = 0;
+    subscription_watch(sub, NULL, NULL);
+    pthread_mutex_lock(&events->mutex);
+    while (events->clients[i] != sub->client)
+        i++;
+    events->clients[i] = events->clients[--events->n_clients];
+    sub->is_closed = true;
+    post_locked(sub);
+    pthread_mutex_unlock(&events->mutex);
+}
+
+struct events_stats events_stats(struct core *core)
+{
+    struct events *events = core_events(core);
+    struct events_stats stats = {.queued_bytes = atomic_load(&events->queued_bytes),
+                                 .sent = metric_read(&events->sent),
+                                 .too_slow = metric_read(&events->too_slow),
+                                 .lost = metric_read(&events->lost)};
+    pthread_mutex_lock(&events->mutex);
+    stats.subscriptions = events->n_clients;
+    pthread_mutex_unlock(&events->mutex);
+    return stats;
+}
+
+/* ---- The thread ---- */
+
+/* False when the inbox is empty. */
+static bool take_posted(struct events *events)
+{
+    pthread_mutex_lock(&events->mutex);
+    struct subscription *sub = STAILQ_FIRST(&events->inbox);
+    bool is_closed = sub != NULL && sub->is_closed;
+    if (sub != NULL) {
+        STAILQ_REMOVE_HEAD(&events->inbox, inbox_entry);
+        sub->is_posted = false;
+    }
+    pthread_mutex_unlock(&events->mutex);
+    if (sub == NULL)
+        return false;
+    if (is_closed)
+        subscription_free(sub);
+    else if (sub->state == SUB_NEW)
+        subscription_arrive(sub);
+    else if (sub->state == SUB_STALLED)
+        subscription_route(sub);
+    return true;
+}
+
+static bool work(struct events *events, bool is_review)
+{
+    while (take_posted(events))
+        ;
+    /* Before the round looks how much is applied, so that nothing is applied unnoticed in between. */
+    atomic_store(&events->follows_log, !LIST_EMPTY(&events->open) || horizon_is_watched(events->horizon));
+    return atomic_load(&events->follows_log) && dispatch_round(events, is_review);
+}
+
+static void rest_locked(struct events *events)
+{
+    struct timespec until = cond_deadline(TICK_MS);
+    if (atomic_load(&events->follows_log))
+        pthread_cond_timedwait(&events->woken, &events->mutex, &until);
+    else
+        pthread_cond_wait(&events->woken, &events->mutex);
+}
+
+static void *run(void *arg)
+{
+    struct events *events = arg;
+    pthread_setname_np(pthread_self(), "events");
+    pthread_mutex_lock(&events->mutex);
+    while (!events->is_stopping) {
+        uint64_t review = events->reviews_wanted;
+        bool is_review = review != events->reviews_done;
+        events->is_woken = false;
+        pthread_mutex_unlock(&events->mutex);
+        bool has_more = work(events, is_review);
+        pthread_mutex_lock(&events->mutex);
+        events->reviews_done = review;
+        pthread_cond_broadcast(&events->reviewed);
+        if (!has_more && !events->is_woken)
+            rest_locked(events);
+    }
+    pthread_mutex_unlock(&events->mutex);
+    return NULL;
+}
+
+/* ---- Starting and stopping ---- */
+
+struct events *events_new(struct core *core)
+{
+    struct events *events = must_have(calloc(1, sizeof *events));
+    events->core = core;
+    events->horizon = horizon_new(core);
+    events->index = event_index_new();
+    pthread_mutex_init(&events->mutex, NULL);
+    cond_init(&events->woken);
+    cond_init(&events->reviewed);
+    STAILQ_INIT(&events->inbox);
+    return events;
+}
+
+void events_start(struct events *events)
+{
+    cluster_watch_applied(events->core->cluster, on_applied);
+    if (pthread_create(&events->thread, NULL, run, events) != 0)
+        abort();
+}
+
+void events_stop(struct events *events)
+{
+    pthread_mutex_lock(&events->mutex);
+    events->is_stopping = true;
+    wake_locked(events);
+    pthread_mutex_unlock(&events->mutex);
+    pthread_join(events->thread, NULL);
+}
+
+/* A subscription that is not closed by now belongs to a front that could not stop, and stays in memory with it. */
+void events_free(struct events *events)
+{
+    while (take_posted(events))
+        ;
+    horizon_free(events->horizon);
+    event_index_free(events->index);
+    pthread_mutex_destroy(&events->mutex);
+    pthread_cond_destroy(&events->woken);
+    pthread_cond_destroy(&events->reviewed);
+    free(events);
+}

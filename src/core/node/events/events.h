@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * events.h — subscriptions to the events in the log (docs/events.md, docs/decisions/0044-events-in-the-log.md).
+ *
+ * Subscribing takes two steps, which may be on two nodes. The active node authorizes and audits the request, and
+ * answers with a grant. The node that has the client's connection opens a subscription with it.
+ *
+ * Threads: any; a subscription's calls come from one thread.
+ */
+#ifndef COFFER_CORE_NODE_EVENTS_EVENTS_H
+#define COFFER_CORE_NODE_EVENTS_EVENTS_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct core;
+struct request;
+struct subscription;
+
+/* ---- On the active node ---- */
+
+#define EVENTS_GRANTED 101 /* the status of a reply that is a grant; no client gets its body */
+#define EVENTS_GONE    410
+
+/* What a client asks for; not checked yet. */
+struct events_query {
+    const char *pattern;
+    const json_t *namespaces; /* array of strings, or NULL */
+    const char *filter;       /* or "" */
+    const char *after;        /* or "" */
+    bool as_json;
+    bool is_upgrade;
+};
+/* The handler's work: replies with a grant or, to a request that is no upgrade, with the present position. */
+int events_grant(struct request *req, const struct events_query *query) MUST_CHECK;
+
+/* ---- On the client's node ---- */
+
+/*
+ * client_token: as the client sent it. ERR_NOTFOUND stands for EVENTS_GONE; ERR_BUSY for a limit on sockets;
+ * ERR_SEALED; ERR_INVALID for a malformed grant.
+ */
+int subscription_open(struct core *core, const char *grant, size_t grant_len, const char *client_token,
+                      struct subscription **ret_subscription, struct err *err) MUST_CHECK;
+/* The id of the position at which it starts. */
+const char *subscription_start_id(const struct subscription *subscription);
+bool subscription_is_json(const struct subscription *subscription);
+/* From now on wake(ctx) is called, from another thread, when there is something new to take. It must only queue. */
+void subscription_watch(struct subscription *subscription, void (*wake)(void *ctx), void *ctx);
+
+/* As WebSocket's close codes. */
+enum subscription_end {
+    END_GOING_AWAY = 1001,
+    END_DENIED = 1008,
+    END_TOO_SLOW = 1013,
+    END_EVENTS_LOST = 4410,
+};
+
+struct subscription_item {
+    enum {
+        ITEM_EVENT,    /* data: the message */
+        ITEM_POSITION, /* data: an id; all events up to there came before this item */
+        ITEM_END,      /* data: the reason; nothing follows */
+    } kind;
+    enum subscription_end end;
+    const void *data;
+    size_t len;
+};
+/* Shows visit() what is queued, in order. Call it again once that is sent: until then it counts as queued. */
+void subscription_take(struct subscription *subscription,
+                       void (*visit)(void *arg, const struct subscription_item *item), void *arg);
+/* Gives it up, ended or not. wake() is not called afterwards. */
+void subscription_close(struct subscription *subscription);
+
+/* ---- Metrics ---- */
+
+struct events_stats {
+    uint64_t subscriptions, queued_bytes;
+    uint64_t sent, too_slow, lost; /* since the start: messages, and subscriptions that ended so */
+};
+struct events_stats events_stats(struct core *core);
+
+/* ---- For the node ---- */
+
+struct events *events_new(struct core *core);
+/* Once the cluster is open; and before it is closed. */
+void events_start(struct events *events);
+void events_stop(struct events *events);
+/* After the cluster was closed. */
+void events_free(struct events *events);
+/* Keys were wiped, or the state replaced: waits until the subscriptions that this ends have let go of their data. */
+void events_review(struct events *events);
+/* For cluster_options.on_note. False: the note is not about events. */
+bool events_take_note(struct events *events, const char *node_id, const void *note, size_t len);
+
+#endif

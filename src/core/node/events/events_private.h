@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * events_private.h — the dispatcher: one thread that reads the log and fills the subscriptions' outboxes.
+ *
+ * It works in rounds, each with one snapshot of the state that is at least as new as all that it tells. The log is read
+ * by cursors, and a subscription is a member of at most one. The live cursor follows the horizon. Whoever is behind it,
+ * because it resumes or its outbox was full, joins a replay cursor, which hands its members over when it has caught up.
+ *
+ *     ARRIVED ──▶ WAITING ──▶ READING ──outbox full──▶ STALLED ──drained──▶ WAITING;   any ──▶ ENDED
+ */
+#ifndef COFFER_CORE_NODE_EVENTS_EVENTS_PRIVATE_H
+#define COFFER_CORE_NODE_EVENTS_EVENTS_PRIVATE_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "base/metric.h"
+#include "core/node/events/event_id.h"
+#include "core/node/events/events.h"
+#include "core/node/events/index.h"
+
+#define SUBSCRIPTIONS_MAX 10000
+
+struct entry;
+struct event;
+
+LIST_HEAD(subscriptions, subscription);
+
+struct cursor {
+    struct log_position told;
+    struct subscriptions members;
+    struct subscriptions waiting; /* it has passed them: they are next */
+};
+
+/* outbox.c */
+struct outbox {
+    pthread_mutex_t mutex;
+    struct buf items;
+    size_t n_taken; /* bytes that are being sent */
+    bool is_full;
+    void (*wake)(void *ctx);
+    void *ctx;
+};
+
+/* What was granted. The texts point into `json`. */
+struct grant {
+    json_t *json;
+    const char *pattern;
+    const char *namespace, *namespace_id; /* of the request */
+    const json_t *namespaces;             /* globs for paths below it, without slashes at their ends */
+    const char *path;                     /* of the request, with its namespace */
+    const char *token_hash;               /* "" of a batch token, */
+    const char *batch_token;              /* which is looked up by its text */
+    const char *remote_addr;
+    struct event_filter *filter;  /* or NULL */
+    struct log_position position; /* of the leader */
+};
+
+struct subscription {
+    struct events *events;
+    uint64_t client; /* turns_client() */
+    bool is_json;
+    char start_id[EVENT_ID_SIZE];
+    struct outbox outbox;
+
+    /* Under the events' mutex. */
+    STAILQ_ENTRY(subscription) inbox_entry;
+    bool is_posted, is_closed;
+
+    /* The dispatcher's. */
+    enum { SUB_NEW, SUB_ARRIVED, SUB_WAITING, SUB_READING, SUB_STALLED, SUB_ENDED } state;
+    LIST_ENTRY(subscription) open_entry; /* in `open`, from SUB_ARRIVED until SUB_ENDED */
+    LIST_ENTRY(subscription) entry;      /* likewise in one of the lists that its state names */
+    struct grant grant;
+    struct cursor *cursor;     /* while SUB_READING */
+    struct log_position after; /* it has all events up to here, or up to its cursor if that is further */
+    struct index_links links;
+    struct acl *acl; /* as last checked; NULL for the root policy */
+    bool is_watched; /* the index has all records that its rights depend on */
+    uint64_t checked_round, seen_event;
+    int64_t check_ms, ping_ms, stalled_ms; /* steady clock: when the first two are due, and since when it is stalled */
+};
+
+struct events {
+    struct core *core;
+    struct horizon *horizon;
+    pthread_t thread;
+    atomic_bool follows_log; /* the thread wants to be woken when more is applied */
+    atomic_size_t queued_bytes;
+    metric_counter sent, too_slow, lost;
+
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t woken, reviewed;
+    bool is_woken, is_stopping;
+    uint64_t reviews_wanted, reviews_done;
+    STAILQ_HEAD(, subscription) inbox; /* those that are new, drained or closed */
+    size_t n_clients;
+    uint64_t clients[SUBSCRIPTIONS_MAX]; /* of each subscription that is not closed */
+
+    /* The dispatcher's. */
+    struct subscriptions open, arrived, stalled;
+    size_t n_started; /* those that are open, and beyond SUB_ARRIVED */
+    struct cursor live;
+    struct cursor near, far; /* two, so that a short replay does not wait for a long one */
+    struct event_index *index;
+    uint64_t round, n_events;
+    uint64_t restored_index; /* store_restored_index() in the last round */
+    int64_t ticked_ms;
+    uint32_t cluster_tag;
+    struct request *req; /* during a round: its snapshot and its arena */
+};
+
+/* ---- events.c ---- */
+struct events *core_events(struct core *core);
+/* Has the dispatcher look at a subscription that is new or drained. */
+void events_post(struct subscription *sub);
+/* Counts a subscription of this client. ERR_BUSY, saying which limit is reached. */
+int events_admit(struct events *events, uint64_t client, struct err *err) MUST_CHECK;
+
+/* ---- grant.c ---- */
+/* Wipes it. */
+void grant_close(struct grant *grant);
+/* Whether it asks for the events of a namespace; or of any at or below one. */
+bool grant_has_namespace(const struct grant *grant, const char *path);
+bool grant_touches_namespace(const struct grant *grant, const char *path);
+
+/* ---- outbox.c ---- */
+/* False if it is full: then the subscription is posted once it has been drained. */
+bool outbox_put_event(struct subscription *sub, const struct buf *message);
+void outbox_put_position(struct subscription *sub, const char *id);
+void outbox_put_end(struct subscription *sub, enum subscription_end end, const char *reason);
+/* Wipes what has not been taken yet. */
+void outbox_clear(struct subscription *sub);
+void outbox_close(struct subscription *sub);
+
+/* ---- subscription.c: its states ---- */
+struct log_position subscription_position(const struct subscription *sub);
+void subscription_arrive(struct subscription *sub);
+/* Makes it a member of the cursor that fits its position, or has it wait for one. */
+void subscription_route(struct subscription *sub);
+void subscription_join(struct subscription *sub, struct cursor *cursor);
+void subscription_stall(struct subscription *sub);
+void subscription_tell_position(struct subscription *sub);
+/* Nothing happens to one that has ended. reason: at most 120 bytes. */
+void subscription_end(struct subscription *sub, enum subscription_end end, const char *reason);
+void subscription_free(struct subscription *sub);
+
+/* Visits each of a list; the one that is visited may leave it. */
+#define EACH_SUBSCRIPTION(sub, list, link)                                                                             \
+    for (struct subscription *sub = LIST_FIRST(list), *next_; sub != NULL && (next_ = LIST_NEXT(sub, link), true);     \
+         sub = next_)
+
+/* ---- rights.c ---- */
+/* Checks token and policies, once in a round, and updates the index. False: the subscription has ended. */
+bool rights_check(struct subscription *sub);
+/* Whether they allow an event; may end the subscription. path: with its namespace. */
+bool rights_allow(struct subscription *sub, const struct event *event, const char *path);
+
+/* ---- deliver.c ---- */
+/* Checks the rights that depend on what a command changes. */
+void deliver_changes(struct events *events, const struct entry *entry);
+/* Gives a command's events to the cursor's members. False: some cannot be read. */
+bool deliver_events(struct events *events, struct cursor *cursor, const struct entry *entry);
+
+/* ---- dispatch.c ---- */
+/* One round. True: there is more to do at once. */
+bool dispatch_round(struct events *events, bool is_review);
+
+#endif

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* subscription.c — how the dispatcher moves a subscription from one state to the next. */
+#include "base/clock.h"
+#include "core/node/events/events_private.h"
+#include "core/node/events/horizon.h"
+#include "core/records/policy/policy.h"
+
+#define NEAR_ENTRIES 1024
+#define PING_MS      10000
+
+struct log_position subscription_position(const struct subscription *sub)
+{
+    return sub->cursor != NULL && position_is_before(sub->after, sub->cursor->told) ? sub->cursor->told : sub->after;
+}
+
+static bool is_started(const struct subscription *sub)
+{
+    return sub->state == SUB_WAITING || sub->state == SUB_READING || sub->state == SUB_STALLED;
+}
+
+/* list: NULL for SUB_ENDED. */
+static void move(struct subscription *sub, int state, struct subscriptions *list)
+{
+    sub->after = subscription_position(sub);
+    sub->cursor = NULL;
+    if (sub->state != SUB_NEW)
+        LIST_REMOVE(sub, entry);
+    if (list != NULL)
+        LIST_INSERT_HEAD(list, sub, entry);
+    sub->events->n_started -= is_started(sub);
+    sub->state = state;
+    sub->events->n_started += is_started(sub);
+}
+
+void subscription_arrive(struct subscription *sub)
+{
+    struct events *events = sub->events;
+    horizon_confirm(events->horizon, sub->grant.position.index, LIST_EMPTY(&events->open));
+    LIST_INSERT_HEAD(&events->open, sub, open_entry);
+    sub->ping_ms = clock_steady_ms() + PING_MS;
+    move(sub, SUB_ARRIVED, &events->arrived);
+}
+
+void subscription_join(struct subscription *sub, struct cursor *cursor)
+{
+    move(sub, SUB_READING, &cursor->members);
+    sub->cursor = cursor;
+}
+
+void subscription_route(struct subscription *sub)
+{
+    struct events *events = sub->events;
+    struct log_position position = subscription_position(sub);
+    struct cursor *replay = position.index + NEAR_ENTRIES >= events->live.told.index ? &events->near : &events->far;
+    if (!position_is_before(position, events->live.told))
+        subscription_join(sub, &events->live);
+    else if (!LIST_EMPTY(&replay->members) && !position_is_before(position, replay->told))
+        subscription_join(sub, replay);
+    else
+        move(sub, SUB_WAITING, &replay->waiting);
+}
+
+void subscription_stall(struct subscription *sub)
+{
+    sub->stalled_ms = clock_steady_ms();
+    move(sub, SUB_STALLED, &sub->events->stalled);
+}
+
+void subscription_tell_position(struct subscription *sub)
+{
+    char id[EVENT_ID_SIZE];
+    event_id_write(subscription_position(sub), sub->events->cluster_tag, id);
+    outbox_put_position(sub, id);
+    sub->ping_ms = clock_steady_ms() + PING_MS;
+}
+
+/* All that the dispatcher has of it. */
+static void release(struct subscription *sub)
+{
+    if (sub->state != SUB_NEW)
+        LIST_REMOVE(sub, open_entry);
+    move(sub, SUB_ENDED, NULL);
+    event_index_set(sub->events->index, sub, &sub->links, NULL, 0);
+    acl_unref(sub->acl);
+    sub->acl = NULL;
+    grant_close(&sub->grant);
+}
+
+void subscription_end(struct subscription *sub, enum subscription_end end, const char *reason)
+{
+    if (sub->state == SUB_ENDED)
+        return;
+    if (end == END_TOO_SLOW)
+        metric_count(&sub->events->too_slow);
+    if (end == END_EVENTS_LOST)
+        metric_count(&sub->events->lost);
+    outbox_put_end(sub, end, reason);
+    release(sub);
+}
+
+void subscription_free(struct subscription *sub)
+{
+    if (sub->state != SUB_ENDED)
+        release(sub);
+    outbox_close(sub);
+    free(sub);
+}
+
+const char *subscription_start_id(const struct subscription *sub)
+{
+    return sub->start_id;
+}
+
+bool subscription_is_json(const struct subscription *sub)
+{
+    return sub->is_json;
+}

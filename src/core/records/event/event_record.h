@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * event_record.h — an event as it is stored in the log, before it is encrypted. Every write pays for these bytes, so
+ * they are few:
+ *
+ *     flags u8 ‖ namespace ID ‖ namespace path ‖ type ‖ mount path ‖ mount accessor ‖ plugin ‖ plugin version ‖
+ *     version ‖ path ‖ data path ‖ operation ‖ (name ‖ value) …
+ *
+ * Each text is UTF-8 and a zero, or one byte that begins no character: a common word, or "the same as the text before".
+ */
+#ifndef COFFER_CORE_RECORDS_EVENT_EVENT_RECORD_H
+#define COFFER_CORE_RECORDS_EVENT_EVENT_RECORD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "base/buf.h"
+#include "core/engine/event.h"
+
+struct namespace;
+
+/* All strings are UTF-8 and never NULL; what the event does not have is "". They live as long as the event. */
+struct event {
+    const char *id;           /* a UUID, the same on every node */
+    const char *type;         /* "kv-v2/data-write" */
+    const char *namespace;    /* the full path, "team1/web/"; "" in the root namespace */
+    const char *namespace_id; /* unlike the path, it is never used again; "" in the root namespace */
+    int64_t time_ms;          /* cluster time of its log entry */
+
+    /* All of the metadata, each name once; it includes the three below. */
+    const struct event_field *fields;
+    size_t n_fields;
+    const char *path; /* begins with the mount, not with the namespace: "kv/data/app" */
+    const char *data_path;
+    const char *operation;
+
+    /* plugin_info */
+    const char *mount_class; /* "secret" or "auth" */
+    const char *mount_accessor;
+    const char *mount_path; /* "kv/", "auth/approle/" */
+    const char *plugin;     /* the mount's type */
+    const char *plugin_version;
+    const char *version; /* the mount's options.version */
+    bool is_local;
+};
+
+/* Appends less than 32 KiB. mount may be NULL. */
+void event_record_write(struct buf *out, const struct event_draft *draft, const struct namespace *namespace,
+                        const struct mount *mount);
+/*
+ * Sets all but id and time_ms, and adds vault_index to the metadata. The event points into the record and the arena.
+ * ERR_CORRUPT.
+ */
+int event_record_read(const struct buf *record, const char *vault_index, struct arena *arena,
+                      struct event *ret_event) MUST_CHECK;
+
+#endif

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random policies, namespaces and subscriptions beside a model: each gets the events that it may see, and no others.
+
+COFFER_EVENT_SEEDS=1-200 tries more seeds than the usual ones.
+"""
+import contextlib
+import dataclasses
+import fnmatch
+import json
+import os
+import random
+
+import pytest
+
+from lib import policy_model
+from lib.client import Client
+from lib.events import MAY_SUBSCRIBE, Subscriber, subscribe_rule, whole_path
+
+pytestmark = pytest.mark.coffer_only
+
+FIRST_SEED, LAST_SEED = map(int, os.environ.get("COFFER_EVENT_SEEDS", "1-3").split("-"))
+NAMESPACES = ["", "a/", "a/b/", "ab/"]
+KEYS = ["x", "xy", "x/y", "y"]
+WRITE, PATCH = "kv-v2/data-write", "kv-v2/data-patch"
+END = "kv/data/end"  # all may see it, in their own namespace
+
+Rule = tuple[str, list[str], list[str]]  # path, capabilities, event types
+Change = tuple[str, str, str]  # namespace, path, event type
+
+
+def random_rule(chance: random.Random) -> Rule:
+    path = chance.choice(["", "", "", "a/", "b/", "a/b/", "+/", "+/+/"]) + chance.choice(["kv/data/", "kv/data/", "kv/+/", "+/data/"])
+    path = chance.choice(["*", "a*", "kv/*", path + "*", *(path + key + star for key in KEYS for star in ("", "*"))])
+    capabilities = chance.choice([["subscribe"]] * 4 + [["subscribe", "read"], ["read", "list"], ["deny"]])
+    return path, capabilities, chance.choice([["*"], ["*"], ["kv*"], [WRITE], ["*patch", "lease/*"], []])
+
+
+def as_hcl(rules: list[Rule]) -> str:
+    return MAY_SUBSCRIBE + subscribe_rule(END) + "".join(
+        f'path "{path}" {{\n capabilities = {json.dumps(capabilities)}\n subscribe_event_types = {json.dumps(types)}\n}}\n'
+        for path, capabilities, types in rules)
+
+
+@dataclasses.dataclass
+class Listener:
+    name: str
+    namespace: str
+    pattern: str
+    namespaces: list[str]
+    policies: list[list[Rule]] = dataclasses.field(default_factory=list)
+
+    def asks_for(self, namespace: str, kind: str) -> bool:
+        relative = namespace.removeprefix(self.namespace).rstrip("/")
+        is_named = any(fnmatch.fnmatchcase(relative, pattern.strip("/")) for pattern in self.namespaces)
+        return namespace.startswith(self.namespace) and (relative == "" or is_named) and fnmatch.fnmatchcase(kind, self.pattern)
+
+    def may_see(self, path: str, kind: str) -> bool:
+        """The model adds up the words of a rule, and event types are words like any other to it."""
+        policies = [policy_model.whole([(rule, capabilities + [f"type {one}" for one in types]) for rule, capabilities, types in policy],
+                                       self.namespace) for policy in self.policies]
+        words = policy_model.capabilities(policies, path)
+        return "subscribe" in words and any(fnmatch.fnmatchcase(f"type {kind}", word) for word in words if word.startswith("type "))
+
+    def expects(self, changes: list[Change]) -> list[tuple[str, str]]:
+        return [(namespace + path, kind) for namespace, path, kind in changes
+                if self.asks_for(namespace, kind) and self.may_see(namespace + path, kind)]
+
+    def draw_policies(self, root: Client, chance: random.Random) -> list[str]:
+        self.policies = [[random_rule(chance) for _ in range(chance.randint(1, 3))] for _ in range(2)]
+        for number, rules in enumerate(self.policies):
+            root.write(f"{self.namespace}sys/policies/acl/{self.name}-{number}", policy=as_hcl(rules)).ok(204)
+        return [f"{self.name}-0", f"{self.name}-1"]
+
+    def log_in(self, root: Client, chance: random.Random) -> Client:
+        answer = root.write(f"{self.namespace}auth/token/create-orphan", policies=self.draw_policies(root, chance))
+        return root.within(self.namespace, answer.ok(200).auth["client_token"])
+
+    def received(self, subscriber: Subscriber) -> list[tuple[str, str]]:
+        events = []
+        while whole_path(event := subscriber.next()) != self.namespace + END:
+            events += [] if whole_path(event).endswith(END) else [(whole_path(event), event["data"]["event_type"])]
+        return events
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _mounts(server) -> None:
+    for namespace in NAMESPACES:
+        parent, _, name = namespace.rstrip("/").rpartition("/")
+        if name:
+            server.root.within(parent).write(f"sys/namespaces/{name}").ok(200)
+        server.root.write(f"{namespace}sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
+
+
+def change_everything(root: Client) -> list[Change]:
+    """The root namespace's end comes last, and a parent's after its children's."""
+    changes = [(namespace, f"kv/data/{key}", kind) for kind in (WRITE, PATCH) for namespace in NAMESPACES for key in KEYS]
+    for namespace, path, kind in changes + [(namespace, END, WRITE) for namespace in reversed(NAMESPACES)]:
+        (root.write if kind == WRITE else root.patch)(namespace + path, data={"x": "1"}).ok(200)
+    return changes
+
+
+@pytest.mark.parametrize("seed", range(FIRST_SEED, LAST_SEED + 1))
+def test_a_subscriber_gets_exactly_the_events_that_the_model_allows(root: Client, seed: int) -> None:
+    chance, seen = random.Random(seed), 0
+    listeners = [Listener(f"s{seed}-{number}", chance.choice(NAMESPACES[:2] + NAMESPACES), chance.choice(["kv*", "*/data-*", WRITE]),
+                          chance.choice([[], ["*"], ["*"], ["a"], ["a*"], ["b/", "a/*"], ["../*"]])) for number in range(12)]
+    clients = [listener.log_in(root, chance) for listener in listeners]
+    with contextlib.ExitStack() as stack:
+        def subscribe(number: int, **query: str) -> Subscriber:
+            return stack.enter_context(Subscriber(clients[number], listeners[number].pattern, namespaces=listeners[number].namespaces, **query))
+
+        subscribers = [subscribe(number) for number in range(len(listeners))]
+        for _ in range(2):  # the second time with other policies, on the same sockets
+            starts, changes = [subscriber.last_id for subscriber in subscribers], change_everything(root)
+            for number, listener in enumerate(listeners):
+                assert listener.received(subscribers[number]) == listener.expects(changes), listener
+                assert listener.received(subscribe(number, after=starts[number])) == listener.expects(changes), listener
+                seen += len(listener.expects(changes))
+                listener.draw_policies(root, chance)
+    assert 0 < seen < 2 * len(listeners) * len(changes)
