@@ -3,7 +3,7 @@
 
 #include <stdint.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 
 #define VARINT_MAX 10
 

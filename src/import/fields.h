@@ -3,7 +3,7 @@
 #ifndef COFFER_IMPORT_FIELDS_H
 #define COFFER_IMPORT_FIELDS_H
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "import/import.h"
 
 /* The fields of a message that are known, but are not in its table because they are of no use here. */

@@ -7,7 +7,7 @@
  */
 #include <string.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/json.h"
 #include "core/records/identity/member.h"
 #include "core/records/identity/registry.h"

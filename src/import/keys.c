@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "import/import_private.h"

@@ -8,7 +8,7 @@
 #include "archive/bolt.h"
 #include "archive/compressed.h"
 #include "archive/foreign_record.h"
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 
 #define PLAIN_MAX (1u << 20)
 

@@ -10,7 +10,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/secret.h"

@@ -10,7 +10,7 @@
 
 #include "archive/compressed.h"
 #include "archive/foreign_record.h"
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/json.h"
 
 #define BYTES(text) (text), sizeof(text) - 1

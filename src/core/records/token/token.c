@@ -7,7 +7,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 #include "base/cidr.h"
 #include "base/clock.h"
 #include "base/encoding.h"

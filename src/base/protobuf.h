@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * protobuf.h — reading Protocol Buffers (https://protobuf.dev/programming-guides/encoding): field by field, or whole
- * messages into JSON by a table of their fields.
+ * protobuf.h — Protocol Buffers (https://protobuf.dev/programming-guides/encoding). Messages are read field by field, or
+ * whole into JSON by a table of their fields, and written field by field into a buffer.
  *
  * Nothing is copied but into JSON. The bytes may be hostile. Threads: any.
  */
-#ifndef COFFER_ARCHIVE_PROTOBUF_H
-#define COFFER_ARCHIVE_PROTOBUF_H
+#ifndef COFFER_BASE_PROTOBUF_H
+#define COFFER_BASE_PROTOBUF_H
 
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "base/buf.h"
 
 /* ---- Field by field ---- */
 
@@ -60,5 +62,29 @@ struct protobuf_row {
 /* What the table does not name is left out, and so is what the message does not have. NULL when it is no such message.
  */
 json_t *protobuf_json(const void *data, size_t len, const struct protobuf_row *table);
+
+/*
+ * ---- Writing ----
+ *
+ * Each function appends one field. Zero, false and "" are written too, as a oneof or a repeated field needs it.
+ */
+
+/* Any integer type but sint and fixed, an enum or a bool. Cast a negative number from int64_t. */
+void protobuf_put_varint(struct buf *out, uint32_t number, uint64_t value);
+void protobuf_put_double(struct buf *out, uint32_t number, double value);
+/* Bytes, or a message that is encoded already. */
+void protobuf_put_bytes(struct buf *out, uint32_t number, const void *data, size_t len);
+/* NULL writes nothing. Go's readers reject a whole message if a string in it is not UTF-8. */
+void protobuf_put_string(struct buf *out, uint32_t number, const char *text);
+/* A Timestamp or a Duration. */
+void protobuf_put_time(struct buf *out, uint32_t number, int64_t ns);
+/* One entry of a map<string, string>. */
+void protobuf_put_entry(struct buf *out, uint32_t number, const char *key, const char *value);
+/* A map<string, string> from the members of an object that are strings. NULL writes nothing. */
+void protobuf_put_map(struct buf *out, uint32_t number, json_t *object);
+
+/* A nested message: its fields are those written between the two calls. Pass what protobuf_begin() returned. */
+size_t protobuf_begin(struct buf *out, uint32_t number);
+void protobuf_end(struct buf *out, size_t start);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "archive/protobuf.h"
+#include "base/protobuf.h"
 
 #include <stdio.h>
 #include <string.h>
