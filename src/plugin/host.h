@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host.h — the server's side of plugins: its settings, fencing, reloading and metrics. Users need only plugin.h.
+ *
+ *   src/config reads the stanzas into config->plugins.
+ *   src/server and src/diagnose pass that to plugin_host_open(), before the first seal is used.
+ *   src/core/node calls plugin_host_activate() and plugin_host_fence() as the node becomes active and stops being so.
+ *
+ * The state belongs to the process, as seals are also used without a core. No thread is started and no library is
+ * loaded until a plugin is acquired. Threads: any, unless stated otherwise.
+ */
+#ifndef COFFER_PLUGIN_HOST_H
+#define COFFER_PLUGIN_HOST_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "plugin/spec.h"
+
+/* Before other threads run. settings: config->plugins, which may be NULL. */
+void plugin_host_open(json_t *settings);
+/* Kills all processes and waits for them. No instance may be held any more. */
+void plugin_host_close(void);
+
+/* From now on plugins may be acquired in this epoch. Starts nothing. */
+void plugin_host_activate(uint64_t epoch);
+/* The epoch is over: fences all processes but those of seals (plugin_is_fenced()). Does not block. */
+void plugin_host_fence(void);
+/* The same for the namespaces whose ID begins so, which were sealed. */
+void plugin_host_fence_namespaces(const char *id_prefix);
+
+#endif
