@@ -15,7 +15,7 @@ set -eu
 
 BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev libjansson-dev liblmdb-dev
     libcurl4-openssl-dev libssl-dev libexpat1-dev zlib1g-dev libcrypt-dev libcmocka-dev libyaml-dev librnp-dev libpq-dev libmariadb-dev
-    libldap-dev libc-ares-dev liboath-dev libqrencode-dev libpng-dev libp11-kit-dev libidn2-dev"
+    libldap-dev libc-ares-dev liboath-dev libqrencode-dev libpng-dev libp11-kit-dev libidn2-dev libnghttp2-dev"
 DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
 TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
     mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs

@@ -13,6 +13,7 @@
 #include "cli/cli.h"
 #include "diagnose/diagnose.h"
 #include "diagnose/policy_fmt.h"
+#include "plugin/sandbox/sandbox.h"
 #include "reference/reference.h"
 #include "server/server.h"
 #include "server/server_options.h"
@@ -43,6 +44,8 @@ int main(int argc, char **argv)
         {0}};
     static const char reference[] = "-write-reference=";
     json_setup();
+    if (argc == 2 && strcmp(argv[1], LAUNCHER_OPTION) == 0)
+        launcher_main();
     if (argc == 2 && strncmp(argv[1], reference, strlen(reference)) == 0)
         return reference_write(argv[1] + strlen(reference), builtin_engines, foreign);
     return cli_main(argc, argv, foreign);

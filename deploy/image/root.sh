@@ -11,7 +11,7 @@ set -eu
 FILES=$(realpath "$(dirname "$0")")
 ARCHITECTURE=$1 COFFER=$2 NOTICES=$3 ROOT=$4
 SUITE=trixie
-LIBRARIES="libssl3t64 libcrypt1 libpq5 libmariadb3 libldap2 librnp0 liboath0t64 libqrencode4 libidn2-0 libpng16-16t64"
+LIBRARIES="libssl3t64 libcrypt1 libpq5 libmariadb3 libldap2 librnp0 liboath0t64 libqrencode4 libidn2-0 libpng16-16t64 libnghttp2-14"
 OTHERS="busybox-static openssl ca-certificates tzdata zlib1g"
 USER_ID=8200
 WORK=$(mktemp -d)

@@ -18,15 +18,15 @@
 
 static const char *const level_names[] = {"TRACE", "DEBUG", "INFO", "WARN", "ERROR"};
 static const char *const level_texts[] = {"trace", "debug", "info", "warn", "error"};
-static const char *const modules[] = {"audit", "aws",  "config", "core",   "forward",  "http",
-                                      "lease", "raft", "seal",   "server", "snapshot", NULL};
+static const char *const modules[] = {"audit",  "aws",  "config", "core",   "forward",  "http", "lease",
+                                      "plugin", "raft", "seal",   "server", "snapshot", NULL};
 #define N_MODULES (sizeof modules / sizeof modules[0] - 1)
 #define AS_ALL    (-1)
 
 static atomic_int configured = LOG_INFO;
 static atomic_int level_all = LOG_INFO; /* of modules without a level of their own */
 static atomic_int level_own[N_MODULES] = {AS_ALL, AS_ALL, AS_ALL, AS_ALL, AS_ALL, AS_ALL,
-                                          AS_ALL, AS_ALL, AS_ALL, AS_ALL, AS_ALL};
+                                          AS_ALL, AS_ALL, AS_ALL, AS_ALL, AS_ALL, AS_ALL};
 static atomic_int level_min = LOG_INFO; /* the least of them: what is below it is nobody's */
 static atomic_bool json_lines = false;
 

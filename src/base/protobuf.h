@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * protobuf.h — Protocol Buffers (https://protobuf.dev/programming-guides/encoding). Messages are read field by field, or
- * whole into JSON by a table of their fields, and written field by field into a buffer.
+ * protobuf.h — Protocol Buffers (https://protobuf.dev/programming-guides/encoding). Messages are read field by field,
+ * or whole into JSON by a table of their fields, and written field by field into a buffer.
  *
  * Nothing is copied but into JSON. The bytes may be hostile. Threads: any.
  */

@@ -74,7 +74,14 @@ static const struct config_key config_keys[] = {
     {"drain_time", KEY_SECONDS, CONFIG(drain_s), NULL, "`0`",
      "How long a node reports in health checks that it is about to step down or stop, while it still [serves "
      "requests](../load-balancers.md#draining). At most `60s`."},
-    /* Of no consequence: caches, plugins and editions that are not there. */
+    {"plugin_directory", KEY_TEXT, CONFIG(plugin_directory), NULL, NULL,
+     "Directory of the plugins' files. Without it, no plugin can be [registered through the "
+     "API](../plugin-confinement.md#the-catalog)."},
+    {"plugin_tmpdir", KEY_TEXT, CONFIG(plugin_tmpdir), NULL, "`$RUNTIME_DIRECTORY`, `$TMPDIR`, `/tmp` or `/dev/shm`",
+     "Where each process of a plugin gets a directory for its sockets."},
+    {"plugin_max_processes", KEY_COUNT, CONFIG(plugin_max_processes), NULL, "`64`",
+     "How many processes of plugins may run at once, besides those of seals."},
+    /* Of no consequence: caches and editions that are not there. */
     {"cache_size", KEY_OTHER, 0, NULL, NULL, NULL},
     {"disable_cache", KEY_OTHER, 0, NULL, NULL, NULL},
     {"disable_sealwrap", KEY_OTHER, 0, NULL, NULL, NULL},
@@ -83,7 +90,6 @@ static const struct config_key config_keys[] = {
     {"imprecise_lease_role_tracking", KEY_OTHER, 0, NULL, NULL, NULL},
     {"introspection_endpoint", KEY_OTHER, 0, NULL, NULL, NULL},
     {"license_path", KEY_OTHER, 0, NULL, NULL, NULL},
-    {"plugin_directory", KEY_OTHER, 0, NULL, NULL, NULL},
     {"plugin_file_uid", KEY_OTHER, 0, NULL, NULL, NULL},
     {"plugin_file_permissions", KEY_OTHER, 0, NULL, NULL, NULL},
     {"unsafe_allow_api_audit_creation", KEY_OTHER, 0, NULL, NULL, NULL},
@@ -94,7 +100,6 @@ static const struct config_key config_keys[] = {
     {"ha_backend", KEY_WARN, 0, NULL, NULL, NULL},
     {"disable_clustering", KEY_WARN, 0, NULL, NULL, NULL},
     {"disable_printable_check", KEY_WARN, 0, NULL, NULL, NULL},
-    {"plugin", KEY_WARN, 0, NULL, NULL, NULL},
     {"kms_library", KEY_WARN, 0, NULL, NULL, NULL},
     {"entropy", KEY_WARN, 0, NULL, NULL, NULL},
     {"log_requests_level", KEY_WARN, 0, NULL, NULL, NULL},
@@ -144,6 +149,10 @@ const struct config_block config_blocks[] = {
      "its path, or `*` for all but the root namespace. Each setting comes from the nearest block at or above the "
      "namespace that has it.",
      config_namespace_keys},
+    {"plugin", config_read_plugin, "plugin \"secret\" \"name\"",
+     "A plugin of Vault or OpenBao, with its type and name, and [what it may use](../plugin-confinement.md#grants). "
+     "The types are `secret`, `auth`, `database` and `kms`.",
+     config_plugin_keys},
     {"initialize", config_read_initialize, "initialize \"name\"",
      "[Requests that set up a new cluster](../configuration.md#initialising-a-cluster-from-its-configuration), each in "
      "a "
@@ -367,6 +376,8 @@ int config_load_over(const char *const *paths, size_t n, struct config *config, 
     if (rc == OK)
         rc = read_environment(config, err);
     if (rc == OK)
+        rc = config_finish_plugins(config, err);
+    if (rc == OK)
         rc = check_config(config, err);
     if (rc == OK)
         apply_to_all(config);
@@ -447,6 +458,9 @@ void config_free(struct config *config)
     json_decref(config->user_lockout);
     json_decref(config->namespaces);
     json_decref(config->initialize);
+    json_decref(config->plugins);
+    free(config->plugin_directory);
+    free(config->plugin_tmpdir);
     config_free_registration(&config->registration);
     config_free_telemetry(&config->telemetry);
     free(config->api_addr);

@@ -104,6 +104,10 @@ struct config {
     json_t *initialize; /* [{"name", "requests": [{"name", "operation", "path", …}]}]: server/self_init.h; or NULL */
     json_t *user_lockout; /* by type: settings as of a mount (core/records/token/lockout.h); or NULL */
     json_t *namespaces;   /* rules by path ("team/") or "*": core/records/namespace/namespace_rules.h; or NULL */
+    char *plugin_directory, *plugin_tmpdir;
+    int64_t plugin_max_processes;
+    json_t
+        *plugins; /* those three as "directory", "tmpdir" and "max_processes", and the stanzas as "declared"; or NULL */
 };
 
 /*

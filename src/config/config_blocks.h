@@ -13,7 +13,8 @@
 /* What may stand in them: config_keys.h. */
 extern const struct config_key config_storage_keys[], config_join_keys[], config_listener_keys[], config_static_keys[],
     config_awskms_keys[], config_transit_keys[], config_pkcs11_keys[], config_telemetry_keys[], config_audit_keys[],
-    config_lockout_keys[], config_request_keys[], config_registration_keys[], config_namespace_keys[];
+    config_lockout_keys[], config_request_keys[], config_registration_keys[], config_namespace_keys[],
+    config_plugin_keys[];
 
 /* The one label of a block that has a type: `listener "tcp" { … }`. NULL, and the sentence, when it has none. */
 const char *config_block_type(const char *file, const struct hcl_item *item, struct err *err);
@@ -49,6 +50,11 @@ int config_read_namespace(const char *file, const struct hcl_item *item, struct 
                           struct err *err) MUST_CHECK;
 /* After the last file: completes each namespace's rules with those of the blocks above it. */
 void config_inherit_namespaces(struct config *config);
+/* Declares a plugin, or several: JSON can have them in one block. */
+int config_read_plugin(const char *file, const struct hcl_item *item, struct config *config,
+                       struct err *err) MUST_CHECK;
+/* After the last file: adds the settings of the top level to config->plugins. */
+int config_finish_plugins(struct config *config, struct err *err) MUST_CHECK;
 /* Adds a device, or several: JSON can say them in one. */
 int config_read_audit(const char *file, const struct hcl_item *item, struct config *config, struct err *err) MUST_CHECK;
 /* Sets the seal, or the one that it replaces; a second one of either is refused. */

@@ -46,6 +46,9 @@ const struct config_key config_namespace_keys[] = {
      "Addresses and networks that its mounts may not connect to, even if they are among `allowed_addresses`."},
     {"allowed_secrets_engines", KEY_TEXTS, 0, NULL, "all", "The types of secrets engines that may be enabled in it."},
     {"allowed_auth_methods", KEY_TEXTS, 0, NULL, "all", "The types of auth methods that may be enabled in it."},
+    {"trusted_plugins", KEY_TEXTS, 0, NULL, "none",
+     "Names of the plugins that it may use although they [are not held to these "
+     "rules](../plugin-confinement.md#namespaces)."},
     {MAX_NAMESPACES, KEY_COUNT, 0, NULL, "no limit",
      "How many namespaces there may be below it, at any depth. In the block `*`: below each top-level namespace."},
     {0},

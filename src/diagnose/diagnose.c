@@ -7,6 +7,7 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "diagnose/diagnose_private.h"
+#include "plugin/host.h"
 
 enum { EXIT_OK, EXIT_FAIL, EXIT_WARN, EXIT_USAGE };
 
@@ -21,7 +22,7 @@ const char diagnose_usage[] =
     "  -config=PATH    Configuration file, or directory of .hcl and .json files. May be repeated.\n"
     "                  Environment: COFFER_CONFIG_PATH, BAO_CONFIG_PATH, VAULT_CONFIG_PATH.\n"
     "  -format=FORMAT  Output format: table or json. The default is table.\n"
-    "  -skip=CHECKS    Checks to skip, separated by commas: listener, storage, seal, members, audit.\n";
+    "  -skip=CHECKS    Checks to skip, separated by commas: listener, storage, plugins, seal, members, audit.\n";
 
 const char validate_config_usage[] =
     "Usage: coffer operator validate-config -config=PATH [options]\n\n"
@@ -170,9 +171,9 @@ static const struct check {
     const char *name; /* for -skip; NULL: always */
     void (*run)(struct diagnosis *diagnosis);
 } checks[] = {
-    {NULL, diagnose_server},          {NULL, diagnose_system}, {"storage", diagnose_storage},
-    {"listener", diagnose_listeners}, {"seal", diagnose_seal}, {"members", diagnose_members},
-    {"audit", diagnose_audit},
+    {NULL, diagnose_server},          {NULL, diagnose_system},       {"storage", diagnose_storage},
+    {"listener", diagnose_listeners}, {"plugins", diagnose_plugins}, {"seal", diagnose_seal},
+    {"members", diagnose_members},    {"audit", diagnose_audit},
 };
 
 static bool is_skipped(const struct options *options, const struct check *check)
@@ -201,7 +202,9 @@ static void run(const struct kind *kind, struct report *report, const struct opt
     }
     struct diagnosis diagnosis = {.report = report, .config = config};
     set_places(&diagnosis);
+    plugin_host_open(config->plugins);
     kind->run(&diagnosis, options);
+    plugin_host_close();
     json_decref(diagnosis.health);
     config_free(config);
 }

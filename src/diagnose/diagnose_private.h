@@ -40,6 +40,7 @@ struct diagnosis {
 
 void diagnose_system(struct diagnosis *diagnosis);
 void diagnose_storage(struct diagnosis *diagnosis);
+void diagnose_plugins(struct diagnosis *diagnosis);
 void diagnose_seal(struct diagnosis *diagnosis);
 void diagnose_listeners(struct diagnosis *diagnosis);
 /* Asks the server that may be running here; sets `health`. */

@@ -15,6 +15,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "base/semver.h"
 #include "plugin/spec.h"
 
 /* Before other threads run. settings: config->plugins, which may be NULL. */
@@ -28,5 +29,33 @@ void plugin_host_activate(uint64_t epoch);
 void plugin_host_fence(void);
 /* The same for the namespaces whose ID begins so, which were sealed. */
 void plugin_host_fence_namespaces(const char *id_prefix);
+
+/*
+ * Replaces processes: calls in progress finish in the old ones, and a pause after a failure ends. Those of seals stay.
+ * namespace_id and name: NULL for all.
+ */
+void plugin_host_reload(const char *namespace_id, const char *name);
+/* The same for the processes of the instances whose key begins so. */
+void plugin_host_reload_users(const char *namespace_id, const char *key_prefix);
+
+/* plugin_directory, or NULL. */
+const char *plugin_host_directory(void);
+/* Where the directories of the processes are made. */
+const char *plugin_host_tmpdir(void);
+
+/*
+ * Starts a plugin in a process of its own to see that it runs, and asks for its version: "" if it tells none. Waits.
+ * Errors as of plugin_acquire(); ERR_INVALID if it is of another type.
+ */
+int plugin_inspect(struct plugin_spec spec, uint64_t epoch, char ret_version[SEMVER_SIZE], struct err *err) MUST_CHECK;
+
+struct plugin_stats {
+    const char *label; /* "secret/ldap" */
+    int processes;
+    uint64_t starts, failures, calls, timeouts;
+};
+
+/* For each plugin that has been started. fn must not call this layer. */
+void plugin_host_each(void (*fn)(void *arg, const struct plugin_stats *stats), void *arg);
 
 #endif

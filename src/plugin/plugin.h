@@ -93,7 +93,8 @@ int plugin_acquire(const struct plugin_user *user, int64_t timeout_ms, struct pl
                    struct err *err) MUST_CHECK;
 /* NULL is fine. */
 void plugin_release(struct plugin_instance *instance);
-/* Drops the instances whose key begins so, once their holders are done. A process ends with its last. Does not block. */
+/* Drops the instances whose key begins so, once their holders are done. A process ends with its last. Does not block.
+ */
 void plugin_drop(const char *key_prefix);
 
 /* Only in set_up(), and before plugin_serve(). */
@@ -104,8 +105,8 @@ uint64_t plugin_generation(const struct plugin_instance *instance);
 /* What is running. Valid as long as the instance. */
 struct plugin_spec plugin_running(const struct plugin_instance *instance);
 /*
- * Whether its epoch has ended or its namespace was sealed. Holders can still call it for PLUGIN_GRACE_MS, to revoke what
- * has just come back, and its methods are still served: they must refuse to write. Then the process is killed.
+ * Whether its epoch has ended or its namespace was sealed. Holders can still call it for PLUGIN_GRACE_MS, to revoke
+ * what has just come back, and its methods are still served: they must refuse to write. Then the process is killed.
  */
 bool plugin_is_fenced(const struct plugin_instance *instance);
 #define PLUGIN_GRACE_MS 2000

@@ -20,6 +20,7 @@
 #include "core/node/closing.h"
 #include "core/context/core.h"
 #include "core/node/node.h"
+#include "plugin/host.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
 #include "server/server_notify.h"
@@ -327,6 +328,7 @@ static int start(struct server *server, struct err *err)
     if (!server->options.dev)
         warn_of_addresses(server);
     fill_core_options(server);
+    plugin_host_open(server->config->plugins);
     rc = open_core(server, err);
     if (rc == OK)
         rc = prepare(server, &keys, err);
@@ -352,8 +354,10 @@ static int start(struct server *server, struct err *err)
 static void close_core(struct server *server)
 {
     struct core *core = server->core;
-    if (core == NULL)
+    if (core == NULL) {
+        plugin_host_close();
         return;
+    }
     struct watch watch = {.leave = leave, .arg = server, .most_ms = core_must_close_files(core) ? 0 : CLOSE_SEALED_MS};
     bool is_sealed = core_standing(core) < CORE_STANDBY;
     if (is_sealed)
@@ -361,6 +365,7 @@ static void close_core(struct server *server)
     core_end_work(core, DRAIN_MS);
     if (is_sealed)
         watch_end(&watch);
+    plugin_host_close(); /* it waits for the calls of plugins, which use the core */
     core_close_files(core);
 }
 

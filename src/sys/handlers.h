@@ -105,10 +105,14 @@ int sys_version_history(struct request *req);
 int sys_plugins_list(struct request *req);
 int sys_plugins_read(struct request *req);
 int sys_plugins_read_untyped(struct request *req);
-int sys_plugins_register(struct request *req);
-int sys_plugins_deregister(struct request *req);
 int sys_plugins_reload(struct request *req);
 extern const struct field sys_plugin_fields[], sys_plugin_reload_fields[];
+/* type: NULL for any. version: "" for any. */
+bool sys_plugin_is_built_in(struct request *req, const char *type, const char *name, const char *version);
+
+/* plugins_register.c */
+int sys_plugins_register(struct request *req);
+int sys_plugins_deregister(struct request *req);
 
 /* events.c */
 int sys_events_subscribe(struct request *req);

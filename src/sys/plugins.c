@@ -1,13 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugins.c — sys/plugins: what is built in. Nothing else can be loaded.
+ * plugins.c — sys/plugins: listing what is built in, declared or registered, and reloading it.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "core/context/core.h"
+#include "core/engine/plugin_lookup.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/plugin/catalog.h"
+#include "plugin/host.h"
+#include "plugin/sandbox/sandbox.h"
 #include "sys/handlers.h"
 
 const struct field sys_plugin_fields[] = {
@@ -16,17 +22,19 @@ const struct field sys_plugin_fields[] = {
     {"version", FIELD_STRING, "The version of the plugin."},
     {"sha256", FIELD_STRING, "The SHA-256 hash of an external plugin's executable."},
     {"sha_256", FIELD_STRING, "The former name of sha256."},
-    {"command", FIELD_STRING, "The plugin's executable."},
+    {"command", FIELD_STRING, "The name of the plugin's executable in plugin_directory."},
     {"args", FIELD_STRINGS, "The arguments of the executable."},
-    {"env", FIELD_STRINGS, "The environment variables of the executable."},
-    {"oci", FIELD_BOOL, "Whether the plugin is a container image."},
+    {"env", FIELD_STRINGS, "The environment variables of the executable, as NAME=value. They are never shown."},
+    {"oci", FIELD_BOOL, "Not supported: plugins do not run from images."},
+    {"oci_image", FIELD_STRING, "Not supported: plugins do not run from images."},
+    {"download", FIELD_BOOL, "Not supported: plugins are not downloaded."},
     {0},
 };
 
 const struct field sys_plugin_reload_fields[] = {
     {"plugin", FIELD_STRING, "The name of a plugin, to reload all its mounts."},
     {"mounts", FIELD_LIST, "The paths of mounts to reload, instead of plugin."},
-    {"scope", FIELD_STRING, "Has no effect."},
+    {"scope", FIELD_STRING, "Has no effect: plugins run on the active node alone."},
     {0},
 };
 
@@ -78,36 +86,78 @@ static const struct plugin *catalog(struct request *req)
     return rows;
 }
 
-int sys_plugins_catalog(struct request *req)
+static int compare_details(const void *a, const void *b)
 {
-    json_t *data = json_pack("{s:[], s:[], s:[], s:[]}", "auth", "database", "secret", "detailed");
-    for (const struct plugin *row = catalog(req); row->name != NULL; row++) {
-        json_array_append_new(json_object_get(data, row->type), json_string(row->name));
-        json_array_append_new(json_object_get(data, "detailed"),
-                              json_pack("{s:b, s:s, s:s, s:s, s:s}", "builtin", true, "deprecation_status", "supported",
-                                        "name", row->name, "type", row->type, "version", VERSION));
-    }
-    reply_data(req, data);
+    const json_t *one = *(json_t *const *)a, *other = *(json_t *const *)b;
+    int by_name = strcmp(json_str(one, "name", ""), json_str(other, "name", ""));
+    return by_name != 0 ? by_name : semver_compare(json_str(one, "version", ""), json_str(other, "version", ""));
+}
+
+static void append_sorted(struct request *req, json_t *list, const json_t *details)
+{
+    size_t n = json_array_size(details);
+    json_t **sorted = arena_alloc(&req->arena, (n + 1) * sizeof(json_t *));
+    for (size_t i = 0; i < n; i++)
+        sorted[i] = json_array_get(details, i);
+    qsort(sorted, n, sizeof(json_t *), compare_details);
+    for (size_t i = 0; i < n; i++)
+        json_array_append(list, sorted[i]);
+}
+
+static json_t *detail_of(struct plugin_spec spec)
+{
+    return json_pack("{s:b, s:b, s:s, s:s, s:s, s:s}", "builtin", false, "declarative", spec.is_declared, "name",
+                     spec.name, "sha256", spec.sha256, "type", plugin_type_names[spec.type], "version", spec.version);
+}
+
+/* Adds all plugins of a type to `detailed`, one row for each version. ret_names is a new reference. */
+static int list_type(struct request *req, enum plugin_type type, json_t *detailed, json_t **ret_names)
+{
+    json_t *records = NULL;
+    int rc = catalog_list(req, type, NULL, &records);
+    if (rc != OK)
+        return rc;
+    json_t *details = json_array(), *names = json_array();
+    for (const struct plugin *row = catalog(req); row->name != NULL; row++)
+        if (strcmp(row->type, plugin_type_names[type]) == 0)
+            json_array_append_new(details,
+                                  json_pack("{s:b, s:s, s:s, s:s, s:s}", "builtin", true, "deprecation_status",
+                                            "supported", "name", row->name, "type", row->type, "version", VERSION));
+    for (size_t i = 0; i < json_array_size(records); i++)
+        json_array_append_new(details, detail_of(plugin_spec_of(json_array_get(records, i))));
+    for (size_t i = 0; i < json_array_size(details); i++)
+        json_array_append(names, json_object_get(json_array_get(details, i), "name"));
+    if (detailed != NULL)
+        append_sorted(req, detailed, details);
+    *ret_names = json_list_sorted(names);
+    request_own(req, json_pack("[o, o, o]", records, details, names));
     return OK;
 }
 
-static bool is_type(const char *type)
+int sys_plugins_catalog(struct request *req)
 {
-    return strcmp(type, "auth") == 0 || strcmp(type, "database") == 0 || strcmp(type, "secret") == 0;
+    json_t *data = json_object(), *detailed = json_array(), *names = NULL;
+    request_own(req, data);
+    request_own(req, detailed);
+    for (enum plugin_type type = PLUGIN_AUTH; type < PLUGIN_KMS; type++) {
+        int rc = list_type(req, type, detailed, &names);
+        if (rc != OK)
+            return rc;
+        json_object_set_new(data, plugin_type_names[type], names);
+    }
+    json_object_set(data, "detailed", detailed);
+    reply_data(req, json_incref(data));
+    return OK;
 }
 
 int sys_plugins_list(struct request *req)
 {
-    const char *type = capture(req, "type");
-    json_t *keys = json_array();
-    if (!is_type(type)) {
-        json_decref(keys);
+    enum plugin_type type;
+    json_t *names = NULL;
+    if (!plugin_type_parse(capture(req, "type"), &type) || type == PLUGIN_KMS)
         return fail(req, ERR_UNSUPPORTED, "1 error occurred:\n\t* unsupported operation\n\n");
-    }
-    for (const struct plugin *row = catalog(req); row->name != NULL; row++)
-        if (strcmp(row->type, type) == 0)
-            json_array_append_new(keys, json_string(row->name));
-    return reply_keys(req, keys);
+    int rc = list_type(req, type, NULL, &names);
+    return rc == OK ? reply_keys(req, names) : rc;
 }
 
 static bool is_our_version(const char *version)
@@ -115,24 +165,50 @@ static bool is_our_version(const char *version)
     return version[0] == '\0' || strcmp(version + (version[0] == 'v'), &VERSION[1]) == 0;
 }
 
-/* type: NULL for any. */
-static bool has_plugin(struct request *req, const char *type, const char *name)
+bool sys_plugin_is_built_in(struct request *req, const char *type, const char *name, const char *version)
 {
     const struct plugin *row = catalog(req);
     while (row->name != NULL && ((type != NULL && strcmp(row->type, type) != 0) || strcmp(row->name, name) != 0))
         row++;
-    return row->name != NULL;
+    return row->name != NULL && is_our_version(version);
+}
+
+static json_t *confinement_shown(struct plugin_spec spec)
+{
+    struct confinement holds = confinement_of(spec);
+    return json_pack("{s:b, s:b, s:b, s:b, s:I, s:i}", "files", holds.files, "system_calls", holds.system_calls,
+                     "tcp_ports", holds.tcp_ports, "unix_sockets", holds.unix_sockets, "memory_limit_mb",
+                     (json_int_t)confinement_memory_mb(spec), "landlock_abi", holds.landlock_abi);
+}
+
+/* Paths and arguments are the host's business, so other namespaces do not see them. */
+static void reply_external(struct request *req, struct plugin_spec spec)
+{
+    const json_t *record = namespace_is_top(req->namespace) ? spec.record : NULL;
+    reply_data(req, json_pack("{s:o?, s:b, s:s, s:o, s:b, s:s, s:b, s:s, s:s}", "args",
+                              json_deep_copy(json_list_at(record, "args")), "builtin", false, "command",
+                              json_str(record, "command", ""), "confinement", confinement_shown(spec), "declarative",
+                              spec.is_declared, "name", spec.name, "oci", false, "sha256", spec.sha256, "version",
+                              spec.version));
 }
 
 int sys_plugins_read(struct request *req)
 {
-    const char *name = capture(req, "name");
-    if (!has_plugin(req, capture(req, "type"), name) || !is_our_version(field_str(req, "version", "")))
+    const char *name = capture(req, "name"), *version = field_str(req, "version", "");
+    struct plugin_spec spec;
+    enum plugin_type type;
+    if (!plugin_type_parse(capture(req, "type"), &type))
         return ERR_NOTFOUND;
-    reply_data(req, json_pack("{s:n, s:b, s:s, s:b, s:s, s:s, s:b, s:s, s:s}", "args", "builtin", true, "command", "",
-                              "declarative", false, "deprecation_status", "supported", "name", name, "oci", false,
-                              "sha256", "", "version", VERSION));
-    return OK;
+    if (sys_plugin_is_built_in(req, capture(req, "type"), name, version)) {
+        reply_data(req, json_pack("{s:n, s:b, s:s, s:b, s:s, s:s, s:b, s:s, s:s}", "args", "builtin", true, "command",
+                                  "", "declarative", false, "deprecation_status", "supported", "name", name, "oci",
+                                  false, "sha256", "", "version", VERSION));
+        return OK;
+    }
+    int rc = plugin_lookup(req, type, name, version, &spec);
+    if (rc == OK)
+        reply_external(req, spec);
+    return rc;
 }
 
 int sys_plugins_read_untyped(struct request *req)
@@ -143,34 +219,10 @@ int sys_plugins_read_untyped(struct request *req)
     return OK;
 }
 
-/* ---- Plugins of other makers ---- */
-
-int sys_plugins_register(struct request *req)
-{
-    if (field_str(req, "sha256", field_str(req, "sha_256", ""))[0] == '\0')
-        return fail(req, ERR_INVALID, "missing SHA-256 value");
-    if (field_str(req, "command", "")[0] == '\0')
-        return fail(req, ERR_INVALID, "missing command value");
-    return fail(req, ERR_INVALID, "external plugins are not supported: all engines are built in");
-}
-
-/* What is not there is gone already. */
-int sys_plugins_deregister(struct request *req)
-{
-    const char *name = capture(req, "name");
-    if (has_plugin(req, capture(req, "type"), name) && is_our_version(field_str(req, "version", "")))
-        return fail(req, ERR_INVALID, "\"%s\" is built in and cannot be removed from the catalog", name);
-    if (capture(req, "type") == NULL) {
-        reply_data(req, NULL);
-        reply_warn(req, "Deprecated API endpoint, cannot deregister plugin from catalog for \"%s\"", name);
-    }
-    return OK;
-}
-
 /* ---- Reloading: an engine that is built in has no process, and keeps nothing between requests ---- */
 
 /* As it is for OpenBao, a path below a mount is that mount; so the first of "a/,b/", which `bao` sends as one, is. */
-static int check_mounts(struct request *req, const json_t *paths)
+static int reload_mounts(struct request *req, const json_t *paths)
 {
     const json_t *path;
     size_t i;
@@ -187,8 +239,25 @@ static int check_mounts(struct request *req, const json_t *paths)
                         "1 error occurred:\n\t* cannot reload plugin on \"%s\": singleton plugin cannot be reloaded: "
                         "\"%s\"\n\n",
                         text, mount->type);
+        plugin_host_reload_users(request_namespace_id(req), mount->uuid);
     }
     return OK;
+}
+
+/* In the root namespace, for all namespaces. */
+static int reload_plugin(struct request *req, const char *name)
+{
+    struct plugin_spec spec;
+    int rc = ERR_NOTFOUND;
+    for (enum plugin_type type = PLUGIN_AUTH; rc == ERR_NOTFOUND && type < PLUGIN_KMS; type++)
+        rc = plugin_lookup(req, type, name, "", &spec);
+    if (rc == OK)
+        plugin_host_reload(namespace_is_top(req->namespace) ? NULL : request_namespace_id(req), name);
+    if (rc != ERR_NOTFOUND)
+        return rc;
+    if (sys_plugin_is_built_in(req, NULL, name, ""))
+        return OK;
+    return fail(req, ERR_INVALID, "plugin not found in the catalog: \"%s\"", name);
 }
 
 int sys_plugins_reload(struct request *req)
@@ -200,9 +269,7 @@ int sys_plugins_reload(struct request *req)
         return fail(req, ERR_INVALID, "plugin and mounts cannot be set at the same time");
     if (plugin[0] == '\0' && !has_mounts)
         return fail(req, ERR_INVALID, "plugin or mounts must be provided");
-    if (plugin[0] != '\0' && !has_plugin(req, NULL, plugin))
-        return fail(req, ERR_INVALID, "plugin not found in the catalog: \"%s\"", plugin);
-    int rc = check_mounts(req, mounts);
+    int rc = has_mounts ? reload_mounts(req, mounts) : reload_plugin(req, plugin);
     if (rc == OK)
         reply_data(req, json_pack("{s:s}", "reload_id", req->id));
     return rc;

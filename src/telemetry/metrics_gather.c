@@ -22,6 +22,7 @@
 #include "core/node/usage.h"
 #include "storage/barrier/barrier.h"
 #include "telemetry/metrics_table.h"
+#include "plugin/host.h"
 #include "target/target.h"
 
 static void add(json_t *list, enum metric_id id, double value)
@@ -155,14 +156,14 @@ static void add_revocations(json_t *list, struct core *core)
     add(list, M_REVOCATIONS_FAILING, standing.failing_targets);
 }
 
-struct target_metric {
+struct labelled_metric {
     json_t *list;
     enum metric_id id;
 };
 
 static void add_target(void *arg, const struct target_stats *stats)
 {
-    const struct target_metric *metric = arg;
+    const struct labelled_metric *metric = arg;
     const double values[METRICS] = {[M_TARGET_WAITING] = (double)stats->waiting,
                                     [M_TARGET_RUNNING] = stats->running,
                                     [M_TARGET_PACE] = stats->pace,
@@ -175,7 +176,24 @@ static void add_target(void *arg, const struct target_stats *stats)
 static void add_targets(json_t *list)
 {
     for (enum metric_id id = M_TARGET_WAITING; id <= M_TARGET_REFUSED; id++)
-        target_each(add_target, &(struct target_metric){list, id});
+        target_each(add_target, &(struct labelled_metric){list, id});
+}
+
+static void add_plugin(void *arg, const struct plugin_stats *stats)
+{
+    const struct labelled_metric *metric = arg;
+    const double values[METRICS] = {[M_PLUGIN_PROCESSES] = stats->processes,
+                                    [M_PLUGIN_STARTS] = (double)stats->starts,
+                                    [M_PLUGIN_FAILURES] = (double)stats->failures,
+                                    [M_PLUGIN_CALLS] = (double)stats->calls,
+                                    [M_PLUGIN_TIMEOUTS] = (double)stats->timeouts};
+    add_labelled(metric->list, metric->id, stats->label, values[metric->id]);
+}
+
+static void add_plugin_processes(json_t *list)
+{
+    for (enum metric_id id = M_PLUGIN_PROCESSES; id <= M_PLUGIN_TIMEOUTS; id++)
+        plugin_host_each(add_plugin, &(struct labelled_metric){list, id});
 }
 
 static void add_leases(json_t *list, struct core *core)
@@ -310,6 +328,7 @@ json_t *metrics_gather(struct core *core)
     add_leases(list, core);
     add_revocations(list, core);
     add_targets(list);
+    add_plugin_processes(list);
     add_usage(list, core);
     add_audit(list, core_metrics(core));
     add_handled(list, core_metrics(core));

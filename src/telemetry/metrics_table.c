@@ -9,6 +9,7 @@ const struct metric_section metrics_sections[] = {
     {"Node and requests", M_UNSEALED},
     {"Leases and tokens", M_LEASES},
     {"AWS accounts and databases", M_TARGET_WAITING},
+    {"Plugins", M_PLUGIN_PROCESSES},
     {"Secrets and identities", M_KV_SECRETS},
     {"Audit log", M_AUDIT_REQUEST_FAILURE},
     {"Cluster", M_HEALTHY},
@@ -72,6 +73,15 @@ const struct metric_def metrics_table[METRICS] = {
     [M_TARGET_THROTTLED] = {"coffer.target.throttled_total", METRIC_COUNTER, "target", "Calls that it has throttled."},
     [M_TARGET_REFUSED] = {"coffer.target.refused_total", METRIC_COUNTER, "target",
                           "Requests that got 503 because their turn would not come in time."},
+
+    [M_PLUGIN_PROCESSES] = {"coffer.plugin.processes", METRIC_GAUGE, "plugin", "Running processes of this plugin."},
+    [M_PLUGIN_STARTS] = {"coffer.plugin.starts_total", METRIC_COUNTER, "plugin", "Attempts to start one."},
+    [M_PLUGIN_FAILURES] =
+        {"coffer.plugin.failures_total", METRIC_COUNTER, "plugin",
+         "Processes that could not start, crashed, or were killed for hanging or breaking the protocol."},
+    [M_PLUGIN_CALLS] = {"coffer.plugin.calls_total", METRIC_COUNTER, "plugin", "Calls to this plugin."},
+    [M_PLUGIN_TIMEOUTS] = {"coffer.plugin.timeouts_total", METRIC_COUNTER, "plugin",
+                           "Calls that it did not answer in time."},
 
     [M_KV_SECRETS] = {"vault.secret.kv.count", METRIC_GAUGE, "mount_point",
                       "Secrets in this mount of the kv engine. " COUNTED},

@@ -727,7 +727,7 @@
 
 # ---- Plugins ----
 
-- why: No plugin can be loaded, whatever it is; Coffer says so at once.
+- why: Without plugin_directory no plugin can be registered, whatever it is; Coffer says so at once.
   at: errors.0
   request: "PUT sys/plugins/catalog/*"
   coffer: '"external plugins are not supported: *'

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* plugin: what engines and auth methods a server has. They are built in: there is nothing to register. */
+/* plugin: the catalog of engines, auth methods and database drivers. */
 #include <string.h>
 
 #include "cli/client/api.h"
@@ -81,7 +81,23 @@ static json_t *shown(struct cli *cli, const json_t *data)
         json_t *value = json_object_get(data, fields[i]);
         json_object_set_new(result, fields[i], value != NULL ? json_incref(value) : json_null());
     }
+    if (json_map_at(data, "confinement") != NULL)
+        json_object_set(result, "confinement", json_map_at(data, "confinement"));
     return cli_keep(cli, result);
+}
+
+/* In a table, each part of the confinement has a row of its own. */
+static void spread_confinement(struct cli *cli, json_t *data)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_map_at(data, "confinement"), name, value)
+    {
+        json_t *text = json_is_boolean(value) ? json_string(json_is_true(value) ? "enforced" : "not enforced")
+                                              : json_incref(value);
+        json_object_set_new(data, cli_printf(cli, "confinement.%s", name), text);
+    }
+    json_object_del(data, "confinement");
 }
 
 static int plugin_info(struct cli *cli)
@@ -100,6 +116,7 @@ static int plugin_info(struct cli *cli)
         return output_value(cli, data);
     if (json_is_null(json_object_get(data, "args")))
         json_object_set_new(data, "args", json_array());
+    spread_confinement(cli, data);
     table_init(&table, &cli->arena, 2);
     table_header(&table, "Key", "Value");
     secret_put_map_rows(cli, data, &table);
@@ -107,11 +124,11 @@ static int plugin_info(struct cli *cli)
 }
 
 /* Given one by one, or with commas between them. */
-static json_t *chosen_mounts(struct cli *cli)
+static json_t *split_list(struct cli *cli, const char *option)
 {
     json_t *list = cli_keep(cli, json_array()), *given;
     size_t i;
-    json_array_foreach(option_list(cli, "mounts"), i, given)
+    json_array_foreach(option_list(cli, option), i, given)
     {
         const char *text = cli_text(given);
         for (size_t len; *text; text += len + (text[len] == ',')) {
@@ -147,7 +164,7 @@ static int say_reloaded(struct cli *cli, const json_t *reply, const char *what, 
 static int plugin_reload(struct cli *cli)
 {
     const char *plugin = option_text(cli, "plugin"), *scope = option_text(cli, "scope");
-    json_t *mounts = chosen_mounts(cli), *body = cli_keep(cli, json_object()), *reply;
+    json_t *mounts = split_list(cli, "mounts"), *body = cli_keep(cli, json_object()), *reply;
     bool has_mounts = json_array_size(mounts) > 0;
     if (has_mounts == (plugin != NULL))
         return cli_mistake("%s arguments: give either -plugin or -mounts", has_mounts ? "Too many" : "Not enough");
@@ -163,6 +180,49 @@ static int plugin_reload(struct cli *cli)
                       : say_reloaded(cli, reply, "plugin", plugin);
 }
 
+static int plugin_register(struct cli *cli)
+{
+    const char *type = cli_trim(cli, cli->argv[0], ""), *name = cli_trim(cli, cli->argv[1], "");
+    json_t *reply;
+    if (!is_type(type))
+        return cli_refuse("\"%s\" is not a supported plugin type", type);
+    if (option_text(cli, "sha256") == NULL)
+        return cli_mistake("SHA256 is required for all plugins, please provide -sha256");
+    json_t *body = json_pack("{s:s, s:O}", "command", name, "args", split_list(cli, "args"));
+    option_into(cli, "command", body, NULL);
+    option_into(cli, "sha256", body, NULL);
+    option_into(cli, "version", body, NULL);
+    option_into(cli, "env", body, NULL);
+    if (api_write(cli, cli_printf(cli, "sys/plugins/catalog/%s/%s", type, name), body, &reply))
+        return cli_fail(cli, "Error registering plugin %s", name);
+    return cli_success(cli, "Success! Registered plugin: %s", name);
+}
+
+static int plugin_deregister(struct cli *cli)
+{
+    const char *type = cli_trim(cli, cli->argv[0], ""), *name = cli_trim(cli, cli->argv[1], "");
+    const char *version = option_text(cli, "version");
+    json_t *reply;
+    if (!is_type(type))
+        return cli_refuse("\"%s\" is not a supported plugin type", type);
+    json_t *query = version != NULL ? json_pack("{s:s}", "version", version) : NULL;
+    if (api_call(cli, "DELETE", cli_printf(cli, "sys/plugins/catalog/%s/%s", type, name), query, NULL, &reply))
+        return cli_fail(cli, "Error deregistering plugin named %s", name);
+    const char *warning = json_string_value(json_array_get(json_list_at(reply, "warnings"), 0));
+    if (warning != NULL)
+        return cli_refuse("%s", warning);
+    return cli_success(cli, "Success! Deregistered plugin (if it was registered): %s", name);
+}
+
+static const struct option_def register_options[] = {
+    {"sha256", OPTION_TEXT, "Checksum of the plugin's file. Required.", NULL, NULL},
+    {"command", OPTION_TEXT, "Name of its file in plugin_directory. The default is the plugin's name.", NULL, NULL},
+    {"version", OPTION_TEXT, "Its version. The default is the one that it reports, if any.", NULL, NULL},
+    {"args", OPTION_LIST, "Arguments for it, separated by commas.", NULL, NULL},
+    {"env", OPTION_LIST, "Environment variable for it, as NAME=value.", NULL, NULL},
+    {0},
+};
+
 static const struct option_def info_options[] = {
     {"version", OPTION_TEXT, "Version of the plugin, if there are several.", NULL, NULL},
     {0},
@@ -176,8 +236,9 @@ static const struct option_def reload_options[] = {
 };
 
 const struct command plugin_commands[] = {
-    {"plugin", NULL, "Show the available engines and auth methods", "",
-     "Shows what can be enabled with \"secrets enable\" and \"auth enable\". All plugins are built in.\n\n"
+    {"plugin", NULL, "Manage the catalog of engines and auth methods", "",
+     "Shows what can be enabled with \"secrets enable\" and \"auth enable\". "
+     "Registers and reloads external plugins.\n\n"
      "$ coffer plugin list\n"
      "$ coffer plugin info auth approle\n",
      NULL, 0, 0, 0},
@@ -187,11 +248,20 @@ const struct command plugin_commands[] = {
      "$ coffer plugin list -detailed auth\n",
      NULL, 0, 1, COMMAND_FORMAT | COMMAND_DETAILED},
     {"plugin info", plugin_info, "Show one engine or auth method", "TYPE NAME",
-     "Shows the version of a plugin, and whether it is built in.\n\n"
+     "Shows the version of a plugin, whether it is built in, and how the server's kernel confines it.\n\n"
      "$ coffer plugin info auth approle\n",
      info_options, 2, 2, COMMAND_FIELD},
+    {"plugin register", plugin_register, "Add an external plugin to the catalog", "TYPE NAME",
+     "Registers a file in the server's plugin_directory as a plugin of the type auth, database or secret. The server "
+     "starts it once to see that it runs.\n\n"
+     "$ coffer plugin register -sha256=d3f0a8b... -command=vault-plugin-secrets-openldap secret ldap\n",
+     register_options, 2, 2, 0},
+    {"plugin deregister", plugin_deregister, "Remove an external plugin from the catalog", "TYPE NAME",
+     "Removes one version of a registered plugin. Mounts that use it fail until it is registered again.\n\n"
+     "$ coffer plugin deregister -version=v0.17.0 secret ldap\n",
+     info_options, 2, 2, 0},
     {"plugin reload", plugin_reload, "Reload an engine or auth method", "",
-     "Restarts plugins that run as separate processes. It has no effect in Coffer, where all plugins are built in.\n\n"
+     "Restarts the processes of an external plugin; requests in progress finish first. Built-in plugins have none.\n\n"
      "$ coffer plugin reload -plugin=approle\n"
      "$ coffer plugin reload -mounts=auth/approle/\n",
      reload_options, 0, 0, 0},

@@ -10,8 +10,8 @@
 struct request;
 
 /*
- * Searches the configuration's stanzas and the catalog, from any namespace; a stanza hides an entry of the same version.
- * version: as in plugin_choose(). The spec is valid until the request ends, also after request_commit().
+ * Searches the configuration's stanzas and the catalog, from any namespace; a stanza hides an entry of the same
+ * version. version: as in plugin_choose(). The spec is valid until the request ends, also after request_commit().
  * ERR_NOTFOUND, without a message.
  */
 int plugin_lookup(struct request *req, enum plugin_type type, const char *name, const char *version,

@@ -36,6 +36,7 @@
 #include "core/records/request/request_run.h"
 #include "crypto/key_cache.h"
 #include "http/keep_alive.h"
+#include "plugin/host.h"
 #include "target/target.h"
 
 void core_wake(struct core *core)
@@ -168,6 +169,7 @@ static void activate(struct core *core, uint64_t epoch)
         return;
     }
     atomic_store(&core->node->active_since_ns, clock_wall_ns());
+    plugin_host_activate(epoch);
     atomic_store(&core->epoch, epoch);
     core->node->expiry = expiry_start(core, epoch);
     core->node->snapshots = snapshot_auto_start(core, epoch);
@@ -195,6 +197,7 @@ static void deactivate(struct core *core)
     core->node->is_activating = true; /* who waits for it to be inactive waits for its workers too: they commit */
     pthread_mutex_unlock(&core->node->mutex);
     log_info("core", "this node is no longer active");
+    plugin_host_fence();
     if (!should_lead)
         cluster_set_hindered(core->cluster, true);
     expiry_stop(expiry);

@@ -14,6 +14,7 @@ coffer_layer(coffer_core_records SOURCES
     namespace/namespace.c namespace/namespace_cache.c namespace/namespace_former.c namespace/namespace_registry.c namespace/namespace_rules.c
     namespace/namespace_size.c namespace/realm.c namespace/realm_usage.c
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
+    plugin/catalog.c
     policy/password.c policy/password_store.c policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c
     policy/policy_describe.c policy/policy_match.c policy/policy_parameters.c policy/policy_record.c policy/policy_rights.c policy/policy_store.c
     policy/policy_values.c
@@ -22,4 +23,4 @@ coffer_layer(coffer_core_records SOURCES
     rotation/root_rotation.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
     token/token_name.c
-    LINK coffer_core_engine coffer_archive coffer_config coffer_target)
+    LINK coffer_core_engine coffer_archive coffer_config coffer_target coffer_plugin)

@@ -249,7 +249,7 @@ def test_all_files_are_only_for_their_owner_whatever_the_umask(nodes):
 
 @pytest.mark.cve("N-116")
 def test_nothing_in_the_state_names_a_program(node):
-    """Nothing can be written to the catalog of plugins: what is built in is all there is."""
+    """Without plugin_directory, nothing can be written to the catalog of plugins."""
     node.ready()
     catalog = node.root.read("sys/plugins/catalog").ok(200).data
     for path in ("sys/plugins/catalog/x", "sys/plugins/catalog/secret/x", "sys/plugins/catalog/auth/x", "sys/plugins/catalog/secret/kv",

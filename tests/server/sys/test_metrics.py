@@ -374,4 +374,5 @@ def test_a_leader_tells_all_that_the_reference_lists(nodes):
     wait_for("what there is was counted", lambda: 'vault_secret_kv_count{mount_point="told/"}' in scrape(cluster.root))
     told = {re.sub(r"^vault_route_.*", "vault_route_", name.split("{")[0]) for name in scrape(cluster.root)}
     told = {name if name in listed else re.sub(r"_(bucket|sum|count)$", "", name) for name in told}
+    listed -= {f"coffer_plugin_{name}" for name in ("processes", "starts_total", "failures_total", "calls_total", "timeouts_total")}  # of plugins that ran
     assert told == listed - {"coffer_seal_healthy"}  # of auto-unseal: cluster/test_several_seals.py

@@ -18,6 +18,7 @@
 #include "core/node/seal/seal_private.h"
 #include "core/node/usage.h"
 #include "core/records/request/request_run.h"
+#include "plugin/host.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/txn_realm.h"
 
@@ -221,6 +222,7 @@ bool realm_close(struct core *core, const char *realm)
         return false;
     barrier_seal(barrier_realm(core->barrier, realm));
     ceremony_forget(core, realm);
+    plugin_host_fence_namespaces(realm);
     core_drop_caches(core);
     atomic_store(&core->node->drop_again_ms, clock_steady_ms() + REQUEST_MS_MAX + 1000);
     return true;

@@ -18,6 +18,7 @@
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"
+#include "plugin/plugin.h"
 #include "target/target.h"
 
 #define WIPE_RECORDS 500 /* of a mount's storage in one transaction */
@@ -97,6 +98,7 @@ static int finish_disabling(struct core *core, uint64_t epoch, struct disabling 
 {
     int rc = mount_revoke_given(core, epoch, job->namespace_id, job->path, err);
     target_disconnect(job->uuid);
+    plugin_drop(job->uuid);
     for (job->more = true; rc == OK && job->more;)
         rc = request_run_within(core, epoch, job->namespace_id, wipe_some, job, err);
     if (rc == OK)

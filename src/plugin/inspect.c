@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* inspect.c — the trial run of a plugin that is being registered. */
+#include <stdio.h>
+
+#include "base/protobuf.h"
+#include "base/secret.h"
+#include "plugin/host.h"
+#include "plugin/plugin.h"
+
+#define CALL_MS 5000
+
+enum { BACKEND_SECRET = 1, BACKEND_AUTH = 2 };
+
+/* The first field of the reply, which lies in `reply`; a zeroed one if the plugin does not say. */
+static struct protobuf_field ask(struct plugin_instance *instance, const char *method, const struct buf *request,
+                                 struct buf *reply)
+{
+    struct plugin_call call = {.method = method, .request = request, .timeout_ms = CALL_MS, .reply = reply};
+    struct protobuf_field field = {0};
+    buf_clear(reply);
+    if (plugin_call(instance, &call, NULL) == OK)
+        protobuf_find(reply->data, reply->len, 1, &field);
+    return field;
+}
+
+/* A backend tells its type and version only after Setup. It gets no storage here, so that may fail. */
+static bool set_up_backend(struct plugin_instance *instance, const char *uuid, struct buf *reply)
+{
+    static const struct plugin_method none[] = {{0}};
+    struct buf request = BUF_INIT;
+    struct plugin_call call = {
+        .method = "/pb.Backend/Setup", .request = &request, .timeout_ms = CALL_MS, .reply = reply};
+    uint32_t service_id;
+    if (plugin_serve(instance, none, &service_id, NULL) != OK)
+        return false;
+    protobuf_put_varint(&request, 1, service_id);
+    protobuf_put_string(&request, 3, uuid);
+    bool is_set_up = plugin_call(instance, &call, NULL) == OK && reply->len == 0;
+    buf_close(&request);
+    return is_set_up;
+}
+
+static int check_backend_type(struct plugin_instance *instance, struct buf *reply, struct err *err)
+{
+    struct plugin_spec spec = plugin_running(instance);
+    uint64_t other = spec.type == PLUGIN_AUTH ? BACKEND_SECRET : BACKEND_AUTH;
+    if (ask(instance, "/pb.Backend/Type", NULL, reply).value != other)
+        return OK;
+    return err_set(err, ERR_INVALID, "the plugin \"%s\" is of the type %s", spec.name,
+                   other == BACKEND_AUTH ? "auth" : "secret");
+}
+
+static void ask_version(struct plugin_instance *instance, struct buf *reply, char ret_version[SEMVER_SIZE])
+{
+    struct protobuf_field field = ask(instance, "/logical.PluginVersion/Version", NULL, reply);
+    char told[SEMVER_SIZE] = "";
+    if (field.is_block && field.len < sizeof told)
+        snprintf(told, sizeof told, "%.*s", (int)field.len, (const char *)field.data);
+    if (!semver_normalize(told, ret_version))
+        ret_version[0] = '\0';
+}
+
+static int question(struct plugin_instance *instance, const char *uuid, char ret_version[SEMVER_SIZE], struct err *err)
+{
+    struct buf reply = BUF_INIT;
+    bool is_backend = plugin_running(instance).type != PLUGIN_DATABASE;
+    bool can_tell = !is_backend || set_up_backend(instance, uuid, &reply);
+    int rc = is_backend && can_tell ? check_backend_type(instance, &reply, err) : OK;
+    ret_version[0] = '\0';
+    if (rc == OK && can_tell)
+        ask_version(instance, &reply, ret_version);
+    buf_close(&reply);
+    return rc;
+}
+
+int plugin_inspect(struct plugin_spec spec, uint64_t epoch, char ret_version[SEMVER_SIZE], struct err *err)
+{
+    static const struct plugin_ops ops = {0};
+    struct plugin_instance *instance = NULL;
+    char uuid[37];
+    random_uuid(uuid); /* also as its namespace, so that it shares neither a process nor a pause with a mount */
+    struct plugin_user user = {
+        .spec = spec, .ops = &ops, .key = uuid, .namespace_id = uuid, .host = HOST_UNRESTRICTED, .epoch = epoch};
+    int rc = plugin_acquire(&user, PLUGIN_START_MS + CALL_MS, &instance, err);
+    if (rc == OK)
+        rc = question(instance, uuid, ret_version, err);
+    plugin_release(instance);
+    plugin_host_reload(uuid, NULL);
+    return rc;
+}

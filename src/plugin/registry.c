@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* registry.c — which process serves a user, when a new one may start, and what is remembered of one that failed. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cond.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/pool.h"
+#include "plugin/host.h"
+#include "plugin/private.h"
+#include "plugin/sandbox/sandbox.h"
+
+#define PROCESSES_MAX  64
+#define SEAL_PROCESSES 16 /* besides those: no mount may keep a node from unsealing */
+#define METHOD_THREADS 64
+#define PAUSE_FIRST_MS 500
+#define PAUSE_MAX_MS   30000
+#define HEALTHY_MS     60000  /* after running for so long, a failure is a first one again */
+#define REMEMBERED_MS  600000 /* how long a failure is */
+#define AWAIT_END_MS   1000
+
+struct registry registry = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static int processes_max(void)
+{
+    return (int)json_int(registry.settings, "max_processes", PROCESSES_MAX);
+}
+
+static const char *namespace_of(const struct plugin_user *user)
+{
+    return user->namespace_id != NULL ? user->namespace_id : "";
+}
+
+static bool is_for(const struct process *process, const struct plugin_user *user)
+{
+    return strcmp(process->namespace_id, namespace_of(user)) == 0 &&
+           json_equal(process->spec.record, user->spec.record);
+}
+
+static void forget(struct process *process)
+{
+    LIST_REMOVE(process, link);
+    process_unref(process);
+}
+
+/* ---- Finding a process ---- */
+
+/* One that is starting is shared in the hope that it multiplexes, unless another one has shown that it does not. */
+static struct process *find_shared(const struct plugin_user *user)
+{
+    struct process *process, *starting = NULL;
+    LIST_FOREACH(process, &registry.processes, link)
+    {
+        if (process->is_retired || process->state == PROCESS_ENDED || !is_for(process, user))
+            continue;
+        if (process->state == PROCESS_READY)
+            return process->multiplexes ? process : NULL;
+        starting = process;
+    }
+    return starting;
+}
+
+/* The latest. Forgets old ones on the way. */
+static struct process *find_failed(const struct plugin_user *user)
+{
+    struct process *found = NULL;
+    for (struct process *process = LIST_FIRST(&registry.processes), *next; process != NULL; process = next) {
+        next = LIST_NEXT(process, link);
+        if (process->state != PROCESS_ENDED)
+            continue;
+        if (clock_steady_ms() > process->retry_at_ms + REMEMBERED_MS)
+            forget(process);
+        else if (found == NULL && is_for(process, user))
+            found = process;
+    }
+    return found;
+}
+
+static int check_pause(const struct process *failed, struct err *err)
+{
+    int64_t left_ms = failed != NULL ? failed->retry_at_ms - clock_steady_ms() : 0;
+    if (left_ms <= 0)
+        return OK;
+    return err_set(err, ERR_UNAVAILABLE, "%s (next start in %d s)", failed->failure.text,
+                   (int)((left_ms + 999) / 1000));
+}
+
+/* The other namespaces leave a quarter to the root, and no single one takes more than half. */
+static int check_room(const struct plugin_user *user, struct err *err)
+{
+    const struct process *process;
+    int max = processes_max(), n = 0, n_tenants = 0, n_own = 0;
+    LIST_FOREACH(process, &registry.processes, link)
+    {
+        if (process->state == PROCESS_ENDED || process->spec.type == PLUGIN_KMS || process->stop_at_ms != 0)
+            continue;
+        n++;
+        n_tenants += process->is_tenants;
+        n_own += strcmp(process->namespace_id, namespace_of(user)) == 0;
+    }
+    bool has_share = user->host.is_unrestricted || (4 * n_tenants < 3 * max && 2 * n_own < max);
+    if (user->spec.type == PLUGIN_KMS || (n < max && has_share))
+        return OK;
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "the plugin \"%s\" cannot be started: too many processes of plugins are running. See plugin_max_processes",
+        user->spec.name);
+}
+
+/* ---- Starting one ---- */
+
+static struct counters *counters_of(struct plugin_spec spec)
+{
+    struct buf label = BUF_INIT;
+    struct counters *counters = LIST_FIRST(&registry.counters);
+    buf_printf(&label, "%s/%s", plugin_type_names[spec.type], spec.name);
+    while (counters != NULL && strcmp(counters->label, buf_str(&label)) != 0)
+        counters = LIST_NEXT(counters, link);
+    if (counters == NULL) {
+        counters = must_have(calloc(1, sizeof *counters + label.len + 1));
+        memcpy(counters->label, label.data, label.len);
+        LIST_INSERT_HEAD(&registry.counters, counters, link);
+    }
+    buf_close(&label);
+    return counters;
+}
+
+static void sweep_tmpdir(void *arg)
+{
+    (void)arg;
+    child_sweep(plugin_host_tmpdir());
+}
+
+/* A pool's threads live until it is freed, as the death signal of the processes needs it. */
+static void prepare_first_start(void)
+{
+    struct confinement holds = confinement_available();
+    registry.supervisors = pool_new("plugin", processes_max() + SEAL_PROCESSES);
+    registry.methods = pool_new("plugin-calls", METHOD_THREADS);
+    pool_run(registry.methods, sweep_tmpdir, NULL);
+    if (!holds.files)
+        log_warn("plugin", "Landlock is not available, so plugins can read and write the server's files");
+    if (!holds.system_calls)
+        log_warn("plugin", "seccomp is not available, so plugins can run programs and outlive the server");
+}
+
+static int start_process(const struct plugin_user *user, json_t *plan, struct process **ret_process, struct err *err)
+{
+    struct process *process;
+    int rc = process_new(user->spec, plan, &process, err);
+    if (rc != OK)
+        return rc;
+    if (registry.supervisors == NULL)
+        prepare_first_start();
+    process->namespace_id = must_have(strdup(namespace_of(user)));
+    process->is_tenants = !user->host.is_unrestricted;
+    process->counters = counters_of(user->spec);
+    metric_count(&process->counters->starts);
+    LIST_INSERT_HEAD(&registry.processes, process, link);
+    atomic_fetch_add(&process->refs, 1);
+    pool_run(registry.supervisors, process_supervise, process);
+    *ret_process = process;
+    return OK;
+}
+
+int registry_find_process(const struct plugin_user *user, struct process **ret_process, struct err *err)
+{
+    struct process *shared = find_shared(user), *failed = find_failed(user);
+    json_t *plan = NULL;
+    if (shared != NULL) {
+        *ret_process = shared;
+        return OK;
+    }
+    int rc = check_pause(failed, err);
+    if (rc == OK)
+        rc = check_room(user, err);
+    if (rc == OK)
+        rc = plan_new(user->spec, plugin_host_directory(), user->host, &plan, err);
+    if (rc == OK)
+        rc = start_process(user, plan, ret_process, err);
+    if (rc == OK && failed != NULL) {
+        (*ret_process)->n_failures = failed->n_failures;
+        forget(failed);
+    }
+    return rc;
+}
+
+/* ---- Its later life ---- */
+
+void registry_retire_process(struct process *process)
+{
+    process->is_retired = true;
+    if (process->state == PROCESS_ENDED)
+        forget(process);
+    else
+        instances_retire(process);
+}
+
+void registry_note_ready(struct process *process, bool multiplexes)
+{
+    pthread_mutex_lock(&registry.mutex);
+    process->state = PROCESS_READY;
+    process->multiplexes = multiplexes;
+    process->ready_ms = clock_steady_ms();
+    pthread_cond_broadcast(&registry.changed);
+    pthread_mutex_unlock(&registry.mutex);
+}
+
+/* None after a single failure, which may be one bad request. */
+static int64_t pause_after(int n_failures)
+{
+    int64_t pause_ms = n_failures > 1 ? PAUSE_FIRST_MS : 0;
+    for (int i = 2; i < n_failures && pause_ms < PAUSE_MAX_MS; i++)
+        pause_ms *= 2;
+    return pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
+}
+
+static void note_failure(struct process *process)
+{
+    int64_t now_ms = clock_steady_ms();
+    bool was_healthy = process->ready_ms != 0 && now_ms - process->ready_ms >= HEALTHY_MS;
+    process->n_failures = was_healthy ? 1 : process->n_failures + 1;
+    process->retry_at_ms = now_ms + pause_after(process->n_failures);
+    metric_count(&process->counters->failures);
+}
+
+void registry_note_ended(struct process *process, bool has_failed)
+{
+    pthread_mutex_lock(&registry.mutex);
+    bool is_remembered = has_failed && !process->is_retired;
+    process->state = PROCESS_ENDED;
+    if (has_failed)
+        note_failure(process);
+    instances_retire(process);
+    if (!is_remembered)
+        forget(process);
+    pthread_cond_broadcast(&registry.changed);
+    pthread_mutex_unlock(&registry.mutex);
+}
+
+void registry_await_end(struct process *process)
+{
+    struct timespec deadline = cond_deadline(AWAIT_END_MS);
+    pthread_mutex_lock(&registry.mutex);
+    while (process->state != PROCESS_ENDED &&
+           pthread_cond_timedwait(&registry.changed, &registry.mutex, &deadline) == 0)
+        continue;
+    pthread_mutex_unlock(&registry.mutex);
+}

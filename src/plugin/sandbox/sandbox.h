@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sandbox.h — how a plugin is checked and confined (docs/plugin-confinement.md).
+ *
+ * The server never forks. It spawns its own program with a hidden option, and that *launcher* reads a *plan* from
+ * standard input, checks the plugin's file, confines itself, and executes the file. A plan is a JSON object:
+ *
+ *   command, directory, sha256, declarative   the file; `directory` is plugin_directory
+ *   args, env                                 arrays of strings
+ *   cwd, parent                               the directory for its sockets, and the server's process ID
+ *   confine, network, ports, read_paths, write_paths, sockets, memory_limit_mb   as in the stanza
+ */
+#ifndef COFFER_PLUGIN_SANDBOX_SANDBOX_H
+#define COFFER_PLUGIN_SANDBOX_SANDBOX_H
+
+#include <jansson.h>
+#include <limits.h>
+#include <stdint.h>
+
+#include "base/host_access.h"
+#include "plugin/spec.h"
+
+#define LAUNCHER_OPTION "-launch-plugin"
+#define LAUNCHER_FAILED 125 /* its exit code; the reason is on standard error */
+
+/* Does not return. */
+_Noreturn void launcher_main(void);
+
+/* ---- What this kernel enforces ---- */
+
+struct confinement {
+    int landlock_abi; /* 0: there is no Landlock */
+    bool files, tcp_ports, unix_sockets, system_calls;
+};
+
+struct confinement confinement_available(void);
+/* The same for one plugin: tcp_ports only if it has a list of them, and nothing if it is not confined. */
+struct confinement confinement_of(struct plugin_spec spec);
+int64_t confinement_memory_mb(struct plugin_spec spec);
+
+/* ---- grants.c ---- */
+
+/*
+ * The plan as far as it follows from the plugin and the namespace, a new reference. directory may be NULL.
+ * ERR_INVALID if the namespace may not use the plugin.
+ */
+int plan_new(struct plugin_spec spec, const char *directory, struct host_access host, json_t **ret_plan,
+             struct err *err) MUST_CHECK;
+
+/* ---- program.c ---- */
+
+struct program {
+    int fd;                     /* of the very file that was hashed */
+    char path[PATH_MAX];        /* with links resolved */
+    char interpreter[PATH_MAX]; /* the dynamic linker; "" for a static program */
+};
+
+/* Opens the plan's file, if the server cannot write to it or its directory and it has the checksum. ERR_INVALID. */
+int program_open(const json_t *plan, struct program *ret_program, struct err *err) MUST_CHECK;
+
+/* ---- landlock.c and seccomp.c. Both restrict the calling thread for good. ---- */
+
+#define LANDLOCK_ABI_TCP  4
+#define LANDLOCK_ABI_UNIX 9
+
+int landlock_abi(void);
+/* Does nothing without Landlock. */
+int landlock_confine(const json_t *plan, const struct program *program, struct err *err) MUST_CHECK;
+
+bool seccomp_is_available(void);
+/* Afterwards a program can be executed only by execveat() with exec_key as a sixth argument. Allocates nothing. */
+int seccomp_confine(bool has_network, uint64_t exec_key, struct err *err) MUST_CHECK;
+
+#endif
