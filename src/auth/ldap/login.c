@@ -16,11 +16,11 @@ static int policies_of(struct request *req, const json_t *config, const struct p
     size_t i;
     request_own(req, policies);
     json_array_extend(policies, json_list_at(config, "token_policies"));
-    int rc = ldap_map_add(req, "user", person->name, policies, person->groups);
+    int rc = ldap_map_add(req, "user/", person->name, policies, person->groups);
     json_array_foreach(person->groups, i, group)
     {
         if (rc == OK)
-            rc = ldap_map_add(req, "group", json_string_value(group), policies, NULL);
+            rc = ldap_map_add(req, "group/", json_string_value(group), policies, NULL);
     }
     if (rc == OK)
         *ret_policies = token_policies_clean(policies);

@@ -4,6 +4,7 @@
 
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
+#include "core/engine/record.h"
 #include "core/engine/token_params.h"
 
 static bool is_about_groups(const struct request *req)
@@ -11,18 +12,20 @@ static bool is_about_groups(const struct request *req)
     return strncmp(req->mount_relative, "groups/", 7) == 0;
 }
 
-static int path_of(struct request *req, const char *kind, const char *name, const char **ret_path)
+static const char *dir_of_request(const struct request *req)
+{
+    return is_about_groups(req) ? "group/" : "user/";
+}
+
+/* Not a constant: the mount's configuration says whether case matters. */
+static int kind_of(struct request *req, const char *dir, struct record_kind *ret_kind)
 {
     json_t *config;
     int rc = ldap_config_load(req, &config);
     if (rc == OK)
-        *ret_path = arena_join(&req->arena, kind, "/", ldap_fold(req, config, name), NULL);
+        *ret_kind = (struct record_kind){
+            .dir = dir, .ignores_case = !json_flag(config, "case_sensitive_names", false), .allows_slashes = true};
     return rc;
-}
-
-static int path_of_request(struct request *req, const char **ret_path)
-{
-    return path_of(req, is_about_groups(req) ? "group" : "user", capture(req, "name"), ret_path);
 }
 
 static json_t *joined(const json_t *list)
@@ -38,51 +41,54 @@ static json_t *joined(const json_t *list)
 
 int ldap_map_read(struct request *req)
 {
-    const char *path;
+    struct record_kind kind;
     json_t *entry;
-    int rc = path_of_request(req, &path);
+    int rc = kind_of(req, dir_of_request(req), &kind);
     if (rc == OK)
-        rc = mount_get(req, path, &entry);
+        rc = record_load(req, &kind, capture(req, "name"), &entry);
     if (rc != OK)
         return rc;
     if (!is_about_groups(req))
         json_object_set_new(entry, "groups", joined(json_list_at(entry, "groups")));
-    reply_data(req, entry);
+    reply_data(req, json_incref(entry));
     return OK;
 }
 
 int ldap_map_write(struct request *req)
 {
-    const char *path;
-    int rc = path_of_request(req, &path);
+    struct record_kind kind;
+    int rc = kind_of(req, dir_of_request(req), &kind);
     if (rc != OK)
         return rc;
     json_t *given = field_json(req, "policies"), *groups = field_json(req, "groups");
     json_t *entry = json_pack("{s:o}", "policies", given != NULL ? token_policies_clean(given) : json_array());
+    request_own(req, entry);
     if (!is_about_groups(req))
         json_object_set_new(entry, "groups", groups != NULL ? json_list_sorted(groups) : json_array());
-    return mount_put_new(req, path, entry);
+    return record_save(req, &kind, capture(req, "name"), entry);
 }
 
 int ldap_map_delete(struct request *req)
 {
-    const char *path;
-    int rc = path_of_request(req, &path);
-    return rc == OK ? mount_delete(req, path) : rc;
+    struct record_kind kind;
+    int rc = kind_of(req, dir_of_request(req), &kind);
+    return rc == OK ? record_delete(req, &kind) : rc;
 }
 
 int ldap_map_list(struct request *req)
 {
-    return reply_list(req, is_about_groups(req) ? "group/" : "user/");
+    struct record_kind kind;
+    int rc = kind_of(req, dir_of_request(req), &kind);
+    return rc == OK ? record_list(req, &kind, NULL) : rc;
 }
 
-int ldap_map_add(struct request *req, const char *kind, const char *name, json_t *policies, json_t *groups)
+int ldap_map_add(struct request *req, const char *dir, const char *name, json_t *policies, json_t *groups)
 {
-    const char *path;
+    struct record_kind kind;
     json_t *entry;
-    int rc = path_of(req, kind, name, &path);
+    int rc = kind_of(req, dir, &kind);
     if (rc == OK)
-        rc = mount_get(req, path, &entry);
+        rc = record_load(req, &kind, name, &entry);
     if (rc == ERR_NOTFOUND || rc == ERR_INVALID) /* a name that no record can have has none */
         return OK;
     if (rc != OK)
@@ -90,6 +96,5 @@ int ldap_map_add(struct request *req, const char *kind, const char *name, json_t
     json_array_extend(policies, json_list_at(entry, "policies"));
     if (groups != NULL)
         json_array_extend(groups, json_list_at(entry, "groups"));
-    json_decref(entry);
     return OK;
 }

@@ -24,7 +24,7 @@ static json_t *parse_record(struct request *req, const char *text)
 
 int record_load(struct request *req, const struct record_kind *kind, const char *name, json_t **ret_record)
 {
-    if (name[0] == '\0' || strchr(name, '/') != NULL)
+    if (!kind->allows_slashes && (name[0] == '\0' || strchr(name, '/') != NULL))
         return ERR_NOTFOUND;
     int rc = mount_get(req, record_path(req, kind, name), ret_record);
     if (rc == OK)

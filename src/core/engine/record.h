@@ -13,6 +13,7 @@ struct record_kind {
     const char *dir;            /* "role/" */
     const char *capture;        /* the capture of the routes that has a record's name; NULL: "name" */
     bool ignores_case;          /* names are stored in lower case; the routes need ROUTE_FOLDS */
+    bool allows_slashes;        /* a name is any path that the storage accepts; it refuses the others */
     const char *defaults;       /* a new record for record_take(), as JSON; NULL: an empty object */
     const char *built_in;       /* the name of a record that always exists; or NULL */
     const char *built_in_value; /* that record as JSON, until it is written */
@@ -22,7 +23,7 @@ struct record_kind {
 const char *record_path(struct request *req, const struct record_kind *kind, const char *name);
 /*
  * A copy that may be changed; owned by the request. ERR_NOTFOUND without a message, also for a name that is empty or
- * has a slash.
+ * has a slash, unless the kind allows_slashes.
  */
 int record_load(struct request *req, const struct record_kind *kind, const char *name, json_t **ret_record) MUST_CHECK;
 int record_save(struct request *req, const struct record_kind *kind, const char *name, const json_t *record) MUST_CHECK;

@@ -10,12 +10,8 @@
 
 static int find_key(struct request *req, json_t **ret_key)
 {
-    int rc = mount_get(req, totp_key_path(req), ret_key);
-    if (rc == ERR_NOTFOUND)
-        return fail(req, ERR_INVALID, "unknown key: %s", capture(req, "name"));
-    if (rc == OK)
-        request_own(req, *ret_key);
-    return rc;
+    int rc = record_load(req, &totp_keys, capture(req, "name"), ret_key);
+    return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown key: %s", capture(req, "name")) : rc;
 }
 
 int totp_code_read(struct request *req)
@@ -49,7 +45,7 @@ int totp_code_check(struct request *req)
     if (rc == OK && period != 0 && !totp_spend(key, period))
         rc = fail(req, ERR_INVALID, "code already used; wait until the next time period");
     if (rc == OK && period != 0)
-        rc = mount_put(req, totp_key_path(req), key);
+        rc = record_save(req, &totp_keys, capture(req, "name"), key);
     if (rc == OK)
         reply_data(req, json_pack("{s:b}", "valid", period != 0));
     return rc;

@@ -8,32 +8,29 @@
 static const char usual[] = "{\"issuer\": \"\", \"account_name\": \"\", \"period\": 30, \"algorithm\": \"SHA1\","
                             "\"digits\": 6, \"skew\": 1, \"key\": \"\", \"spent\": []}";
 
-const char *totp_key_path(struct request *req)
-{
-    return arena_join(&req->arena, "keys/", capture(req, "name"), NULL);
-}
+const struct record_kind totp_keys = {.dir = "keys/"};
 
 int totp_key_list(struct request *req)
 {
-    return reply_list(req, "keys/");
+    return record_list(req, &totp_keys, NULL);
 }
 
 int totp_key_read(struct request *req)
 {
     json_t *key;
-    int rc = mount_get(req, totp_key_path(req), &key);
+    int rc = record_load(req, &totp_keys, capture(req, "name"), &key);
     if (rc != OK)
         return rc;
     json_object_del(key, "key");
     json_object_del(key, "skew");
     json_object_del(key, "spent");
-    reply_data(req, key);
+    reply_data(req, json_incref(key));
     return OK;
 }
 
 int totp_key_delete(struct request *req)
 {
-    return mount_delete(req, totp_key_path(req));
+    return record_delete(req, &totp_keys);
 }
 
 /* ---- Checking ---- */
@@ -96,13 +93,12 @@ static int check_brought(struct request *req, const json_t *key)
 static int keep_spent(struct request *req, json_t *key)
 {
     json_t *before;
-    int rc = mount_get(req, totp_key_path(req), &before);
+    int rc = record_load(req, &totp_keys, capture(req, "name"), &before);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     if (secret_equal_str(json_str(before, "key", ""), json_str(key, "key", "")) &&
         json_int(before, "period", 0) == json_int(key, "period", 0))
         json_object_set(key, "spent", json_object_get(before, "spent"));
-    json_decref(before);
     return OK;
 }
 
@@ -126,5 +122,5 @@ int totp_key_write(struct request *req)
         rc = is_made ? generate(req, key) : check_brought(req, key);
     if (rc == OK)
         rc = keep_spent(req, key);
-    return rc == OK ? mount_put(req, totp_key_path(req), key) : rc;
+    return rc == OK ? record_save(req, &totp_keys, capture(req, "name"), key) : rc;
 }

@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "core/engine/engine.h"
+#include "core/engine/record.h"
 #include "core/engine/totp/totp.h"
 
 /* ---- key.c ---- */
@@ -19,7 +20,7 @@ int totp_key_read(struct request *req);
 int totp_key_write(struct request *req);
 int totp_key_delete(struct request *req);
 
-const char *totp_key_path(struct request *req);
+extern const struct record_kind totp_keys;
 
 /* ---- code.c ---- */
 
