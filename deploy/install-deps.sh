@@ -19,7 +19,7 @@ BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev lib
 DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
 TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
     mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs
-    libjemalloc2"
+    libjemalloc2 krb5-kdc krb5-admin-server krb5-user mariadb-plugin-gssapi-server mariadb-plugin-gssapi-client"
 PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static python3 debian-archive-keyring"
 RELEASE_PACKAGES="git rpm minisign buildah"
 # What is linked in, for the other processor.
@@ -95,7 +95,7 @@ rest_services() {
         case $package in
         openssh-server) service=ssh ;;
         mariadb-server) service=mariadb ;;
-        slapd | postgresql | pgbouncer | haproxy | redis-server) service=$package ;;
+        slapd | postgresql | pgbouncer | haproxy | redis-server | krb5-kdc | krb5-admin-server) service=$package ;;
         *) continue ;;
         esac
         as_root systemctl disable --now "$service" >>"$LOG" 2>&1 || true
