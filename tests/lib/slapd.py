@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A real directory for tests: OpenLDAP's slapd, with people and groups. Everybody's password is PASSWORD."""
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -32,8 +33,8 @@ directory {folder}/data
 access to attrs=userPassword by self write by anonymous auth by * none
 access to * by users read by * none
 """
-GNUTLS_12 = "TLSCipherSuite NORMAL:-VERS-ALL:+VERS-TLS1.2"
-OPENSSL_12 = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\nsystem_default = usual\n[usual]\nMaxProtocol = TLSv1.2\n"
+GNUTLS_ONLY = "TLSCipherSuite NORMAL:-VERS-ALL:+VERS-TLS{0}"
+OPENSSL_ONLY = "openssl_conf = all\n[all]\nssl_conf = ssl\n[ssl]\nsystem_default = usual\n[usual]\nMinProtocol = TLSv{0}\nMaxProtocol = TLSv{0}\n"
 
 
 def has_gnutls():
@@ -49,17 +50,17 @@ def entry(dn, kind, **attributes):
 
 
 class Slapd:
-    """people: names. groups: {name: names of people}. only_tls12: it speaks no newer version."""
+    """people: names. groups: {name: names of people}. only_tls: the one version that it speaks, "1.2" or "1.3"."""
 
-    def __init__(self, authority, people, groups, limit="unlimited", only_tls12=False):
+    def __init__(self, authority, people, groups, limit="unlimited", only_tls=None):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coffer-slapd-"))
         self.port, self.tls_port = settings.free_port(), settings.free_port()
         certificate, key = authority.issue("slapd")
         (self.folder / "data").mkdir()
         (self.folder / "slapd.conf").write_text(CONFIG.format(
             folder=self.folder, certificate=certificate, key=key, ca=authority.ca_file, base=BASE, service=SERVICE,
-            password=PASSWORD, limit=limit, tls_versions=GNUTLS_12 if only_tls12 and has_gnutls() else ""))
-        (self.folder / "openssl.cnf").write_text(OPENSSL_12 if only_tls12 else "")
+            password=PASSWORD, limit=limit, tls_versions=GNUTLS_ONLY.format(only_tls) if only_tls and has_gnutls() else ""))
+        (self.folder / "openssl.cnf").write_text(OPENSSL_ONLY.format(only_tls) if only_tls else "")
         text = entry(BASE, "dcObject organization", dc="example", o="Example")
         text += "".join(entry(f"ou={name},{BASE}", "organizationalUnit", ou=name) for name in ("People", "Groups"))
         text += "".join(entry(self.dn(name), "inetOrgPerson", uid=name, cn=name.title(), sn=name, userPassword=PASSWORD) for name in people)
@@ -99,6 +100,10 @@ class Slapd:
     def binds(self):
         """How many passwords it was asked about so far."""
         return (self.folder / "log").read_text().count(" method=128")
+
+    def tls_versions(self):
+        """Of the connections so far, in order: "1.2" or "1.3"."""
+        return re.findall(r"tls_proto=TLSv?(\S+)", (self.folder / "log").read_text())
 
     def close(self):
         self.process.kill()

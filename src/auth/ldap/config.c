@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auth/ldap/ldap_private.h"
+#include "auth/ldap/tls_version.h"
 #include "base/json.h"
 #include "crypto/key_parts.h"
 #include "base/template.h"
@@ -53,7 +54,8 @@ const struct field ldap_config_fields[] = {
     {"starttls", FIELD_BOOL, "Whether to upgrade an ldap:// connection to TLS."},
     {"tls_min_version", FIELD_STRING,
      "The minimum TLS version: tls12, tls13, or an older one that is no longer secure. Default: tls12."},
-    {"tls_max_version", FIELD_STRING, "Stored and returned, but has no effect: newer versions are always accepted."},
+    {"tls_max_version", FIELD_STRING,
+     "The maximum TLS version. Until it is written there is none, although a read shows tls12."},
     {"deny_null_bind", FIELD_BOOL,
      "Whether to refuse empty passwords, which many servers treat as an anonymous login. Default: true."},
     {"case_sensitive_names", FIELD_BOOL, "Whether usernames and group names are case-sensitive here. Default: false."},
@@ -218,6 +220,8 @@ int ldap_config_write(struct request *req)
         json_object_del(config, "next_bindpass");
     fields_into(req, config);
     optional_fields_into(req, optional, config);
+    if (field_given(req, "tls_max_version"))
+        json_object_set_new(config, TLS_MAX_IS_SET, json_true());
     json_object_set_new(config, "url", json_string(arena_lower(&req->arena, json_str(config, "url", ""))));
     json_object_set_new(config, "userattr", json_string(arena_lower(&req->arena, json_str(config, "userattr", ""))));
     rc = token_params_take(req, config, no_aliases);

@@ -9,6 +9,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "auth/ldap/tls_version.h"
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/json.h"
@@ -129,6 +130,37 @@ static int read_pems(LDAP *ldap, const json_t *config, struct err *err)
     return rc;
 }
 
+static bool has_gnutls(LDAP *ldap)
+{
+    char *package = NULL;
+    lib.ldap_get_option(ldap, LDAP_OPT_X_TLS_PACKAGE, &package);
+    bool has = package != NULL && strcmp(package, "GnuTLS") == 0;
+    lib.ldap_memfree(package);
+    return has;
+}
+
+static int set_limit(LDAP *ldap, int option, const void *value, struct err *err)
+{
+    return lib.ldap_set_option(ldap, option, value) == LDAP_OPT_SUCCESS
+               ? OK
+               : err_set(err, ERR_INVALID, "this libldap cannot limit the TLS version: set tls_max_version to tls13");
+}
+
+static int limit_tls_version(LDAP *ldap, int max, struct err *err)
+{
+    const int protocol = LDAP_OPT_X_TLS_PROTOCOL_TLS1_0 + max;
+    tls_connect_callback *callback;
+    const void *arg;
+    if (max == TLS_NEWEST)
+        return OK;
+    if (!has_gnutls(ldap))
+        return set_limit(ldap, LDAP_OPT_X_TLS_PROTOCOL_MAX, &protocol, err);
+    int rc = tls_version_gnutls_limit(max, &callback, &arg, err);
+    if (rc == OK)
+        rc = set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_CB, __extension__(const void *) callback, err);
+    return rc == OK ? set_limit(ldap, LDAP_OPT_X_TLS_CONNECT_ARG, arg, err) : rc;
+}
+
 static int set_tls(LDAP *ldap, const json_t *config, struct err *err)
 {
     int check = json_flag(config, "insecure_tls", false) ? LDAP_OPT_X_TLS_NEVER : LDAP_OPT_X_TLS_DEMAND;
@@ -138,7 +170,8 @@ static int set_tls(LDAP *ldap, const json_t *config, struct err *err)
         lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_CACERTFILE, trust_file());
     if (lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_REQUIRE_CERT, &check) != LDAP_OPT_SUCCESS)
         return say_unusable(err);
-    return read_pems(ldap, config, err);
+    int rc = limit_tls_version(ldap, tls_version_max(config), err);
+    return rc == OK ? read_pems(ldap, config, err) : rc;
 }
 
 static int deref_of(const char *word)
@@ -168,18 +201,14 @@ static bool set_options(LDAP *ldap, const json_t *config)
            lib.ldap_set_option(ldap, LDAP_OPT_TIMEOUT, &to_answer) == LDAP_OPT_SUCCESS;
 }
 
-/*
- * GnuTLS, with which Debian builds the library, could only be told beforehand at the price of some memory that is lost
- * with each connection. So it is looked at before anything is said: "TLS1.2" is "tls12" here.
- */
-static bool is_new_enough(LDAP *ldap, const json_t *config)
+/* After the handshake and before anything is sent: with GnuTLS, libldap ignores LDAP_OPT_X_TLS_PROTOCOL_MIN. */
+static bool has_allowed_version(LDAP *ldap, const json_t *config)
 {
     char *version = NULL;
     lib.ldap_get_option(ldap, LDAP_OPT_X_TLS_VERSION, &version);
-    bool is = version != NULL && version[0] != '\0' &&
-              version[strlen(version) - 1] >= json_str(config, "tls_min_version", "tls12")[4];
+    bool has = tls_version_is_allowed(config, version);
     lib.ldap_memfree(version);
-    return is;
+    return has;
 }
 
 /*
@@ -198,7 +227,7 @@ static int begin_tls(LDAP *ldap, const json_t *config, bool is_ldaps)
         lib.ldap_set_option(ldap, LDAP_OPT_CONNECT_ASYNC, &yes) != LDAP_OPT_SUCCESS)
         return LDAP_CONNECT_ERROR;
     int code = is_ldaps ? lib.ldap_install_tls(ldap) : lib.ldap_start_tls_s(ldap, NULL, NULL);
-    return code != LDAP_SUCCESS || is_new_enough(ldap, config) ? code : LDAP_INAPPROPRIATE_AUTH;
+    return code != LDAP_SUCCESS || has_allowed_version(ldap, config) ? code : LDAP_INAPPROPRIATE_AUTH;
 }
 
 /* Not connected yet; whatever the URL says, without TLS. */
@@ -280,7 +309,13 @@ static int connect_allowed(struct host_access host, LDAP *ldap, const char *url,
 static int greet(LDAP *ldap, const json_t *config, const char *url, bool is_ldaps, bool has_tls, struct err *err)
 {
     int code = has_tls ? begin_tls(ldap, config, is_ldaps) : knock(ldap);
-    return code == LDAP_SUCCESS ? OK : say_unreachable(ldap, url, code, err);
+    if (code == LDAP_SUCCESS)
+        return OK;
+    int rc = say_unreachable(ldap, url, code, err);
+    if (!has_tls || tls_version_max(config) == TLS_NEWEST)
+        return rc;
+    struct err cause = *err;
+    return err_set(err, rc, "%s; tls_max_version allows at most TLS 1.%d", err_text(&cause), tls_version_max(config));
 }
 
 /* Which ~/.ldaprc or LDAPTLS_CERT may have named. */

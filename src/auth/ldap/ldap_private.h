@@ -54,7 +54,7 @@ int ldap_map_read(struct request *req);
 int ldap_map_write(struct request *req);
 int ldap_map_delete(struct request *req);
 int ldap_map_list(struct request *req);
-/* Adds what is written here of a group ("group") or of somebody ("user"); groups: NULL where they do not matter. */
+/* Adds what is written here of a group ("group/") or of somebody ("user/"); groups: NULL where they do not matter. */
 int ldap_map_add(struct request *req, const char *dir, const char *name, json_t *policies, json_t *groups) MUST_CHECK;
 
 /* ---- person.c ---- */

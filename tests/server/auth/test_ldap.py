@@ -278,13 +278,43 @@ def test_the_directory_s_certificate_may_be_of_any_of_several_authorities(server
 
 
 def test_no_older_version_of_tls_is_spoken_than_the_config_says(authority, server, root, mount):
-    directory = Slapd(authority, ["ann"], {}, only_tls12=True)
+    directory = Slapd(authority, ["ann"], {}, only_tls="1.2")
     ca = authority.ca_file.read_text()
     try:
         root.write(f"{mount}/config", **{**settings_for(directory), "url": directory.tls_url}, certificate=ca).ok(204)
         login(server, mount, "ann").ok(200)
         root.write(f"{mount}/config", tls_min_version="tls13", tls_max_version="tls13").ok(204)
         login(server, mount, "ann").refused(502)
+    finally:
+        directory.close()
+
+
+@pytest.mark.quick
+@pytest.mark.coffer_only
+@pytest.mark.parametrize("starttls", [False, True])
+def test_no_newer_version_of_tls_is_spoken_than_a_client_has_written(server, root, mount, directory, starttls):
+    def version_after(**config):
+        root.write(f"{mount}/config", **config).ok(204)
+        before = len(directory.tls_versions())
+        login(server, mount, "ann").ok(200)
+        return set(directory.tls_versions()[before:])
+
+    assert version_after(url=directory.url if starttls else directory.tls_url, starttls=starttls, insecure_tls=True) == {"1.3"}
+    assert version_after(tls_max_version="tls12") == {"1.2"}
+    assert version_after(groupattr="cn") == {"1.2"}
+    assert version_after(tls_max_version="tls13") == {"1.3"}
+
+
+@pytest.mark.coffer_only
+def test_a_directory_that_needs_a_newer_version_of_tls_gets_no_password(authority, server, root, mount):
+    directory = Slapd(authority, ["ann"], {}, only_tls="1.3")
+    try:
+        root.write(f"{mount}/config", url=directory.tls_url, insecure_tls=True).ok(204)
+        login(server, mount, "ann").ok(200)
+        binds = directory.binds()
+        root.write(f"{mount}/config", tls_max_version="tls12").ok(204)
+        login(server, mount, "ann").refused(502, "tls_max_version allows at most TLS 1.2")
+        assert directory.binds() == binds
     finally:
         directory.close()
 
@@ -311,6 +341,13 @@ def test_the_first_directory_that_answers_is_asked(server, root, mount, director
 
 
 # ---- Names ----
+
+def test_the_name_of_a_group_may_contain_a_slash(server, root, mount):
+    root.write(f"{mount}/groups/Shop/Web", policies="web").ok(204)
+    root.write(f"{mount}/users/ann", groups="shop/web").ok(204)
+    assert root.read(f"{mount}/groups/shop/web").ok(200).data == {"policies": ["web"]}
+    assert "web" in login(server, mount, "ann").ok(200).auth["policies"]
+
 
 @pytest.fixture
 def smith(authority, server, root, mount):

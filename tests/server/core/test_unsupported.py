@@ -86,6 +86,31 @@ def test_the_lockout_counter_is_tuned_by_its_documented_name(root: Client, uniqu
     assert root.read(f"sys/auth/{unique}/tune").ok(200).data["user_lockout_counter_reset_duration"] == 86400
 
 
+def test_a_value_of_pki_that_is_not_implemented_is_refused(root: Client, unique: str) -> None:
+    root.write(f"sys/mounts/{unique}", type="pki").ok(204)
+    root.write(f"{unique}/root/generate/internal", common_name="root", key_type="ec").ok(200)
+    root.write(f"{unique}/roles/r", allow_any_name=True, key_type="ec", ttl="1h").ok()
+    root.write(f"{unique}/issuer/default", leaf_not_after_behavior="always_enforce_err").refused(400, "leaf_not_after_behavior")
+    for policy in "external-policy", "external-policy:web":
+        root.write(f"{unique}/config/acme", default_directory_policy=policy).refused(400, "default_directory_policy")
+    for bundle in "pkcs12", "jks":
+        root.write(f"{unique}/issue/r", common_name="a", format=f"{bundle}_bundle", **{f"{bundle}_password": "p"}).refused(400, "format")
+
+
+@pytest.mark.parametrize("method", ["duo", "okta", "pingid"])
+def test_a_second_factor_that_is_not_implemented_cannot_be_created_or_enforced(root: Client, method: str) -> None:
+    method_id = "0f8fad5b-d9cb-469f-a165-70867728950e"
+    for path in f"identity/mfa/method/{method}", f"identity/mfa/method/{method}/{method_id}", f"sys/mfa/method/{method}/a":
+        assert root.write(path, username_format="{{identity.entity.name}}").status in (404, 405)
+    root.write("identity/mfa/login-enforcement/a", mfa_method_ids=[method_id], auth_method_types=["userpass"]).refused(400)
+
+
+def test_seal_wrap_is_accepted_without_a_warning_which_would_change_the_status(root: Client, unique: str) -> None:
+    for path, kind in (f"sys/mounts/{unique}", "kv"), (f"sys/auth/{unique}", "userpass"):
+        root.write(path, type=kind, seal_wrap=True).ok(204)
+        assert root.read(path).ok(200).data["seal_wrap"] is True
+
+
 def test_an_aws_role_is_not_stored_without_its_bounds(root: Client) -> None:
     role = {"bound_iam_principal_arn": "arn:aws:iam::123456789012:role/web", "resolve_aws_unique_ids": False}
     root.write("auth/aws/role/web", **role, inferred_entity_type="ec2_instance", bound_vpc_id="vpc-1").refused(400)

@@ -107,6 +107,23 @@ class Web(http.server.ThreadingHTTPServer):
         self.server_close()
 
 
+def test_the_servers_environment_can_require_bindings_of_all_accounts(nodes):
+    node = nodes.node(env={"COFFER_DISABLE_PUBLIC_ACME": "false"})
+    node.start()
+    directory = acme_of(node.ready())
+    old = Account(directory, node.authority.ca_file).register()
+    node.kill()
+    del node.env["COFFER_DISABLE_PUBLIC_ACME"]
+    node.env["VAULT_DISABLE_PUBLIC_ACME"] = "true"
+    node.start()
+    node.unseal(node.keys)
+    new = Account(directory, node.authority.ca_file)
+    assert new.known["meta"]["externalAccountRequired"]
+    for answer in old.post(old.kid), new.post(new.known["newAccount"], {"termsOfServiceAgreed": True}):
+        assert answer.json()["type"].endswith("externalAccountRequired")
+    assert node.root.write("pki/config/acme", max_ttl="1h").ok(200).data["eab_policy"] == "not-required"
+
+
 def test_certbot_gets_a_certificate_for_its_web_server(server, pki, tmp_path):
     certbot(server, pki, tmp_path, "--standalone", "--http-01-address", ADDRESS, "-d", "www.example.test", "-d", "example.test")
     chain = (tmp_path / "c/live/www.example.test/fullchain.pem").read_bytes()

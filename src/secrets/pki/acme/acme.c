@@ -6,8 +6,10 @@
 
 #include "base/cidr.h"
 #include "base/encoding.h"
+#include "base/env.h"
 #include "base/secret.h"
 #include "core/engine/carried.h"
+#include "core/engine/field.h"
 #include "core/engine/router.h"
 #include "secrets/pki/acme/acme_dns.h"
 
@@ -70,6 +72,19 @@ const char *acme_name(const struct acme *acme, const char *name)
 static int load_config(struct request *req, json_t **ret_config)
 {
     return mount_get_settings(req, "config/acme", usual, ret_config);
+}
+
+/* The operator's word holds for all mounts. A value that is no boolean counts as true. */
+static bool is_public_acme_disabled(void)
+{
+    const char *text = env_get("DISABLE_PUBLIC_ACME");
+    if (text == NULL)
+        return false;
+    json_t *value = json_string_nocheck(text), *flag = field_to_bool(value);
+    bool is_disabled = !json_is_false(flag);
+    json_decref(flag);
+    json_decref(value);
+    return is_disabled;
 }
 
 static int check_role(struct request *req, const char *what, const char *name)
@@ -309,6 +324,8 @@ static int open_directory(struct request *req, struct acme *acme)
     if (rc != OK)
         return rc;
     request_own(req, key);
+    if (is_public_acme_disabled())
+        json_object_set_new(acme->config, "eab_policy", json_string("always-required"));
     acme->key = json_str(key, "key", "");
     acme->directory = directory_of(req);
     acme->url = arena_join(&req->arena, json_str(cluster, "path", ""), "/", acme->directory, NULL);
