@@ -12,6 +12,7 @@
 # Packages come from the mirrors that this system is configured with, and from nowhere else: where another suite
 # of Debian is needed, its address is derived from the system's own apt sources.
 set -eu
+umask 022 # what is installed is for all users, also when the caller keeps its own files private
 
 BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev libjansson-dev liblmdb-dev
     libcurl4-openssl-dev libssl-dev libexpat1-dev zlib1g-dev libcrypt-dev libcmocka-dev libyaml-dev librnp-dev libpq-dev libmariadb-dev
