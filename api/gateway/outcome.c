@@ -21,7 +21,7 @@ static void add_headers(struct request *req, struct http_reply *reply)
 
 struct http_reply outcome_of(struct request *req)
 {
-    struct http_reply reply = {.status = 200};
+    struct http_reply reply = {.status = req->http_status != 0 ? req->http_status : 200};
     add_headers(req, &reply);
     if (req->rc == OK && req->reply_type != NULL) {
         reply.content_type = req->reply_type;

@@ -40,6 +40,8 @@ int json_parse_strictly(const char *text, size_t len, json_t **ret_value, struct
 
 /* The same, of any valid JSON, with all that is in it: see above. */
 int json_parse_exactly(const char *text, size_t len, json_t **ret_value, struct err *err) MUST_CHECK;
+int json_parse_exactly_up_to(int values_max, const char *text, size_t len, json_t **ret_value,
+                             struct err *err) MUST_CHECK;
 
 /* A new reference to what this program has written itself, without bounds. NULL when it is damaged. */
 json_t *json_read(const void *text, size_t len);

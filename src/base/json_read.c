@@ -485,7 +485,12 @@ int json_parse_strictly(const char *text, size_t len, json_t **ret_value, struct
 
 int json_parse_exactly(const char *text, size_t len, json_t **ret_value, struct err *err)
 {
-    return parse(TAKES_ANY_TEXT | KEEPS_NUMBERS, JSON_NODES_MAX, text, len, ret_value, err);
+    return json_parse_exactly_up_to(JSON_NODES_MAX, text, len, ret_value, err);
+}
+
+int json_parse_exactly_up_to(int values_max, const char *text, size_t len, json_t **ret_value, struct err *err)
+{
+    return parse(TAKES_ANY_TEXT | KEEPS_NUMBERS, values_max, text, len, ret_value, err);
 }
 
 /* What is put around a client's values makes them no more than some levels deeper. */

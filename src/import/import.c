@@ -166,6 +166,14 @@ int import_each(struct import *import, const char *prefix, import_visit *visit, 
     return each(import, prefix, false, visit, arg);
 }
 
+int import_each_raw(struct import *import, const char *prefix, import_visit *visit, void *arg)
+{
+    source_set_raw(import->source, true);
+    int rc = each(import, prefix, false, visit, arg);
+    source_set_raw(import->source, false);
+    return rc;
+}
+
 struct json_visit {
     import_visit_json *visit;
     void *arg;

@@ -43,6 +43,8 @@ struct importer {
      * internal_data: what was kept of it there, "secret_type" and more; ret_place: as in struct lease_terms. Optional.
      */
     json_t *(*lease)(const json_t *internal_data, const char **ret_place);
+    /* In place of lease(), for an engine that needs more of the lease's record there. Optional. */
+    json_t *(*whole_lease)(const json_t *lease);
     /*
      * Prefixes of the paths, there or here, of records without which more is allowed; ended by NULL. One that cannot be
      * read, or that its route refuses, is a lost restriction. Optional.
@@ -65,6 +67,8 @@ int import_get_json(struct import *import, const char *path, json_t **ret) MUST_
  */
 typedef int import_visit(struct import *import, const char *name, const struct buf *value, void *arg);
 int import_each(struct import *import, const char *prefix, import_visit *visit, void *arg) MUST_CHECK;
+/* The same with each value as it was stored, even if it looks compressed. */
+int import_each_raw(struct import *import, const char *prefix, import_visit *visit, void *arg) MUST_CHECK;
 /* The same of JSON; what is none is reported. */
 typedef int import_visit_json(struct import *import, const char *name, json_t *value, void *arg);
 int import_each_json(struct import *import, const char *prefix, import_visit_json *visit, void *arg) MUST_CHECK;

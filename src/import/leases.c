@@ -2,7 +2,7 @@
 /*
  * leases.c — leases of secrets, which end here on time: "sys/expire/id/<lease id>". Those of tokens lie there too.
  *
- * "data" in them is the whole answer that was given, in clear. It is not looked at.
+ * "data" in them is the whole answer that was given, in clear. Only plugins need it to revoke the secret.
  */
 #include <string.h>
 
@@ -20,12 +20,14 @@ static int64_t time_s(const json_t *lease, const char *name)
 }
 
 /* What revoking it needs; NULL: that is not known here. */
-static json_t *data_of(struct import *import, const json_t *mount, const json_t *secret, const char **ret_place)
+static json_t *data_of(struct import *import, const json_t *mount, const json_t *lease, const char **ret_place)
 {
     const struct engine *engine = mount != NULL ? import_engine_of(import, mount) : NULL;
     const struct importer *importer = engine != NULL ? engine->import : NULL;
+    if (importer != NULL && importer->whole_lease != NULL)
+        return importer->whole_lease(lease);
     return importer != NULL && importer->lease != NULL
-               ? importer->lease(json_map_at(secret, "internal_data"), ret_place)
+               ? importer->lease(json_map_at(json_map_at(lease, "secret"), "internal_data"), ret_place)
                : NULL;
 }
 
@@ -67,7 +69,7 @@ static int import_lease(struct import *import, const char *id, json_t *lease, vo
     (void)arg;
     if (secret == NULL) /* a token's that is gone */
         return OK;
-    json_t *data = data_of(import, mount, secret, &place);
+    json_t *data = data_of(import, mount, lease, &place);
     if (data == NULL) {
         import_leave_out(import, id, "Coffer does not know how to revoke the secrets of these leases.",
                          "Revoke them on the old server before the switch (\"bao lease revoke\"), or remove what they "

@@ -126,10 +126,17 @@ static int open_value(struct import_source *source, const char *path, const stru
     struct buf plain = BUF_INIT;
     int rc =
         source->keys != NULL ? foreign_keys_open(source->keys, path, record->value, record->len, &plain) : ERR_CORRUPT;
-    if (rc == OK)
+    if (rc == OK && source->is_raw)
+        buf_put(ret, plain.data, plain.len);
+    else if (rc == OK)
         rc = uncompress_value(plain.data, plain.len, FOREIGN_RECORD_MAX, ret);
     buf_close(&plain);
     return rc;
+}
+
+void source_set_raw(struct import_source *source, bool is_raw)
+{
+    source->is_raw = is_raw;
 }
 
 bool source_find(struct import_source *source, const char *path, struct foreign_record *ret)

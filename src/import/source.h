@@ -61,6 +61,8 @@ void source_leave_seal(struct import_source *source, struct source_seal *seal);
 /* When it rotated its encryption key: {"Disabled", "MaxOperations", "Interval"}; borrowed, or NULL. */
 const json_t *source_rotation(const struct import_source *source);
 
+/* While this is set, values are not uncompressed. */
+void source_set_raw(struct import_source *source, bool is_raw);
 /* Appends a value, uncompressed. ERR_NOTFOUND; ERR_CORRUPT when it does not open. */
 int source_get(struct import_source *source, const char *path, struct buf *ret) MUST_CHECK;
 

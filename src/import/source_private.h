@@ -20,6 +20,7 @@ struct import_source {
     unsigned char *people_key; /* secret memory */
     struct foreign_keys *keys;
     json_t *rotation; /* the keyring's "RotationConfig"; or NULL */
+    bool is_raw;      /* see source_set_raw() */
 };
 
 /* source_unpack.c: writes all records of a file to source->fd, and sets what is known of them. Errors as source_open().

@@ -20,7 +20,7 @@ const struct field sys_mount_fields[] = {
      "Stored and returned, but has no effect, as in OpenBao and community Vault: the seal does not encrypt records."},
     {"external_entropy_access", FIELD_BOOL, "Stored and returned, but has no effect."},
     {"plugin_name", FIELD_STRING, "The type of the engine, if type is \"plugin\"."},
-    {"plugin_version", FIELD_STRING, "Not supported: all engines are built in."},
+    {"plugin_version", FIELD_STRING, "The version of the plugin. Default: the one without a version, or the newest."},
     {0},
 };
 
@@ -28,7 +28,7 @@ const struct field sys_tune_fields[] = {
     {"path", FIELD_STRING, "The path of the mount."},
     {"description", FIELD_STRING, "A human-readable description."},
     {"options", FIELD_KV, "Options of the engine, such as version for kv."},
-    {"plugin_version", FIELD_STRING, "Not supported: all engines are built in."},
+    {"plugin_version", FIELD_STRING, "Another version of the mount's plugin, which is started at once."},
     {"default_lease_ttl", FIELD_ANY,
      "The time to live of leases that do not request one; \"system\" for the server's default."},
     {"max_lease_ttl", FIELD_ANY, "The maximum time to live of leases; \"system\" for the server's maximum."},
@@ -37,10 +37,8 @@ const struct field sys_tune_fields[] = {
     {"identity_token_key", FIELD_STRING,
      "The key in identity/oidc/key that signs the mount's own identity tokens; default: default."},
     {"listing_visibility", FIELD_STRING, "unauth to list the mount for clients without a token, or hidden."},
-    {"passthrough_request_headers", FIELD_LIST,
-     "Stored and returned, but has no effect: no engine reads request headers."},
-    {"allowed_response_headers", FIELD_LIST,
-     "Stored and returned, but has no effect: no engine sets response headers."},
+    {"passthrough_request_headers", FIELD_LIST, "Request headers that the mount's plugin receives."},
+    {"allowed_response_headers", FIELD_LIST, "Response headers that the mount's plugin may set."},
     {"token_type", FIELD_STRING,
      "The type of an auth method's tokens: default-service, default-batch, service or batch."},
     {"case_sensitive_alias", FIELD_BOOL,
@@ -103,6 +101,8 @@ static json_t *tune_data(struct request *req, const struct mount *mount)
         json_object_set_new(data, "token_type", json_string("default-service"));
     if (mount->has_outer_entropy)
         json_object_set_new(data, "external_entropy_access", json_true());
+    if (json_str(mount->plugin, "version", "")[0] != '\0')
+        json_object_set(data, "plugin_version", json_object_get(mount->plugin, "version"));
     if (json_object_size(mount->options) > 0)
         json_object_set(data, "options", mount->options);
     if (json_map_at(data, "user_lockout_config") != NULL)

@@ -24,6 +24,7 @@ struct pool;
 struct commit;
 struct audit_device;
 struct engine;
+struct external_engines;
 struct request;
 
 #ifndef COFFER_VERSION
@@ -41,8 +42,9 @@ struct core_options {
     int64_t default_lease_ttl_s; /* 0: 768 h */
     int64_t max_lease_ttl_s;
     int election_ms, heartbeat_ms;
-    bool non_leader;                     /* votes, but does not lead: raft/cluster.h */
-    const struct engine *const *engines; /* NULL ends it: the table in builtin.c */
+    bool non_leader;                         /* votes, but does not lead: raft/cluster.h */
+    const struct engine *const *engines;     /* NULL ends it: the table in builtin.c */
+    const struct external_engines *external; /* those that are plugins; or NULL */
     const struct audit_device *const *audit_devices;
     const json_t *seals;            /* [{"name", "type", "settings"}] by priority; NULL or empty: key shares */
     bool unseal_with_recovery_keys; /* seal/seal_recovery.c */

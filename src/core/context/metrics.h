@@ -33,6 +33,8 @@ struct metrics {
     struct metric_times audit_request, audit_response;              /* entries, on all devices */
     metric_counter audit_request_failures, audit_response_failures; /* that no device took */
     metric_counter audit_device_failures;                           /* that one device did not take */
+    metric_counter plugin_unanswered; /* requests to secrets plugins, which may have created a credential */
+    metric_counter plugin_unleased;   /* credentials of plugins that could be neither leased nor revoked */
 };
 
 struct metrics *core_metrics(struct core *core);

@@ -25,6 +25,7 @@ struct request;
 struct core;
 struct mount;
 struct names;
+struct external_engines;
 struct importer;
 struct target_caller;
 
@@ -148,6 +149,9 @@ struct renew_terms {
     /* Of tokens, both borrowed, and both may be NULL. */
     const json_t *metadata;    /* in: the token's */
     const json_t *login_cidrs; /* out: the networks that a login has to come from now */
+    int64_t increment_s;       /* in: what the client asks for */
+    int64_t issued_s;          /* in: when the token or lease was created */
+    json_t *data;              /* out: replaces the engine's stored data; owned by the request; or NULL */
 };
 
 /*
@@ -244,6 +248,8 @@ struct engine {
     void (*forget)(void);
     /* Takes over what OpenBao or Vault has stored under a mount of this type: import/import.h. */
     const struct importer *import;
+    /* Set in the two engines that stand for all plugins: external.h. */
+    const struct external_engines *external;
 };
 
 /* ---- Failing ---- */
@@ -399,6 +405,8 @@ int request_role_takes_time(struct request *req) MUST_CHECK;
 int request_in_time(struct request *req) MUST_CHECK;
 /* The same as request_takes_time() before a call to the outside, which burns nothing but may wait for long. */
 int request_waits_outside(struct request *req) MUST_CHECK;
+/* The same in exists() and login_role(), which do not run on a pool thread even if the route is ROUTE_BLOCKS. */
+int request_waits_early(struct request *req) MUST_CHECK;
 
 /*
  * For target_enter() (target/target.h). If that answers ERR_BUSY, fail at once: the handler is run again when it is its

@@ -9,6 +9,8 @@
 
 /* From core_options.engines; NULL if there is none. */
 const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type);
+/* The engine of a row of the mount table; NULL if there is none. */
+const struct engine *core_engine_of_row(const struct core *core, const json_t *row);
 /* The routes of the request's mount. */
 const struct route *request_routes(const struct request *req);
 /* Whether something with a flag answers at a path, by whatever operation. */

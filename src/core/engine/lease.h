@@ -35,6 +35,11 @@ int lease_activate(struct request *req) MUST_CHECK;
  * place of the above.
  */
 int lease_activate_at_once(struct request *req) MUST_CHECK;
+/*
+ * For a secret that exists already, because its name could not be known before: commits an active lease. Takes over the
+ * reference to data. After an error the caller must revoke the secret itself.
+ */
+int lease_record(struct request *req, const struct lease_terms *terms, json_t *data) MUST_CHECK;
 /* Nothing is left outside, for certain: takes the pending lease back. Commits; so it holds if the request fails. */
 int lease_cancel(struct request *req) MUST_CHECK;
 /* Something may be outside: the worker is to revoke the lease. Commits; the lease does not stand in the answer. */

@@ -13,7 +13,7 @@
 
 struct mount {
     const char *path;     /* "aws/", "auth/approle/", "sys/" */
-    const char *type;     /* as the engine's */
+    const char *type;     /* the engine's, or the name of the plugin */
     const char *uuid;     /* its storage is under logical/<uuid>/ */
     const char *accessor; /* "aws_1a2b3c4d" */
     const char *description;
@@ -23,6 +23,7 @@ struct mount {
     json_t *options;       /* object or NULL */
     bool has_null_options; /* they were given, as null, and are shown so */
     json_t *config;        /* the rest of config, as given */
+    json_t *plugin;        /* see external.h; NULL if the engine is built in */
     bool local, seal_wrap, has_outer_entropy;
     bool is_tainted;   /* being disabled, or moved: answers nothing but revocation */
     bool is_disabled;  /* the former of these */

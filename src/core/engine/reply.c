@@ -18,6 +18,7 @@
 int fail(struct request *req, int code, const char *fmt, ...)
 {
     va_list args;
+    req->error_status = 0;
     va_start(args, fmt);
     err_vset(&req->err, code, fmt, args);
     va_end(args);
@@ -27,6 +28,7 @@ int fail(struct request *req, int code, const char *fmt, ...)
 int fail_with(struct request *req, const struct err *err)
 {
     req->err = *err;
+    req->error_status = 0;
     return err->code;
 }
 

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "core/context/core_private.h"
+#include "core/engine/external.h"
 #include "core/engine/internal.h"
 
 const struct engine *core_engine(const struct core *core, enum engine_kind kind, const char *type)
@@ -15,6 +17,17 @@ const struct engine *core_engine(const struct core *core, enum engine_kind kind,
         if ((*engine)->kind == kind && strcmp((*engine)->type, type) == 0)
             return *engine;
     return NULL;
+}
+
+const struct engine *core_engine_of_row(const struct core *core, const json_t *row)
+{
+    const struct external_engines *external = core->options.external;
+    const char *type = json_str(row, "type", "");
+    bool is_auth = strncmp(json_str(row, "path", ""), "auth/", 5) == 0;
+    if (external != NULL && json_map_at(row, "plugin") != NULL)
+        return is_auth ? external->auth : external->secret;
+    const struct engine *engine = core_engine(core, is_auth ? ENGINE_AUTH : ENGINE_SECRET, type);
+    return engine != NULL ? engine : core_engine(core, ENGINE_SYSTEM, type);
 }
 
 const struct route *request_routes(const struct request *req)
@@ -64,7 +77,12 @@ int request_takes_time(struct request *req)
 
 int request_waits_outside(struct request *req)
 {
-    if (req->waits_outside || has_flag(req, ROUTE_BLOCKS))
+    return has_flag(req, ROUTE_BLOCKS) ? OK : request_waits_early(req);
+}
+
+int request_waits_early(struct request *req)
+{
+    if (req->waits_outside)
         return OK;
     req->takes_time = req->waits_outside = true;
     return ERR_BUSY;

@@ -61,6 +61,7 @@ struct auth_grant {
     json_t *bound_cidrs; /* where the token may be used from; NULL: anywhere */
     json_t *login_cidrs; /* where the login must come from, which the pipeline checks; NULL: anywhere */
     bool no_default_policy;
+    bool not_renewable;
     bool is_set;
 };
 
@@ -168,10 +169,12 @@ struct request {
     /* From the handler. */
     int rc;
     bool takes_time;       /* it says that it would, and is to run elsewhere */
+    bool called_nothing;   /* of ROUTE_BLOCKS: it says that it has done nothing outside */
     bool is_parked;        /* it has been queued for its target */
     bool client_is_gone;   /* set by the front when it resumes such a request */
     bool begins_upgrade;   /* of a mount's data */
     int http_status;       /* of a request that succeeds; 0: by data */
+    int error_status;      /* of a request that fails, set after fail(); 0: by rc */
     json_t *reply;         /* data, or NULL; to be read with reply_tree() */
     struct buf reply_json; /* the same as text; empty when there is only the tree */
     struct names *names;   /* of a list that is being made; or NULL */

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/commit/commit.h"
+#include "core/engine/external.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/cluster/leadership.h"
 #include "core/node/events/events.h"
@@ -168,6 +169,8 @@ static void activate(struct core *core, uint64_t epoch)
         log_error("core", "this node leads but cannot become active: %s", err_text(&err));
         return;
     }
+    if (core->options.external != NULL)
+        core->options.external->activate(core, epoch);
     atomic_store(&core->node->active_since_ns, clock_wall_ns());
     plugin_host_activate(epoch);
     atomic_store(&core->epoch, epoch);
@@ -200,6 +203,8 @@ static void deactivate(struct core *core)
     plugin_host_fence();
     if (!should_lead)
         cluster_set_hindered(core->cluster, true);
+    if (core->options.external != NULL) /* first: revocations may be waiting for a plugin */
+        core->options.external->deactivate();
     expiry_stop(expiry);
     snapshot_auto_stop(snapshots);
     rotator_stop(rotator);

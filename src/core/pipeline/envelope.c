@@ -85,7 +85,7 @@ char *request_body(struct request *req, int *ret_status)
         return NULL;
     }
     if (req->rc != OK) {
-        *ret_status = err_http_status(req->rc); /* whatever the handler wanted to answer */
+        *ret_status = req->error_status != 0 ? req->error_status : err_http_status(req->rc);
         return format_line(req, put_errors);
     }
     if (req->text != NULL) {

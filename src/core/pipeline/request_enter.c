@@ -11,6 +11,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
+#include "core/engine/external.h"
 #include "core/engine/field.h"
 #include "core/pipeline/request_private.h"
 #include "core/engine/router.h"
@@ -144,7 +145,7 @@ enum step_result step_begin(struct request *req)
 /* Help is about a path, whatever can be done there. */
 static void match_help(struct request *req)
 {
-    static const enum operation any[] = {OP_READ, OP_UPDATE, OP_LIST, OP_DELETE};
+    static const enum operation any[] = {OP_HELP, OP_READ, OP_UPDATE, OP_LIST, OP_DELETE};
     req->pipeline->route_rc = ERR_NOTFOUND;
     for (size_t i = 0; i < sizeof any / sizeof any[0] && req->pipeline->route_rc != OK; i++)
         req->pipeline->route_rc =
@@ -164,6 +165,9 @@ enum step_result step_route(struct request *req)
         req->pipeline->route_rc = ERR_NOTFOUND;
         return NEXT;
     }
+    bool may_wait = req->resume != NULL; /* a preview does not */
+    if (req->mount->plugin != NULL && may_wait && req->mount->engine->external->prepare(req) != OK)
+        return request_begin_long(req);
     size_t below = strlen(req->mount->path);
     req->mount_relative = strlen(req->path) >= below ? req->path + below : "";
     if (req->operation == OP_HELP)
@@ -255,12 +259,29 @@ static int deny(struct request *req)
     return fail(req, ERR_DENIED, "1 error occurred:\n\t* permission denied\n\n");
 }
 
+/* A plugin is not asked whether something exists for a caller who may neither create nor update it. */
+static int check_may_write(struct request *req)
+{
+    struct acl *acl;
+    const char *path = request_guarded_path(req);
+    if (!namespace_is_within(req->namespace, req->token->namespace))
+        return deny(req);
+    int rc = policy_acl(req, req->token, path, &acl);
+    if (rc != OK)
+        return rc;
+    bool may_write = (acl_capabilities(acl, path, false) & (CAP_CREATE | CAP_UPDATE | CAP_ROOT)) != 0;
+    acl_unref(acl);
+    return may_write ? OK : deny(req);
+}
+
 static int find_create_or_update(struct request *req)
 {
     bool exists = true;
     if (req->operation != OP_UPDATE || req->route == NULL || req->route->exists == NULL)
         return OK;
-    int rc = req->route->exists(req, &exists);
+    int rc = req->mount->plugin != NULL && !has_flag(req, ROUTE_UNAUTH) ? check_may_write(req) : OK;
+    if (rc == OK)
+        rc = req->route->exists(req, &exists);
     if (rc == OK && !exists)
         req->operation = OP_CREATE;
     return rc;

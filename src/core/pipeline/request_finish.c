@@ -188,8 +188,9 @@ enum step_result step_audit_response(struct request *req)
 /* Whether anything may have come of it: what it wrote, a use of its token, or what was done elsewhere. */
 static bool may_have_effect(const struct request *req)
 {
-    bool has_called_out = req->pipeline->is_handled && has_flag(req, ROUTE_BLOCKS);
-    return req->may_be_durable || req->has_committed || req->pipeline->use_is_taken || has_called_out;
+    bool has_called_out = req->pipeline->is_handled && has_flag(req, ROUTE_BLOCKS) && !req->called_nothing;
+    return req->may_be_durable || req->has_committed || req->pipeline->use_is_taken || has_called_out ||
+           req->given_once != NULL;
 }
 
 bool request_was_untouched(const struct request *req)

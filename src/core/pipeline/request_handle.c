@@ -88,13 +88,18 @@ static void handle(struct request *req)
         field_warn(req);
 }
 
-static void handle_blocking(void *arg)
+static void handle_on_pool(struct request *req)
 {
-    struct request *req = arg;
     if ((req->rc = request_in_time(req)) == OK) /* its turn may have come late */
         handle(req);
     if (req->rc == OK)
         req->rc = wrapping_apart(req);
+}
+
+static void handle_blocking(void *arg)
+{
+    struct request *req = arg;
+    handle_on_pool(req);
     req->resume(req);
 }
 
@@ -148,10 +153,14 @@ static enum step_result handle_elsewhere(struct request *req)
 
 enum step_result step_handle(struct request *req)
 {
-    if (req->operation == OP_HELP)
+    if (req->operation == OP_HELP && (req->route == NULL || req->route->operation != OP_HELP))
         req->rc = help_answer(req);
+    else if (!has_flag(req, ROUTE_BLOCKS))
+        return handle_here(req);
+    else if (!req->waits_outside)
+        return handle_elsewhere(req);
     else
-        return has_flag(req, ROUTE_BLOCKS) ? handle_elsewhere(req) : handle_here(req);
+        handle_on_pool(req); /* it runs there since request_waits_early() */
     return NEXT;
 }
 

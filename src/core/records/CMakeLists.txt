@@ -10,7 +10,7 @@ coffer_layer(coffer_core_records SOURCES
     list/list_filter.c list/reply_list.c
     mfa/mfa.c mfa/mfa_check.c mfa/mfa_login.c
     mount/mount.c mount/mount_admin.c mount/mount_cache.c mount/mount_carry.c mount/mount_disable.c mount/mount_keys.c mount/mount_migrations.c
-    mount/mount_move.c mount/mount_record.c mount/mount_settings.c mount/mount_table.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
+    mount/mount_move.c mount/mount_plugin.c mount/mount_record.c mount/mount_settings.c mount/mount_table.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
     namespace/namespace.c namespace/namespace_cache.c namespace/namespace_former.c namespace/namespace_registry.c namespace/namespace_rules.c
     namespace/namespace_size.c namespace/realm.c namespace/realm_usage.c
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c

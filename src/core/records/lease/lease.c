@@ -232,8 +232,7 @@ const struct mount *lease_mount(struct request *req, const char *uuid)
 }
 
 /* What the lease's own engine says of a longer life: for that call, the request is one to its mount. */
-static int ask_engine(struct request *req, const struct lease *lease, const struct mount *mount,
-                      struct renew_terms *renewal)
+static int ask_engine(struct request *req, struct lease *lease, const struct mount *mount, struct renew_terms *renewal)
 {
     if (mount == NULL || mount->engine == NULL || mount->is_tainted || mount->engine->no_leases_by_renew)
         return fail(req, ERR_INVALID, "lease is not renewable");
@@ -243,6 +242,10 @@ static int ask_engine(struct request *req, const struct lease *lease, const stru
     req->mount = mount;
     int rc = mount->engine->renew(req, lease->data, renewal);
     req->mount = own;
+    if (rc == OK && renewal->data != NULL) {
+        json_object_set(lease->record, "data", renewal->data);
+        lease->data = renewal->data;
+    }
     return rc;
 }
 
@@ -260,7 +263,10 @@ static int extend_at_target(struct request *req, const struct lease *lease, cons
 int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
 {
     const struct mount *mount = lease_mount(req, lease->mount_uuid);
-    struct renew_terms renewal = {.ttl_s = lease->base_ttl_s, .max_ttl_s = lease->max_ttl_s};
+    struct renew_terms renewal = {.ttl_s = lease->base_ttl_s,
+                                  .max_ttl_s = lease->max_ttl_s,
+                                  .increment_s = increment_s,
+                                  .issued_s = lease->issued_s};
     int64_t now_s = lease_now_s(req);
     if (lease->state != LEASE_ACTIVE || lease->expires_s <= now_s)
         return fail(req, ERR_INVALID, "lease expired");

@@ -183,6 +183,44 @@ int lease_activate_at_once(struct request *req)
     return rc;
 }
 
+/* Relies on the mount table: disabling or moving the mount revokes only the leases that it finds. */
+static int check_mount_serves(struct request *req)
+{
+    struct mount_table *table;
+    int rc = mount_table_get(req, &table);
+    if (rc != OK)
+        return rc;
+    const struct mount *mount = mount_table_by_uuid(table, req->mount->uuid);
+    bool serves = mount != NULL && !mount->is_tainted && strcmp(mount->path, req->mount->path) == 0;
+    mount_table_unref(table);
+    return serves ? OK : fail(req, ERR_UNAVAILABLE, "the mount was disabled or moved in the meantime");
+}
+
+static int try_to_record(struct request *req, const struct lease_terms *terms, json_t *data)
+{
+    int rc = request_begin_txn(req);
+    if (rc == OK)
+        rc = check_mount_serves(req);
+    if (rc == OK)
+        rc = lease_begin(req, terms, json_incref(data));
+    if (rc == OK)
+        rc = lease_activate_at_once(req);
+    return rc == OK ? request_commit(req) : rc;
+}
+
+int lease_record(struct request *req, const struct lease_terms *terms, json_t *data)
+{
+    size_t n_warnings = json_array_size(req->warnings);
+    int rc;
+    while ((rc = try_to_record(req, terms, data)) == ERR_CONFLICT)
+        while (json_array_size(req->warnings) > n_warnings)
+            json_array_remove(req->warnings, n_warnings);
+    json_decref(data);
+    if (rc != OK)
+        req->lease = NULL;
+    return rc;
+}
+
 static int cancel(struct request *own, void *begun)
 {
     struct lease *lease;

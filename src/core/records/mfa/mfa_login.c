@@ -79,12 +79,13 @@ static int constraints(struct request *req, const json_t *due, json_t **ret_cons
 
 static json_t *write_order(const struct token_order *order)
 {
-    return json_pack("{s:s, s:s, s:s, s:O, s:O*, s:O*, s:O*, s:s, s:I, s:I, s:I, s:I, s:I, s:b}", "path", order->path,
-                     "display_name", order->display_name, "entity", order->entity_id, "policies", order->policies,
-                     "meta", order->meta, "internal", order->internal, "bound_cidrs", order->bound_cidrs, "mount",
-                     order->mount->uuid, "ttl", (json_int_t)order->ttl_s, "max_ttl", (json_int_t)order->max_ttl_s,
-                     "period", (json_int_t)order->period_s, "explicit_max_ttl", (json_int_t)order->explicit_max_ttl_s,
-                     "num_uses", (json_int_t)order->num_uses, "is_batch", order->is_batch);
+    return json_pack("{s:s, s:s, s:s, s:O, s:O*, s:O*, s:O*, s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "path",
+                     order->path, "display_name", order->display_name, "entity", order->entity_id, "policies",
+                     order->policies, "meta", order->meta, "internal", order->internal, "bound_cidrs",
+                     order->bound_cidrs, "mount", order->mount->uuid, "ttl", (json_int_t)order->ttl_s, "max_ttl",
+                     (json_int_t)order->max_ttl_s, "period", (json_int_t)order->period_s, "explicit_max_ttl",
+                     (json_int_t)order->explicit_max_ttl_s, "num_uses", (json_int_t)order->num_uses, "is_batch",
+                     order->is_batch, "not_renewable", order->not_renewable);
 }
 
 static struct token_order read_order(const struct request *req, const json_t *record)
@@ -103,6 +104,7 @@ static struct token_order read_order(const struct request *req, const json_t *re
         .period_s = json_int(record, "period", 0),
         .explicit_max_ttl_s = json_int(record, "explicit_max_ttl", 0),
         .num_uses = json_int(record, "num_uses", 0),
+        .not_renewable = json_flag(record, "not_renewable", false),
         .is_batch = json_flag(record, "is_batch", false),
     };
 }

@@ -69,7 +69,9 @@ json_t *mount_info(const struct mount *mount)
                   mount->seal_wrap, "external_entropy_access", mount->has_outer_entropy, "options", options, "uuid",
                   mount->uuid, "plugin_version", "", "running_plugin_version", "v" COFFER_VERSION "+builtin.coffer",
                   "running_sha256", "", "config", config_info(mount));
-    if (!is_protected)
+    if (mount->plugin != NULL)
+        mount_describe_plugin(mount, info);
+    else if (!is_protected)
         json_object_set_new(info, "deprecation_status", json_string("supported"));
     return info;
 }

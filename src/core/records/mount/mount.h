@@ -67,6 +67,10 @@ void mount_tidy_all(void *core);
 /* Whether a mount is on its way into the request's namespace, or out of it: ERR_INVALID, said. */
 int mount_check_moves(struct request *req) MUST_CHECK;
 int mount_tune(struct request *req, const struct mount *mount, const json_t *params) MUST_CHECK;
+/* ERR_NOTFOUND, with the message that clients know. version: or "". */
+int mount_say_no_plugin(struct request *req, const char *name, const char *version);
+/* Of a row of the table: the type of its engine, or the name of its plugin. */
+const char *mount_row_type(const json_t *row);
 bool mount_is_auth(const struct mount *mount);
 /* Whether a mount is nobody's to make or to take away. */
 bool mount_is_protected(const char *path);

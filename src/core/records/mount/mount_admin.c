@@ -8,23 +8,24 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
+#include "core/engine/external.h"
 #include "core/engine/internal.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_rules.h"
 #include "core/engine/request.h"
 
-static json_t *new_row(const char *path, const struct engine *engine, const char *description)
+static json_t *new_row(const char *path, const char *type, const char *description)
 {
-    char uuid[37], accessor[96];
+    char uuid[37], accessor[160];
     unsigned char random[4];
     random_uuid(uuid);
     random_bytes(random, sizeof random);
     const char *prefix = strncmp(path, "auth/", 5) == 0 ? "auth_" : "";
-    snprintf(accessor, sizeof accessor, "%s%s_%02x%02x%02x%02x", prefix, engine->type, random[0], random[1], random[2],
+    snprintf(accessor, sizeof accessor, "%s%.128s_%02x%02x%02x%02x", prefix, type, random[0], random[1], random[2],
              random[3]);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "path", path, "type", engine->type, "uuid", uuid, "accessor",
-                     accessor, "description", description);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "path", path, "type", type, "uuid", uuid, "accessor", accessor,
+                     "description", description);
 }
 
 bool mount_is_protected(const char *path)
@@ -36,18 +37,12 @@ bool mount_is_protected(const char *path)
     return false;
 }
 
-/* All engines are built in, and of one version; but a plugin may be asked for by its name. */
-static int read_plugin(struct request *req, const json_t *params, const char **type)
+/* Older clients send the type "plugin", and the name apart. */
+static int read_plugin_name(struct request *req, const json_t *params, const char **type)
 {
-    const json_t *config = json_object_get(params, "config");
-    const char *version = json_str(config, "plugin_version", "");
     if (strcmp(*type, "plugin") == 0)
-        *type = json_str(params, "plugin_name", json_str(config, "plugin_name", ""));
-    if (**type == '\0')
-        return fail(req, ERR_INVALID, "plugin_name must be provided for plugin backend");
-    if (version[0] != '\0')
-        return fail(req, ERR_INVALID, "plugin not found in the catalog: %s, version=%.64s", *type, version);
-    return OK;
+        *type = json_str(params, "plugin_name", json_str(json_object_get(params, "config"), "plugin_name", ""));
+    return **type != '\0' ? OK : fail(req, ERR_INVALID, "plugin_name must be provided for plugin backend");
 }
 
 static int check_new_config(struct request *req, enum engine_kind kind, const json_t *config)
@@ -87,25 +82,32 @@ static int check_has_versions(struct request *req, const char *type)
     return fail(req, ERR_INVALID, "options.version is only for secrets engines of type %s, not %s", types, type);
 }
 
-static int read_type(struct request *req, enum engine_kind kind, const char *type, const json_t *params,
-                     json_t *options, const struct engine **ret_engine)
+/* What a new mount runs. */
+struct choice {
+    const char *type;
+    json_t *options;
+    json_t *plugin; /* owned by the request; NULL: the engine is built in */
+};
+
+static int check_built_in(struct request *req, enum engine_kind kind, const char *type)
 {
-    const json_t *given = json_object_get(params, "options");
-    const char *key;
-    json_t *value;
-    json_object_foreach((json_t *)given, key, value) json_object_set(options, key, value);
-    type = resolve_alias(req->core, type, options);
-    int rc = json_object_get(options, "version") != NULL ? check_has_versions(req, type) : OK;
-    if (rc != OK)
-        return rc;
     if (core_engine(req->core, ENGINE_SYSTEM, type) != NULL)
         return fail(req, ERR_INVALID, "mount type of \"%s\" is not mountable", type);
     if (kind == ENGINE_AUTH && strcmp(type, "token") == 0)
         return fail(req, ERR_INVALID, "token credential backend cannot be instantiated");
-    *ret_engine = core_engine(req->core, kind, type);
-    if (*ret_engine == NULL)
-        return fail(req, ERR_INVALID, "plugin not found in the catalog: %s", type);
-    return namespace_check_mount_type(req, kind == ENGINE_AUTH, type);
+    return OK;
+}
+
+static int read_type(struct request *req, enum engine_kind kind, const json_t *params, struct choice *choice)
+{
+    json_object_update(choice->options, json_object_get(params, "options"));
+    const char *type = choice->type = resolve_alias(req->core, choice->type, choice->options);
+    int rc = check_built_in(req, kind, type);
+    if (rc == OK)
+        rc = mount_choose_plugin(req, kind, type, params, &choice->plugin);
+    if (rc == OK && choice->plugin == NULL && json_object_get(choice->options, "version") != NULL)
+        rc = check_has_versions(req, type);
+    return rc == OK ? namespace_check_mount_type(req, kind == ENGINE_AUTH, type) : rc;
 }
 
 /* A path that leads into a namespace is that one's. */
@@ -145,11 +147,15 @@ static int call_mounted(struct request *req, const json_t *row)
 }
 
 /* What the caller says of a new mount besides its type. */
-static int fill_row(struct request *req, const json_t *params, json_t *options, json_t *row)
+static int fill_row(struct request *req, const json_t *params, const struct choice *choice, json_t *row)
 {
     static const char *const flags[] = {"local", "seal_wrap", "external_entropy_access"};
-    if (json_object_size(options) > 0)
-        json_object_set(row, "options", options);
+    if (choice->plugin != NULL) {
+        json_object_set_new(row, "type", json_string(EXTERNAL_TYPE));
+        json_object_set(row, "plugin", choice->plugin);
+    }
+    if (json_object_size(choice->options) > 0)
+        json_object_set(row, "options", choice->options);
     else if (json_is_null(json_object_get(req->data, "options")))
         json_object_set_new(row, "options", json_null());
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
@@ -157,33 +163,34 @@ static int fill_row(struct request *req, const json_t *params, json_t *options, 
     return mount_read_settings(req, json_object_get(params, "config"), row, true);
 }
 
+static int add_mount(struct request *req, const char *path, const json_t *params, const struct choice *choice)
+{
+    json_t *row = new_row(path, choice->type, json_str(params, "description", ""));
+    request_own(req, row);
+    int rc = fill_row(req, params, choice, row);
+    if (rc == OK)
+        rc = mount_row_add(req, row);
+    if (rc != OK)
+        return rc;
+    return choice->plugin != NULL ? mount_start_plugin(req, row) : call_mounted(req, row);
+}
+
 int mount_enable(struct request *req, enum engine_kind kind, const char *path, const char *type, const json_t *params)
 {
-    const struct engine *engine = NULL;
-    json_t *row = NULL;
     if (kind != ENGINE_AUTH && strncmp(path, "auth/", 5) == 0)
         return fail(req, ERR_INVALID, "cannot mount \"%s\"", path);
-    json_t *options = json_object();
+    struct choice choice = {.type = type, .options = json_object()};
+    request_own(req, choice.options);
     if (kind == ENGINE_AUTH)
         path = arena_printf(&req->arena, "auth/%s", path);
-    int rc = read_plugin(req, params, &type);
+    int rc = read_plugin_name(req, params, &choice.type);
     if (rc == OK)
         rc = check_new_config(req, kind, json_object_get(params, "config"));
     if (rc == OK)
-        rc = read_type(req, kind, type, params, options, &engine);
+        rc = read_type(req, kind, params, &choice);
     if (rc == OK)
         rc = check_path(req, path);
-    if (rc == OK) {
-        row = new_row(path, engine, json_str(params, "description", ""));
-        rc = fill_row(req, params, options, row);
-    }
-    if (rc == OK)
-        rc = mount_row_add(req, row);
-    if (rc == OK)
-        rc = call_mounted(req, row);
-    json_decref(row);
-    json_decref(options);
-    return rc;
+    return rc == OK ? add_mount(req, path, params, &choice) : rc;
 }
 
 /* What every cluster has. The table of one that an older version made may lack some of it. */
@@ -207,7 +214,7 @@ static int add_if_missing(struct request *req, size_t i)
     int rc = mount_row_load(req, always[i].path, &row);
     if (rc != OK || row != NULL || engine == NULL)
         return rc;
-    row = new_row(always[i].path, engine, engine->description);
+    row = new_row(always[i].path, engine->type, engine->description);
     request_own(req, row);
     if (always[i].is_local)
         json_object_set_new(row, "local", json_true());
@@ -224,15 +231,6 @@ int mount_init(struct request *req)
     return rc;
 }
 
-static int check_tuned_version(struct request *req, const struct mount *mount, const char *version)
-{
-    if (version == NULL)
-        return OK;
-    if (version[0] == '\0')
-        return fail(req, ERR_INVALID, "version \"\" is not a valid semantic version: malformed version: ");
-    return fail(req, ERR_INVALID, "plugin not found in the catalog: %s, version=%.64s", mount->type, version);
-}
-
 /* What is each token's own is as it is; only how it is audited may be said. */
 static int check_tune(struct request *req, const struct mount *mount, const json_t *params)
 {
@@ -244,7 +242,7 @@ static int check_tune(struct request *req, const struct mount *mount, const json
     if (strcmp(mount->path, "auth/token/") == 0 && json_object_get(params, "token_type") != NULL)
         return fail(req, ERR_INVALID, "'token_type' cannot be set for 'token' or 'ns_token' auth mounts");
     if (is_auth || !mount_is_protected(mount->path))
-        return check_tuned_version(req, mount, json_str(params, "plugin_version", NULL));
+        return OK;
     json_object_foreach((json_t *)params, name, value)
     {
         if (strncmp(name, "audit_non_hmac_", 15) != 0 && strcmp(name, "path") != 0)
@@ -265,7 +263,9 @@ int mount_tune(struct request *req, const struct mount *mount, const json_t *par
         return fail(req, ERR_INVALID, "no mount at %s", mount->path);
     if (json_is_string(json_object_get(params, "description")))
         json_object_set(row, "description", json_object_get(params, "description"));
-    rc = mount_tune_options(req, mount, json_map_at(params, "options"), row);
+    rc = mount_tune_plugin(req, mount, json_str(params, "plugin_version", NULL), row);
+    if (rc == OK)
+        rc = mount_tune_options(req, mount, json_map_at(params, "options"), row);
     if (rc == OK)
         rc = mount_read_settings(req, params, row, false);
     return rc == OK ? mount_row_replace(req, mount->path, row) : rc;

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/engine/external.h"
 #include "core/engine/mount_keys.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount_private.h"
@@ -98,6 +99,8 @@ static int finish_disabling(struct core *core, uint64_t epoch, struct disabling 
 {
     int rc = mount_revoke_given(core, epoch, job->namespace_id, job->path, err);
     target_disconnect(job->uuid);
+    if (rc == OK && core->options.external != NULL)
+        core->options.external->stop(job->uuid);
     plugin_drop(job->uuid);
     for (job->more = true; rc == OK && job->more;)
         rc = request_run_within(core, epoch, job->namespace_id, wipe_some, job, err);

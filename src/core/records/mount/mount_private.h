@@ -47,6 +47,20 @@ int mount_read_settings(struct request *req, const json_t *params, json_t *row, 
  */
 int mount_tune_options(struct request *req, const struct mount *mount, const json_t *given, json_t *row) MUST_CHECK;
 
+/* ---- mount_plugin.c: mounts whose engine is a plugin ---- */
+
+/*
+ * The member "plugin" for the row of a new mount, owned by the request; NULL if the built-in engine of that name is
+ * meant. params: those of the request to enable it. ERR_INVALID.
+ */
+int mount_choose_plugin(struct request *req, enum engine_kind kind, const char *name, const json_t *params,
+                        json_t **ret_plugin) MUST_CHECK;
+/* Commits the new row and starts its plugin. If that fails, the mount is disabled again. */
+int mount_start_plugin(struct request *req, const json_t *row) MUST_CHECK;
+/* Sets the version that the mount runs; NULL: it stays. ERR_INVALID. */
+int mount_tune_plugin(struct request *req, const struct mount *mount, const char *version, json_t *row) MUST_CHECK;
+void mount_describe_plugin(const struct mount *mount, json_t *info);
+
 /* mount_disable.c: revokes what a tainted mount has given out, wipes its storage and forgets it. */
 int mount_finish_disabling(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
                            const char *uuid, struct err *err) MUST_CHECK;

@@ -130,7 +130,7 @@ static int check_settings(struct request *req, const json_t *config)
 /* On for new mounts. Mounts of earlier versions do not have the setting, which means off. */
 static int read_alias_case(struct request *req, const json_t *params, json_t *row, bool is_new)
 {
-    const struct engine *engine = core_engine(req->core, ENGINE_AUTH, json_str(row, "type", ""));
+    const struct engine *engine = core_engine_of_row(req->core, row);
     const json_t *given = json_object_get(params, CASE_SENSITIVE_ALIAS);
     bool ignores_case = engine == NULL || engine->ignores_case, is_given = given != NULL && !json_is_null(given);
     if (!is_given && !is_new)

@@ -13,18 +13,16 @@
 
 /* ---- Parts ---- */
 
-static const struct engine *engine_of(const struct core *core, const char *path, const char *type)
+const char *mount_row_type(const json_t *row)
 {
-    enum engine_kind kind = strncmp(path, "auth/", 5) == 0 ? ENGINE_AUTH : ENGINE_SECRET;
-    const struct engine *engine = core_engine(core, kind, type);
-    return engine != NULL ? engine : core_engine(core, ENGINE_SYSTEM, type);
+    return json_str(json_map_at(row, "plugin"), "name", json_str(row, "type", ""));
 }
 
 void mount_parse(const struct request *req, const json_t *row, struct mount *ret)
 {
     *ret = (struct mount){
         .path = json_str(row, "path", ""),
-        .type = json_str(row, "type", ""),
+        .type = mount_row_type(row),
         .uuid = json_str(row, "uuid", ""),
         .accessor = json_str(row, "accessor", ""),
         .description = json_str(row, "description", ""),
@@ -33,6 +31,7 @@ void mount_parse(const struct request *req, const json_t *row, struct mount *ret
         .options = json_map_at(row, "options"),
         .has_null_options = json_is_null(json_object_get(row, "options")),
         .config = json_map_at(row, "config"),
+        .plugin = json_map_at(row, "plugin"),
         .local = json_flag(row, "local", false),
         .seal_wrap = json_flag(row, "seal_wrap", false),
         .has_outer_entropy = json_flag(row, "external_entropy_access", false),
@@ -42,7 +41,7 @@ void mount_parse(const struct request *req, const json_t *row, struct mount *ret
         .is_below = !namespace_is_top(req->namespace),
         .is_elsewhere = mount_row_is_elsewhere(row),
     };
-    ret->engine = engine_of(req->core, ret->path, ret->type);
+    ret->engine = core_engine_of_row(req->core, row);
 }
 
 size_t mount_part_of(const char *uuid)

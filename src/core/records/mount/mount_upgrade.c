@@ -39,7 +39,7 @@ static json_t *changed_options(const json_t *options, const json_t *given)
 
 static int check_version(struct request *req, const struct mount *mount, const char *now, const char *asked)
 {
-    if (mount->engine == NULL || mount->engine->upgrade == NULL)
+    if (mount->plugin == NULL && (mount->engine == NULL || mount->engine->upgrade == NULL))
         return fail(req, ERR_INVALID, "options.version is only for secrets engines of type kv, not %s", mount->type);
     if (strcmp(asked, "1") != 0 && strcmp(asked, "2") != 0)
         return fail(req, ERR_INVALID, "invalid version provided: %.64s", asked[0] != '\0' ? asked : "0");
@@ -57,7 +57,7 @@ int mount_tune_options(struct request *req, const struct mount *mount, const jso
     if (rc != OK)
         return rc;
     json_object_set_new(row, "options", changed_options(mount->options, given));
-    if (asked == NULL || strcmp(asked, now) == 0 || strcmp(asked, "1") == 0)
+    if (asked == NULL || strcmp(asked, now) == 0 || strcmp(asked, "1") == 0 || mount->plugin != NULL)
         return OK;
     json_object_set_new(row, "upgrading", json_true());
     req->begins_upgrade = true;

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
+#include "core/records/mount/mount.h"
 
 #define ALIAS_MAX 256 /* kept of a name, to be shown */
 
@@ -107,7 +108,7 @@ static int read_given(struct request *req, const json_t *given, struct rules *ru
 
 int lockout_tune(struct request *req, const json_t *given, json_t *row)
 {
-    const char *type = json_str(row, "type", "");
+    const char *type = mount_row_type(row);
     json_t *config = json_map_at(row, "config");
     if (given == NULL || json_is_null(given))
         return OK;
@@ -115,7 +116,7 @@ int lockout_tune(struct request *req, const json_t *given, json_t *row)
         return fail(req, ERR_INVALID, "unable to convert given user lockout config information");
     if (json_object_size(given) == 0)
         return OK;
-    if (!lockout_has(core_engine(req->core, ENGINE_AUTH, type)))
+    if (!lockout_has(core_engine_of_row(req->core, row)))
         return fail(req, ERR_INVALID, "tuning of user lockout configuration for auth type \"%s\" not allowed", type);
     struct rules rules = rules_for(req, type, config);
     int rc = read_given(req, given, &rules);

@@ -332,6 +332,7 @@ int token_create_login(struct request *req)
         .period_s = req->auth.period_s,
         .explicit_max_ttl_s = req->auth.explicit_max_ttl_s,
         .num_uses = req->auth.num_uses,
+        .not_renewable = req->auth.not_renewable,
         .is_batch = login_is_batch(req),
     };
     int rc = OK;
@@ -398,7 +399,8 @@ static int ask_method(struct request *req, const struct token *token, const stru
     return rc;
 }
 
-static int refile(struct request *req, struct token *token, int64_t now_s, int64_t ttl_s)
+/* internal: replaces the method's data; or NULL. */
+static int refile(struct request *req, struct token *token, int64_t now_s, int64_t ttl_s, json_t *internal)
 {
     int rc = expiry_unfile(req, token->expires_s, 't', token->hash);
     token->expires_s = now_s + ttl_s;
@@ -407,6 +409,8 @@ static int refile(struct request *req, struct token *token, int64_t now_s, int64
     json_object_set_new(record, "expires", json_integer(token->expires_s));
     json_object_set_new(record, "last_renewal", json_integer(now_s));
     json_object_set_new(record, "renewed_ttl", json_integer(ttl_s));
+    if (internal != NULL)
+        json_object_set(record, "internal", internal);
     if (rc == OK)
         rc = txn_put(req->txn, token_record_path(req, token->hash), record);
     if (rc == OK)
@@ -438,6 +442,8 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
         .period_s = token->period_s,
         .explicit_max_ttl_s = token->explicit_max_ttl_s,
         .metadata = json_map_at(token->record, "meta"),
+        .increment_s = increment_s,
+        .issued_s = token->created_s,
     };
     int64_t ttl_s;
     int rc = ask_method(req, token, mount, &renewal);
@@ -458,7 +464,7 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
     };
     rc = ttl_grant(req, &wish, &ttl_s);
     if (rc == OK)
-        rc = refile(req, token, wish.now_s, ttl_s);
+        rc = refile(req, token, wish.now_s, ttl_s, renewal.data);
     if (rc == OK)
         rc =
             auth_object(req, client_token != NULL ? client_token : "", token->accessor, token->record, ttl_s, ret_auth);

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * external.h — engines that are not built in: what the core asks of the layer that runs plugins (src/plugin_mount).
+ *
+ * In the mount table, such a mount has the type "plugin" and a member "plugin": {"name", "version", "backend_uuid"}.
+ * So a version of Coffer without plugins finds no engine for it, even if the plugin is named like a built-in one.
+ *
+ * Threads: any.
+ */
+#ifndef COFFER_CORE_ENGINE_EXTERNAL_H
+#define COFFER_CORE_ENGINE_EXTERNAL_H
+
+#include "core/engine/request.h"
+
+#define EXTERNAL_TYPE "plugin"
+
+struct external_entry {
+    const char *version; /* or "" */
+    bool is_declared;    /* in the server's configuration, not in the catalog */
+};
+
+struct external_engines {
+    const struct engine *secret, *auth;
+
+    /*
+     * Looks a plugin up, for a mount in the request's namespace. Without a version: the entry that has none, or else
+     * the newest. The entry is valid until the request ends. ERR_NOTFOUND, with a message.
+     */
+    int (*find)(struct request *req, enum engine_kind kind, const char *name, const char *version,
+                struct external_entry *ret_entry);
+    /* Starts the plugin for req->mount, which is committed. Waits. */
+    int (*start)(struct request *req);
+    /* Before routing, which needs the plugin's sudo and login paths. Errors: those of request_waits_early(). */
+    int (*prepare)(struct request *req);
+    /* The mount is about to be wiped: its plugin's writes are refused from now on. */
+    void (*stop)(const char *mount_uuid);
+    /* Sets running_plugin_version and running_sha256. */
+    void (*describe)(const struct mount *mount, json_t *info);
+    /* The OpenAPI document of req->mount, owned by the request; NULL if the plugin gives none. Waits. */
+    json_t *(*openapi)(struct request *req);
+
+    /* This node has become active. Does not wait for any plugin. */
+    void (*activate)(struct core *core, uint64_t epoch);
+    /* It is no longer active. Waits for the calls that are in progress, which get two more seconds. */
+    void (*deactivate)(void);
+};
+
+#endif
