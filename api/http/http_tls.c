@@ -191,6 +191,8 @@ static void on_state(const SSL *ssl, int where, int ret)
     struct conn *conn = sock->on_close.data;
     if ((where & (SSL_CB_HANDSHAKE_START | SSL_CB_HANDSHAKE_DONE)) != 0)
         BIO_set_callback_ex(SSL_get_wbio(ssl), where == SSL_CB_HANDSHAKE_START ? note_written : NULL);
+    if ((where & SSL_CB_HANDSHAKE_DONE) != 0)
+        conn->ssl = (SSL *)ssl;
     if (where == SSL_CB_WRITE_ALERT && ret >> 8 == SSL3_AL_FATAL && SSL_in_init(ssl))
         send_alert(conn);
     if (where == SSL_CB_ACCEPT_EXIT && ret <= 0 && SSL_get_error(ssl, ret) == SSL_ERROR_SSL)
@@ -267,6 +269,17 @@ static int ask_for_certificates(SSL_CTX *ssl, const struct listener *listener, s
     SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_cert_verify_callback(ssl, accept_any, NULL);
     return OK;
+}
+
+/* The write buffer goes with the next write. The read buffer goes with a read that finds nothing, so one is tried. */
+void tls_release_buffers(struct conn *conn)
+{
+    char byte;
+    if (conn->ssl == NULL)
+        return;
+    SSL_set_mode(conn->ssl, SSL_MODE_RELEASE_BUFFERS);
+    (void)SSL_peek(conn->ssl, &byte, 1);
+    ERR_clear_error();
 }
 
 int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct err *err)

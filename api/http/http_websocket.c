@@ -257,6 +257,7 @@ static void upgrade(struct http_websocket *ws, struct call *call, const struct h
     add_headers(call->req, own, sizeof own / sizeof own[0]);
     add_headers(call->req, headers, n_headers);
     add_headers(call->req, call->added, call->n_added);
+    tls_release_buffers(call->guard->conn);
     h2o_http1_upgrade(call->req, &(h2o_iovec_t){0}, 0, on_upgraded, ws);
 }
 

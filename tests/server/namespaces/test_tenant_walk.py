@@ -14,6 +14,7 @@ import pytest
 
 from lib.certs import Authority
 from lib.client import Client
+from lib.events import MAY_SUBSCRIBE, Subscriber, last_event_id, subscribe_rule
 from lib.node import Node
 from lib.pod import TOKEN, PodApi
 from lib.tenants import Recorder, account_jwt, administrator
@@ -140,3 +141,14 @@ def test_no_route_gives_a_tenant_anything_of_others_or_changes_anything_outside(
     assert leaks == []
     assert b"canary" not in recorder.received.lower() and f"Bearer {TOKEN}".encode() not in recorder.received
     assert json.dumps(state_of(owners), indent=1, sort_keys=True) == json.dumps(before, indent=1, sort_keys=True)
+
+
+def test_no_subscription_gives_a_tenant_an_event_of_others(node: Node) -> None:
+    root, start = node.root, last_event_id(node.root)
+    tenant = administrator(root, "a")
+    for owner, name in ((root, "canary"), (administrator(root, "ab"), "canary"), (tenant, "own")):
+        owner.write(f"sys/mounts/{name}", type="kv-v2").ok(204)
+        owner.write(f"{name}/data/{name}", data={}).ok(200)
+    tenant.write("sys/policies/acl/admin", policy=MAY_SUBSCRIBE + subscribe_rule("*") + subscribe_rule("../*")).ok(204)
+    with Subscriber(tenant, "*", after=start, namespaces=["*", "..", "../*", "/", "root", "ab"]) as subscriber:
+        assert all(path.startswith("a/") for path in subscriber.paths_before("a/own/data/own"))

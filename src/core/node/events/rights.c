@@ -2,8 +2,8 @@
 /*
  * rights.c — whether a subscription's token still lives, what it may see, and under which keys it is indexed for that.
  *
- * Rights are checked before each event that may reach the subscription, when the log changes a record that the last
- * check has read, and when something expires.
+ * Before each event the token is looked up, and the ACL is asked. The ACL is made anew when the log changes a record
+ * that it was made of, or a part of it expires.
  */
 #include <string.h>
 
@@ -17,7 +17,7 @@
 #include "core/records/token/token.h"
 #include "storage/txn/txn_event.h"
 
-#define CHECK_MS 5000 /* at least, and at most twice that: for what ends without a write, as an ancestor's TTL does */
+#define CHECK_MS 30000 /* at least, and at most twice that: a safety net, since changes are noticed in the log */
 #define KEYS_MAX 512  /* of each kind; a subscription with more is a candidate for all events of its namespace */
 
 /* ---- The check ---- */
@@ -44,16 +44,16 @@ static int find_token(struct request *req, const struct grant *grant, struct tok
                                           : token_lookup(req, grant->batch_token, ret_token);
     if (rc != OK)
         return rc;
-    if ((*ret_token)->num_uses < 0 || !namespace_is_within(req->namespace, (*ret_token)->namespace))
-        return ERR_DENIED;
     req->remote_addr = grant->remote_addr;
-    return token_check_address(req, *ret_token);
+    return (*ret_token)->num_uses < 0 ? ERR_DENIED : token_check_address(req, *ret_token);
 }
 
 /* The root policy's ACL is made anew each time, and is not worth its memory. */
 static int update_acl(struct request *req, struct subscription *sub, struct token *token)
 {
     struct acl *acl;
+    if (!namespace_is_within(req->namespace, token->namespace))
+        return ERR_DENIED;
     int rc = policy_acl(req, token, NULL, &acl);
     if (rc != OK)
         return rc;
@@ -158,13 +158,9 @@ static int check(struct request *req, struct subscription *sub)
     return rc;
 }
 
-bool rights_check(struct subscription *sub)
+/* Ends the subscription if rc is an error. */
+static bool passes(struct subscription *sub, int rc)
 {
-    struct events *events = sub->events;
-    if (sub->state == SUB_ENDED || sub->checked_round == events->round)
-        return sub->state != SUB_ENDED;
-    sub->checked_round = events->round;
-    int rc = check(events->req, sub);
     if (rc == ERR_DENIED)
         subscription_end(sub, END_DENIED, "the token has ended, or may no longer subscribe");
     else if (rc != OK)
@@ -173,15 +169,28 @@ bool rights_check(struct subscription *sub)
     return rc == OK;
 }
 
-static bool acl_allows(const struct acl *acl, const struct event *event, const char *path)
+bool rights_check(struct subscription *sub)
 {
-    return acl == NULL || (event->path[0] != '\0' && acl_allows_event(acl, path, event->type));
+    struct events *events = sub->events;
+    if (sub->state == SUB_ENDED || sub->checked_round == events->round)
+        return sub->state != SUB_ENDED;
+    sub->checked_round = events->round;
+    return passes(sub, check(events->req, sub));
 }
 
-/* While its records are watched, the last check is good enough to say no. */
+/* Making the ACL anew for each event would parse policies again, once there are more than their cache holds. */
+static bool has_current_acl(const struct subscription *sub)
+{
+    int64_t expires_ns = sub->acl != NULL ? acl_expires_ns(sub->acl) : 0;
+    return sub->is_watched && (expires_ns == 0 || core_time_ns(sub->events->core) < expires_ns);
+}
+
 bool rights_allow(struct subscription *sub, const struct event *event, const char *path)
 {
-    if (sub->is_watched && !acl_allows(sub->acl, event, path))
+    struct token *token;
+    if (!has_current_acl(sub) && !rights_check(sub))
         return false;
-    return rights_check(sub) && acl_allows(sub->acl, event, path);
+    if (sub->acl != NULL && (event->path[0] == '\0' || !acl_allows_event(sub->acl, path, event->type)))
+        return false;
+    return passes(sub, find_token(sub->events->req, &sub->grant, &token));
 }
