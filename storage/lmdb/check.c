@@ -9,8 +9,7 @@
 #include <unistd.h>
 
 #include "storage/lmdb/check_private.h"
-
-#define DIRECT_ALIGN 4096
+#include "storage/lmdb/direct_read.h"
 
 int check_damaged(const struct check *check, uint64_t page, const char *what)
 {
@@ -18,42 +17,15 @@ int check_damaged(const struct check *check, uint64_t page, const char *what)
                    what);
 }
 
-/* Whether a failed read means that the data is lost. File systems with checksums use the last two. */
-static bool is_of_medium(int code)
-{
-    return code == EIO || code == ENODATA || code == EBADMSG || code == EUCLEAN;
-}
-
-/* At least `size` bytes, into room for `room`. */
-static int read_at_least(const struct check *check, uint64_t offset, void *ret, size_t size, size_t room)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t n = pread(check->fd, (char *)ret + done, room - done, (off_t)(offset + done));
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0 && errno == EINVAL && (fcntl(check->fd, F_GETFL) & O_DIRECT) && fcntl(check->fd, F_SETFL, 0) == 0)
-            continue; /* this file system wants another alignment */
-        if (n < 0)
-            return err_set(check->err, check->is_direct && !is_of_medium(errno) ? ERR_UNAVAILABLE : ERR_IO,
-                           "cannot read %s: %s", check->path, strerror(errno));
-        if (n == 0)
-            return err_set(check->err, ERR_CORRUPT, "%s is damaged: it ends too early", check->path);
-        done += (size_t)n;
-    }
-    return OK;
-}
-
 int check_read(const struct check *check, uint64_t offset, void *ret, size_t size)
 {
-    if (!check->is_direct || size == 0)
-        return read_at_least(check, offset, ret, size, size);
-    size_t skip = offset % DIRECT_ALIGN, room = (skip + size + DIRECT_ALIGN - 1) / DIRECT_ALIGN * DIRECT_ALIGN;
-    unsigned char *blocks = must_have(aligned_alloc(DIRECT_ALIGN, room));
-    int rc = read_at_least(check, offset - skip, blocks, skip + size, room);
-    if (rc == OK)
-        memcpy(ret, blocks + skip, size);
-    free(blocks);
-    return rc;
+    int code = (check->is_direct ? direct_read : buffered_read)(check->fd, offset, ret, size);
+    if (code == 0)
+        return OK;
+    if (code == DIRECT_READ_SHORT)
+        return err_set(check->err, ERR_CORRUPT, "%s is damaged: it ends too early", check->path);
+    return err_set(check->err, check->is_direct && !direct_read_is_lost(code) ? ERR_UNAVAILABLE : ERR_IO,
+                   "cannot read %s: %s", check->path, strerror(code));
 }
 
 /* Notes that a run of pages is used (or free): each may be so once. */
@@ -171,9 +143,7 @@ static int check_record(struct tree *tree, uint64_t page, const unsigned char *n
     if (key.len == 0 || (flags != 0 && flags != NODE_BIG && flags != NODE_DATABASE))
         return check_damaged(check, page, "a record's head");
     if (flags == NODE_BIG) {
-        uint64_t number;
-        memcpy(&number, data.data, sizeof number);
-        int rc = read_overflow(tree, number, data.len, &data.data);
+        int rc = read_overflow(tree, node_overflow(node), data.len, &data.data);
         if (rc != OK)
             return rc;
     }
@@ -211,7 +181,7 @@ int tree_load_page(struct tree *tree, uint64_t number, int level, struct bytes l
         return rc;
     if (page_head(page)->number != number || page_head(page)->flags != (is_leaf ? PAGE_LEAF : PAGE_BRANCH))
         return check_damaged(check, number, "its number or kind");
-    const char *wrong = page_check(page, check->page_size, is_leaf, check->sizes);
+    const char *wrong = page_check(page, check->page_size, is_leaf);
     if (wrong != NULL)
         return check_damaged(check, number, wrong);
     if (!keys_in_order(tree, page, is_leaf, low, high))
@@ -338,7 +308,6 @@ static void show_previous(struct check *check, const struct meta *meta)
 void check_make_room(struct check *check)
 {
     check->used = must_have(calloc(check->pages / 8 + 1, 1));
-    check->sizes = must_have(calloc(check->page_size / 2, sizeof check->sizes[0]));
 }
 
 static int check_file(struct check *check, uint64_t *ret_txnid)
@@ -376,7 +345,6 @@ void check_close(struct check *check)
     if (check->fd >= 0)
         close(check->fd);
     free(check->used);
-    free(check->sizes);
     buf_close(&check->overflow);
 }
 

@@ -30,7 +30,6 @@ struct check {
     bool is_previous;
     bool is_partial;     /* leaves of named databases are only counted as used */
     unsigned char *used; /* a bit a page */
-    uint16_t *sizes;     /* of the nodes of one page, by where they begin */
     struct buf overflow;
     struct named named[DATABASES_MAX];
     int n_named;

@@ -188,7 +188,7 @@ static struct guard *active(const struct store_env *env)
  * A page that LMDB finds by a key now is one that was written since, or the one that it found by that key at the start.
  * Pages that are joined come from the same group or from one beside it, since a group has dozens of them.
  */
-int guard_key(const struct store_env *env, MDB_dbi table, const void *key, size_t len, enum guard_reach reach)
+int guard_key(const struct store_env *env, MDB_dbi table, const void *key, size_t len)
 {
     struct guard *guard = active(env);
     struct lmdb_bound at = {.len = len}, low, high, unused;
@@ -198,9 +198,9 @@ int guard_key(const struct store_env *env, MDB_dbi table, const void *key, size_
     memcpy(at.key, key, len);
     pthread_mutex_lock(&guard->lock);
     int rc = check_group(guard, name, &at, false, &low, &high);
-    if (rc == OK && reach == GUARD_AROUND && high.len > 0)
+    if (rc == OK && high.len > 0)
         rc = check_group(guard, name, &high, false, &unused, &unused);
-    if (rc == OK && reach == GUARD_AROUND && low.len > 0)
+    if (rc == OK && low.len > 0)
         rc = check_group(guard, name, &low, true, &unused, &unused);
     pthread_mutex_unlock(&guard->lock);
     return rc;

@@ -32,17 +32,11 @@ void guard_free(struct guard *guard);
 void guard_mark(const char *dir, const char *why);
 bool guard_record_fits(EVP_MAC_CTX *checksum, const struct lmdb_record *record);
 
-enum guard_reach {
-    GUARD_KEY,    /* where the key is, or would be */
-    GUARD_AROUND, /* and beside it: pages that lose records are joined with their neighbours */
-};
-
 /*
- * To be called before LMDB is asked for a key of one of the tables. Any thread; cheap once all is checked.
- * ERR_CORRUPT; ERR_IO.
+ * To be called before a key of one of the tables is read or written. Checks where the key is or would be, and beside
+ * it. Any thread; cheap once all is checked. ERR_CORRUPT; ERR_IO.
  */
-int guard_key(const struct store_env *env, MDB_dbi table, const void *key, size_t len,
-              enum guard_reach reach) MUST_CHECK;
+int guard_key(const struct store_env *env, MDB_dbi table, const void *key, size_t len) MUST_CHECK;
 /*
  * The same for a cursor that goes on from the key. Before the first step until->len is 0; it is kept from step to step,
  * and as long as the cursor is below it nothing is asked.

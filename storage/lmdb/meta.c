@@ -4,10 +4,9 @@
 
 #include "storage/lmdb/check_private.h"
 
-#define MAGIC     0xBEEFC0DEu
-#define VERSION   1
-#define PAGE_MIN  512u
-#define PAGES_MAX (UINT64_C(1) << 28) /* 1 TiB of 4 KiB */
+#define MAGIC    0xBEEFC0DEu
+#define VERSION  1
+#define PAGE_MIN 512u
 
 static bool is_power_of_two(uint64_t n)
 {

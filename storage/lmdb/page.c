@@ -1,49 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/lmdb/page.h"
 
-#include <string.h>
-
-const struct page_head *page_head(const unsigned char *page)
-{
-    return (const struct page_head *)page;
-}
-
-int page_node_count(const unsigned char *page)
-{
-    return (int)((page_head(page)->lower - sizeof(struct page_head)) / sizeof(uint16_t));
-}
-
-const unsigned char *page_node(const unsigned char *page, int i)
-{
-    uint16_t offset;
-    memcpy(&offset, page + sizeof(struct page_head) + (size_t)i * sizeof offset, sizeof offset);
-    return page + offset;
-}
-
-struct node_head node_head(const unsigned char *node)
-{
-    struct node_head head;
-    memcpy(&head, node, sizeof head);
-    return head;
-}
-
-struct bytes node_key(const unsigned char *node)
-{
-    return (struct bytes){node + sizeof(struct node_head), node_head(node).key_len};
-}
-
-struct bytes node_data(const unsigned char *node)
-{
-    struct node_head head = node_head(node);
-    return (struct bytes){node + sizeof head + head.key_len, (size_t)head.low | (size_t)head.high << 16};
-}
-
-uint64_t node_child(const unsigned char *node)
-{
-    struct node_head head = node_head(node);
-    return (uint64_t)head.low | (uint64_t)head.high << 16 | (uint64_t)head.flags << 32;
-}
-
 static size_t node_size(const unsigned char *node, bool is_leaf)
 {
     struct node_head head = node_head(node);
@@ -53,27 +10,33 @@ static size_t node_size(const unsigned char *node, bool is_leaf)
     return (size + 1) & ~(size_t)1;
 }
 
-/* LMDB keeps the nodes of a page without gaps from `upper` to its end; so no bit of an offset or a length can be off.
- */
-const char *page_check(const unsigned char *page, size_t page_size, bool is_leaf, uint16_t *sizes)
+/* Of an even offset, in a set with one word for each 128 bytes. */
+static uint64_t bit_of(size_t offset)
 {
+    return UINT64_C(1) << (offset / 2 % 64);
+}
+
+/*
+ * LMDB keeps the nodes of a page without gaps from `upper` to its end. So a walk from node to node must meet each
+ * offset and end at the page's end, and no bit of an offset, a length or the count can be wrong.
+ */
+const char *page_check(const unsigned char *page, size_t page_size, bool is_leaf)
+{
+    uint64_t offsets[PAGE_SIZE_MAX / 128];
     const struct page_head *head = page_head(page);
     if (head->lower < sizeof *head + sizeof(uint16_t) || head->lower % 2 != 0 || head->upper % 2 != 0 ||
         head->upper < head->lower || head->upper > page_size)
         return "its head";
     int n = page_node_count(page);
-    memset(sizes, 0, page_size / 2 * sizeof sizes[0]);
+    memset(offsets, 0, page_size / 128 * sizeof offsets[0]);
     for (int i = 0; i < n; i++) {
-        size_t at = (size_t)(page_node(page, i) - page);
-        if (at < head->upper || at % 2 != 0 || at + sizeof(struct node_head) > page_size || sizes[at / 2] != 0)
+        size_t at = page_node_offset(page, i);
+        if (at % 2 != 0 || at + sizeof(struct node_head) > page_size)
             return "a node's place";
-        size_t size = node_size(page + at, is_leaf);
-        if (size > page_size - at)
-            return "a node's size";
-        sizes[at / 2] = (uint16_t)size;
+        offsets[at / 128] |= bit_of(at);
     }
     size_t at = head->upper;
-    for (; at < page_size && sizes[at / 2] != 0; at += sizes[at / 2])
+    for (; at < page_size && (offsets[at / 128] & bit_of(at)); at += node_size(page + at, is_leaf))
         n--;
     return at == page_size && n == 0 ? NULL : "its nodes do not fill it";
 }

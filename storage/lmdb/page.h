@@ -12,8 +12,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define PAGE_SIZE_MAX 32768u
+#define PAGES_MAX     (UINT64_C(1) << 28) /* 1 TiB of 4 KiB */
 
 enum { PAGE_BRANCH = 0x01, PAGE_LEAF = 0x02, PAGE_OVERFLOW = 0x04, PAGE_META = 0x08 };
 enum { NODE_BIG = 0x01, NODE_DATABASE = 0x02 };
@@ -59,21 +61,71 @@ struct bytes {
     size_t len;
 };
 
-/*
- * Whether the nodes of a branch or a leaf are all within it, and without gap or overlap; NULL, or what is wrong.
- * sizes: room for page_size / 2 numbers.
- */
-const char *page_check(const unsigned char *page, size_t page_size, bool is_leaf, uint16_t *sizes);
+/* Whether the nodes of a branch or a leaf are all within it, and without gap or overlap; NULL, or what is wrong. */
+const char *page_check(const unsigned char *page, size_t page_size, bool is_leaf);
 
-const struct page_head *page_head(const unsigned char *page);
-int page_node_count(const unsigned char *page);
-const unsigned char *page_node(const unsigned char *page, int i);
+static inline const struct page_head *page_head(const unsigned char *page)
+{
+    return (const struct page_head *)page;
+}
 
-struct node_head node_head(const unsigned char *node);
-struct bytes node_key(const unsigned char *node);
+/* Of the first page of a large record: how many pages that takes. */
+static inline uint32_t page_overflow_count(const unsigned char *page)
+{
+    uint32_t count;
+    memcpy(&count, page + offsetof(struct page_head, lower), sizeof count);
+    return count;
+}
+
+static inline int page_node_count(const unsigned char *page)
+{
+    return (int)((page_head(page)->lower - sizeof(struct page_head)) / sizeof(uint16_t));
+}
+
+static inline size_t page_node_offset(const unsigned char *page, int i)
+{
+    uint16_t offset;
+    memcpy(&offset, page + sizeof(struct page_head) + (size_t)i * sizeof offset, sizeof offset);
+    return offset;
+}
+
+static inline const unsigned char *page_node(const unsigned char *page, int i)
+{
+    return page + page_node_offset(page, i);
+}
+
+static inline struct node_head node_head(const unsigned char *node)
+{
+    struct node_head head;
+    memcpy(&head, node, sizeof head);
+    return head;
+}
+
+static inline struct bytes node_key(const unsigned char *node)
+{
+    return (struct bytes){node + sizeof(struct node_head), node_head(node).key_len};
+}
+
 /* Of a leaf's node: where its data begin, and how many there are; a large record's page stands there instead. */
-struct bytes node_data(const unsigned char *node);
+static inline struct bytes node_data(const unsigned char *node)
+{
+    struct node_head head = node_head(node);
+    return (struct bytes){node + sizeof head + head.key_len, (size_t)head.low | (size_t)head.high << 16};
+}
+
+/* Of a leaf's node with NODE_BIG: the first page of its data. */
+static inline uint64_t node_overflow(const unsigned char *node)
+{
+    uint64_t number;
+    memcpy(&number, node_data(node).data, sizeof number);
+    return number;
+}
+
 /* Of a branch's node. */
-uint64_t node_child(const unsigned char *node);
+static inline uint64_t node_child(const unsigned char *node)
+{
+    struct node_head head = node_head(node);
+    return (uint64_t)head.low | (uint64_t)head.high << 16 | (uint64_t)head.flags << 32;
+}
 
 #endif

@@ -178,6 +178,9 @@ static int put_records(struct restore_step *step, struct reader *reader, unsigne
         const void *value = reader_block(reader, STORE_VALUE_MAX, &len);
         if (reader->failed)
             return ERR_CORRUPT;
+        int rc = change_check_key(step->change, !step->live, key.mv_data, false);
+        if (rc != OK)
+            return rc;
         step->code = env_put(step->txn, step->env->tables[!step->live], step->checksum, key, value, len, flags);
         if (step->code != 0)
             return ERR_IO;

@@ -22,6 +22,7 @@ int restore_write(MDB_txn *txn, const struct store_env *env, EVP_MAC_CTX *checks
                   const struct restore_state *state) MUST_CHECK;
 
 struct restore_step {
+    struct change *change;
     MDB_txn *txn;
     const struct store_env *env;
     EVP_MAC_CTX *checksum;

@@ -129,8 +129,11 @@ static int write_restore(struct change *change, void *arg, struct err *err)
     const struct store_entry *entry = restoring->entry;
     struct store *store = change->store;
     const struct file_position file = {.at = restoring->next->position};
-    struct restore_step step = {
-        .txn = change->txn, .env = change->env, .checksum = store->checksum, .live = change->env->live};
+    struct restore_step step = {.change = change,
+                                .txn = change->txn,
+                                .env = change->env,
+                                .checksum = store->checksum,
+                                .live = change->env->live};
     int rc = guard_rest(change->env, NULL, NULL);
     if (rc != OK)
         return guard_error(change->env, err) != OK ? rc : err_set(err, rc, "%s cannot be read", store->dir);

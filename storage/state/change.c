@@ -1,12 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* change.c — a transaction of the state's file, and what its failure means. */
 #include <errno.h>
+#include <string.h>
 
 #include "base/failpoint.h"
 #include "base/file.h"
 #include "storage/lmdb/guard.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
+
+/* ---- Before a write. LMDB would be misled by damage, or copy it into a page that looks intact. ---- */
+
+int change_check_key(struct change *change, unsigned table, const unsigned char key[STORE_KEY_SIZE], bool is_deletion)
+{
+    struct lmdb_pair record;
+    if (failpoint("bug.write_unchecked"))
+        return OK;
+    int rc = filed_find(&change->before, &change->cursors[table], key, &record);
+    if (rc == OK && is_deletion)
+        rc = filed_error(&change->before, lmdb_cursor_check_siblings(&change->cursors[table]));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int change_check_own(struct store *store, struct err *err)
+{
+    const struct store_view file = {.store = store, .env = atomic_load(&store->env)};
+    if (store_damage(store, err) != OK)
+        return ERR_CORRUPT;
+    return lmdb_map_roots_intact(file.env->map) ? OK : damage_found(&file, "a root page has changed", err);
+}
+
+/* It needs no read transaction: LMDB reuses no page of the last commit before the next one. */
+static void view_file(struct change *change)
+{
+    struct store_view *view = &change->before;
+    *view = (struct store_view){.store = change->store, .env = change->env, .checksum = change->store->checksum};
+    memcpy(view->trees, change->env->trees, sizeof view->trees);
+    for (int i = 0; i < LMDB_TREES; i++)
+        lmdb_cursor_init(&change->cursors[i], &view->trees[i], LMDB_FOR_WRITING);
+}
+
+/* ---- The transaction ---- */
 
 /*
  * What the code of a commit or a sync means: after a failed sync, LMDB's pages may be lost and seem written.
@@ -28,23 +62,38 @@ static int flush_ended(struct store *store, int code, bool *ret_is_short, struct
     return rc;
 }
 
-/* Where another table becomes the state, nobody may begin a view between the commit and the version that goes with it.
+/* With store->lock held. Returns the version that views saw until now, if there is another. */
+static struct version *publish(struct change *change, const struct lmdb_tree trees[LMDB_TREES])
+{
+    struct version *former = change->store->version;
+    memcpy(change->env->trees, trees, sizeof change->env->trees);
+    if (change->version == NULL)
+        return NULL;
+    change->store->version = change->version;
+    change->env->live = change->live;
+    return former;
+}
+
+/*
+ * Views see the records when their trees are published. But where another table becomes the state, nobody may begin a
+ * view in between: it would read the store's own records from this commit already.
  */
 static int commit(struct change *change)
 {
     struct store *store = change->store;
-    struct version *former = NULL;
-    if (change->version == NULL)
-        return mdb_txn_commit(change->txn);
-    pthread_mutex_lock(&store->lock);
+    struct lmdb_tree trees[LMDB_TREES];
+    bool is_swap = change->version != NULL;
+    if (is_swap)
+        pthread_mutex_lock(&store->lock);
     int code = mdb_txn_commit(change->txn);
-    if (code == 0) {
-        former = store->version;
-        store->version = change->version;
-        change->env->live = change->live;
-    }
+    bool is_damaged = code == 0 && lmdb_map_update(change->env->map, trees) != 0;
+    if (!is_swap)
+        pthread_mutex_lock(&store->lock);
+    struct version *unused = code == 0 ? publish(change, trees) : change->version;
     pthread_mutex_unlock(&store->lock);
-    version_unref(code == 0 ? former : change->version);
+    version_unref(unused);
+    if (is_damaged)
+        damage_found(&change->before, "a page that was just written is malformed", NULL);
     return code;
 }
 
@@ -52,6 +101,8 @@ static int commit(struct change *change)
 static int note_if_damaged(const struct change *change, int rc, struct err *err)
 {
     struct err found = {0};
+    if (rc == ERR_CORRUPT && store_damage(change->store, err) != OK)
+        return rc;
     if (guard_error(change->env, &found) != OK ||
         (change->code != MDB_KEYEXIST && env_error(NULL, change->code, change->store->dir, &found) == ERR_CORRUPT))
         return damage_note(change->store, change->env, &found, err);
@@ -64,8 +115,9 @@ static int change_once(struct store *store, int (*write)(struct change *change, 
     struct change change = {.store = store, .env = atomic_load(&store->env)};
     if (atomic_load(&store->has_failed))
         return err_set(err, ERR_IO, "%s could not be written earlier", store->dir);
-    if (store_damage(store, err) != OK)
+    if (change_check_own(store, err) != OK)
         return ERR_CORRUPT;
+    view_file(&change);
     change.code = mdb_txn_begin(change.env->mdb, NULL, 0, &change.txn);
     if (change.code != 0)
         return env_error(NULL, change.code, store->dir, err);

@@ -237,7 +237,7 @@ static int replace(struct compaction *compaction)
                  ? err_set(compaction->err, ERR_IO, "%s could not be written earlier", store->dir)
                  : check_void(compaction);
     if (rc == OK)
-        rc = store_damage(store, compaction->err);
+        rc = change_check_own(store, compaction->err);
     if (rc == OK)
         rc = copy_noted(compaction, &compaction->noted);
     if (rc == OK)

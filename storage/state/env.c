@@ -27,6 +27,8 @@
 #define PROBE_SIZE  (1u << 20)
 #define REST_US_MAX 200000
 
+static const char *const table_names[LMDB_TREES] = {ENV_TABLE_0, ENV_TABLE_1};
+
 /* Whether a file of moderate size can still be made here. */
 static bool disk_is_full(const char *dir)
 {
@@ -73,7 +75,6 @@ int env_error(const char *dir, int code, const char *what, struct err *err)
 
 static int open_databases(struct store_env *env, unsigned flags)
 {
-    static const char *const names[] = {ENV_TABLE_0, ENV_TABLE_1};
     MDB_txn *txn = NULL;
     int code = mdb_txn_begin(env->mdb, NULL, flags & MDB_CREATE ? 0 : MDB_RDONLY, &txn);
     if (code != 0)
@@ -81,7 +82,7 @@ static int open_databases(struct store_env *env, unsigned flags)
     code = mdb_dbi_open(txn, NULL, 0, &env->own);
     for (int i = 0; i < 2 && code == 0; i++) {
         unsigned found = 0;
-        code = mdb_dbi_open(txn, names[i], flags, &env->tables[i]);
+        code = mdb_dbi_open(txn, table_names[i], flags, &env->tables[i]);
         if (code == 0)
             code = mdb_dbi_flags(txn, env->tables[i], &found);
         if (code == 0 && found != 0)
@@ -93,15 +94,11 @@ static int open_databases(struct store_env *env, unsigned flags)
     return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
 }
 
-static int find_page_size(struct store_env *env)
+/* From here on it can be read, and is changed only by change_file(). */
+static int open_map(struct store_env *env)
 {
-    MDB_stat stat;
-    int code = mdb_env_stat(env->mdb, &stat);
-    if (code != 0)
-        return code;
-    env->page_size = stat.ms_psize;
-    env->aligned_page_size = stat.ms_psize <= sysconf(_SC_PAGESIZE) ? stat.ms_psize : 0;
-    return 0;
+    int code = lmdb_map_new(env->mdb, env->own, table_names, &env->map);
+    return code == 0 ? lmdb_map_update(env->map, env->trees) : code;
 }
 
 /* NOTLS: a read transaction belongs to a view, not to a thread. */
@@ -117,11 +114,11 @@ static int open_with(const char *dir, unsigned flags, struct guard *guard, struc
     env->witness_fd = -1;
     int code = lmdb_open(dir, &wish, &env->mdb);
     if (code == 0)
-        code = find_page_size(env);
-    if (code == 0)
         code = guard_pin(guard, env->mdb);
     if (code == 0)
         code = open_databases(env, flags);
+    if (code == 0 && !(flags & MDB_CREATE))
+        code = open_map(env);
     if (code == 0 && (env->witness_fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
         code = errno;
     if (code != 0) {
@@ -197,7 +194,9 @@ int env_publish(struct store_env *env, const char *from, const char *to, struct 
     snprintf(source, sizeof source, "%s/data.mdb", from);
     snprintf(target, sizeof target, "%s/data.mdb", to);
     mdb_env_set_flags(env->mdb, MDB_NOSYNC, 0);
-    int code = mdb_env_sync(env->mdb, 1);
+    int code = open_map(env);
+    if (code == 0)
+        code = mdb_env_sync(env->mdb, 1);
     if (code == 0 && rename(source, target) != 0)
         code = errno;
     if (code != 0)
@@ -216,6 +215,7 @@ void env_unref(struct store_env *env)
     if (env == NULL || atomic_fetch_sub(&env->refs, 1) > 1)
         return;
     guard_free(env->guard);
+    lmdb_map_free(env->map);
     if (env->mdb != NULL)
         mdb_env_close(env->mdb);
     if (env->witness_fd >= 0)

@@ -24,7 +24,7 @@ static int write_record(struct change *change, const struct memtable_cursor *at)
     const struct memtable_record *record = at->record;
     MDB_val key = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)at->key};
     MDB_dbi table = env->tables[env->live];
-    int rc = guard_key(env, table, at->key, STORE_KEY_SIZE, record->is_deleted ? GUARD_AROUND : GUARD_KEY);
+    int rc = change_check_key(change, env->live, at->key, record->is_deleted);
     if (rc != OK)
         return rc;
     compaction_note(change->store->compaction, at->key);

@@ -8,55 +8,39 @@
 
 /* ---- The file ---- */
 
+static const unsigned char lowest[STORE_KEY_SIZE];
+
 /* A cursor on its way through one of its tables. */
 struct walk {
     struct store_view *view;
-    MDB_dbi table;
-    MDB_cursor *cursor;
+    struct lmdb_cursor cursor;
     struct lmdb_bound checked; /* guard_step() */
-    struct filed at;
-    const unsigned char *page; /* of that record */
-    bool is_partial;           /* it did not begin with the first record */
-    int rc;                    /* OK: there is a record; ERR_NOTFOUND at the end; ERR_CORRUPT; ERR_IO */
-    size_t n;                  /* records that it came by */
+    struct lmdb_pair at;
+    bool is_partial; /* it did not begin with the first record */
+    int rc;          /* OK: there is a record; ERR_NOTFOUND at the end; ERR_CORRUPT; ERR_IO */
+    size_t n;        /* records that it came by */
 };
 
-/* To be closed if all went well. */
-static int walk_open(struct walk *walk, struct store_view *view, unsigned table)
+/* On from the record or the gap that it is at, whose key is given. */
+static void walk_on(struct walk *walk, const unsigned char *from)
 {
-    *walk = (struct walk){.view = view, .table = view->env->tables[table], .at.key.mv_data = (void *)""};
-    return env_error(NULL, mdb_cursor_open(view->txn, walk->table, &walk->cursor), "a directory", NULL);
-}
-
-/* A damaged page could hide records. */
-static int check_arrival(struct walk *walk)
-{
-    const unsigned char *page = filed_page(walk->view, walk->at.key.mv_data), *before = walk->page;
-    walk->page = page;
-    if (walk->at.key.mv_size != STORE_KEY_SIZE)
-        return filed_error(walk->view, ERR_CORRUPT);
-    return page != before ? filed_check_page(walk->view, &walk->at) : OK;
-}
-
-/* On from the key, or to the first one from there on. */
-static void walk_move(struct walk *walk, MDB_cursor_op op)
-{
-    struct filed *at = &walk->at;
-    int rc = guard_step(walk->view->env, walk->table, at->key.mv_data, at->key.mv_size, &walk->checked);
+    const struct store_env *env = walk->view->env;
+    int rc = guard_step(env, env->tables[walk->cursor.tree->number], from, STORE_KEY_SIZE, &walk->checked);
     if (rc == OK)
-        rc = env_error(NULL, mdb_cursor_get(walk->cursor, &at->key, &at->stored, op), "a directory", NULL);
-    walk->rc = rc == OK ? check_arrival(walk) : filed_error(walk->view, rc);
+        rc = lmdb_cursor_step(&walk->cursor, LMDB_FORTH, &walk->at);
+    walk->rc = filed_error(walk->view, rc);
     walk->n += walk->rc == OK;
 }
 
-/* To the first record from this key on, with none hidden before it. */
-static void walk_seek(struct walk *walk, const unsigned char key[STORE_KEY_SIZE])
+/* At the first record from this key on, with none hidden before it. */
+static void walk_begin(struct walk *walk, struct store_view *view, unsigned table, const unsigned char *from)
 {
-    struct filed found;
-    walk->rc = filed_find(walk->view, key, &found);
-    walk->at.key = (MDB_val){.mv_size = STORE_KEY_SIZE, .mv_data = (void *)key};
-    if (walk->rc == OK || walk->rc == ERR_NOTFOUND)
-        walk_move(walk, MDB_SET_RANGE);
+    *walk = (struct walk){.view = view, .is_partial = memcmp(from, lowest, STORE_KEY_SIZE) != 0};
+    lmdb_cursor_init(&walk->cursor, &view->trees[table], LMDB_FOR_LISTING);
+    walk->rc = filed_find(view, &walk->cursor, from, &walk->at);
+    walk->n = walk->rc == OK;
+    if (walk->rc == ERR_NOTFOUND)
+        walk_on(walk, from);
 }
 
 /* Before a walk is ended by the key that it has come to: a damaged one would end it early. */
@@ -74,8 +58,7 @@ static int walk_value(const struct walk *walk, EVP_MAC_CTX *checksum, const void
 /* An older copy of a page fits in every other way: what was written to it since is missing. */
 static int check_count(const struct walk *walk, struct err *err)
 {
-    MDB_stat stat;
-    if (walk->is_partial || (mdb_stat(walk->view->txn, walk->table, &stat) == 0 && stat.ms_entries == walk->n))
+    if (walk->is_partial || walk->cursor.tree->database.entries == walk->n)
         return OK;
     return damage_found(walk->view, "records are missing", err);
 }
@@ -96,20 +79,17 @@ int scan_file(struct store_view *view, unsigned table, EVP_MAC_CTX *checksum,
               int (*visit)(void *arg, const MDB_val *key, const void *value, size_t len), void *arg, struct err *err)
 {
     struct walk walk;
-    int rc = walk_open(&walk, view, table), visited = OK;
-    if (rc != OK)
-        return err_set(err, rc, "the state cannot be read: %s", err_default_text(rc));
-    for (walk_move(&walk, MDB_FIRST); visited == OK && (rc = walk.rc) == OK; walk_move(&walk, MDB_NEXT)) {
+    int rc, visited = OK;
+    for (walk_begin(&walk, view, table, lowest); (rc = walk.rc) == OK; walk_on(&walk, walk.at.key)) {
+        const MDB_val key = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)walk.at.key};
         const void *value;
         size_t len;
         rc = walk_value(&walk, checksum, &value, &len);
-        if (rc != OK)
-            break;
-        visited = visit(arg, &walk.at.key, value, len);
-        if (visited != OK)
+        if (rc == OK)
+            visited = visit(arg, &key, value, len);
+        if (rc != OK || visited != OK)
             break;
     }
-    mdb_cursor_close(walk.cursor);
     return visited != OK ? visited : scan_ended(&walk, rc, err);
 }
 
@@ -127,17 +107,6 @@ struct merge {
     size_t len;
 };
 
-static int merge_open(struct merge *merge, struct store_view *view, EVP_MAC_CTX *checksum)
-{
-    *merge = (struct merge){.checksum = checksum};
-    return walk_open(&merge->walk, view, view->live);
-}
-
-static void merge_close(struct merge *merge)
-{
-    mdb_cursor_close(merge->walk.cursor);
-}
-
 static const unsigned char *lower(const unsigned char *a, const unsigned char *b)
 {
     return a == NULL || (b != NULL && memcmp(b, a, STORE_KEY_SIZE) < 0) ? b : a;
@@ -152,7 +121,7 @@ static bool is_same(const unsigned char *a, const unsigned char *b)
 static bool take_lowest(struct merge *merge, int *ret_rc)
 {
     const struct walk *walk = &merge->walk;
-    merge->key = walk->rc == OK ? walk->at.key.mv_data : NULL;
+    merge->key = walk->rc == OK ? walk->at.key : NULL;
     for (int i = 0; i < MEMORIES; i++)
         merge->key = lower(merge->key, merge->memory[i].record != NULL ? merge->memory[i].key : NULL);
     *ret_rc = merge->key == NULL ? ERR_NOTFOUND : OK;
@@ -175,8 +144,8 @@ static void step(struct merge *merge)
     for (int i = 0; i < MEMORIES; i++)
         if (merge->memory[i].record != NULL && is_same(merge->memory[i].key, key))
             memtable_next(&merge->memory[i]);
-    if (merge->walk.rc == OK && is_same(merge->walk.at.key.mv_data, key))
-        walk_move(&merge->walk, MDB_NEXT);
+    if (merge->walk.rc == OK && is_same(merge->walk.at.key, key))
+        walk_on(&merge->walk, merge->walk.at.key);
 }
 
 /* On to a record that is there. ERR_NOTFOUND at the end of all; ERR_CORRUPT; ERR_IO. */
@@ -197,23 +166,26 @@ static int merge_next(struct merge *merge)
     return settle(merge);
 }
 
-/* To the first record from this key on. */
-static int merge_seek(struct merge *merge, const unsigned char key[STORE_KEY_SIZE])
+/* At the first record from this key on. */
+static int merge_begin(struct merge *merge, struct store_view *view, EVP_MAC_CTX *checksum, const unsigned char *from)
 {
-    const struct store_view *view = merge->walk.view;
-    walk_seek(&merge->walk, key);
-    memtable_seek(&view->version->records, key, &merge->memory[PRESENT]);
+    walk_begin(&merge->walk, view, view->live, from);
+    merge->checksum = checksum;
+    memtable_seek(&view->version->records, from, &merge->memory[PRESENT]);
     if (view->moving != NULL)
-        memtable_seek(&view->moving->records, key, &merge->memory[MOVING]);
+        memtable_seek(&view->moving->records, from, &merge->memory[MOVING]);
+    else
+        merge->memory[MOVING].record = NULL;
     return settle(merge);
 }
 
-/* To the first record of a directory that comes after a key in it; NULL: to the directory's first. */
-static int merge_enter(struct merge *merge, const unsigned char *dir, const unsigned char *after)
+/* At the first record of a directory that comes after a key in it; NULL: at the directory's first. */
+static int merge_enter(struct merge *merge, struct store_view *view, const unsigned char *dir,
+                       const unsigned char *after)
 {
     unsigned char from[STORE_KEY_SIZE] = {0};
     memcpy(from, after != NULL ? after : dir, after != NULL ? STORE_KEY_SIZE : STORE_DIR_SIZE);
-    int rc = merge_seek(merge, from);
+    int rc = merge_begin(merge, view, NULL, from);
     return rc == OK && after != NULL && is_same(merge->key, from) ? merge_next(merge) : rc;
 }
 
@@ -228,19 +200,15 @@ static int scan(struct store_view *view, const unsigned char dir[STORE_DIR_SIZE]
                 int (*visit)(void *arg, const unsigned char *key, const void *value, size_t len), void *arg)
 {
     struct merge merge;
-    int rc = merge_open(&merge, view, NULL), visited = OK;
-    if (rc != OK)
-        return rc;
-    rc = merge_enter(&merge, dir, after);
+    int rc = merge_enter(&merge, view, dir, after), visited = OK;
     while (rc == OK && visited == OK && memcmp(merge.key, dir, size) == 0) {
         visited = visit(arg, merge.key, merge.value, merge.len);
         if (visited == OK)
             rc = merge_next(&merge);
     }
-    if (rc == OK && visited == OK)
+    if (rc == OK) /* also when the visitor has had enough: a record may have been passed over */
         rc = walk_check_key(&merge.walk);
-    merge_close(&merge);
-    return visited != OK ? visited : rc == ERR_NOTFOUND ? OK : rc;
+    return rc == OK || rc == ERR_NOTFOUND ? visited : rc;
 }
 
 int store_view_scan(struct store_view *view, const unsigned char dir[STORE_DIR_SIZE], const unsigned char *after,
@@ -261,35 +229,25 @@ int store_view_next(struct store_view *view, const unsigned char dir[STORE_DIR_S
                     unsigned char ret_key[STORE_KEY_SIZE])
 {
     struct merge merge;
-    int rc = merge_open(&merge, view, NULL);
-    if (rc != OK)
-        return rc;
-    rc = merge_enter(&merge, dir, after);
+    int rc = merge_enter(&merge, view, dir, after);
     if (rc == OK)
         rc = walk_check_key(&merge.walk);
     bool found = rc == OK && is_in(&merge, dir);
     if (found)
         memcpy(ret_key, merge.key, STORE_KEY_SIZE);
-    merge_close(&merge);
     return found || rc != OK ? rc : ERR_NOTFOUND;
 }
 
 int scan_state(struct store_view *view, const unsigned char *from, EVP_MAC_CTX *checksum,
                int (*visit)(void *arg, const MDB_val *key, const void *value, size_t len), void *arg, struct err *err)
 {
-    static const unsigned char lowest[STORE_KEY_SIZE];
     struct merge merge;
-    int rc = merge_open(&merge, view, checksum), visited = OK;
-    if (rc != OK)
-        return err_set(err, rc, "the state cannot be read: %s", err_default_text(rc));
-    merge.walk.is_partial = from != NULL && !is_same(from, lowest);
-    rc = merge_seek(&merge, from != NULL ? from : lowest);
+    int rc = merge_begin(&merge, view, checksum, from != NULL ? from : lowest), visited = OK;
     while (rc == OK && visited == OK) {
         const MDB_val key = {.mv_size = STORE_KEY_SIZE, .mv_data = (void *)merge.key};
         visited = visit(arg, &key, merge.value, merge.len);
         if (visited == OK)
             rc = merge_next(&merge);
     }
-    merge_close(&merge);
     return visited != OK ? visited : scan_ended(&merge.walk, rc, err);
 }

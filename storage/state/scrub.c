@@ -54,7 +54,7 @@ static int open_file(struct step *step, struct err *err)
     if (!is_same_file(fd, env->witness_fd) || mdb_env_info(env->mdb, &info) != 0)
         return err_set(err, ERR_BUSY, "%s was replaced", step->path);
     (void)fcntl(fd, F_SETFL, O_DIRECT); /* not every file system has it */
-    step->file.page_size = env->page_size;
+    step->file.page_size = step->view->trees[0].page_size;
     step->file.pages = info.me_last_pgno + 1;
     return OK;
 }
@@ -85,26 +85,15 @@ static int check_own(struct store *store, struct step *step, struct store_scrub 
     return rc;
 }
 
-static int find_table(struct step *step, const char *name, struct database *ret)
-{
-    MDB_val key = {.mv_size = strlen(name), .mv_data = (void *)name}, value;
-    if (mdb_get(step->view->txn, step->view->env->own, &key, &value) != 0 || value.mv_size != sizeof *ret)
-        return err_set(&step->found, ERR_CORRUPT, "%s is damaged: a table is missing", step->path);
-    memcpy(ret, value.mv_data, sizeof *ret);
-    return OK;
-}
-
 static int check_table(struct store *store, struct step *step, struct store_scrub *scrub, size_t pages, struct err *err)
 {
     const char *name = scrub->part == PART_TABLE_0 ? ENV_TABLE_0 : ENV_TABLE_1;
     struct lmdb_bound key = {.len = sizeof scrub->key};
-    struct database table;
     memcpy(key.key, scrub->key, sizeof scrub->key);
     int rc = begin(store, step, err);
     if (rc == OK)
-        rc = find_table(step, name, &table);
-    if (rc == OK)
-        rc = lmdb_online_range(&step->file, name, &table, pages, &key, &step->found);
+        rc = lmdb_online_range(&step->file, name, &step->view->trees[scrub->part - PART_TABLE_0].database, pages, &key,
+                               &step->found);
     if (rc != OK)
         return rc;
     memcpy(scrub->key, key.key, sizeof scrub->key);

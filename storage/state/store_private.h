@@ -22,6 +22,7 @@
 #include <stdatomic.h>
 
 #include "base/thread_slot.h"
+#include "storage/lmdb/cursor.h"
 #include "storage/state/changed.h"
 #include "storage/state/store.h"
 #include "storage/state/version.h"
@@ -37,11 +38,11 @@
 struct store_env {
     MDB_env *mdb;
     MDB_dbi own, tables[2];
-    unsigned live;       /* of the tables, the one that is the state; changed with store->lock and disk_lock held */
-    struct guard *guard; /* what is not checked yet; NULL: nothing (guard.h) */
-    size_t page_size;
-    size_t aligned_page_size; /* the same, or 0 if pages do not begin at multiples of it in memory */
-    int witness_fd;           /* of the data file, for file_lost_writes() */
+    unsigned live;        /* of the tables, the one that is the state; changed with store->lock and disk_lock held */
+    struct guard *guard;  /* what is not checked yet; NULL: nothing (guard.h) */
+    struct lmdb_map *map; /* NULL until env_open() or env_publish() has ended */
+    struct lmdb_tree trees[LMDB_TREES]; /* the tables as of the last commit; changed as `live` is */
+    int witness_fd;                     /* of the data file, for file_lost_writes() */
     atomic_uint refs;
     struct store_env *next; /* in store->former */
 };
@@ -111,10 +112,10 @@ struct store_view {
     struct store *store;
     struct store_env *env; /* a reference */
     MDB_txn *txn;
-    unsigned live;                    /* of the environment's tables, the one that is the state */
-    struct version *version, *moving; /* references, as long as it is in use; moving may be NULL */
-    MDB_cursor *cursors[2];           /* for lookup.c, one for each table; NULL until it is needed, as is the next */
-    EVP_MAC_CTX *checksum;
+    unsigned live;                      /* of the environment's tables, the one that is the state */
+    struct version *version, *moving;   /* references, as long as it is in use; moving may be NULL */
+    struct lmdb_tree trees[LMDB_TREES]; /* as of txn, or of the commit before, whose pages LMDB keeps for it too */
+    EVP_MAC_CTX *checksum;              /* for lookup.c; NULL until it is needed */
 };
 
 /* A view that waits to be used again by a thread of this slot: making one anew costs ten times as much. */
@@ -162,12 +163,23 @@ struct change {
     int code;                /* LMDB's, when it failed */
     struct version *version; /* `write` may set it, and which table is the state: views see both from the commit on */
     unsigned live;
+    struct store_view before; /* the file as it was when the transaction began; nothing of memory */
+    struct lmdb_cursor cursors[LMDB_TREES];
 };
 /*
  * With disk_lock held. `write` says what is done, and may be asked again when it failed. Returns as store_apply() does.
  */
 int change_file(struct store *store, int (*write)(struct change *change, void *arg, struct err *err), void *arg,
                 struct err *err) MUST_CHECK;
+
+/*
+ * To be called before a key of a table is written: checks the pages that LMDB will search and copy, and the records
+ * beside a new key. Cheapest in the order of the keys. ERR_CORRUPT, and the damage is noted; ERR_IO.
+ */
+int change_check_key(struct change *change, unsigned table, const unsigned char key[STORE_KEY_SIZE],
+                     bool is_deletion) MUST_CHECK;
+/* The same for the store's own records, before they are written or copied. With disk_lock held. */
+int change_check_own(struct store *store, struct err *err) MUST_CHECK;
 
 /* Makes what is in the file durable. With disk_lock held. */
 int sync_file(struct store *store, struct err *err) MUST_CHECK;
@@ -198,20 +210,17 @@ int damage_found(const struct store_view *view, const char *what, struct err *er
 
 /* ---- lookup.c. Where these return ERR_CORRUPT, the damage is noted. ---- */
 
-/* A record as the file has it. */
-struct filed {
-    MDB_val key, stored;
-};
-
-/* ERR_NOTFOUND only if the records beside the key's place are intact. */
-int filed_find(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], struct filed *ret) MUST_CHECK;
+/*
+ * Moves the cursor, which is on one of the view's trees, to the key. ERR_NOTFOUND only if the records beside the key's
+ * place are intact.
+ */
+int filed_find(struct store_view *view, struct lmdb_cursor *cursor, const unsigned char key[STORE_KEY_SIZE],
+               struct lmdb_pair *ret) MUST_CHECK;
 /* checksum NULL: not checked. */
-int filed_value(struct store_view *view, const struct filed *record, EVP_MAC_CTX *checksum, const void **ret_value,
+int filed_value(struct store_view *view, const struct lmdb_pair *record, EVP_MAC_CTX *checksum, const void **ret_value,
                 size_t *ret_len) MUST_CHECK;
-int filed_check_key(struct store_view *view, const struct filed *record) MUST_CHECK;
-int filed_check_page(struct store_view *view, const struct filed *record) MUST_CHECK;
-const unsigned char *filed_page(const struct store_view *view, const void *at);
-/* Passes on what LMDB or the guard said. */
+int filed_check_key(struct store_view *view, const struct lmdb_pair *record) MUST_CHECK;
+/* Passes on what a cursor or the guard said. */
 int filed_error(struct store_view *view, int rc);
 /* What the file has, whatever is in memory. As store_view_get(); checksum NULL: not checked. */
 int view_get_filed(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], EVP_MAC_CTX *checksum,

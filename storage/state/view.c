@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "storage/state/integrity.h"
@@ -15,9 +16,6 @@ static void view_free(struct store_view *view)
 {
     if (view == NULL)
         return;
-    for (int i = 0; i < 2; i++)
-        if (view->cursors[i] != NULL)
-            mdb_cursor_close(view->cursors[i]);
     EVP_MAC_CTX_free(view->checksum);
     mdb_txn_abort(view->txn);
     env_unref(view->env);
@@ -57,6 +55,7 @@ static bool renew(struct store_view *view)
     bool is_good = view->env == atomic_load(&store->env) && mdb_txn_renew(view->txn) == 0;
     if (is_good) {
         view->live = view->env->live;
+        memcpy(view->trees, view->env->trees, sizeof view->trees);
         view->version = version_ref(store->version);
         view->moving = store->moving != NULL ? version_ref(store->moving) : NULL;
     }
@@ -135,22 +134,17 @@ int store_view_get(struct store_view *view, const unsigned char key[STORE_KEY_SI
 int store_stats(struct store *store, struct store_stats *ret)
 {
     struct store_view *view = NULL;
-    MDB_stat stat;
     struct stat info;
-    mdb_filehandle_t fd;
     int rc = store_view_begin(store, &view, NULL);
     if (rc != OK)
         return rc;
-    int code = mdb_stat(view->txn, view->env->tables[view->live], &stat);
-    if (code == 0)
-        code = mdb_env_get_fd(view->env->mdb, &fd);
-    if (code == 0 && fstat(fd, &info) != 0)
-        code = errno;
+    const struct lmdb_tree tree = view->trees[view->live];
+    int code = fstat(view->env->witness_fd, &info) == 0 ? 0 : errno;
     store_view_end(view);
     if (code != 0)
         return env_error(NULL, code, "the state's size", NULL);
-    ret->records = stat.ms_entries;
-    ret->bytes_used = (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) * (uint64_t)stat.ms_psize;
+    ret->records = tree.database.entries;
+    ret->bytes_used = (tree.database.branches + tree.database.leaves + tree.database.overflows) * tree.page_size;
     ret->bytes_file = (uint64_t)info.st_size;
     return OK;
 }

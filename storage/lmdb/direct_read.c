@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "storage/lmdb/direct_read.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+
+#define ALIGN 4096
+
+/* File systems with checksums use the last two. */
+bool direct_read_is_lost(int code)
+{
+    return code == EIO || code == ENODATA || code == EBADMSG || code == EUCLEAN;
+}
+
+/* At least `size` bytes, into room for `room`. */
+static int read_at_least(int fd, uint64_t offset, void *ret, size_t size, size_t room)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t n = pread(fd, (char *)ret + done, room - done, (off_t)(offset + done));
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0 && errno == EINVAL && (fcntl(fd, F_GETFL) & O_DIRECT) && fcntl(fd, F_SETFL, 0) == 0)
+            continue; /* this file system wants another alignment */
+        if (n <= 0)
+            return n < 0 ? errno : DIRECT_READ_SHORT;
+        done += (size_t)n;
+    }
+    return 0;
+}
+
+int buffered_read(int fd, uint64_t offset, void *ret, size_t size)
+{
+    return read_at_least(fd, offset, ret, size, size);
+}
+
+int direct_read(int fd, uint64_t offset, void *ret, size_t size)
+{
+    if (size == 0)
+        return 0;
+    size_t skip = offset % ALIGN, room = (skip + size + ALIGN - 1) / ALIGN * ALIGN;
+    unsigned char *blocks = must_have(aligned_alloc(ALIGN, room));
+    int code = read_at_least(fd, offset - skip, blocks, skip + size, room);
+    if (code == 0)
+        memcpy(ret, blocks + skip, size);
+    free(blocks);
+    return code;
+}
