@@ -3,7 +3,7 @@
 coffer_layer(coffer_raft_net
     SOURCES identity/identity.c identity/identity_key.c identity/identity_pem.c identity/identity_renew.c
             identity/identity_trust.c identity/identity_x509.c net/channel.c net/net.c net/net_accept.c net/net_addr.c
-            net/net_dial.c net/net_link.c
+            net/clone.c net/net_dial.c net/net_link.c
             net/net_protocol.c net/net_queue.c net/net_snapshot.c net/net_stream.c net/net_tls.c
     LINK coffer_base PkgConfig::UV PkgConfig::OPENSSL Threads::Threads)
 coffer_layer(coffer_raft
@@ -18,6 +18,6 @@ coffer_layer(coffer_raft
             driver/driver_promise.c driver/driver_read.c driver/driver_receive.c driver/driver_send.c driver/driver_slow.c
             driver/driver_start.c driver/driver_tell.c driver/driver_state.c driver/driver_step.c driver/entry.c
             driver/fifo.c driver/member.c driver/message.c driver/tail.c journal/journal.c
-            journal/journal_lmdb.c journal/journal_lmdb_check.c journal/journal_scan.c
+            journal/journal_lmdb.c journal/journal_lmdb_check.c journal/journal_scan.c journal/journal_scrub.c
             journal/journal_vote.c journal/record.c journal/segment.c journal/segments.c
     LINK coffer_storage coffer_raft_net PkgConfig::RAFT PkgConfig::LMDB PkgConfig::UV PkgConfig::OPENSSL)

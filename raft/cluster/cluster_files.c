@@ -110,7 +110,7 @@ int cluster_files_check(const char *raft_dir, const char *state_dir, struct err 
     int rc = guard_check_whole(state_dir, err);
     if (rc == OK)
         rc = store_peek(state_dir, &state, &list, err);
-    if (rc == OK)
+    if (rc == OK && !failpoint("bug.diagnose_skips_log"))
         rc = check_beside(raft_dir, &state, &list, ret_harmless, err);
     buf_close(&list);
     return rc;
@@ -126,7 +126,7 @@ static uint64_t last_usable(struct journal *journal, const struct store_position
     journal_bounds(journal, &first, &next);
     bool continues =
         first == state->index + 1 || (journal_read_head(journal, state->index, &head) && head.term == state->term);
-    return continues ? next - 1 : state->index;
+    return continues && !failpoint("bug.repair_drops_entries") ? next - 1 : state->index;
 }
 
 /* The number by which the members know this node. A failed start may have drawn a new one into the vote. */

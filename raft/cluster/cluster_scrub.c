@@ -1,16 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster_scrub.c — the scrubber's thread, which reads the state's file from the disk again and again. */
+/* cluster_scrub.c — the scrubber's thread, which reads the state's file and the log from the disk again and again. */
+#include <stdlib.h>
+
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 
 #define START_MS   5000
-#define STEP_PAGES 128
+#define STEP_PAGES 128          /* of the state, */
+#define STEP_BYTES (512u << 10) /* and of the log */
 #define STEP_MS    1000
 #define REST_TIMES 19 /* so much longer than a step took it rests, at least: it keeps the disk busy 5 % of the time */
 #define REST_MAX   60000 /* ms */
 #define PASS_MS    60000 /* a small file is not read more often */
 #define HURRY_MS   20    /* in place of all three, for tests */
+
+struct scrubber {
+    struct cluster *cluster;
+    struct store_scrub state;
+    uint64_t log_index;
+    uint64_t state_due, log_due; /* when the pass under way began, or the next one does */
+};
 
 uint64_t cluster_scrubs(struct cluster *cluster)
 {
@@ -27,32 +37,70 @@ static uint64_t max_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Whether that has ended a pass. The loop sees to damage. */
-static bool step(struct cluster *cluster, struct store_scrub *scrub)
+/* ---- A step of each. True: it has ended a pass. ---- */
+
+/* The loop sees to damage. */
+static bool step_state(struct scrubber *scrubber)
 {
+    struct cluster *cluster = scrubber->cluster;
     struct err err = {0};
     bool is_done = false;
     if (store_is_damaged(cluster->options.store) || failpoint("bug.no_scrub"))
         return false;
-    if (store_scrub(cluster->options.store, scrub, STEP_PAGES, &is_done, &err) != OK)
+    if (store_scrub(cluster->options.store, &scrubber->state, STEP_PAGES, &is_done, &err) != OK)
         log_debug("raft", "the scrubber makes no progress: %s", err_text(&err));
+    atomic_fetch_add(&cluster->scrubs, is_done);
     return is_done;
+}
+
+struct damage_task {
+    struct task task;
+    uint64_t index;
+};
+
+static void run_damage(struct cluster *cluster, struct task *task)
+{
+    if (cluster->driver != NULL)
+        driver_entry_damaged(cluster->driver, ((struct damage_task *)task)->index);
+    free(task);
+}
+
+static void report_entry(struct cluster *cluster, uint64_t index)
+{
+    struct damage_task *damage = must_have(calloc(1, sizeof *damage));
+    *damage = (struct damage_task){.task.run = run_damage, .index = index};
+    cluster_post(cluster, &damage->task);
+}
+
+static bool step_log(struct scrubber *scrubber)
+{
+    bool is_done;
+    if (failpoint("bug.no_log_scrub"))
+        return false;
+    if (journal_scrub(scrubber->cluster->journal, &scrubber->log_index, STEP_BYTES, &is_done) == ERR_CORRUPT)
+        report_entry(scrubber->cluster, scrubber->log_index++);
+    if (is_done)
+        scrubber->log_index = 0;
+    return is_done;
+}
+
+/* ---- The thread ---- */
+
+static void step_if_due(struct scrubber *scrubber, bool (*step)(struct scrubber *), uint64_t *due)
+{
+    if (cluster_now() >= *due && step(scrubber))
+        *due = max_u64(cluster_now(), *due + pace(PASS_MS));
 }
 
 void cluster_scrub_watch(struct cluster *cluster, struct task *tasks)
 {
-    struct store_scrub scrub = {0};
-    uint64_t rest = pace(START_MS), pass_began = cluster_now() + rest;
+    uint64_t rest = pace(START_MS);
+    struct scrubber scrubber = {.cluster = cluster, .state_due = cluster_now() + rest, .log_due = cluster_now() + rest};
     (void)tasks;
     while (worker_rest(&cluster->scrubber, (int)(rest < REST_MAX ? rest : REST_MAX))) {
         uint64_t began = cluster_now();
-        bool is_done = step(cluster, &scrub);
-        uint64_t now = cluster_now();
-        rest = max_u64(pace(STEP_MS), REST_TIMES * (now - began));
-        if (!is_done)
-            continue;
-        atomic_fetch_add(&cluster->scrubs, 1);
-        pass_began = max_u64(now + rest, pass_began + pace(PASS_MS));
-        rest = pass_began - now;
+        step_if_due(&scrubber, step_state, &scrubber.state_due);
+        step_if_due(&scrubber, step_log, &scrubber.log_due);
+        rest = max_u64(pace(STEP_MS), REST_TIMES * (cluster_now() - began));
     }
 }

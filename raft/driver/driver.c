@@ -64,17 +64,33 @@ struct peer *driver_peer(struct driver *driver, uint64_t id)
     return free_one;
 }
 
-struct entry *driver_entry(struct driver *driver, uint64_t index)
+static struct entry *read_entry(struct driver *driver, uint64_t index)
 {
     const struct tail_slot *slot = tail_at(&driver->tail, index);
     if (slot != NULL && slot->entry != NULL)
         return entry_ref(slot->entry);
     struct entry *entry = slot == NULL ? NULL : driver->ops->log_read(driver->ctx, index);
-    if (entry == NULL || entry->term != slot->term) {
-        entry_unref(entry);
+    if (entry != NULL && entry->term == slot->term)
+        return entry;
+    entry_unref(entry);
+    return NULL;
+}
+
+struct entry *driver_entry(struct driver *driver, uint64_t index)
+{
+    struct entry *entry = read_entry(driver, index);
+    if (entry == NULL)
         driver_fatal(driver, "entry %llu of the log cannot be read", (unsigned long long)index);
-        return NULL;
-    }
+    return entry;
+}
+
+struct entry *driver_entry_for_peer(struct driver *driver, uint64_t index)
+{
+    if (index < driver->tail.first || index > driver->applied || !KEEPS_RULE(driver, RULE_BAD_ENTRY))
+        return driver_entry(driver, index);
+    struct entry *entry = read_entry(driver, index);
+    if (entry == NULL)
+        driver_note_damage(driver, index);
     return entry;
 }
 
@@ -215,6 +231,7 @@ void driver_timeout(struct driver *driver)
         driver_ask_members(driver); /* one that was taken out may stand, and be voted for by who does not know it */
     driver_members_tick(driver);
     driver_autopilot_tick(driver);
+    driver_drop_damage(driver);
 }
 
 /* ---- Standing ---- */

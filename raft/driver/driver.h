@@ -170,6 +170,8 @@ void driver_link_down(struct driver *driver, uint64_t peer);
 void driver_written(struct driver *driver, uint64_t index, uint64_t term);
 /* The log cannot be written for want of room (true); it can again (false). What was begun is not given up. */
 void driver_log_stuck(struct driver *driver, bool is_stuck);
+/* This entry is damaged on disk. The log is trimmed past it as soon as the state holds it, before anybody needs it. */
+void driver_entry_damaged(struct driver *driver, uint64_t index);
 void driver_applied(struct driver *driver, uint64_t index);
 void driver_synced(struct driver *driver, uint64_t index);
 /* A whole snapshot came; header is what message_encode() wrote of it. Ends in ops.install or ops.discard. */

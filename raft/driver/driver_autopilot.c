@@ -116,13 +116,18 @@ static void affirm(struct driver *driver)
 
 /* ---- Dead servers ---- */
 
-/* Counted from when this node began to lead: before, it heard of most members by the leader only. */
-static bool is_dead(const struct driver *driver, uint64_t id)
+/*
+ * Counted at most from when this node began to lead, since before that it heard only its leader, and from when the
+ * member joined.
+ */
+static bool is_dead(struct driver *driver, uint64_t id)
 {
-    uint64_t heard = driver_heard(driver, id);
-    if (heard < driver->led_since)
-        heard = driver->led_since;
-    return id != driver->raft.id && driver_now(driver) - heard > driver->autopilot.dead_after_ms;
+    uint64_t since = driver_heard(driver, id), joined = driver_peer(driver, id)->joined;
+    if (since < driver->led_since)
+        since = driver->led_since;
+    if (since < joined && !failpoint("bug.dead_on_arrival"))
+        since = joined;
+    return id != driver->raft.id && driver_now(driver) - since > driver->autopilot.dead_after_ms;
 }
 
 static void remove_dead(struct driver *driver)

@@ -34,6 +34,14 @@ int driver_append(struct driver *driver, struct entry *entry)
     return rv;
 }
 
+int driver_append_barrier(struct driver *driver)
+{
+    struct entry *barrier = entry_new(0, 0, ENTRY_BARRIER, "\0\0\0\0\0\0\0\0", 8);
+    int rv = driver_append(driver, barrier);
+    entry_unref(barrier);
+    return rv;
+}
+
 /* An entry of the own term proves what was committed before it (R1a); until it is applied, nobody is served. */
 static void begin_term(struct driver *driver)
 {
@@ -49,9 +57,7 @@ static void begin_term(struct driver *driver)
     }
     /* The core writes one itself, but only if its log has entries that it does not know to be committed. */
     if (tail_term(&driver->tail, tail_last(&driver->tail)) != driver->raft.current_term) {
-        struct entry *barrier = entry_new(0, 0, ENTRY_BARRIER, "\0\0\0\0\0\0\0\0", 8);
-        int rv = driver_append(driver, barrier);
-        entry_unref(barrier);
+        int rv = driver_append_barrier(driver);
         if (rv != 0) {
             driver_fatal(driver, "a new leader cannot write its first entry: %s", raft_strerror(rv));
             return;

@@ -19,6 +19,8 @@ static void finish(struct driver *driver, int rc)
 {
     struct change change = driver->change;
     driver->change = (struct change){0};
+    if (change.stage == CHANGE_LISTING && change.role == KEEP_ROLE)
+        driver_peer(driver, change.member)->joined = driver_now(driver);
     if (change.asker != 0 && rc == OK)
         driver->ops->send(driver->ctx, change.asker, FRAME_LEFT, NULL, 0);
     if (rc == ERR_TIMEOUT)

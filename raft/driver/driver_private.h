@@ -45,6 +45,7 @@
 #define RULE_DAMAGED         65536u  /* a node whose state is damaged serves nothing, */
 #define RULE_DAMAGED_VOTE    131072u /* and does not vote */
 #define RULE_DURABLE         262144u /* the log is trimmed only as far as it was applied */
+#define RULE_BAD_ENTRY       524288u /* the log is trimmed past a damaged entry */
 
 /* Of an entry in a log. */
 struct position {
@@ -54,6 +55,7 @@ struct position {
 struct peer {
     uint64_t id;
     uint64_t heard;          /* when a frame of it last came; 0 for never */
+    uint64_t joined;         /* when this node, as the leader, last added it; 0 for never */
     uint64_t promised_until; /* leader: this peer neither votes for another nor stands before */
     uint64_t sent_at;        /* when entries last went to it, from behind which index on, and how much */
     uint64_t sent_prev, sent_bytes;
@@ -172,6 +174,7 @@ struct driver {
     struct entry **batch; /* lent to ops.apply */
     size_t batch_len;
     uint64_t durable, compacted;
+    uint64_t damaged_entry; /* the last one that was found damaged on disk; 0: none */
     bool sync_running;
     void *incoming; /* the snapshot whose message is being stepped */
     bool installing;
@@ -222,6 +225,8 @@ struct peer *driver_peer(struct driver *driver, uint64_t id);
 uint64_t driver_now(const struct driver *driver);
 /* The entry at an index of the log: a new reference. Fatal, and NULL, when it cannot be read. */
 struct entry *driver_entry(struct driver *driver, uint64_t index);
+/* The same, but one that the state holds is only noted as damaged: the peer will get the state instead. */
+struct entry *driver_entry_for_peer(struct driver *driver, uint64_t index);
 /* Also of the last entry that the state holds, when the log lacks it; 0 when it is not known. */
 uint64_t driver_term_at(const struct driver *driver, uint64_t index);
 /* Whether that is this node's leader in the current term. */
@@ -233,6 +238,10 @@ void driver_done(struct driver *driver, void *token, int rc, uint64_t index);
 /* ---- driver_state.c ---- */
 void driver_advance(struct driver *driver);
 void driver_compact(struct driver *driver);
+/* May be called amid a step. */
+void driver_note_damage(struct driver *driver, uint64_t index);
+/* With each timeout. */
+void driver_drop_damage(struct driver *driver);
 
 /* ---- driver_send.c ---- */
 void driver_send_message(struct driver *driver, const struct raft_message *message);
@@ -252,6 +261,7 @@ void driver_lead_changed(struct driver *driver);
 void driver_lead_offered(struct driver *driver, uint64_t leader);
 void driver_lead_tick(struct driver *driver);
 int driver_append(struct driver *driver, struct entry *entry);
+int driver_append_barrier(struct driver *driver);
 bool driver_is_online(const struct driver *driver, uint64_t id);
 
 /* ---- driver_slow.c ---- */

@@ -55,7 +55,7 @@ static void send_append(struct driver *driver, const struct raft_message *messag
     size_t bytes = 0;
     /* What is cut off here the peer will miss, say so, and get. */
     while (n < args->n_entries && n < APPEND_ENTRIES_MAX) {
-        struct entry *entry = driver_entry(driver, args->prev_log_index + 1 + n);
+        struct entry *entry = driver_entry_for_peer(driver, args->prev_log_index + 1 + n);
         if (entry == NULL)
             break;
         bytes += entry->len;

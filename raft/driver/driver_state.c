@@ -2,6 +2,7 @@
 /* From the log into the state: what is committed is applied; what is applied for good leaves the log. */
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "raft/driver/driver_private.h"
 
 #define BATCH_ENTRIES    512
@@ -164,18 +165,35 @@ static void trim(struct driver *driver, uint64_t keep_from)
     driver->ops->log_trim(driver->ctx, keep_from);
 }
 
-void driver_compact(struct driver *driver)
+/* Where the log should begin by its length; 0 if it is to stay as it is. */
+static uint64_t start_by_length(struct driver *driver)
 {
     const struct driver_options *options = &driver->options;
     uint64_t keep_bytes = options->keep_bytes / (driver->raft.configuration.n > 1 ? 1 : LONE_PART);
     bool is_long = driver->tail.count > options->keep_entries + options->keep_entries / 4 + 8;
     bool is_big = driver->tail.bytes > keep_bytes + keep_bytes / 4;
-    if ((!is_long && !is_big) || driver->sync_running || driver->installing || driver->broken || driver->damaged)
-        return;
+    if (!is_long && !is_big)
+        return 0;
     uint64_t keep_from = tail_keep_from(&driver->tail, tail_last(&driver->tail), options->keep_entries, keep_bytes);
-    if (keep_from <= driver->tail.first || is_held(driver, keep_from))
+    return keep_from <= driver->tail.first || is_held(driver, keep_from) ? 0 : keep_from;
+}
+
+static bool has_applied_damage(const struct driver *driver)
+{
+    return driver->damaged_entry >= driver->tail.first && driver->damaged_entry <= driver->applied;
+}
+
+void driver_compact(struct driver *driver)
+{
+    if (driver->sync_running || driver->installing || driver->broken || driver->damaged)
         return;
-    if (driver->durable < keep_from && driver->durable < driver->applied) {
+    bool has_damage = has_applied_damage(driver);
+    uint64_t keep_from = has_damage ? driver->damaged_entry + 1 : start_by_length(driver);
+    if (keep_from == 0)
+        return;
+    /* libraft trims only with a newer snapshot. */
+    bool needs_sync = driver->durable < keep_from || (has_damage && driver->durable <= driver->compacted);
+    if (needs_sync && driver->durable < driver->applied) {
         driver->sync_running = true;
         driver->ops->sync(driver->ctx);
         return;
@@ -189,6 +207,34 @@ void driver_synced(struct driver *driver, uint64_t index)
     if (index > driver->durable)
         driver->durable = index;
     driver_compact(driver);
+}
+
+/* ---- A damaged entry ---- */
+
+void driver_note_damage(struct driver *driver, uint64_t index)
+{
+    if (index <= driver->damaged_entry || !KEEPS_RULE(driver, RULE_BAD_ENTRY))
+        return;
+    driver->damaged_entry = index;
+    log_warn("raft", "log entry %llu is damaged. It is dropped as soon as the state holds it. Check the disk",
+             (unsigned long long)index);
+}
+
+/* A trim needs a later entry, which an idle leader would not get. A standby has one before it can lead. */
+void driver_drop_damage(struct driver *driver)
+{
+    uint64_t last = tail_last(&driver->tail);
+    if (!has_applied_damage(driver) || driver->broken)
+        return;
+    if (driver_leads(driver) && !driver->log_stuck && (last == driver->damaged_entry || last == driver->compacted))
+        (void)driver_append_barrier(driver);
+    driver_compact(driver);
+}
+
+void driver_entry_damaged(struct driver *driver, uint64_t index)
+{
+    driver_note_damage(driver, index);
+    driver_drop_damage(driver);
 }
 
 /* ---- A snapshot from a peer ---- */

@@ -259,11 +259,24 @@ int journal_write(struct journal *journal, const struct journal_op *ops, size_t 
 
 /* ---- Reading ---- */
 
+static bool has_entry(const struct journal *journal, uint64_t index)
+{
+    return index >= journal->first && index < journal->next && journal->places != NULL;
+}
+
+uint64_t journal_position_of(struct journal *journal, uint64_t index)
+{
+    pthread_mutex_lock(&journal->segments.lock);
+    uint64_t at = has_entry(journal, index) ? *place_of(journal, index) : 0;
+    pthread_mutex_unlock(&journal->segments.lock);
+    return at;
+}
+
 /* With the lock held. */
 static bool read_head(struct journal *journal, uint64_t index, unsigned char ret_head[RECORD_HEAD],
                       struct record *ret_record)
 {
-    if (index < journal->first || index >= journal->next || journal->places == NULL)
+    if (!has_entry(journal, index))
         return false;
     uint64_t at = *place_of(journal, index);
     return segments_read(&journal->segments, at, ret_head, RECORD_HEAD) && record_decode(ret_head, at, ret_record) &&

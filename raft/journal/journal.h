@@ -9,7 +9,8 @@
  * Each sum is over the one before and the entry; what a power failure cuts short is told from damage (journal_scan.c).
  * The vote needs no room on the disk when it changes, and neither does the log as long as its files have some.
  *
- * Threads: one writes at a time; journal_read() may be called by any, and journal_tend() by one other.
+ * Threads: one writes at a time; journal_read() and journal_scrub() may be called by any, and journal_tend() by one
+ * other.
  */
 #ifndef COFFER_RAFT_JOURNAL_H
 #define COFFER_RAFT_JOURNAL_H
@@ -73,6 +74,12 @@ int journal_write(struct journal *journal, const struct journal_op *ops, size_t 
 struct entry *journal_read(struct journal *journal, uint64_t index);
 /* Without its data, and so unchecked; false when it is not there. */
 bool journal_read_head(struct journal *journal, uint64_t index, struct entry_head *ret);
+/*
+ * Verifies about so many bytes of entries from `index` on, read from the disk and not from the page cache where the
+ * file system allows that, and advances `index`. ret_is_done: there are no more. ERR_CORRUPT: the entry at `index` is
+ * damaged, or the disk cannot read it. ERR_UNAVAILABLE says nothing about the log.
+ */
+int journal_scrub(struct journal *journal, uint64_t *index, size_t bytes, bool *ret_is_done) MUST_CHECK;
 /*
  * Now and then: makes the next file before it is needed, if the disk has room, and deletes what is too much. Takes as
  * long as the disk does.

@@ -30,6 +30,8 @@ struct journal {
 
 /* Takes records into account that are on disk, all of one write. */
 void journal_note(struct journal *journal, const struct record *records, size_t n);
+/* Takes the lock. 0 if the log has no such entry. */
+uint64_t journal_position_of(struct journal *journal, uint64_t index);
 
 /* ---- journal_scan.c ---- */
 /*

@@ -118,7 +118,7 @@ static int pass_damage(struct scan *scan, struct err *err)
     char path[PATH_MAX];
     struct record behind;
     while (find_record(scan, journal->position + 8, journal->position + 8, &behind)) {
-        bool is_needed = behind.index - 1 > scan->in_state;
+        bool is_needed = behind.index - 1 > scan->in_state || failpoint("bug.old_entry_needed");
         segments_path(&journal->segments, journal->position, path);
         err_set(is_needed ? err : &journal->segments.damage, ERR_CORRUPT, "%s is damaged behind entry %llu", path,
                 (unsigned long long)journal->next - 1);

@@ -124,8 +124,9 @@ static int open_one(struct segments *segments, unsigned number, const char *endi
     int rc = segment_open(&segment, segments->is_read_only, &why);
     if (rc != OK) {
         segment_close(&segment);
-        err_set(rc == ERR_CORRUPT ? &segments->damage : err, rc, "%s", err_text(&why));
-        return rc == ERR_CORRUPT ? OK : rc;
+        bool may_be_spare = rc == ERR_CORRUPT && !failpoint("bug.spare_file_needed");
+        err_set(may_be_spare ? &segments->damage : err, rc, "%s", err_text(&why));
+        return may_be_spare ? OK : rc;
     }
     insert(segments, segments->n, &segment);
     if (segments->id == 0)
@@ -329,6 +330,20 @@ bool segments_read(const struct segments *segments, uint64_t at, void *data, siz
         len -= (size_t)n;
     }
     return true;
+}
+
+bool segments_locate(struct segments *segments, uint64_t at, char ret_path[PATH_MAX], uint64_t *ret_offset,
+                     uint64_t *ret_room)
+{
+    pthread_mutex_lock(&segments->lock);
+    const struct segment *segment = find(segments, at);
+    if (segment != NULL) {
+        segment_path(segments->dir, segment->number, "log", ret_path);
+        *ret_offset = SEGMENT_HEADER_SIZE + at - segment->start;
+        *ret_room = segment_end(segment) - at;
+    }
+    pthread_mutex_unlock(&segments->lock);
+    return segment != NULL;
 }
 
 /* One at a time, so that the disk has little to discard at once. */

@@ -61,6 +61,9 @@ void segments_release(struct segments *segments, uint64_t before);
 
 /* With the lock held. */
 bool segments_read(const struct segments *segments, uint64_t at, void *data, size_t len);
+/* The file with this position, the offset there, and the bytes from there to its end. False: none has it. */
+bool segments_locate(struct segments *segments, uint64_t at, char ret_path[PATH_MAX], uint64_t *ret_offset,
+                     uint64_t *ret_room);
 /* Makes the next file before it is needed, if there is room; deletes one that is too many. */
 void segments_tend(struct segments *segments, bool has_room);
 /* The name of the file with this position, for messages. */

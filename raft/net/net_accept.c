@@ -8,8 +8,6 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 
-#define ALIVE_MS 2000 /* a node says something twice a second */
-
 /*
  * Of too many strangers the oldest goes: an honest peer needs milliseconds, so who has been silent longest is
  * the least likely to be one. Refusing newcomers instead would let 64 silent connections lock every peer out.
@@ -109,34 +107,23 @@ int accept_start(struct net *net, int fd, struct err *err)
     return status == 0 ? OK : err_set(err, ERR_INVALID, "cannot listen: %s", uv_strerror(status));
 }
 
-/* Of "host:port". */
-static bool is_same_host(const char *a, const char *b)
+static enum clone_verdict judge(struct link *old, const struct link *link)
 {
-    const char *port = strrchr(a, ':');
-    return port != NULL && strncmp(a, b, (size_t)(port - a) + 1) == 0;
+    if (!old->accepted || old->state != LINK_UP || failpoint("bug.clone_accepted"))
+        return CLONE_NONE;
+    return clone_judge(&old->watch, &(struct clone_origin){old->key, old->api_addr, old->remote},
+                       &(struct clone_origin){link->key, link->api_addr, link->remote}, uv_now(link->net->loop));
 }
 
-static bool is_rival(const struct link *at, const struct link *link)
-{
-    return at->accepted && at->state == LINK_UP && strcmp(at->key, link->key) == 0 && at->heard != 0 &&
-           uv_now(link->net->loop) < at->heard + ALIVE_MS &&
-           (strcmp(at->api_addr, link->api_addr) != 0 || !is_same_host(at->remote, link->remote));
-}
-
-/*
- * A node that has moved gets in as soon as its old link is closed or silent. Only if that goes on speaking are there
- * two of them.
- */
 int accept_check_clone(struct link *link, struct err *err)
 {
     struct link *at;
     LIST_FOREACH(at, &link->net->links, entry)
     {
-        if (!is_rival(at, link) || failpoint("bug.clone_accepted"))
+        enum clone_verdict verdict = judge(at, link);
+        if (verdict == CLONE_NONE)
             continue;
-        if (at->contested == 0)
-            at->contested = uv_now(link->net->loop);
-        if (at->heard > at->contested + ALIVE_MS / 2)
+        if (verdict == CLONE_CERTAIN)
             net_notice(link->net,
                        "two nodes have the key of %s: the one that connects from %s is refused while the one from %s "
                        "is running. Stop the one that was started from a copy",

@@ -230,7 +230,7 @@ static int take_frame(struct link *link, struct err *err)
         return take_hello(link, err);
     if (!link->accepted)
         return err_set(err, ERR_INVALID, "it sends a frame where none belongs");
-    link->heard = uv_now(net->loop);
+    link->watch.heard = uv_now(net->loop);
     net->options.on_frame(net->options.ctx, link->node_id, link->reader.type, link->reader.payload, link->reader.len);
     frame_next(&link->reader);
     return OK;

@@ -19,6 +19,7 @@
 #include <sys/queue.h>
 
 #include "raft/identity/identity.h"
+#include "raft/net/clone.h"
 #include "raft/net/net.h"
 #include "raft/net/net_addr.h"
 #include "raft/net/net_protocol.h"
@@ -74,8 +75,7 @@ struct link {
     bool is_signed;                /* by an authority that this node trusts */
     char remote[80];               /* its address, for the log */
     char api_addr[NET_ADDR_MAX];   /* what its hello said */
-    uint64_t heard;                /* accepted: when a frame last came, in the loop's time; 0: never */
-    uint64_t contested;            /* when a link of a namesake was first refused for this one's sake; 0: never */
+    struct clone_watch watch;      /* of an accepted one, in the loop's time */
     uv_tcp_t tcp;
     uv_connect_t connect;
     struct tls tls;

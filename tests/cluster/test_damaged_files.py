@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A node whose log, vote or identity is damaged: what it starts with, what it refuses, and how an operator goes on."""
 import contextlib
+import os
 import pathlib
 import shutil
 import struct
@@ -22,9 +23,8 @@ def log_file(node: Node, number: int = 1) -> pathlib.Path:
 
 
 def flip(path: pathlib.Path, offset: int) -> None:
-    data = bytearray(path.read_bytes())
-    data[offset] ^= 1
-    path.write_bytes(data)
+    with open(path, "r+b", buffering=0) as file:
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1]), offset)
 
 
 def damage_entry(node: Node, index: int) -> None:
@@ -129,6 +129,23 @@ def test_a_standby_with_a_damaged_old_entry_catches_up_and_can_lead(nodes) -> No
     standby.unseal()
     cluster.hand_over(standby)
     assert len(standby.root.list("kv").ok(200).data["keys"]) == 20
+
+
+@pytest.mark.quick
+def test_a_damaged_entry_is_found_while_the_node_runs_and_a_crash_then_loses_nothing(stopped: Node) -> None:
+    """The entry is newer than the state's file, so the node would not start with it."""
+    def first_index() -> float:
+        gauges = stopped.root.read("sys/metrics").ok(200).json["Gauges"]
+        return float(next(gauge["Value"] for gauge in gauges if gauge["Name"] == "coffer.raft.first_index"))
+    stopped.env["COFFER_FAILPOINTS"] = "scrub.hurry=error"
+    secrets_after_start(stopped)
+    write_secrets(stopped, range(10, 20))
+    index = applied(stopped) - 3
+    damage_entry(stopped, index)
+    wait_for("it is logged", lambda: f"entry {index} is damaged" in stopped.process.text())
+    wait_for("it is dropped", lambda: first_index() > index)
+    stopped.kill()
+    assert secrets_after_start(stopped) == list(range(20))
 
 
 # ---- Going on from the state ----

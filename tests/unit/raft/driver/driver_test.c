@@ -391,6 +391,35 @@ static void a_lone_member_keeps_less_of_the_log(void **state)
     assert_int_equal(kept_by(1), 2);
 }
 
+/* Members 2 and 3 confirm everything meanwhile. */
+static void lead_for(uint64_t ms)
+{
+    for (uint64_t end = rig.now + ms; rig.now < end; rig_forget_sent(&rig)) {
+        rig_pass(&rig, 50);
+        rig_write(&rig);
+        rig_confirm(&rig, 2, rig.last);
+        rig_confirm(&rig, 3, rig.last);
+    }
+}
+
+static void a_new_member_is_not_dead_before_it_has_had_its_time(void **state)
+{
+    (void)state;
+    struct member member;
+    rig_voters(&rig, 3);
+    rig_lead(&rig);
+    driver_set_autopilot(rig.driver, &(struct cluster_autopilot){.cleanup_dead_servers = true, .dead_after_ms = 1000});
+    assert_int_equal(member_make("new", "host:4", false, &member, NULL), OK);
+    for (int joins = 0; joins < 2; joins++) {
+        lead_for(2000);
+        assert_int_equal(driver_add_member(rig.driver, 4, &member, NULL, NULL), OK);
+        lead_for(900);
+        assert_int_equal(driver_configuration(rig.driver)->n, 4);
+        lead_for(300);
+        assert_int_equal(driver_configuration(rig.driver)->n, 3);
+    }
+}
+
 #define TEST(sentence, fn)                                                                                             \
     {                                                                                                                  \
         sentence, fn, set_up, tear_down, NULL                                                                          \
@@ -418,6 +447,8 @@ int main(void)
         TEST("a log that is behind the state is emptied, one beyond it refused",
              a_log_that_is_behind_the_state_is_emptied),
         TEST("without room nothing is taken on", without_room_nothing_is_taken_on),
+        TEST("a new member is not dead before it has had its time",
+             a_new_member_is_not_dead_before_it_has_had_its_time),
         TEST("who stepped down rests", who_stepped_down_rests),
         TEST("a snapshot that nobody needs is dropped", a_snapshot_that_nobody_needs_is_dropped),
         TEST("a standby may lead, but not use up the terms", a_standby_may_lead_but_not_use_up_the_terms),

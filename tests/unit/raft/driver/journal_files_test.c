@@ -306,6 +306,42 @@ static void a_small_log_takes_little_and_the_next_file_is_there_before_it_is_nee
     journal_close(journal);
 }
 
+/* Returns how many entries are damaged. */
+static unsigned scrub_once(struct journal *journal, uint64_t *ret_last)
+{
+    unsigned damaged = 0;
+    uint64_t index = 0;
+    for (bool is_done = false; !is_done;) {
+        int rc = journal_scrub(journal, &index, 100000, &is_done);
+        assert_true(rc == OK || rc == ERR_CORRUPT);
+        if (rc == ERR_CORRUPT)
+            damaged++, *ret_last = index++;
+    }
+    return damaged;
+}
+
+static void the_scrubber_names_the_entry_with_a_flipped_bit(void **state)
+{
+    (void)state;
+    struct journal *journal;
+    uint64_t index = 0;
+    const off_t first = 4096 + 64; /* behind the header, and the record that began the log */
+    assert_int_equal(journal_open(dir, &journal, NULL), OK);
+    assert_int_equal(scrub_once(journal, &index), 0);
+    for (off_t at = 0; at < 64 + ENTRY_SIZE; at += at < 64 ? 1 : 500) {
+        flip_bit(1, first + at);
+        assert_int_equal(scrub_once(journal, &index), 1);
+        assert_int_equal(index, 1);
+        flip_bit(1, first + at);
+    }
+    flip_bit(3, 4096); /* of an entry that begins in the file before */
+    assert_int_equal(scrub_once(journal, &index), 1);
+    assert_null(journal_read(journal, index));
+    write_one(journal, JOURNAL_TRIM, index + 1, 0);
+    assert_int_equal(scrub_once(journal, &index), 0);
+    journal_close(journal);
+}
+
 #define TEST(sentence, fn)                                                                                             \
     {                                                                                                                  \
         sentence, fn, set_up, tear_down, NULL                                                                          \
@@ -324,6 +360,7 @@ int main(void)
              damage_to_the_last_write_leaves_an_empty_log_that_goes_on),
         TEST("the last file is needed whatever the state holds", the_last_file_is_needed_whatever_the_state_holds),
         TEST("an inspection has the entries before the damage", an_inspection_has_the_entries_before_the_damage),
+        TEST("the scrubber names the entry with a flipped bit", the_scrubber_names_the_entry_with_a_flipped_bit),
         TEST("files are used again", files_are_used_again),
         TEST("a log that was long gives its files back", a_log_that_was_long_gives_its_files_back),
         TEST("a small log takes little, and the next file is there before it is needed",

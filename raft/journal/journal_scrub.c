@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * journal_scrub.c — reads the entries from the disk again, while the log is being written and trimmed. No lock is held
+ * during a read: an entry that fails its checksum counts only if it is still in the log, at the same place.
+ */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "raft/journal/journal_private.h"
+#include "storage/barrier/crypto.h"
+#include "storage/lmdb/direct_read.h"
+
+struct scrub {
+    struct journal *journal;
+    EVP_MAC_CTX *sums;
+    uint64_t start, end; /* what this step reads, unless an entry goes beyond; all of it was written before it began */
+    uint64_t last;       /* the position of the last record at that time */
+    struct buf window;   /* what was read, from `start` on */
+};
+
+/* ---- Reading ---- */
+
+static int read_direct(const char *path, uint64_t offset, size_t len, struct buf *ret)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return ERR_UNAVAILABLE;
+    (void)fcntl(fd, F_SETFL, O_DIRECT); /* not every file system has it */
+    buf_reserve(ret, len);
+    int code = direct_read(fd, offset, ret->data + ret->len, len);
+    close(fd);
+    ret->len += code == 0 ? len : 0;
+    return code == 0 ? OK : code == DIRECT_READ_SHORT || direct_read_is_lost(code) ? ERR_CORRUPT : ERR_UNAVAILABLE;
+}
+
+/* Extends the window up to a position. */
+static int read_until(struct scrub *scrub, uint64_t until)
+{
+    int rc = OK;
+    for (uint64_t at; rc == OK && (at = scrub->start + scrub->window.len) < until;) {
+        char path[PATH_MAX];
+        uint64_t offset, room;
+        if (!segments_locate(&scrub->journal->segments, at, path, &offset, &room))
+            return ERR_CORRUPT; /* a damaged length leads beyond the files, or the log was trimmed */
+        rc = read_direct(path, offset, (size_t)(until - at < room ? until - at : room), &scrub->window);
+    }
+    return rc;
+}
+
+/* ---- One entry ---- */
+
+static int check_entry(struct scrub *scrub, uint64_t index, uint64_t at)
+{
+    struct record record;
+    size_t skip = (size_t)(at - scrub->start);
+    int rc = read_until(scrub, at + RECORD_HEAD);
+    if (rc != OK)
+        return rc;
+    if (!record_decode(scrub->window.data + skip, at, &record) || record.index != index)
+        return ERR_CORRUPT;
+    rc = read_until(scrub, at + RECORD_HEAD + record.len);
+    if (rc != OK)
+        return rc;
+    const unsigned char *head = scrub->window.data + skip;
+    return record_is_whole(scrub->sums, head, head + RECORD_HEAD, record.len) ? OK : ERR_CORRUPT;
+}
+
+/* ---- A step ---- */
+
+/* False at the end of the log. */
+static bool plan(struct scrub *scrub, uint64_t *index, size_t bytes)
+{
+    struct journal *journal = scrub->journal;
+    pthread_mutex_lock(&journal->segments.lock);
+    if (*index < journal->first)
+        *index = journal->first;
+    scrub->last = journal->last.position;
+    uint64_t written = scrub->last + record_size(&journal->last);
+    pthread_mutex_unlock(&journal->segments.lock);
+    scrub->start = journal_position_of(journal, *index);
+    scrub->end = scrub->start + bytes < written ? scrub->start + bytes : written;
+    return scrub->start != 0;
+}
+
+static int check_entries(struct scrub *scrub, uint64_t *index)
+{
+    (void)read_until(scrub, scrub->end); /* in one piece; if that fails, entry by entry shows where */
+    for (;; ++*index) {
+        uint64_t at = journal_position_of(scrub->journal, *index);
+        if (at < scrub->start || at >= scrub->end || at > scrub->last)
+            return OK;
+        int rc = check_entry(scrub, *index, at);
+        if (rc != OK)
+            return journal_position_of(scrub->journal, *index) == at ? rc : OK;
+    }
+}
+
+int journal_scrub(struct journal *journal, uint64_t *index, size_t bytes, bool *ret_is_done)
+{
+    struct scrub scrub = {.journal = journal, .sums = checksum_new(), .window = BUF_INIT};
+    *ret_is_done = !plan(&scrub, index, bytes);
+    int rc = *ret_is_done ? OK : check_entries(&scrub, index);
+    buf_close(&scrub.window);
+    EVP_MAC_CTX_free(scrub.sums);
+    return rc;
+}
