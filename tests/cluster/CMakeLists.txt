@@ -10,8 +10,8 @@ set(DRIVER_SOURCES driver driver_autopilot driver_ballot driver_known driver_lea
 list(TRANSFORM DRIVER_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/../../raft/driver/)
 list(TRANSFORM DRIVER_SOURCES APPEND .c)
 add_executable(coffer_sim sim_main.c sim_run.c sim_world.c sim_disk.c sim_check.c sim_net.c sim_node.c sim_faults.c
-    sim_removed.c sim_restore.c sim_trials.c sim_copies.c sim_damage.c
-    ${DRIVER_SOURCES} ${PROJECT_SOURCE_DIR}/src/base/format.c)
+    sim_removed.c sim_restore.c sim_trials.c sim_copies.c sim_damage.c sim_clone.c
+    ${DRIVER_SOURCES} ${PROJECT_SOURCE_DIR}/raft/net/clone.c ${PROJECT_SOURCE_DIR}/src/base/format.c)
 target_compile_definitions(coffer_sim PRIVATE COFFER_PLANTED_BUGS)
 # Failpoints, and format.c's pretended format, would search the environment for every message.
 target_compile_options(coffer_sim PRIVATE -UCOFFER_FAILPOINTS)
@@ -32,7 +32,7 @@ set(first_trims-unapplied 140)
 foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise
         hears-removed restore-beside-log restore-no-pause restore-any-epoch
         slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared
-        serves-damaged votes-damaged trims-unapplied)
+        clone-accepted keeps-bad-entry serves-damaged votes-damaged trims-unapplied)
     set(seeds 1-6000)
     if(bug STREQUAL none)
         set(seeds 1-300)

@@ -18,8 +18,9 @@
 #include <stdint.h>
 
 #include "raft/driver/driver.h"
+#include "raft/net/clone.h"
 
-#define SIM_NODES_MAX  7
+#define SIM_NODES_MAX  8 /* five voters, two that come and go, and a clone */
 #define SIM_HASH_START 1469598103934665603u
 
 enum sim_bug {
@@ -42,6 +43,8 @@ enum sim_bug {
     BUG_VOTES_AFTER_LOSS,
     BUG_TERMS_NOT_COMPARED,
     BUG_ENTRIES_NOT_COMPARED,
+    BUG_CLONE_ACCEPTED,
+    BUG_KEEPS_BAD_ENTRY,
     BUG_SERVES_DAMAGED,
     BUG_VOTES_DAMAGED,
     BUG_TRIMS_UNAPPLIED,
@@ -129,6 +132,13 @@ struct sim_restore {
     uint32_t number, count;                /* entries with records: done, and in all */
 };
 
+/* From the identity that is cloned. */
+struct sim_link {
+    struct node *peer;
+    struct clone_watch watch;
+    bool has_named_clone;
+};
+
 struct node {
     struct world *world;
     unsigned number;
@@ -138,8 +148,9 @@ struct node {
     uint64_t term, vote;
     struct sim_log log;
     struct sim_state durable;
-    uint64_t applied; /* known to be committed: so much of the log is applied at the start */
-    bool is_damaged;  /* its state is */
+    uint64_t applied;       /* known to be committed: so much of the log is applied at the start */
+    bool is_damaged;        /* its state is */
+    uint64_t damaged_entry; /* of its log; 0: none */
     /* alive */
     struct driver *driver; /* NULL while it is down */
     unsigned life;         /* counts starts, so that nothing of an earlier life reaches a later one */
@@ -160,6 +171,8 @@ struct node {
     uint64_t writing; /* submitted, and not answered yet */
     uint64_t invited; /* when it last joined: the index of the list of members that it was told of; 0: it did not */
     struct sim_restore restore;
+    const char *host; /* of a clone and its original */
+    struct sim_link link;
 };
 
 struct sim_event;
@@ -174,7 +187,7 @@ struct canon {
 
 struct sim_stats {
     uint64_t entries, acked, reads, served, elections, crashes, pauses, members, snapshots, transfers, messages, trims;
-    uint64_t restores, trials, flips;
+    uint64_t restores, trials, flips, clones, copies;
 };
 
 struct world {
@@ -185,6 +198,7 @@ struct world {
     bool verbose;
     struct node nodes[SIM_NODES_MAX];
     unsigned n;
+    struct node *clone; /* the last of the nodes, or NULL */
     uint64_t keep_entries;
     struct cluster_autopilot autopilot;
     bool cut[SIM_NODES_MAX][SIM_NODES_MAX];
@@ -318,6 +332,10 @@ void sim_trial_run(struct world *world, uint64_t ms, bool has_clients);
 bool sim_trial_serves_within(struct world *world, uint64_t ms);
 /* Fails the run unless all nodes catch up. */
 void sim_trial_converge(struct world *world, const char *after);
+/* Autopilot removes nobody from now on. */
+void sim_trial_keep_members(struct world *world);
+struct node *sim_other_voter(struct world *world, const struct node *leader);
+bool sim_is_voter(const struct node *leader, const struct node *node);
 
 /* ---- sim_damage.c ---- */
 void sim_flip_bits(struct world *world, struct node *leader);
@@ -328,13 +346,31 @@ void sim_damage_offered(struct node *node, const struct sim_state *state);
 void sim_damage_repair(struct node *node, const struct sim_state *state);
 /* The node's state was replaced. */
 void sim_damage_end(struct node *node);
-/* A trial. */
+/* Trials. */
 void sim_leader_is_damaged(struct world *world, struct node *leader);
+void sim_entry_is_damaged(struct world *world, struct node *leader);
 
 /* ---- sim_copies.c: trials with older copies of disks ---- */
+struct sim_disk_copy {
+    uint64_t term, vote;
+    struct sim_log log;
+    struct sim_state state;
+};
+/* Of a running node; its state's file is up to date or not. */
+struct sim_disk_copy sim_copy_disk(const struct node *node);
+/* The node is down afterwards, and the copy is used up. */
+void sim_restore_disk(struct node *node, const struct sim_disk_copy *copy);
 void sim_standby_goes_back(struct world *world, struct node *leader);
 void sim_leader_dies_after_loss(struct world *world, struct node *leader);
 void sim_two_histories(struct world *world, struct node *leader);
+
+/* ---- sim_clone.c ---- */
+/* Who gets what is sent to this node's identity; NULL for nobody. */
+struct node *sim_clone_route(const struct node *from, struct node *to);
+/* Whether a frame gets through. */
+bool sim_clone_admits(struct node *to, struct node *from);
+/* A trial. */
+void sim_clone_runs(struct world *world, struct node *leader);
 
 /* ---- sim_run.c ---- */
 /* Clients read and write at whoever leads. */

@@ -6,24 +6,16 @@
 #include "raft/driver/driver_private.h"
 #include "sim.h"
 
-struct disk_copy {
-    uint64_t term, vote;
-    struct sim_log log;
-    struct sim_state state;
-};
-
-/* Of a running node; its state's file is up to date or not. */
-static struct disk_copy copy_disk(const struct node *node)
+struct sim_disk_copy sim_copy_disk(const struct node *node)
 {
-    struct disk_copy copy = {.term = node->term, .vote = node->vote, .log.first = node->log.first};
+    struct sim_disk_copy copy = {.term = node->term, .vote = node->vote, .log.first = node->log.first};
     copy.state = sim_random(node->world, 2) == 0 ? node->state : node->durable;
     for (size_t i = 0; i < node->log.count; i++)
         sim_log_push(&copy.log, node->log.entries[i]);
     return copy;
 }
 
-/* The node is down afterwards, and the copy is used up. */
-static void restore_disk(struct node *node, const struct disk_copy *copy)
+void sim_restore_disk(struct node *node, const struct sim_disk_copy *copy)
 {
     if (node->driver != NULL)
         sim_node_crash(node);
@@ -35,21 +27,7 @@ static void restore_disk(struct node *node, const struct disk_copy *copy)
     node->durable = copy->state;
     node->applied = copy->state.index;
     node->went_back = true;
-}
-
-static bool is_voter(const struct node *leader, const struct node *node)
-{
-    const struct raft_server *server = configuration_find(driver_configuration(leader->driver), node->id);
-    return server != NULL && server->role == RAFT_VOTER;
-}
-
-static struct node *other_voter(struct world *world, const struct node *leader)
-{
-    for (;;) {
-        struct node *node = &world->nodes[sim_random(world, world->n)];
-        if (node != leader && is_voter(leader, node))
-            return node;
-    }
+    node->world->stats.copies++;
 }
 
 static void write_a_while(struct world *world)
@@ -61,16 +39,16 @@ static void write_a_while(struct world *world)
 
 static void go_back(struct world *world, struct node *node)
 {
-    struct disk_copy copy = copy_disk(node);
+    struct sim_disk_copy copy = sim_copy_disk(node);
     write_a_while(world);
-    restore_disk(node, &copy);
+    sim_restore_disk(node, &copy);
     sim_trial_run(world, sim_random(world, 1000), true);
     sim_node_start(node);
 }
 
 void sim_standby_goes_back(struct world *world, struct node *leader)
 {
-    go_back(world, other_voter(world, leader));
+    go_back(world, sim_other_voter(world, leader));
     write_a_while(world);
     sim_trial_converge(world, "a standby came back with an older disk");
 }
@@ -81,7 +59,7 @@ static void leave_bare_majority(struct world *world, const struct node *leader, 
     unsigned spare = (configuration_voters(driver_configuration(leader->driver)) - 1) / 2;
     for (unsigned i = 0; i < world->n && spare > 0; i++) {
         const struct node *node = &world->nodes[i];
-        if (node != leader && node != needed && is_voter(leader, node)) {
+        if (node != leader && node != needed && sim_is_voter(leader, node)) {
             world->cut[leader->number][i] = true;
             spare--;
         }
@@ -91,11 +69,11 @@ static void leave_bare_majority(struct world *world, const struct node *leader, 
 /* The leader dies as soon as the standby knows of its loss. What was acknowledged must outlast the next election. */
 void sim_leader_dies_after_loss(struct world *world, struct node *leader)
 {
-    struct node *node = other_voter(world, leader);
-    struct disk_copy copy = copy_disk(node);
+    struct node *node = sim_other_voter(world, leader);
+    struct sim_disk_copy copy = sim_copy_disk(node);
     leave_bare_majority(world, leader, node);
     write_a_while(world);
-    restore_disk(node, &copy);
+    sim_restore_disk(node, &copy);
     sim_node_start(node);
     for (int ms = 0; ms < 1000 && node->driver->lost.index == 0; ms++)
         sim_run_until(world, world->now + 1);
@@ -128,17 +106,17 @@ static void rewind_canon(struct world *world, uint64_t index, uint64_t term)
 /* All but one are restored from copies of one moment and go on; that one has a later copy. */
 static void fork_history(struct world *world, struct node *leader, struct node *newer)
 {
-    struct disk_copy copies[SIM_NODES_MAX] = {0};
+    struct sim_disk_copy copies[SIM_NODES_MAX] = {0};
     uint64_t index = world->canon_len, term = leader->term;
     for (unsigned i = 0; i < world->n; i++)
         if (i != newer->number)
-            copies[i] = copy_disk(&world->nodes[i]);
+            copies[i] = sim_copy_disk(&world->nodes[i]);
     for (unsigned elections = sim_random(world, 3); elections > 0; elections--)
         elect_another(world);
     write_a_while(world);
-    copies[newer->number] = copy_disk(newer);
+    copies[newer->number] = sim_copy_disk(newer);
     for (unsigned i = 0; i < world->n; i++)
-        restore_disk(&world->nodes[i], &copies[i]);
+        sim_restore_disk(&world->nodes[i], &copies[i]);
     rewind_canon(world, index, term);
     newer->is_foreign = true;
     for (unsigned i = 0; i < world->n; i++)
@@ -149,8 +127,8 @@ static void fork_history(struct world *world, struct node *leader, struct node *
 /* The newer node stops, or has the others' state after all; they go on. */
 void sim_two_histories(struct world *world, struct node *leader)
 {
-    struct node *newer = other_voter(world, leader);
-    world->autopilot.cleanup_dead_servers = false;
+    struct node *newer = sim_other_voter(world, leader);
+    sim_trial_keep_members(world);
     fork_history(world, leader, newer);
     for (int i = 0; i < 100 && sim_leader(world) == NULL; i++)
         sim_trial_run(world, 100, false);

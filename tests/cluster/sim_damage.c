@@ -112,3 +112,25 @@ void sim_leader_is_damaged(struct world *world, struct node *leader)
     sim_damage_offered(leader, &older);
     sim_trial_converge(world, "the leader's state was damaged");
 }
+
+/* ---- The log ---- */
+
+/* A standby that lacks the entry is down. The scrubber finds the damage, or the leader does when it sends the entry. */
+void sim_entry_is_damaged(struct world *world, struct node *leader)
+{
+    struct node *away = sim_other_voter(world, leader);
+    sim_trial_keep_members(world);
+    sim_node_crash(away);
+    uint64_t first = leader->cache.first + leader->cache.count;
+    if (!sim_trial_serves_within(world, 3000))
+        sim_fail(world, "nothing is written without node %u", away->number);
+    sim_trial_run(world, 100, false);
+    leader->damaged_entry = first + sim_random(world, (uint32_t)(leader->state.index + 1 - first));
+    tail_evict(&leader->driver->tail, leader->state.index, 0);
+    world->stats.flips++;
+    if (sim_random(world, 2) == 0)
+        driver_entry_damaged(leader->driver, leader->damaged_entry);
+    sim_trial_run(world, sim_random(world, 2000), false);
+    sim_node_start(away);
+    sim_trial_converge(world, "an entry of the leader's log was damaged");
+}

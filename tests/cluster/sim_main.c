@@ -36,6 +36,8 @@ static const struct {
     {"votes-after-loss", BUG_VOTES_AFTER_LOSS},
     {"terms-not-compared", BUG_TERMS_NOT_COMPARED},
     {"entries-not-compared", BUG_ENTRIES_NOT_COMPARED},
+    {"clone-accepted", BUG_CLONE_ACCEPTED},
+    {"keeps-bad-entry", BUG_KEEPS_BAD_ENTRY},
     {"serves-damaged", BUG_SERVES_DAMAGED},
     {"votes-damaged", BUG_VOTES_DAMAGED},
     {"trims-unapplied", BUG_TRIMS_UNAPPLIED},
@@ -95,12 +97,14 @@ static void summarize(const struct settings *settings, const unsigned long count
     printf(
         "  %llu entries, %llu acknowledged, %llu reads, %llu times ready to serve, %llu elections, %llu crashes,\n"
         "  %llu pauses, %llu changes of members, %llu snapshots installed, %llu transfers, %llu trims, %llu messages,\n"
-        "  %llu snapshots restored, %llu flipped bits, %llu trials with a fault that stays\n",
+        "  %llu snapshots restored, %llu flipped bits, %llu older copies of disks, %llu clones,\n"
+        "  %llu trials with a fault that stays\n",
         (unsigned long long)sum->entries, (unsigned long long)sum->acked, (unsigned long long)sum->reads,
         (unsigned long long)sum->served, (unsigned long long)sum->elections, (unsigned long long)sum->crashes,
         (unsigned long long)sum->pauses, (unsigned long long)sum->members, (unsigned long long)sum->snapshots,
         (unsigned long long)sum->transfers, (unsigned long long)sum->trims, (unsigned long long)sum->messages,
-        (unsigned long long)sum->restores, (unsigned long long)sum->flips, (unsigned long long)sum->trials);
+        (unsigned long long)sum->restores, (unsigned long long)sum->flips, (unsigned long long)sum->copies,
+        (unsigned long long)sum->clones, (unsigned long long)sum->trials);
 }
 
 int main(int argc, char **argv)

@@ -36,7 +36,7 @@ static uint64_t arrival(struct node *from, unsigned to)
 void sim_send(struct node *from, uint64_t to, uint8_t type, const void *payload, size_t len)
 {
     struct world *world = from->world;
-    struct node *node = sim_node_by_id(world, to);
+    struct node *node = sim_clone_route(from, sim_node_by_id(world, to));
     if (node == NULL || world->cut[from->number][node->number])
         return;
     world->stats.messages++;
@@ -72,7 +72,7 @@ static void encode_header(const struct sim_state *state, uint64_t term, struct b
 void sim_send_snapshot(struct node *from, uint64_t to, uint64_t term)
 {
     struct world *world = from->world;
-    struct node *node = sim_node_by_id(world, to);
+    struct node *node = sim_clone_route(from, sim_node_by_id(world, to));
     struct sim_event sent = {
         .kind = EVENT_SNAPSHOT_SENT, .due = world->now + 50, .from = from->number, .from_life = from->life, .id = to};
     if (node == NULL || from->is_damaged) { /* NULL: it has another disk, and so another number, by now */
@@ -128,6 +128,8 @@ void sim_deliver(struct world *world, struct sim_event *event)
     /* Links break with a node: what was under way is gone. */
     if (to->driver == NULL || to->has_diverged || to->life != event->to_life || from->life != event->from_life ||
         world->cut[event->from][event->to] || (event->is_lie && !sim_is_out_for(to, from->id)))
+        return;
+    if (!sim_clone_admits(to, from))
         return;
     if (event->kind == EVENT_SNAPSHOT) {
         struct sim_state *state = copy_of(&event->state, sizeof event->state);

@@ -16,8 +16,9 @@ static uint64_t op_now(void *ctx)
 
 static struct entry *op_log_read(void *ctx, uint64_t index)
 {
-    struct entry *entry = sim_log_at(&((struct node *)ctx)->cache, index);
-    return entry == NULL ? NULL : entry_ref(entry);
+    struct node *node = ctx;
+    struct entry *entry = sim_log_at(&node->cache, index);
+    return entry == NULL || index == node->damaged_entry ? NULL : entry_ref(entry);
 }
 
 static bool op_log_read_head(void *ctx, uint64_t index, struct entry_head *ret)
@@ -250,6 +251,8 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_HISTORY_TERMS;
     case BUG_ENTRIES_NOT_COMPARED:
         return RULE_HISTORY_CONTENT;
+    case BUG_KEEPS_BAD_ENTRY:
+        return RULE_BAD_ENTRY;
     case BUG_SERVES_DAMAGED:
         return RULE_DAMAGED;
     case BUG_VOTES_DAMAGED:

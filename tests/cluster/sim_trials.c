@@ -45,6 +45,29 @@ void sim_trial_converge(struct world *world, const char *after)
         sim_fail(world, "the nodes do not catch up after %s", after);
 }
 
+void sim_trial_keep_members(struct world *world)
+{
+    world->autopilot.cleanup_dead_servers = false;
+    for (unsigned i = 0; i < world->n; i++)
+        if (world->nodes[i].driver != NULL)
+            driver_set_autopilot(world->nodes[i].driver, &world->autopilot);
+}
+
+bool sim_is_voter(const struct node *leader, const struct node *node)
+{
+    const struct raft_server *server = configuration_find(driver_configuration(leader->driver), node->id);
+    return server != NULL && server->role == RAFT_VOTER;
+}
+
+struct node *sim_other_voter(struct world *world, const struct node *leader)
+{
+    for (;;) {
+        struct node *node = &world->nodes[sim_random(world, world->n)];
+        if (node != leader && sim_is_voter(leader, node))
+            return node;
+    }
+}
+
 /* The leader, if the cluster can do without it: three voters or more, all there, and all may lead. */
 static struct node *dispensable_leader(struct world *world)
 {
@@ -73,6 +96,26 @@ static void leader_hangs(struct world *world, struct node *leader)
     leader->hung_until = world->now + 60000;
     if (!sim_trial_serves_within(world, 3000))
         sim_fail(world, "nothing is written while the disk of node %u, the leader, hangs", leader->number);
+}
+
+static void leader_crawls(struct world *world, struct node *leader)
+{
+    leader->flush_ms = 1500 + sim_random(world, 1500);
+    run_for(world, 5000, true, false);
+    if (sim_node_leads(leader) || !sim_trial_serves_within(world, 1500))
+        sim_fail(world, "writes wait for the slow disk of node %u", leader->number);
+}
+
+static void standby_hangs(struct world *world, struct node *leader)
+{
+    struct node *standby = sim_other_voter(world, leader);
+    uint64_t elections = world->stats.elections;
+    standby->hung_until = world->now + 60000;
+    run_for(world, 3000, true, false);
+    if (world->stats.elections != elections || !sim_trial_serves_within(world, 3000))
+        sim_fail(world, "the hanging disk of node %u, a standby, holds up the others", standby->number);
+    if (!driver_is_slow(standby->driver))
+        sim_fail(world, "node %u does not report that its disk hangs", standby->number);
 }
 
 static void election_on_slow_disks(struct world *world, struct node *leader)
@@ -109,7 +152,9 @@ void sim_trial(struct world *world)
     static void (*const trials[])(struct world *, struct node *) = {
         leader_hangs,        election_on_slow_disks, all_equally_slow,
         leader_stands_still, sim_standby_goes_back,  sim_leader_dies_after_loss,
-        sim_two_histories,   sim_two_histories,      sim_leader_is_damaged};
+        sim_two_histories,   sim_two_histories,      sim_leader_is_damaged,
+        leader_crawls,       standby_hangs,          sim_entry_is_damaged,
+        sim_clone_runs,      sim_clone_runs};
     world->faults = 0;
     rest(world, SETTLE_MS);
     struct node *leader = dispensable_leader(world);
