@@ -8,6 +8,7 @@
 #include "api/http/http.h"
 #include "base/buf.h"
 #include "base/cond.h"
+#include "base/failpoint.h"
 #include "base/log.h"
 #include "config/config.h"
 
@@ -59,7 +60,7 @@ static void reload_if_changed(struct tls_watch *watch)
 {
     struct err err = {0};
     struct digest now = digest_files(watch->listener);
-    if (is_same(&now, &watch->loaded))
+    if (is_same(&now, &watch->loaded) || failpoint("bug.certificate_not_reloaded"))
         return;
     if (http_server_reload_listener(watch->server, watch->index, &err) == OK) {
         log_info("http", "listener %s: reloaded the certificate, because its files have changed",

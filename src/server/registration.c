@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/env.h"
+#include "base/failpoint.h"
 #include "base/log.h"
 #include "core/context/core.h"
 #include "http/pod.h"
@@ -126,7 +127,7 @@ static void *work(void *arg)
             continue;
         tried = standing;
         pause_ms = tell(registration, standing) ? 0 : pause_ms == 0 ? LOOK_MS : 2 * pause_ms;
-        if (pause_ms > PAUSE_MAX_MS)
+        if (pause_ms > PAUSE_MAX_MS || (pause_ms > 0 && failpoint("bug.label_retried_late")))
             pause_ms = PAUSE_MAX_MS;
         retry_at_ms = clock_steady_ms() + pause_ms;
     } while (wait_to_look(registration));
@@ -161,7 +162,8 @@ void registration_stop(struct registration *registration)
     pthread_mutex_unlock(&registration->mutex);
     pthread_join(registration->thread, NULL);
     enum core_standing standing = core_standing(registration->core);
-    (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
+    if (!registration->has_failed || !failpoint("bug.label_stays_at_stop"))
+        (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
     json_decref(registration->told);
     pthread_cond_destroy(&registration->wake);
     pthread_mutex_destroy(&registration->mutex);

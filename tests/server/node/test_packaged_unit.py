@@ -14,6 +14,12 @@ from lib import settings
 pytestmark = pytest.mark.coffer_only
 
 
+def unit_file() -> str:
+    """No server reads it, so its planted bug (tests/cluster/chaos/selftest.py) is planted here."""
+    text = (settings.TOP / "deploy/package/coffer.service.in").read_text()
+    return text.replace("SystemCallFilter=@chown\n", "") if settings.PLANTED == "bug.unit_denies_chown" else text
+
+
 def system_calls(name: str) -> set[str]:
     """A call, or those of a group such as @privileged, as systemd resolves it."""
     if not name.startswith("@"):
@@ -25,7 +31,7 @@ def system_calls(name: str) -> set[str]:
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd is not installed")
 def test_the_unit_allows_the_system_calls_that_socket_group_needs() -> None:
     allowed: set[str] = set()
-    for denies, names in re.findall(r"^SystemCallFilter=(~?)(.*)$", (settings.TOP / "deploy/package/coffer.service.in").read_text(), re.MULTILINE):
+    for denies, names in re.findall(r"^SystemCallFilter=(~?)(.*)$", unit_file(), re.MULTILINE):
         calls = set().union(*map(system_calls, names.split()))
         allowed = allowed - calls if denies else allowed | calls
     assert {"lchown", "fchownat"} <= allowed and "setuid" not in allowed

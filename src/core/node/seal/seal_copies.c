@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core.h"
@@ -28,7 +29,8 @@ struct seals seals_configured(const struct core *core)
 json_t *seal_copies_of(const json_t *config)
 {
     json_t *copies = json_object_get(config, "copies");
-    return json_equal(json_object_get(copies, "of"), json_object_get(config, "stored")) ? copies : NULL;
+    bool is_current = json_equal(json_object_get(copies, "of"), json_object_get(config, "stored"));
+    return is_current || failpoint("bug.outdated_copies_trusted") ? copies : NULL;
 }
 
 json_t *seal_copies_make(json_t *config)

@@ -68,7 +68,7 @@ static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, co
     if (rc == OK)
         rc = seal_check_unseal_key(monitor->core, key, &err);
     secret_free(key);
-    if (rc == OK || !has_changed(monitor->core, config))
+    if (rc == OK || (!has_changed(monitor->core, config) && !failpoint("bug.lost_seal_unnoticed")))
         note_result(monitor, seal->name, seal->type->name, rc == OK ? NULL : err_text(&err));
     return rc == OK;
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/node/node_private.h"
@@ -182,6 +183,12 @@ static void put_copy(json_t *join, json_t *config, const unsigned char *unseal_k
         json_object_set_new(seal_copies_make(config), "recovery", copy);
 }
 
+static bool wants_copy(const struct core *core, const json_t *config)
+{
+    return (core->options.unseal_with_recovery_keys || failpoint("bug.recovery_keys_always_unseal")) &&
+           seal_opens_itself(config);
+}
+
 /*
  * Only a new unseal key follows this node's option: the seals have just been seen to work. A new recovery key gets a
  * copy whenever the old one could, since that may be the last way to unseal.
@@ -199,8 +206,7 @@ int seal_recovery_update(struct request *req, json_t *config, const unsigned cha
     if (unseal_key == NULL)
         put_copy(join, config, get_unseal_key(req, join, kept) ? kept : NULL);
     else
-        put_copy(join, config,
-                 req->core->options.unseal_with_recovery_keys && seal_opens_itself(config) ? unseal_key : NULL);
+        put_copy(join, config, wants_copy(req->core, config) ? unseal_key : NULL);
     rc = txn_put(req->txn, "core/join", join);
     secret_free(kept);
     json_decref(join);

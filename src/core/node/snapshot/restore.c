@@ -220,7 +220,8 @@ static bool is_undecided(const struct collecting *collecting, int rc)
 {
     struct cluster_status status;
     cluster_status(collecting->core->cluster, &status);
-    return rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE || (rc == ERR_NOTLEADER && status.epoch == collecting->epoch);
+    bool leads_on = status.epoch == collecting->epoch && !failpoint("bug.serves_undecided_restore");
+    return rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE || (rc == ERR_NOTLEADER && leads_on);
 }
 
 /*

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A restore whose last entry the leader has given up, over a real store; the cluster and the node are those below. */
+#include "base/format.h"
+#include "core/node/node_private.h"
+#include "core/node/snapshot/quarantine.h"
+#include "core/node/snapshot/snapshot_private.h"
+#include "storage/snapshot/restore.h"
+
+#include "../../storage/fixture.h" /* after engine.h: cmocka makes a macro of fail */
+
+#define EPOCH 7
+
+static struct fixture *fixture;
+static uint64_t epoch;
+static bool is_paused;
+static struct buf undecided;  /* the entry that swaps the states: it is in the log, but not applied */
+static bool served_undecided; /* the node went back to serving in the same epoch meanwhile */
+static const int *answers;    /* to the entries that follow it; OK commits them all */
+static bool refusal_ends_epoch;
+
+/* ---- The cluster ---- */
+
+static uint64_t apply(const void *entry, size_t len)
+{
+    struct store_position position;
+    store_position(fixture->store, &position, NULL);
+    const struct store_entry applied = {position.index + 1, EPOCH, STORE_ENTRY_BATCH, entry, len};
+    assert_int_equal(store_apply(fixture->store, &applied, 1, NULL), OK);
+    return applied.index;
+}
+
+static int answer_behind_undecided(void)
+{
+    int rc = epoch == EPOCH ? *answers++ : ERR_NOTLEADER;
+    if (rc == ERR_NOTLEADER && refusal_ends_epoch)
+        epoch = 0;
+    if (rc == OK) {
+        apply(undecided.data, undecided.len);
+        buf_close(&undecided);
+    }
+    return rc;
+}
+
+void cluster_submit(struct cluster *cluster, uint64_t in_epoch, const void *entry, size_t len, cluster_submit_cb *cb,
+                    void *arg)
+{
+    (void)cluster, (void)in_epoch;
+    int rc = undecided.len > 0 ? answer_behind_undecided() : is_paused ? ERR_UNAVAILABLE : OK;
+    if (rc == ERR_UNAVAILABLE && undecided.len == 0)
+        buf_put(&undecided, entry, len);
+    cb(arg, rc, rc == OK ? apply(entry, len) : 0);
+}
+
+void cluster_status(struct cluster *cluster, struct cluster_status *ret)
+{
+    (void)cluster;
+    *ret = (struct cluster_status){.epoch = epoch};
+}
+
+uint8_t cluster_format(struct cluster *cluster)
+{
+    (void)cluster;
+    return FORMAT_FIRST;
+}
+
+enum cluster_room cluster_room(struct cluster *cluster)
+{
+    (void)cluster;
+    return CLUSTER_ROOM_ENOUGH;
+}
+
+/* ---- The node ---- */
+
+void core_pause(struct core *core)
+{
+    (void)core;
+    is_paused = true;
+}
+
+void core_resume(struct core *core)
+{
+    (void)core;
+    is_paused = false;
+    served_undecided = undecided.len > 0 && epoch == EPOCH;
+}
+
+bool core_is_stopping(struct core *core)
+{
+    (void)core;
+    return false;
+}
+
+int64_t core_time_ms(struct core *core)
+{
+    (void)core;
+    return 1;
+}
+
+void quarantine_put_begin(struct core *core, struct buf *entry)
+{
+    (void)core, (void)entry;
+}
+
+/* ---- Files, which these tests do not restore from ---- */
+
+int snapshot_verify(struct core *core, const struct file_range *source, bool force, uint64_t *ret_records,
+                    struct err *err)
+{
+    (void)core, (void)source, (void)force, (void)ret_records, (void)err;
+    abort();
+}
+
+int snapshot_read(const struct file_range *source, const struct snapshot_visitor *visitor, void *arg,
+                  struct snapshot_contents *ret_contents, uint64_t *ret_records, struct err *err)
+{
+    (void)source, (void)visitor, (void)arg, (void)ret_contents, (void)ret_records, (void)err;
+    abort();
+}
+
+void snapshot_contents_close(struct snapshot_contents *contents)
+{
+    (void)contents;
+    abort();
+}
+
+/* ---- The tests ---- */
+
+static int restore(void **state, const int *answers_behind, bool ends_epoch)
+{
+    fixture = *state;
+    struct core core = {.store = fixture->store};
+    epoch = EPOCH;
+    answers = answers_behind;
+    refusal_ends_epoch = ends_epoch;
+    void *source;
+    assert_int_equal(fixture_setup(&source), 0);
+    put_now(source, "a/b", "1");
+    int rc = snapshot_adopt(&core, EPOCH, ((struct fixture *)source)->store, &fixture->err);
+    fixture_teardown(&source);
+    buf_close(&undecided);
+    assert_false(is_paused);
+    assert_false(served_undecided);
+    return rc;
+}
+
+static void test_failed_hand_over(void **state)
+{
+    assert_int_equal(restore(state, (const int[]){ERR_NOSPACE, ERR_NOTLEADER, OK}, false), OK);
+    assert_true(store_restored_index(fixture->store) > 0);
+}
+
+static void test_hand_over(void **state)
+{
+    assert_int_equal(restore(state, (const int[]){ERR_NOTLEADER}, true), ERR_UNAVAILABLE);
+    assert_non_null(strstr(err_text(&fixture->err), "it is not known yet whether it took effect"));
+}
+
+#define TEST(name, function)                                                                                           \
+    {                                                                                                                  \
+        name, function, fixture_setup, fixture_teardown, NULL                                                          \
+    }
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST("a leader whose hand-over fails serves nobody until its restore is decided", test_failed_hand_over),
+        TEST("a leader that has handed over stops waiting, and says that the outcome is open", test_hand_over),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
