@@ -147,12 +147,12 @@ def test_the_state_tells_who_is_well_and_how_many_may_fail(cluster):
 
 def test_a_dead_server_is_taken_out_but_never_one_too_many(nodes):
     cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": "autopilot.any_threshold=error"}).ready()
-    cluster.root.write(CONFIG, cleanup_dead_servers=True, min_quorum=3, dead_server_last_contact_threshold="1s",
-                       **AT_ONCE).ok(204)
+    cluster.root.write(CONFIG, **AT_ONCE).ok(204)
     cluster.join(cluster.add_node("node4"))
     cluster.wait_voters(4)
     first, second = cluster.standbys()[:2]
-    first.kill()
+    first.kill()  # first, or a node that a busy machine holds up for a second could be taken out in its place
+    cluster.root.write(CONFIG, cleanup_dead_servers=True, min_quorum=3, dead_server_last_contact_threshold="1s").ok(204)
     wait_for("it is taken out", lambda: first.name not in cluster.members())
     second.kill()
     wait_for("it is missed", lambda: cluster.members()[second.name]["last_contact_ms"] > 3000)
@@ -164,7 +164,7 @@ def test_a_dead_server_is_taken_out_but_never_one_too_many(nodes):
 def test_leadership_goes_to_the_node_that_is_named(cluster):
     for _ in range(2):
         leader, heir = cluster.wait_leader(), cluster.standbys()[1]
-        leader.client(cluster.root_token).write("sys/step-down", node_id=heir.name).ok(204)
+        cluster.step_down_to(heir)
         assert cluster.wait_leader(other_than=leader) is heir
 
 

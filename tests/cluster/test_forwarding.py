@@ -20,6 +20,7 @@ from lib.process import wait_for
 pytestmark = pytest.mark.coffer_only
 
 FORWARDING = "request_forwarding = true"
+STEADY = "performance_multiplier = 5"  # dozens of clients on a busy machine must not cause an election
 LISTENER = """proxy_protocol_behavior = "use_always"
   disable_unauthed_rekey_endpoints = false"""
 
@@ -27,7 +28,7 @@ LISTENER = """proxy_protocol_behavior = "use_always"
 @pytest.fixture(scope="module")
 def forwarding(shared_nodes):
     """Three nodes for the whole module, with an audit log on each and kv at kv/; leave them as you found them."""
-    cluster = shared_nodes.cluster(3, config_extra=FORWARDING, listener_extra=LISTENER).ready()
+    cluster = shared_nodes.cluster(3, config_extra=FORWARDING, listener_extra=LISTENER, storage_extra=STEADY).ready()
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     cluster.wait_leader().keys = cluster.keys
     cluster.root.write("sys/audit/file", type="file", options={"file_path": str(cluster.folder / "audit.log")}).ok(204)
@@ -335,9 +336,10 @@ def test_a_node_that_was_removed_is_not_heard_any_more(nodes):
 # ---- Many at once ----
 
 def test_many_clients_through_both_standbys_see_their_own_writes(forwarding):
+    standbys = forwarding.standbys()
+
     def work(number):
-        node = forwarding.standbys()[number % 2]
-        client = node.client(forwarding.root_token)
+        client = standbys[number % 2].client(forwarding.root_token)
         for turn in range(20):
             client.write(f"kv/many-{number}", n=turn).ok(204)
             assert client.read(f"kv/many-{number}").ok(200).data == {"n": turn}

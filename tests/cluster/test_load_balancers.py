@@ -118,15 +118,17 @@ def test_before_a_step_down_health_says_standby_while_requests_are_served(draini
     old, token = draining.wait_leader(), draining.root_token
     with _Load(old, token) as load:
         asked = threading.Thread(target=lambda: old.client(token).write("sys/step-down").ok(204))
+        drained = time.monotonic() + 2
         asked.start()
         wait_for("health turns", lambda: old.health() == 429)
-        turned, served = time.monotonic(), load.done
+        served = load.done
         assert old.client().read("sys/health", standbyok="true").status == 200
         wait_for("requests go on", lambda: load.done > served + 5)
-        assert load.failures == []
+        assert load.failures == [] and asked.is_alive()
         asked.join()
+        assert time.monotonic() >= drained
     assert draining.wait_leader(other_than=old) is not old
-    assert load.failures[0][0] - turned > 1.5
+    assert all(failed >= drained for failed, _ in load.failures)  # there may be none: a former leader forwards
 
 
 @pytest.mark.parametrize("is_leader", [True, False])

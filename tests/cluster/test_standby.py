@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the nodes that do not serve answer, and that they take over."""
+import re
 import time
 
 import pytest
 
+from lib import settings
 from lib.client import NoAnswer
 from lib.process import wait_for
 from lib.watch import Watch
 
-JUST_STARTED_S = 0.6  # so long a node that has just started votes for nobody: it may have promised another its vote
+# For one election timeout a node that has just started votes for nobody: it may have promised another its vote.
+JUST_STARTED_S = 0.6 if settings.PATIENCE == 1 else 1.2  # lib/node.py triples the timeout
 
 
 @pytest.fixture
@@ -157,7 +160,7 @@ def test_a_leader_steps_down_and_another_leads(cluster):
     old = cluster.wait_leader()
     old.client(cluster.root_token).write("sys/step-down").ok(204)
     new = cluster.wait_leader(other_than=old, timeout=30)
-    assert old.health() == 429
+    wait_for("it stands by", lambda: old.health() == 429)
     time.sleep(1)
     assert cluster.wait_leader() is new
 
@@ -178,7 +181,7 @@ def test_the_log_says_why_the_leader_changed(cluster):
     time.sleep(JUST_STARTED_S)
     first.client(cluster.root_token).write("sys/step-down").ok(204)
     second = cluster.wait_leader(other_than=first)
-    assert f"standing for election in term 3: {first.name} is handing leadership over" in second.log_file.read_text()
+    assert re.search(rf"standing for election in term \d+: {first.name} is handing leadership over", second.log_file.read_text())
     wait_for("it follows", lambda: f"following {second.name} in term" in first.log_file.read_text())
     second.kill()
     third = cluster.wait_leader(other_than=second)

@@ -212,7 +212,7 @@ class Coffer(Node):
         return settings.coffer_bin()
 
     def config(self):
-        if settings.PATIENCE == 1:
+        if settings.PATIENCE == 1 or "performance_multiplier" in super().config():
             return super().config()
         # What a sanitizer slows down must not look like a dead leader.
         return super().config().replace("node_id =", "performance_multiplier = 3\n  node_id =")

@@ -13,7 +13,8 @@
 
 #include "../../storage/fixture.h" /* after engine.h: cmocka makes a macro of fail */
 
-#define EPOCH 1
+#define EPOCH    1
+#define LARGE_US 100000
 
 static struct fixture *fixture;
 static struct metrics metrics;
@@ -21,7 +22,19 @@ static struct metrics metrics;
 /* ---- A cluster of one, which commits at once, and may then say that it does not know ---- */
 
 static int answer;
-static atomic_int n_large; /* entries, each of which takes a while */
+static atomic_int n_large;      /* entries, each of which takes LARGE_US */
+static atomic_bool holds_large; /* and does not end while this is set */
+static atomic_llong stopped_us; /* the committer's clock stands at this time; 0: it runs */
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names for --wrap */
+int64_t __real_clock_steady_us(void);
+int64_t __wrap_clock_steady_us(void);
+
+int64_t __wrap_clock_steady_us(void)
+{
+    return stopped_us != 0 ? stopped_us : __real_clock_steady_us();
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 uint8_t cluster_format(struct cluster *cluster)
 {
@@ -73,7 +86,10 @@ void cluster_submit(struct cluster *cluster, uint64_t epoch, const void *entry, 
     }
     if (len > 100000) {
         n_large++;
-        usleep(100000);
+        while (holds_large)
+            usleep(100);
+        if (stopped_us != 0)
+            stopped_us += LARGE_US;
     }
     cb(arg, answer, apply(entry, len));
 }
@@ -118,6 +134,7 @@ static int setup(void **state)
     fixture = *state;
     is_far = false;
     n_sent = 0;
+    stopped_us = 0;
     alarm(60); /* what is never answered ends the test */
     return rc;
 }
@@ -248,6 +265,8 @@ static void test_large(void **state)
     atomic_int hers[2] = {0}, his = 0;
     memset(large, 'x', sizeof large - 1);
     n_results = n_large = 0;
+    stopped_us = __real_clock_steady_us();
+    holds_large = true;
     for (int i = 0; i < 2; i++)
         commit_submit(commit, EPOCH, "she", change(i == 0 ? "large0/a" : "large1/a", large), take_place, &hers[i]);
     while (n_large == 0)
@@ -255,10 +274,12 @@ static void test_large(void **state)
     for (int i = 0; i < 3; i++) {
         his = 0;
         commit_submit(commit, EPOCH, "he", change("small/a", "1"), take_place, &his);
+        holds_large = false;
         while (his == 0)
             usleep(100);
     }
     assert_int_equal(his, 4);
+    stopped_us += LARGE_US;
     while (n_results < 5)
         usleep(1000);
     commit_stop(commit);

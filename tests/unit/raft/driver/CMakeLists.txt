@@ -17,6 +17,9 @@ coffer_unit_test(raft_ballot ONE_THREAD SOURCES ballot_test.c driver_rig.c LINK 
 coffer_unit_test(raft_known ONE_THREAD SOURCES known_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_time ONE_THREAD SOURCES time_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_cluster SOURCES cluster_test.c cluster_rig.c LINK coffer_raft)
+if(COFFER_SANITIZE STREQUAL "thread")
+    target_compile_definitions(test_raft_cluster PRIVATE COFFER_THREAD_SANITIZED)
+endif()
 coffer_unit_test(raft_leader SOURCES cluster_leader_test.c cluster_rig.c LINK coffer_raft)
 coffer_unit_test(raft_members SOURCES cluster_members_test.c cluster_rig.c LINK coffer_raft)
 # The longest first, so that nothing waits for it at the end.

@@ -16,6 +16,8 @@
 #include "base/file.h"
 #include "storage/state/store.h"
 
+#define FIRST_PORT 20900
+
 #ifdef COFFER_SANITIZED /* all is slower there */
 #define WAIT_MS     60000
 #define ELECTION_MS 4000
@@ -34,14 +36,16 @@ struct rig rig;
 
 static void open_rig(void)
 {
-    rig = (struct rig){.port = 22000 + (int)(getpid() % 300) * 10, .election_ms = ELECTION_MS};
+    unsigned pid = (unsigned)getpid(); /* makes a loopback address that no other test has */
+    rig = (struct rig){.election_ms = ELECTION_MS};
     snprintf(rig.dir, sizeof rig.dir, "%s/coffer-raft-XXXXXX", getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp");
     assert_non_null(mkdtemp(rig.dir));
     for (int i = 0; i < RIG_NODES; i++) {
         struct rig_node *node = &rig.nodes[i];
         snprintf(node->node_id, sizeof node->node_id, "node-%d", i);
         snprintf(node->dir, sizeof node->dir, "%s/%d", rig.dir, i);
-        snprintf(node->addr, sizeof node->addr, "127.0.0.1:%d", rig.port + i);
+        snprintf(node->addr, sizeof node->addr, "127.%u.%u.%u:%d", 1 + (pid >> 16), pid >> 8 & 255, pid & 255,
+                 FIRST_PORT + i);
         snprintf(node->api_addr, sizeof node->api_addr, "https://127.0.0.1:%d", 8200 + i);
     }
 }

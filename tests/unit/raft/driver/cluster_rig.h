@@ -24,8 +24,7 @@ struct rig {
     struct rig_node nodes[RIG_NODES];
     struct buf ca;
     const char *authority; /* the same as a text, which several threads may read */
-    int port;
-    int election_ms; /* for nodes that are started from now on */
+    int election_ms;       /* for nodes that are started from now on */
 };
 
 /* Each test has a new one. */

@@ -54,13 +54,23 @@ static void a_write_of_an_older_epoch_is_refused(void **state)
 /* Three nodes that share a busy machine may need seconds for such an entry, and hear nothing else meanwhile. */
 #define PATIENT_ELECTION_MS 5000
 
+/*
+ * ThreadSanitizer needs longer than any election timeout to copy one. The threads do the same with an entry of a few
+ * megabytes, which comes in parts too.
+ */
+#ifdef COFFER_THREAD_SANITIZED
+#define LARGEST (5u << 20)
+#else
+#define LARGEST (47u << 20)
+#endif
+
 static void the_largest_entry_is_replicated(void **state)
 {
     (void)state;
     rig.election_ms = PATIENT_ELECTION_MS;
     rig_form(3);
     int leader = rig_leader();
-    rig_must_put(leader, 1, 47u << 20);
+    rig_must_put(leader, 1, LARGEST);
     leader = rig_leader();
     assert_int_equal(rig_put(leader, rig_epoch(leader), 2, (49u << 20), NULL), ERR_TOO_LARGE);
     rig_wait_equal();
@@ -78,7 +88,7 @@ static void who_was_away_gets_a_large_entry(void **state)
         if (n == 2)
             assert_int_equal(cluster_step_down(rig.nodes[leader].cluster, rig.nodes[other].node_id, NULL), OK);
         leader = rig_leader();
-        rig_must_put(leader, n, 23u << 20);
+        rig_must_put(leader, n, LARGEST / 2);
         rig_start(away);
         rig_wait_equal();
         assert_true(rig_has(away, n));
@@ -116,7 +126,8 @@ static void writers_and_readers_at_once_get_along(void **state)
         assert_int_equal(pthread_create(&writers[i].thread, NULL, write_on, &writers[i]), 0);
     }
     int reads = 0;
-    for (int64_t end = clock_steady_ms() + 1500; clock_steady_ms() < end;) {
+    for (int64_t end = clock_steady_ms() + 60000;
+         (atomic_load(&written) < 500 || reads < 50) && clock_steady_ms() < end;) {
         if (cluster_read_barrier(rig.nodes[leader].cluster, rig_epoch(leader), &err) == OK)
             reads++;
         else
@@ -125,8 +136,7 @@ static void writers_and_readers_at_once_get_along(void **state)
     atomic_store(&ends, true);
     for (int i = 0; i < 16; i++)
         pthread_join(writers[i].thread, NULL);
-    print_message("%d writes and %d reads in 1.5 s\n", atomic_load(&written), reads);
-    assert_true(atomic_load(&written) > 0 && reads > 0);
+    assert_true(atomic_load(&written) >= 500 && reads >= 50);
     rig_wait_equal();
 }
 
