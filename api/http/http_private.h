@@ -102,7 +102,7 @@ struct conn {
     h2o_linklist_t newcomer_link;       /* worker's newcomers, until h2o has it */
     bool trusts_proxy;                  /* that header is believed */
     int linger_fd;                      /* a second descriptor of the socket, to linger with; or -1 */
-    SSL *ssl; /* h2o's, once the handshake is done; or NULL */
+    SSL *ssl;                           /* h2o's, once the handshake is done; or NULL */
     char *client_certs;                 /* that TLS was begun with, in base64; or NULL */
     char remote_addr[INET6_ADDRSTRLEN]; /* from the first request on; "" before, or where there is none */
     int remote_port;

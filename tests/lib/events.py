@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Subscribers to events: one with Python's `websockets`, and one that handles frames itself."""
 import base64
+import itertools
 import json
 import socket
 import ssl
@@ -120,6 +121,10 @@ class RawSubscriber:
         if length == 126:
             length, = struct.unpack(">H", self.input.read(2))
         return first & 0x0f, self.input.read(length)
+
+    def events(self, count: int) -> list[Event]:
+        frames = (received for received in iter(self.next_frame, None) if received[0] != PING)
+        return [json.loads(payload) for _, payload in itertools.islice(frames, count)]
 
     def until_closed(self) -> tuple[list[Event], int, str]:
         events = []

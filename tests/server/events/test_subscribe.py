@@ -3,6 +3,7 @@
 import base64
 import json
 import ssl
+import time
 import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -140,6 +141,16 @@ def test_a_change_of_policy_counts_from_the_next_event_on(root: Client, policy_t
         assert subscriber.paths(1) == [f"{kv}/b"]
         root.delete(f"sys/policies/acl/{unique}-p1").ok(204)
         assert subscriber.closed()[0] == 1008
+
+
+def test_a_rule_that_expires_allows_no_further_event(root: Client, policy_token: PolicyToken, kv: str) -> None:
+    ending = subscribe_rule(f"{kv}/a").replace("}", f"expiration = {int(time.time()) + 3}\n}}")
+    client = policy_token(MAY_SUBSCRIBE + ending + subscribe_rule(f"{kv}/b"))
+    with Subscriber(client) as subscriber:
+        wait_for("it expires", lambda: root.write("sys/capabilities", token=client.token, paths=[f"{kv}/a"]).data["capabilities"] == ["deny"],
+                 every=0.3)
+        put(root, f"{kv}/a", f"{kv}/b")
+        assert subscriber.paths(1) == [f"{kv}/b"]
 
 
 def test_groups_and_templates_count_as_they_are_at_each_event(server: Node, root: Client, unique: str, kv: str) -> None:

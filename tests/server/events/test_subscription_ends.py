@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a node refuses or ends by itself: too many sockets, a log that is too short, a restore, a seal, a stop."""
 import contextlib
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
 
-from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, last_event_id, refusal
+from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, last_event_id, metadata, refusal
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import administrator
@@ -32,6 +33,32 @@ def test_sockets_are_limited_for_each_client_each_tenant_and_the_node(nodes: Any
             assert status == 429 and said.startswith(error)
         opened[0].socket.close()
         wait_for("its place is free", lambda: sockets.enter_context(RawSubscriber(root)).status == 101)
+
+
+@pytest.mark.quick
+def test_clients_that_resume_from_near_and_far_while_others_write_get_each_event_once(nodes: Any) -> None:
+    """The messages are so large that queues fill up, also in the middle of an entry."""
+    root, writes = start(nodes, "events.short_near=error").root, 150
+    first = last_event_id(root)
+
+    def write(number: int) -> None:
+        root.write(f"kv/data/{'<' * 1000}/{number}", data={}).ok(200)
+
+    def follow(events_on_a_socket: int) -> list[int]:
+        after, numbers = first, []
+        while len(numbers) < writes:
+            with RawSubscriber(root, after=after) as subscriber:
+                for event in subscriber.events(min(events_on_a_socket, writes - len(numbers))):
+                    after = event["id"]
+                    numbers.append(int(metadata(event)["path"].rpartition("/")[2]))
+        return numbers
+
+    with ThreadPoolExecutor(3) as readers, ThreadPoolExecutor(8) as writers:
+        list(writers.map(write, range(writes // 2)))
+        told = readers.map(follow, (10, 40, writes))
+        list(writers.map(write, range(writes // 2, writes)))
+        one, *others = told
+    assert sorted(one) == list(range(writes)) and others == [one, one]
 
 
 def test_an_event_that_the_log_no_longer_has_is_gone(nodes: Any) -> None:

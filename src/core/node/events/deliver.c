@@ -36,10 +36,11 @@ struct delivery {
     struct buf json, protobuf;
 };
 
-#define EACH_FOUND(sub, found)                                                                                         \
-    for (struct subscription **sub = (struct subscription **)(found).data,                                             \
-                             **end_ = sub != NULL ? sub + (found).len / sizeof(struct subscription *) : NULL;          \
-         sub != end_; sub++)
+/* One of those that the index has found; NULL behind the last. */
+static struct subscription *found_at(const struct buf *found, size_t i)
+{
+    return i < found->len / sizeof(struct subscription *) ? ((struct subscription **)found->data)[i] : NULL;
+}
 
 /* ---- Changes ---- */
 
@@ -51,7 +52,8 @@ static int check_readers(void *arg, const struct entry_op *op)
     entry_op_reads(op, reads);
     event_index_find(events->index, reads[0], &found);
     event_index_find(events->index, reads[1], &found);
-    EACH_FOUND(sub, found) rights_check(*sub);
+    for (size_t i = 0; found_at(&found, i) != NULL; i++)
+        rights_check(found_at(&found, i));
     buf_close(&found);
     return OK;
 }
@@ -96,7 +98,7 @@ static void offer(struct delivery *delivery, struct subscription *sub)
         (void)outbox_put_event(sub, encode(delivery, sub));
     if (outbox_put_event(sub, encode(delivery, sub)))
         metric_count(&sub->events->sent);
-    else if (!failpoint("bug.event_dropped_when_full"))
+    else
         subscription_stall(sub);
 }
 
@@ -110,11 +112,11 @@ static void offer_to_candidates(const struct walk *walk, struct delivery *delive
     event_index_find_prefixes(events->index, PREFIX_OF_DATA_PATH, data_path, &found);
     if (++events->n_events % 16 == 0 && failpoint("bug.event_skipped"))
         buf_clear(&found);
-    EACH_FOUND(sub, found)
-    {
-        if ((*sub)->seen_event != events->n_events && is_due(walk, *sub))
-            offer(delivery, *sub);
-        (*sub)->seen_event = events->n_events;
+    for (size_t i = 0; found_at(&found, i) != NULL; i++) {
+        struct subscription *sub = found_at(&found, i);
+        if (sub->seen_event != events->n_events && is_due(walk, sub))
+            offer(delivery, sub);
+        sub->seen_event = events->n_events;
     }
     buf_close(&found);
 }

@@ -18,7 +18,7 @@
 #include "storage/txn/txn_event.h"
 
 #define CHECK_MS 30000 /* at least, and at most twice that: a safety net, since changes are noticed in the log */
-#define KEYS_MAX 512  /* of each kind; a subscription with more is a candidate for all events of its namespace */
+#define KEYS_MAX 512   /* of each kind; a subscription with more is a candidate for all events of its namespace */
 
 /* ---- The check ---- */
 

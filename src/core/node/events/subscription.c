@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* subscription.c — how the dispatcher moves a subscription from one state to the next. */
 #include "base/clock.h"
+#include "base/failpoint.h"
 #include "core/node/events/events_private.h"
 #include "core/node/events/horizon.h"
 #include "core/records/policy/policy.h"
 
-#define NEAR_ENTRIES 1024
+#define NEAR_ENTRIES (failpoint("events.short_near") ? 16u : 1024u) /* behind the live cursor */
 #define PING_MS      10000
 
 struct log_position subscription_position(const struct subscription *sub)
