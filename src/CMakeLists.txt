@@ -12,7 +12,7 @@ if(NOT COFFER_SANITIZE)
     # Where its free() is inlined, the compiler takes what it wipes beyond the size that was asked for as an overflow.
     set_source_files_properties(heap_wipe.c PROPERTIES COMPILE_OPTIONS -fno-lto)
 endif()
-target_link_libraries(coffer PRIVATE coffer_api coffer_cli coffer_builtin)
+target_link_libraries(coffer PRIVATE coffer_api coffer_cli coffer_builtin coffer_plugin_mount)
 add_library(coffer_builtin STATIC builtin.c)
 target_link_libraries(coffer_builtin PUBLIC coffer_sys coffer_secrets coffer_auth coffer_audit_file coffer_audit_socket coffer_audit_syslog coffer_core)
 set_target_properties(coffer PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "core/context/core.h"
+#include "core/engine/external.h"
 #include "core/engine/internal.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
@@ -112,7 +113,7 @@ static int add_lockout(struct import *import, const json_t *row, json_t *own)
 {
     const json_t *lockout = json_map_at(json_map_at(row, "config"), "user_lockout_config");
     const struct core *core = import_request(import)->core;
-    if (lockout == NULL || !lockout_has(core_engine(core, ENGINE_AUTH, json_str(own, "type", ""))))
+    if (lockout == NULL || !lockout_has(core_engine_of_row(core, own)))
         return OK;
     json_t *given =
         json_pack("{s:I, s:I, s:I, s:b}", "lockout_threshold", json_int(lockout, "lockout_threshold", 0),
@@ -150,7 +151,7 @@ static void check_members(struct import *import, const json_t *row)
     import_check_members(import, kind, row,
                          "table path place type description uuid backend_aware_uuid accessor config options local "
                          "seal_wrap external_entropy_access namespace_id plugin_version running_plugin_version "
-                         "running_sha256 mount_state");
+                         "running_sha256 mount_state plugin");
     import_check_members(import, kind, json_map_at(row, "config"),
                          "default_lease_ttl max_lease_ttl force_no_cache audit_non_hmac_request_keys "
                          "audit_non_hmac_response_keys listing_visibility passthrough_request_headers "
@@ -172,6 +173,8 @@ static int convert(struct import *import, const json_t *row, json_t **ret_own)
         json_object_set_new(own, flags[i], json_boolean(json_flag(row, flags[i], false)));
     if (json_object_size(options) > 0)
         json_object_set(own, "options", options);
+    if (json_object_set(own, "plugin", json_map_at(row, "plugin")) == 0)
+        json_object_set_new(own, "type", json_string(EXTERNAL_TYPE));
     set_seconds(row, "default_lease_ttl", own);
     set_seconds(row, "max_lease_ttl", own);
     if (strcmp(json_str(row, "path", ""), "auth/token/") == 0)
@@ -189,11 +192,32 @@ static int convert(struct import *import, const json_t *row, json_t **ret_own)
 
 const struct engine *import_engine_of(struct import *import, const json_t *row)
 {
-    const char *type = json_str(row, "type", "");
+    return core_engine_of_row(import_request(import)->core, row);
+}
+
+/*
+ * A mount goes to a plugin of its name if Coffer has no such engine, or if it was a plugin's there too. It keeps its
+ * version if that is installed. The catalog is part of the state that is replaced, so only stanzas count.
+ */
+static void choose_plugin(struct import *import, json_t *row)
+{
+    struct request *req = import_request(import);
+    const struct external_engines *external = core_options(req->core)->external;
     enum engine_kind kind = strncmp(json_str(row, "path", ""), "auth/", 5) == 0 ? ENGINE_AUTH : ENGINE_SECRET;
-    struct core *core = import_request(import)->core;
-    const struct engine *engine = core_engine(core, kind, type);
-    return engine != NULL ? engine : core_engine(core, ENGINE_SYSTEM, type);
+    const char *name = json_str(row, "type", ""), *version = json_str(row, "plugin_version", "");
+    struct external_entry entry;
+    json_object_del(row, "plugin");
+    bool is_wanted = import_engine_of(import, row) == NULL || json_str(row, "running_sha256", "")[0] != '\0';
+    if (external == NULL || !is_wanted || mount_is_protected(json_str(row, "path", "")))
+        return;
+    if (strcmp(name, EXTERNAL_TYPE) == 0)
+        name = json_str(json_map_at(row, "config"), "plugin_name", "");
+    bool has_version = version[0] != '\0' && external->find(req, kind, name, version, &entry) == OK;
+    if (has_version || external->find(req, kind, name, "", &entry) == OK)
+        json_object_set_new(row, "plugin",
+                            json_pack("{s:s, s:s, s:s}", "name", name, "version", has_version ? entry.version : "",
+                                      "backend_uuid", json_str(row, "backend_aware_uuid", "")));
+    req->err = (struct err){0};
 }
 
 /* Whether a mount comes; if not, says why. */
@@ -207,7 +231,8 @@ static bool comes(struct import *import, const json_t *row)
     if (engine == NULL)
         import_leave_out(
             import, "", "Coffer has no secrets engine or auth method of this type.",
-            "Let its leases end on the old server, and move its clients to another engine before the switch.");
+            "Declare its plugin in a plugin stanza and import again. Or let its leases end on the old server, and move "
+            "its clients to another engine before the switch.");
     else
         import_leave_out(import, "", "Coffer has this type, but cannot take over its data yet.",
                          "Enable it again after the import, and configure it anew.");
@@ -251,6 +276,7 @@ int import_mounts(struct import *import)
         return rc;
     json_object_foreach_safe(import->mounts, next, path, row)
     {
+        choose_plugin(import, row);
         if (!comes(import, row))
             json_object_del(import->mounts, path);
     }

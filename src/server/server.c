@@ -22,6 +22,7 @@
 #include "core/context/core.h"
 #include "core/node/node.h"
 #include "plugin/host.h"
+#include "plugin_mount/plugin_mount.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
 #include "server/server_notify.h"
@@ -461,7 +462,8 @@ static int check_locked_memory(const struct config *config, struct err *err)
 int server_main(int argc, char **argv, const struct engine *const *engines,
                 const struct audit_device *const *audit_devices)
 {
-    struct server server = {.core_options = {.engines = engines, .audit_devices = audit_devices}};
+    struct server server = {
+        .core_options = {.engines = engines, .external = &plugin_mounts, .audit_devices = audit_devices}};
     struct err err = {0};
     sigset_t signals;
     int code = server_options_parse(argc, argv, &server.options);

@@ -237,6 +237,8 @@ static void add_audit(json_t *list, struct metrics *metrics)
 
 static void add_handled(json_t *list, struct metrics *metrics)
 {
+    add(list, M_PLUGIN_UNANSWERED, (double)metric_read(&metrics->plugin_unanswered));
+    add(list, M_PLUGIN_UNLEASED, (double)metric_read(&metrics->plugin_unleased));
     add_times(list, M_REQUEST, &metrics->handled);
     add_times(list, M_LOGIN, &metrics->logged_in);
     for (size_t i = 0; i < METRICS_ROUTES; i++) {

@@ -83,6 +83,11 @@ const struct metric_def metrics_table[METRICS] = {
     [M_PLUGIN_TIMEOUTS] = {"coffer.plugin.timeouts_total", METRIC_COUNTER, "plugin",
                            "Calls that it did not answer in time."},
 
+    [M_PLUGIN_UNANSWERED] = {"coffer.plugin.unanswered_requests_total", METRIC_COUNTER, NULL,
+                             "Requests that a secrets plugin received and did not answer. Each may have created a "
+                             "credential without a lease."},
+    [M_PLUGIN_UNLEASED] = {"coffer.plugin.unleased_credentials_total", METRIC_COUNTER, NULL,
+                           "Credentials of plugins that could be neither leased nor revoked."},
     [M_KV_SECRETS] = {"vault.secret.kv.count", METRIC_GAUGE, "mount_point",
                       "Secrets in this mount of the kv engine. " COUNTED},
     [M_ENTITIES] = {"vault.identity.entity.count", METRIC_GAUGE, NULL, "Identity entities. " COUNTED},

@@ -15,6 +15,7 @@
 #   sh tests/bench/run.sh migration       what it takes to import a million secrets of OpenBao; about five minutes
 #   sh tests/bench/run.sh namespaces      what a request costs in a namespace; seven minutes
 #   sh tests/bench/run.sh many-namespaces what ten thousand namespaces change; about ten minutes
+#   sh tests/bench/run.sh plugin          the CPU time of a request to the same plugin; two minutes; needs Go
 #   sh tests/bench/run.sh first-page      how soon the web UI can be used; two minutes
 set -eu
 cd "$(dirname "$0")/../.."
@@ -34,7 +35,7 @@ for library in new_sessions client_certificate; do
 done
 bench=bench
 case ${1:-} in
-cpu | growth | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
+cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

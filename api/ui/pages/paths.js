@@ -3,6 +3,7 @@
 // and method is here as soon as it exists. Nothing but lists and stored records is asked for unasked.
 import {answerView} from "../base/answer.js";
 import {mounts, read, Refused} from "../base/api.js";
+import {describedPaths} from "../base/description.js";
 import {h, link} from "../base/dom.js";
 import {filtered, folderListing, listView, longList} from "../base/list.js";
 import {action, empty, head, panel, problem, table} from "../base/parts.js";
@@ -17,7 +18,7 @@ const documents = new Map();
 
 /** The paths of a mount, "/roles/{name}" and so on, as in an OpenAPI document. */
 async function pathsOf(mount) {
-  if (!documents.has(mount)) documents.set(mount, (await read(mount, {help: "1"})).openapi.paths);
+  if (!documents.has(mount)) documents.set(mount, await describedPaths(mount));
   return documents.get(mount);
 }
 

@@ -11,7 +11,7 @@ import time
 
 from lib import settings
 
-from . import damage
+from . import damage, plugin_mount
 from . import load as clients
 from .targets import role_of
 from .world import BUILT
@@ -161,7 +161,9 @@ CHECKS = (
     ("registers and policies are linearizable", linearizable, ("coffer", "bao")),
     ("acknowledged writes are there", nothing_lost, ("coffer", "bao")),
     ("leases and users", leases, ("coffer", "bao")),
+    ("the plugin's mount", plugin_mount.check_ledger, ("coffer",)),
     ("states", digests, ("coffer",)),
+    ("the plugin's processes", plugin_mount.check_none_left, ("coffer",)),
     ("repairs", damage.check_repairs, ("coffer",)),
     ("epochs", epochs, ("coffer",)),
     ("audit logs", audited, ("coffer", "bao")),

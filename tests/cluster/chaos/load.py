@@ -21,6 +21,7 @@ import urllib3
 
 from lib.damage import SECRET
 
+from . import plugin_mount
 from .go_client import GoClient
 from .targets import LEASE_S, Aws, Postgres
 
@@ -117,6 +118,7 @@ class Load:
         self.registers = [Register(f"r{number}-0") for number in range(5)]
         self.left_registers = []
         self.ledger, self.go_ledger, self.credentials = set(), set(), []
+        self.plugin_ledger, self.plugin_refused = set(), set()
         workers = WORKERS[world.server]
         self.turns = [threading.Lock() for _ in workers]  # each worker's own, for a step
         self.threads = [threading.Thread(target=self._work, args=(worker, number), daemon=True)
@@ -134,6 +136,8 @@ class Load:
         root.write("sys/policies/acl/reader", policy=READER).ok()
         for target in self.world.targets.values():
             target.configure(root)
+        if self.world.server == "coffer":
+            plugin_mount.prepare(root)
 
     def start(self):
         for thread in self.threads:
@@ -468,5 +472,5 @@ def check_credential(load, credential):
 
 COMMON = (use_registers, use_registers, use_registers, use_registers, keep_ledger, change_policies, use_up_tokens,
           ask_for_tokens, read_secret, keep_ledger_in_go, keep_ledger_in_go, keep_ledger_in_go)
-WITH_TARGETS = (ask_for_keys, ask_for_keys, check_keys, ask_for_logins, ask_for_logins, check_logins)
+WITH_TARGETS = (ask_for_keys, ask_for_keys, check_keys, ask_for_logins, ask_for_logins, check_logins, plugin_mount.keep_plugin_ledger)
 WORKERS = {"coffer": COMMON + WITH_TARGETS, "bao": COMMON}

@@ -26,7 +26,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1]))
 
-from cluster.chaos import checks, faults, go_client, selftest  # noqa: E402
+from cluster.chaos import checks, faults, go_client, plugin_mount, selftest  # noqa: E402
 from cluster.chaos.load import Load  # noqa: E402
 from cluster.chaos.world import BUILT, LATE, Beyond, World  # noqa: E402
 from lib import settings  # noqa: E402
@@ -67,6 +67,7 @@ def build():
     (BUILT / "chaos").mkdir(parents=True, exist_ok=True)
     subprocess.run(["go", "build", "-o", f"{BUILT / 'chaos'}/", "./..."], cwd=HERE, check=True)
     go_client.build()
+    plugin_mount.build()
 
 
 # ---- The faults ----

@@ -19,6 +19,7 @@ from lib.node import Bao, Coffer, Node
 from lib.process import BUG, wait_for
 from lib.watch import Watch
 
+from . import plugin_mount
 from .network import OUTSIDE, Network
 from .targets import Aws, Postgres
 
@@ -67,6 +68,7 @@ class World:
         data.mkdir(parents=True)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", str(data)], check=True)
         node = self.cluster.add_node(name, data_dir=data, host=self.network.addresses[name], start=False,
+                                     config_extra=plugin_mount.config() if self.server == "coffer" else "",
                                      env={"COFFER_FAILPOINTS": failpoints}, launcher=self.network.launcher(name))
         if self.server == "coffer":  # a program in Go makes its system calls itself
             node.faults.clear()

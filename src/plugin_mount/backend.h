@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * backend.h — a backend is a mount's instance of its plugin. It belongs to the epoch in which it was set up.
+ *
+ * Threads: any.
+ */
+#ifndef COFFER_PLUGIN_MOUNT_BACKEND_H
+#define COFFER_PLUGIN_MOUNT_BACKEND_H
+
+#include "core/engine/request.h"
+#include "plugin/plugin.h"
+
+/* For calls in which a plugin has no reason to ask another service. */
+#define BACKEND_SHORT_MS 10000
+
+/* What a plugin says of one of its paths. */
+enum path_access { PATH_ORDINARY, PATH_SUDO, PATH_UNAUTHENTICATED };
+
+/* ---- Using one ---- */
+
+enum plugin_type backend_type(enum engine_kind kind);
+/* The instance of req->mount, which is started if necessary. Blocks; releases the snapshot. Errors have a message. */
+int backend_acquire(struct request *req, struct plugin_instance **ret_instance) MUST_CHECK;
+void backend_release(struct plugin_instance *instance);
+enum path_access backend_access(const struct plugin_instance *instance, const char *path);
+
+/* ---- Those that run. These do not block. ---- */
+
+bool backend_is_running(const char *mount_uuid);
+/* False if it does not run. */
+bool backend_find_access(const char *mount_uuid, const char *path, enum path_access *ret_access) MUST_CHECK;
+/* A new object: the IDs of their namespaces, by the UUIDs of their mounts. */
+json_t *backend_list(void);
+
+/* For struct external_engines. */
+void backend_describe(const struct mount *mount, json_t *info);
+void backend_stop(const char *mount_uuid);
+void backend_begin_epoch(struct core *core, uint64_t epoch);
+void backend_end_epoch(void);
+
+/* ---- For the methods that a plugin calls ---- */
+
+/*
+ * Runs fn in a transaction of the instance's mount, and again after a conflict. It is refused once the epoch has ended,
+ * but a read only after the grace period: a revocation needs its settings.
+ */
+int backend_run(struct plugin_instance *instance, enum operation operation, int (*fn)(struct request *req, void *arg),
+                void *arg, struct err *err) MUST_CHECK;
+
+#endif

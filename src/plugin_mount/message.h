@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * message.h — the messages of the service pb.Backend, and the keys of pb.Storage. Computation only.
+ *
+ * Replies are read into JSON, with the names in the tables of message.c. Durations are nanoseconds.
+ */
+#ifndef COFFER_PLUGIN_MOUNT_MESSAGE_H
+#define COFFER_PLUGIN_MOUNT_MESSAGE_H
+
+#include "base/arena.h"
+#include "base/protobuf.h"
+
+#define MESSAGE_FIELDS_MAX (512 << 10) /* bytes of a reply, without the data of its response */
+#define MESSAGE_VALUES_MAX 250000      /* in that data */
+#define SPECIAL_PATHS_MAX  1000
+#define NS_PER_S           INT64_C(1000000000)
+
+enum backend_kind { BACKEND_LOGICAL = 1, BACKEND_CREDENTIAL = 2 };
+
+enum error_type {
+    ERROR_UNKNOWN,
+    ERROR_USER,
+    ERROR_INTERNAL,
+    ERROR_CODED,
+    ERROR_BAD_REQUEST,
+    ERROR_UNSUPPORTED_OPERATION,
+    ERROR_UNSUPPORTED_PATH,
+    ERROR_INVALID_REQUEST,
+    ERROR_PERMISSION_DENIED,
+};
+
+/* ---- Reading. Each returns a new reference, or NULL if the message is malformed or exceeds a limit. ---- */
+
+extern const struct protobuf_row message_text[], message_number[], message_error[], message_special_paths[],
+    message_existence[], message_event[];
+
+/* No string in the result has a NUL. */
+json_t *message_read(const struct buf *message, const struct protobuf_row *table);
+/*
+ * The reply of HandleRequest: {"response", "error"}. The response's "data" is an object or absent, and was read exactly
+ * (base/json.h). "internal" of its secret and its auth is the text of an object, or absent.
+ */
+json_t *message_read_reply(const struct buf *message);
+
+/* A duration in seconds, rounded up; 0 if it is absent or negative. */
+int64_t message_seconds(const json_t *object, const char *name);
+/* Whether a path fits one of SpecialPaths' patterns: "*" at the end is any rest, and a segment "+" any segment. */
+bool message_paths_match(const json_t *patterns, const char *path);
+
+/* ---- Writing a secret or an auth, as it was read, back for its renewal or revocation ---- */
+
+struct message_renewal {
+    int64_t issued_s, increment_s;
+};
+
+void message_put_secret(struct buf *out, uint32_t number, const json_t *secret, struct message_renewal renewal);
+void message_put_auth(struct buf *out, uint32_t number, const json_t *auth, struct message_renewal renewal);
+
+/* ---- Storage keys ---- */
+
+/*
+ * A plugin's key may have any bytes and empty segments; a path here may not. So "%", control characters and what is
+ * not ASCII become %XX, as does the first dot of "." and "..", and an empty segment becomes "%". Owned by the arena.
+ */
+const char *message_escape_key(struct arena *arena, const void *key, size_t len);
+/* Appends the original of an escaped name. */
+void message_unescape_name(struct buf *out, const char *name);
+
+#endif

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rollback.c — starts the plugins of all mounts in the background, and sends each "rollback" once a minute. With that a
+ * plugin does its periodic work, such as rotating passwords, and undoes what its own log shows to be unfinished.
+ *
+ * The same round restarts plugins that have crashed, and drops the instances whose mount or namespace is gone.
+ */
+#include "plugin_mount/rollback.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/pool.h"
+#include "core/records/mount/mount.h"
+#include "core/records/request/request_run.h"
+#include "plugin/host.h"
+#include "plugin_mount/call.h"
+
+#define ROUND_MS 60000
+#define THREADS  16
+
+struct worker {
+    struct core *core;
+    uint64_t epoch;
+    pthread_t thread;
+    struct pool *pool;
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t wake;
+    bool is_stopping;
+    json_t *busy; /* an object: the UUIDs of the mounts whose job has not ended */
+};
+
+struct job {
+    struct worker *worker;
+    char *mount_uuid, *namespace_id;
+    bool is_first; /* of the epoch: it only starts the plugin */
+};
+
+static struct worker *current;
+
+/* ---- One mount ---- */
+
+static int send_rollback(struct request *req, struct plugin_instance *instance)
+{
+    struct backend_call call = {.operation = "rollback", .path = ""};
+    json_t *reply;
+    int rc = request_still_leading(req);
+    if (rc == OK)
+        rc = backend_send(req, instance, &call, &reply);
+    if (rc != OK || answer_error_text(reply) == NULL)
+        return rc;
+    bool has_no_work = json_int(json_map_at(reply, "error"), "type", 0) == ERROR_UNSUPPORTED_OPERATION;
+    return has_no_work ? OK : fail(req, ERR_UPSTREAM, "%s", answer_error_text(reply));
+}
+
+static int roll_back(struct request *req, void *arg)
+{
+    const struct job *job = arg;
+    struct plugin_instance *instance;
+    if (req->mount->is_tainted)
+        return OK;
+    int rc = backend_acquire(req, &instance);
+    if (rc == OK) {
+        rc = job->is_first ? OK : send_rollback(req, instance);
+        backend_release(instance);
+    }
+    if (rc != OK && rc != ERR_NOTLEADER)
+        log_warn("plugin", "the periodic work of %s failed: %s", request_whole_path(req, req->mount->path),
+                 err_text(&req->err));
+    return OK;
+}
+
+static void run_job(void *arg)
+{
+    struct job *job = arg;
+    struct worker *worker = job->worker;
+    if (request_run_engine(worker->core, worker->epoch, job->namespace_id, job->mount_uuid, OP_UPDATE, roll_back, job,
+                           NULL) == ERR_NOTFOUND)
+        plugin_drop(job->mount_uuid);
+    pthread_mutex_lock(&worker->mutex);
+    json_object_del(worker->busy, job->mount_uuid);
+    pthread_mutex_unlock(&worker->mutex);
+    free(job->mount_uuid);
+    free(job->namespace_id);
+    free(job);
+}
+
+/* No namespace's plugins take all threads. */
+static void queue_job(struct worker *worker, const char *mount_uuid, const char *namespace_id, bool is_first)
+{
+    pthread_mutex_lock(&worker->mutex);
+    bool is_busy = json_object_get(worker->busy, mount_uuid) != NULL;
+    json_object_set_new(worker->busy, mount_uuid, json_true());
+    pthread_mutex_unlock(&worker->mutex);
+    if (is_busy)
+        return;
+    struct job *job = must_have(calloc(1, sizeof *job));
+    *job = (struct job){worker, must_have(strdup(mount_uuid)), must_have(strdup(namespace_id)), is_first};
+    pool_run_for(worker->pool, namespace_id, run_job, job);
+}
+
+/* ---- All mounts ---- */
+
+static bool is_plugin(const struct mount *mount)
+{
+    return mount->plugin != NULL;
+}
+
+static int note_mount(struct request *req, void *mounts)
+{
+    json_object_set_new(mounts, req->mount->uuid, json_string(request_namespace_id(req)));
+    return OK;
+}
+
+static void run_round(struct worker *worker, bool is_first)
+{
+    json_t *mounts = backend_list(), *namespace_id;
+    struct mount_work work = {.fits = is_plugin, .fn = note_mount, .arg = mounts};
+    const char *uuid;
+    mount_work_on_all(worker->core, worker->epoch, &work);
+    json_object_foreach(mounts, uuid, namespace_id) queue_job(worker, uuid, json_string_value(namespace_id), is_first);
+    json_decref(mounts);
+}
+
+/* False if the worker is to stop. */
+static bool await_round(struct worker *worker)
+{
+    struct timespec until = cond_deadline(failpoint("plugin.roll_back_often") ? 300 : ROUND_MS);
+    pthread_mutex_lock(&worker->mutex);
+    while (!worker->is_stopping && pthread_cond_timedwait(&worker->wake, &worker->mutex, &until) != ETIMEDOUT)
+        continue;
+    bool goes_on = !worker->is_stopping;
+    pthread_mutex_unlock(&worker->mutex);
+    return goes_on;
+}
+
+static void *work(void *arg)
+{
+    pthread_setname_np(pthread_self(), "rollback");
+    run_round(arg, true);
+    while (await_round(arg))
+        run_round(arg, false);
+    return NULL;
+}
+
+void rollback_start(struct core *core, uint64_t epoch)
+{
+    if (json_array_size(plugin_declared()) == 0 && plugin_host_directory() == NULL)
+        return;
+    current = must_have(calloc(1, sizeof *current));
+    *current =
+        (struct worker){.core = core, .epoch = epoch, .pool = pool_new("rollback", THREADS), .busy = json_object()};
+    pthread_mutex_init(&current->mutex, NULL);
+    cond_init(&current->wake);
+    if (pthread_create(&current->thread, NULL, work, current) != 0)
+        abort();
+}
+
+void rollback_stop(void)
+{
+    if (current == NULL)
+        return;
+    pthread_mutex_lock(&current->mutex);
+    current->is_stopping = true;
+    pthread_cond_signal(&current->wake);
+    pthread_mutex_unlock(&current->mutex);
+    pthread_join(current->thread, NULL);
+    pool_free(current->pool);
+    json_decref(current->busy);
+    pthread_mutex_destroy(&current->mutex);
+    pthread_cond_destroy(&current->wake);
+    free(current);
+    current = NULL;
+}
