@@ -4,38 +4,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "cli/program.h"
+#include "cli/tmpfs.h"
 
 #define TEXT_BYTES_MAX ((size_t)64 << 20)
 
 /* Vim would keep copies in the home directory: swap, backup and undo files, and yanked text in viminfo. */
 #define VIM_OPTIONS "-n -i NONE -c 'set nobackup nowritebackup noundofile'"
-
-static bool is_in_memory(const char *dir)
-{
-    struct statfs info;
-    return dir != NULL && statfs(dir, &info) == 0 && (info.f_type == TMPFS_MAGIC || info.f_type == RAMFS_MAGIC);
-}
-
-/* NULL if there is no place for it. */
-static const char *make_private_dir(struct cli *cli)
-{
-    const char *const parents[] = {getenv("XDG_RUNTIME_DIR"), "/dev/shm", getenv("TMPDIR"), "/tmp"};
-    const char *dir = NULL;
-    for (size_t i = 0; dir == NULL && i < sizeof parents / sizeof *parents; i++)
-        if (is_in_memory(parents[i]))
-            dir = mkdtemp(cli_printf(cli, "%s/coffer-edit-XXXXXX", parents[i]));
-    return dir;
-}
 
 /* A child process that removes a directory once its pipe is closed, which the end of this process does too. */
 struct cleaner {
@@ -113,11 +95,12 @@ static int edit_file(struct cli *cli, const char *path, struct buf *text, struct
 
 int editor_edit(struct cli *cli, const char *extension, struct buf *text, struct err *err)
 {
-    const char *dir = make_private_dir(cli);
+    const char *dir = NULL;
     struct cleaner cleaner = {0};
-    if (dir == NULL)
-        return err_set(err, ERR_UNAVAILABLE, "there is no file system in memory; set XDG_RUNTIME_DIR to a tmpfs");
-    int rc = cleaner_start(dir, &cleaner, err);
+    int rc = tmpfs_make_dir(&cli->arena, "coffer-edit", &dir, err);
+    if (rc != OK)
+        return rc;
+    rc = cleaner_start(dir, &cleaner, err);
     if (rc != OK) {
         rmdir(dir);
         return rc;

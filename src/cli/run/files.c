@@ -1,45 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/files.h"
 
-#include <errno.h>
-#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
-#include <unistd.h>
 
 #include "base/file.h"
-
-static bool is_writable_tmpfs(const char *path)
-{
-    struct statfs status;
-    return path != NULL && *path == '/' && statfs(path, &status) == 0 &&
-           (status.f_type == TMPFS_MAGIC || status.f_type == RAMFS_MAGIC) && access(path, W_OK | X_OK) == 0;
-}
-
-static int find_tmpfs(const char **ret_path, struct err *err)
-{
-    const char *const paths[] = {getenv("XDG_RUNTIME_DIR"), "/dev/shm", getenv("TMPDIR")};
-    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
-        if (is_writable_tmpfs(paths[i])) {
-            *ret_path = paths[i];
-            return OK;
-        }
-    }
-    return err_set(err, ERR_UNAVAILABLE, "none of $XDG_RUNTIME_DIR, /dev/shm and $TMPDIR is a writable tmpfs");
-}
+#include "cli/tmpfs.h"
 
 static int make_dir(struct cli *cli, struct files *files, struct err *err)
 {
-    const char *parent = NULL;
-    int rc = find_tmpfs(&parent, err);
-    if (rc != OK)
-        return rc;
-    char *path = cli_printf(cli, "%s/coffer-run.XXXXXX", parent);
-    if (mkdtemp(path) == NULL)
-        return err_set(err, ERR_IO, "cannot create a directory in %s: %s", parent, strerror(errno));
-    files->dir = must_have(strdup(path));
-    return OK;
+    const char *path = NULL;
+    int rc = tmpfs_make_dir(&cli->arena, "coffer-run", &path, err);
+    if (rc == OK)
+        files->dir = must_have(strdup(path));
+    return rc;
 }
 
 int files_write(struct cli *cli, struct files *files, struct environment *environment)

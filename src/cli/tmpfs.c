@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/tmpfs.h"
+
+#include <linux/magic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <sys/vfs.h>
+
+static bool is_tmpfs(const char *path)
+{
+    struct statfs status;
+    return path != NULL && *path == '/' && statfs(path, &status) == 0 &&
+           (status.f_type == TMPFS_MAGIC || status.f_type == RAMFS_MAGIC);
+}
+
+int tmpfs_make_dir(struct arena *arena, const char *prefix, const char **ret_path, struct err *err)
+{
+    const char *const parents[] = {getenv("XDG_RUNTIME_DIR"), "/dev/shm", getenv("TMPDIR"), "/tmp"};
+    const char *path = NULL;
+    for (size_t i = 0; path == NULL && i < sizeof parents / sizeof *parents; i++)
+        if (is_tmpfs(parents[i]))
+            path = mkdtemp(arena_printf(arena, "%s/%s.XXXXXX", parents[i], prefix));
+    if (path == NULL)
+        return err_set(err, ERR_UNAVAILABLE,
+                       "none of $XDG_RUNTIME_DIR, /dev/shm, $TMPDIR and /tmp is a writable tmpfs");
+    *ret_path = path;
+    return OK;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* tmpfs.h — a place for files with secrets, which must not reach a disk. */
+#ifndef COFFER_CLI_TMPFS_H
+#define COFFER_CLI_TMPFS_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+/*
+ * Creates a directory PREFIX.XXXXXX with mode 0700 on the first writable tmpfs among the usual places. Its absolute
+ * path is owned by the arena; the caller removes the directory. ERR_UNAVAILABLE.
+ */
+int tmpfs_make_dir(struct arena *arena, const char *prefix, const char **ret_path, struct err *err) MUST_CHECK;
+
+#endif
