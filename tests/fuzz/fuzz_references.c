@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Any bytes as the file of references of "coffer run": each reference that is accepted can be requested. */
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/data/dotenv.h"
+#include "cli/run/reference.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_source(struct arena *arena, const char *source)
+{
+    const char *path = reference_path(arena, source);
+    if (path == NULL || strchr(source, '#') != NULL)
+        abort();
+}
+
+/* No reference is passed on as literal text, and a value without one stays as it is. */
+static void check_segments(struct arena *arena, const char *value, const struct segment *first)
+{
+    if (!reference_is_in(value) && (first->source != NULL || first->next != NULL || strcmp(first->text, value) != 0))
+        abort();
+    for (const struct segment *segment = first; segment != NULL; segment = segment->next) {
+        if (reference_is_in(segment->text) || (segment->source != NULL) != (segment->field != NULL))
+            abort();
+        if (segment->source != NULL)
+            check_source(arena, segment->source);
+    }
+}
+
+/* As the value of a variable, and as an item of COFFER_SECRETS. */
+static void check_value(const char *value)
+{
+    struct arena arena;
+    struct err err = {0};
+    struct segment *first;
+    const char *source;
+    arena_init(&arena);
+    if (reference_parse_value(&arena, value, &first, &err) == OK)
+        check_segments(&arena, value, first);
+    if (reference_parse_source(&arena, value, &source, &err) == OK)
+        check_source(&arena, source);
+    arena_close(&arena);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct err err = {0};
+    json_t *values;
+    if (dotenv_parse(data, size, &values, &err) != OK)
+        return 0;
+    for (void *at = json_object_iter(values); at != NULL; at = json_object_iter_next(values, at))
+        check_value(json_string_value(json_object_iter_value(at)));
+    json_decref(values);
+    return 0;
+}
