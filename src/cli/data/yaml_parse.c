@@ -59,7 +59,9 @@ static const char *find_cause(const char *text, size_t line)
 static int refuse_syntax(const struct parser *parser)
 {
     const yaml_parser_t *yaml = &parser->yaml;
-    const size_t lines[] = {yaml->problem_mark.line, yaml->context_mark.line};
+    size_t line = yaml->problem_mark.line;
+    /* A first key that is taken for text is noticed only at the next one. */
+    const size_t lines[] = {line, yaml->context_mark.line, line > 0 ? line - 1 : 0};
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
         if (find_cause(parser->text, lines[i]) != NULL)
             return err_set(parser->err, ERR_INVALID, "line %zu: %s", lines[i] + 1, find_cause(parser->text, lines[i]));

@@ -66,13 +66,21 @@ static int add_variables(struct cli *cli, struct manifest *manifest, json_t *val
     return OK;
 }
 
+/* A failed export leaves an empty file, and the program would start without its secrets. */
+static int add_file_variables(struct cli *cli, struct manifest *manifest, json_t *values, struct err *err)
+{
+    if (json_object_size(values) == 0)
+        return err_set(err, ERR_INVALID, "it contains no variables");
+    return add_variables(cli, manifest, values, false, err);
+}
+
 static int add_env_file(struct cli *cli, struct manifest *manifest, const char *path, struct err *err)
 {
     struct buf text = BUF_INIT;
     json_t *values;
     int rc = file_read(path, FILE_BYTES_MAX, &text, err);
     if (rc == OK && (dotenv_parse(buf_str(&text), text.len, &values, err) != OK ||
-                     add_variables(cli, manifest, cli_keep(cli, values), false, err) != OK))
+                     add_file_variables(cli, manifest, cli_keep(cli, values), err) != OK))
         rc = err_wrap(err, "%s", path);
     buf_close(&text);
     return rc;

@@ -111,6 +111,7 @@ def test_yaml_keeps_the_spelling_of_what_yaml_1_1_would_convert(server: Node, kv
     ("a.yaml", b"a: 1\n---\nb: s3cret\n", "more than one document"),
     ("a.yaml", b"a:\n\tb: s3cret\n", "line 2: YAML is indented with spaces"),
     ("a.yaml", "a: 1\nb:\xa0s3cret\nc: 1\n".encode(), "line 2: the blank after a colon is a no-break space"),
+    ("a.yaml", "# a\nb:\xa0s3cret\nc: 1\n".encode(), "line 2: the blank after a colon is a no-break space"),
     ("a.yaml", b"a: 1\nb: s3cret: x\n", "line 2, column 10"),
     ("a.yaml", b"a: 1\nb: s3cret\xe9\n", "line 2: the text is not UTF-8"),
     ("a.yaml", b"a:s3cret\n", "a blank after the colon"),

@@ -125,6 +125,7 @@ def test_an_inherited_reference_is_text_unless_asked_for(env: Env) -> None:
     (["-env=A=coffer://secret/odd#NUL"], 1, "pass the value with -file"),
     (["-file=../A=text"], 1, "not the name of a variable"),
     (["-env-file=none.env"], 1, "none.env"),
+    (["-env-file=/dev/null"], 1, "/dev/null: it contains no variables"),
     ([APP, "-on-expiry=never"], 1, "use stop, restart"),
     ([APP, "-method=approle", "-login=secret_id=s3cret"], 1, "-login=secret_id=@FILE"),
     ([APP, "-login=role=a"], 1, "needs -method"),
