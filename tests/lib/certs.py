@@ -26,8 +26,9 @@ def _write(path, data):
 class Authority:
     """Keeps ca.pem in a folder and writes certificates beside it."""
 
-    def __init__(self, folder):
-        self.folder = folder
+    def __init__(self, folder, names=()):
+        """names: DNS names that each certificate has besides localhost."""
+        self.folder, self.names = folder, names
         self.key = ec.generate_private_key(ec.SECP256R1())
         builder = self._builder("Coffer test authority", self.key)
         builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
@@ -47,7 +48,7 @@ class Authority:
     def issue(self, name, host="127.0.0.1"):
         """Writes NAME.pem and NAME.key for an IP address; returns both paths. Calling it again replaces them."""
         key = ec.generate_private_key(ec.SECP256R1())
-        names = x509.SubjectAlternativeName([x509.DNSName("localhost"),
+        names = x509.SubjectAlternativeName([*map(x509.DNSName, ("localhost", *self.names)),
                                              x509.IPAddress(ipaddress.ip_address(host)),
                                              x509.IPAddress(ipaddress.ip_address("::1"))])
         certificate = self._builder(name, key).add_extension(names, critical=False).sign(self.key, hashes.SHA256())

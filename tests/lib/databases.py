@@ -57,9 +57,9 @@ class Session:
 class Database:
     kind = plugin = None
 
-    def __init__(self, authority=None, host="127.0.0.1"):
+    def __init__(self, authority=None, host="127.0.0.1", port=None):
         """With an authority (lib/certs.py): TLS, too, and a certificate for that host."""
-        self.port = settings.free_port()
+        self.port = port or settings.free_port()
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"coffer-{self.kind}-"))
         self.user = "nobody" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
         if os.geteuid() == 0:
@@ -119,6 +119,7 @@ class PostgreSQL(Database):
     creation = ("CREATE ROLE \"{{name}}\" WITH LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}';"
                 " GRANT SELECT ON ALL TABLES IN SCHEMA public TO \"{{name}}\"")
     _bin = "/usr/lib/postgresql/*/bin"
+    database = "postgres"  # the one that do() and may() connect to
     shop = "CREATE TABLE orders (n int)"
     least_rights = on_the_page(r"^-- PostgreSQL.*?\n(.*?)^```")
     least_creation = on_the_page(r"^coffer write database/roles/reader [^\n]* <<'EOF'\n(.*?)^EOF")
@@ -142,7 +143,7 @@ class PostgreSQL(Database):
         return [word for name, file in files for word in ("-c", f"ssl_{name}_file={file}")] + ["-c", f"ssl={bool(self.tls)}"]
 
     def client(self, username):
-        return [_program("psql", self._bin), "-h", "127.0.0.1", "-p", str(self.port), "-U", username, "-At", "-d", "postgres"]
+        return [_program("psql", self._bin), "-h", "127.0.0.1", "-p", str(self.port), "-U", username, "-At", "-d", self.database]
 
     def ask(self, username, password, text):
         return subprocess.run([*self.client(username), "-c", text], env={**os.environ, "PGPASSWORD": password}, capture_output=True,

@@ -19,13 +19,13 @@ CONTROLLERS = "serviceaccount-token-controller,root-ca-certificate-publisher-con
 
 
 class Kubernetes:
-    def __init__(self, folder: pathlib.Path, authority: Authority) -> None:
+    def __init__(self, folder: pathlib.Path, authority: Authority, port: int | None = None) -> None:
         try:
             programs = conda.install("kubernetes")
         except conda.Unavailable as why:
             pytest.skip(f"there is no Kubernetes here: {why}")
         self.folder, self.authority, self.bin, self.processes = folder, authority, programs / "bin", []
-        self.url = f"https://127.0.0.1:{settings.free_port()}"
+        self.url = f"https://127.0.0.1:{port or settings.free_port()}"
         self.kubeconfig = folder / "kubeconfig"
         try:
             self.start()

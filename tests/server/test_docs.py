@@ -9,8 +9,10 @@ that readers do not see:
     <!-- not run: why -->
 
 and what is taken to be there already, in the same way: <!-- first: coffer secrets enable aws -->
-A how-to has no such line. Only hosts, folders and passwords are replaced in it, and it says so if it needs the kv engine at secret/.
+A how-to has no such line, and says so if it needs the kv engine at secret/. Its commands run as they are written, with a password in the
+place of …, on a machine that has the hosts and folders which they name (lib/own_machine.py). Only AWS is replaced, by moto's endpoints.
 """
+import contextlib
 import dataclasses
 import json
 import os
@@ -20,13 +22,14 @@ import shutil
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 
 import pytest
 
 from server.cli.cli_play import mask
-from lib import addresses, settings
+from lib import conda, own_machine, settings
+from lib.certs import Authority
 from lib.databases import PASSWORD, PostgreSQL
-from lib.dns import NameServer
 from lib.kubernetes_api import Kubernetes
 from lib.moto import OWN_USER
 from lib.oidc import SECRET, Provider, install_browser
@@ -39,6 +42,8 @@ TOP = pathlib.Path(__file__).parents[2]
 PAGES = [TOP / "README.md", TOP / "CONTRIBUTING.md", *sorted((TOP / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^(?:<!-- not run: (?P<why>[^\n]+) -->\n)?^```(?P<language>\w*)\n(?P<text>.*?)^```\n(?P<gap>\n?)", re.S | re.M)
 END = "---- the end of block"
+HOW_TO = TOP / "docs/how-to"
+NAMES_A_PLACE = re.compile(r"\w\.example\.com|/var/|/etc/|127\.0\.0\.1:\d")
 
 
 @dataclasses.dataclass
@@ -72,6 +77,38 @@ def is_named(page):
 
 # ---- The session ----
 
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
+    return Authority(tmp_path_factory.mktemp("tls"), names=["*.example.com"])
+
+
+@pytest.fixture
+def machine(tmp_path: pathlib.Path, authority: Authority, request: pytest.FixtureRequest) -> Iterator[None]:
+    """What is started after it runs there."""
+    if "kubernetes" in request.node.name:
+        with contextlib.suppress(conda.Unavailable):  # while the network is still there; the cluster's fixture says why not
+            conda.install("kubernetes")
+    if not own_machine.is_possible():
+        pytest.skip("only root can give a test its own hosts and system folders")
+    with own_machine.entered(tmp_path / "machine", authority.ca_file):
+        for folder in ("/etc/coffer", "/var/log/coffer", "/var/backups/coffer"):  # the package's, and the one of the how-to on backups
+            os.makedirs(folder, exist_ok=True)
+        yield
+
+
+@pytest.fixture
+def shop_database(machine: None, authority: Authority, place: pathlib.Path) -> Iterator[None]:
+    """As the how-to on database logins describes it."""
+    database = PostgreSQL(authority, port=5432)
+    database.do("CREATE DATABASE shop")
+    database.database = "shop"
+    database.do(f"{database.shop}; {database.least_rights}")
+    (place / "home/.postgresql").mkdir()
+    shutil.copy(authority.ca_file, place / "home/.postgresql/root.crt")
+    yield
+    database.close()
+
+
 @pytest.fixture
 def postgresql():
     database = PostgreSQL()
@@ -97,24 +134,15 @@ def provider(tmp_path):
 
 
 @pytest.fixture
-def kubernetes(authority, tmp_path):
-    folder = tmp_path / "kubernetes"
-    folder.mkdir()
-    cluster = Kubernetes(folder, authority)
+def kubernetes(machine, authority, place):
+    """With a kubectl that is set up for it."""
+    for folder in ("kubernetes", "home/.kube"):
+        (place / folder).mkdir()
+    cluster = Kubernetes(place / "kubernetes", authority, port=6443)
+    (place / "bin/kubectl").symlink_to(cluster.bin / "kubectl")
+    shutil.copy(cluster.kubeconfig, place / "home/.kube/config")
     yield cluster
     cluster.close()
-
-
-@pytest.fixture
-def shop_in_the_dns(place):
-    """shop.example.com is an address of this machine that is no loopback's: a server does not look for proofs there."""
-    if os.geteuid() != 0:
-        pytest.skip("only root can give this machine another address")
-    address = f"198.18.7.{1 + int(os.environ.get('PYTEST_XDIST_WORKER', 'gw0')[2:])}"
-    with addresses.local(address):
-        names = NameServer(address, place)
-        yield names
-        names.close()
 
 
 @pytest.fixture
@@ -140,21 +168,33 @@ def session_env(place, node):
     return env
 
 
-def adapted(text, page, request, place):
-    """The folders, the address and the AWS of the reader, in the place of those that the page names."""
+def with_moto(text, page, request):
+    if "access_key=AKIA…" not in text:
+        return text
+    moto = request.getfixturevalue("moto")
+    aws = moto.root_config()
+    for policy in re.findall(r"^```json\n(.*?)^```", page.read_text(), re.S | re.M):  # what the page says is enough
+        if '"Principal"' not in policy:  # a trust policy, which test_aws_web_identity.py tries
+            moto.iam.put_user_policy(UserName=OWN_USER, PolicyName="all", PolicyDocument=policy)
+    if "role/web" in text:
+        moto.iam.create_role(RoleName="web", AssumeRolePolicyDocument="{}")
+    if "username=billing" in text:
+        moto.iam.create_user(UserName="billing")
+    return text.replace("access_key=AKIA… secret_key=…",
+                        " ".join(f"{name}={aws[name]}" for name in ("access_key", "secret_key", "iam_endpoint", "sts_endpoint")))
+
+
+def as_written(text: str, request: pytest.FixtureRequest) -> str:
+    """Starts the services that a how-to names."""
+    for host, fixture in {"db.example.com": "shop_database", "kubernetes.example.com": "kubernetes"}.items():
+        if host in text:
+            request.getfixturevalue(fixture)
+    return text.replace("username=coffer password=…", f"username=coffer password={PASSWORD}")
+
+
+def adapted(text, request, place):
+    """The folders and addresses of the reader, in the place of those that a page of the manual names."""
     text = re.sub("/var/(log|backups)/coffer", str(place / "home"), text)
-    if "access_key=AKIA…" in text:
-        moto = request.getfixturevalue("moto")
-        aws = moto.root_config()
-        for policy in re.findall(r"^```json\n(.*?)^```", page.read_text(), re.S | re.M):  # what the page says is enough
-            if '"Principal"' not in policy:  # a trust policy, which test_aws_web_identity.py tries
-                moto.iam.put_user_policy(UserName=OWN_USER, PolicyName="all", PolicyDocument=policy)
-        if "role/web" in text:
-            moto.iam.create_role(RoleName="web", AssumeRolePolicyDocument="{}")
-        if "username=billing" in text:
-            moto.iam.create_user(UserName="billing")
-        text = text.replace("access_key=AKIA… secret_key=…",
-                            " ".join(f"{name}={aws[name]}" for name in ("access_key", "secret_key", "iam_endpoint", "sts_endpoint")))
     if "db.example.com/shop" in text:
         database = request.getfixturevalue("postgresql")
         text = text.replace("db.example.com/shop?sslmode=verify-full", f"127.0.0.1:{database.port}/postgres?sslmode=disable")
@@ -171,18 +211,6 @@ def adapted(text, page, request, place):
     if "CODE=123456" in text:  # the engine totp is the phone
         text = text.replace("CODE=123456", "coffer secrets enable totp && coffer write totp/keys/phone url=\"$(jq -r .data.url key.json)\"\n"
                                            "CODE=$(coffer read -field=code totp/code/phone)")
-    if "https://kubernetes.example.com:6443" in text:
-        cluster = request.getfixturevalue("kubernetes")
-        text = text.replace("https://kubernetes.example.com:6443", cluster.url)
-        text = f'export KUBECONFIG={cluster.kubeconfig} PATH="$PATH:{cluster.bin}"\n{text}'
-    if "certbot certonly" in text:
-        names = request.getfixturevalue("shop_in_the_dns")
-        text = text.replace("pki/config/acme enabled=true", f"pki/config/acme enabled=true dns_resolver={names.where}")
-        text = text.replace("certbot certonly", f'REQUESTS_CA_BUNDLE="$VAULT_CACERT" {pathlib.Path(sys.executable).with_name("certbot")} certonly '
-                                                f"--http-01-address {names.address} --config-dir /etc/letsencrypt --work-dir . --logs-dir .")
-        text = text.replace("https://vault.example.com:8200", "$VAULT_ADDR").replace("/etc/letsencrypt", "letsencrypt")
-    if "127.0.0.1:8300" in text:
-        text = text.replace("127.0.0.1:8300", f"127.0.0.1:{settings.free_port()}")
     if "server -dev" in text:
         port = settings.free_port()
         text = text.replace("server -dev ", f"server -dev -dev-listen-address=127.0.0.1:{port} ").replace(":8200", f":{port}")
@@ -216,8 +244,9 @@ def ends_as(shown, printed):
     return re.search(rf"(^|\n){re.escape(plain(shown)).replace('…', '.*')}$", plain(printed)) is not None
 
 
-def new_server(nodes):
+def new_server(nodes, port=None):
     node = nodes.node()
+    node.port = port or node.port
     node.start()
     node.ready(3, 2)
     node.root.write("sys/mounts/secret", type="kv", options={"version": "2"}).ok(204)  # as in dev mode
@@ -228,13 +257,18 @@ def new_server(nodes):
 def test_the_examples_of_a_page_do_what_it_says(page, request, place):
     examples = examples_of(page)
     has_own_server = any("server -dev" in example.text for example in examples)
-    follow(page, examples, None if has_own_server else new_server(request.getfixturevalue("nodes")), request, place)
+    has_own_machine = page.parent == HOW_TO and any(NAMES_A_PLACE.search(example.text) for example in examples)
+    if has_own_machine:
+        request.getfixturevalue("machine")
+    node = None if has_own_server else new_server(request.getfixturevalue("nodes"), 8200 if has_own_machine else None)
+    follow(page, examples, node, request, place)
 
 
 def follow(page, examples, node, request, place):
     first = re.findall("<!-- first: (.+) -->", page.read_text())
     script = "set -eu\n" + "".join(f"({line}) >/dev/null\n" for line in first) + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
-    output, errors, code = run(adapted(script, page, request, place), place, session_env(place, node))
+    script = as_written(script, request) if page.parent == HOW_TO else adapted(script, request, place)
+    output, errors, code = run(with_moto(script, page, request), place, session_env(place, node))
     printed = output.split(f"{END}\n")
     assert code == 0, f"{is_named(page)}:{examples[min(len(printed), len(examples)) - 1].line} fails:\n{printed[-1]}{errors}"
     wrong = [f"{is_named(page)}:{example.line} prints\n{text}" for example, text in zip(examples, printed)

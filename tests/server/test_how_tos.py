@@ -3,10 +3,11 @@
 import dataclasses
 import pathlib
 import re
+import shutil
 from typing import Any
 
 import pytest
-from test_docs import TOP, Example, blocks_of, examples_of, follow, new_server, place  # noqa: F401 (a fixture)
+from test_docs import HOW_TO, Example, blocks_of, examples_of, follow, machine, new_server, place  # noqa: F401 (fixtures)
 
 from lib.auto_seal import initialise, wait_open
 from lib.databases import PASSWORD, PostgreSQL
@@ -15,8 +16,6 @@ from lib.process import wait_for
 from lib.static_seal import StaticSeal
 
 pytestmark = pytest.mark.coffer_only
-
-HOW_TO = TOP / "docs/how-to"
 
 
 @pytest.mark.parametrize("page", sorted(HOW_TO.glob("*.md")), ids=lambda page: page.name)
@@ -59,11 +58,12 @@ def auto_unsealed(nodes: Any, seal: StaticSeal) -> Node:
     return node
 
 
+@pytest.mark.usefixtures("machine")
 def test_the_restore_drill_works_for_a_cluster_with_auto_unseal(
         auto_unsealed: Node, seal: StaticSeal, request: pytest.FixtureRequest, place: pathlib.Path) -> None:  # noqa: F811
     page = HOW_TO / "backup-and-restore.md"
-    line, text = next((line, block["text"]) for line, block in blocks_of(page) if 'seal "static"' in block["text"])
-    drill = Example(line, text.replace("/etc/coffer/unseal-2026-1.key", str(seal.file)))
+    drill = next(Example(line, block["text"]) for line, block in blocks_of(page) if 'seal "static"' in block["text"])
+    shutil.copy(seal.file, "/etc/coffer/unseal-2026-1.key")
     follow(page, [drill if "$KEY1" in example.text else example for example in examples_of(page)], auto_unsealed, request, place)
 
 
