@@ -336,10 +336,14 @@ def test_a_node_that_was_removed_is_not_heard_any_more(nodes):
 # ---- Many at once ----
 
 def test_many_clients_through_both_standbys_see_their_own_writes(forwarding):
-    standbys = forwarding.standbys()
+    """They begin one by one: a burst of new channels costs the leader's Raft thread a TLS handshake each, which a
+    very busy machine stretches beyond an election timeout."""
+    standbys, may_begin = forwarding.standbys(), threading.Lock()
 
     def work(number):
         client = standbys[number % 2].client(forwarding.root_token)
+        with may_begin:
+            client.read("sys/mounts").ok(200)
         for turn in range(20):
             client.write(f"kv/many-{number}", n=turn).ok(204)
             assert client.read(f"kv/many-{number}").ok(200).data == {"n": turn}

@@ -267,6 +267,45 @@ static void test_pointers(void **state)
     close_places(&places);
 }
 
+/* Whether both are leaves or branches that begin with the same key: versions of one page. */
+static bool is_version_of(const unsigned char *page, const unsigned char *other)
+{
+    unsigned kind = page_head(page)->flags;
+    int first = kind == PAGE_BRANCH;
+    if (other == page || page_head(other)->flags != kind || (kind != PAGE_LEAF && kind != PAGE_BRANCH))
+        return false;
+    struct bytes a = node_key(page_node(page, first)), b = node_key(page_node(other, first));
+    return a.len == b.len && memcmp(a.data, b.data, a.len) == 0;
+}
+
+/* Points a branch's node at each other version of its child in turn. Returns how many were refused. */
+static unsigned redirect(struct store *store, int fd, const struct buf *file, const unsigned char *node)
+{
+    unsigned refused = 0;
+    for (uint16_t number = 2; number < file->len / PAGE; number++) {
+        if (!is_version_of(file->data + node_child(node) * PAGE, file->data + (size_t)number * PAGE))
+            continue;
+        assert_int_equal(pwrite(fd, &number, sizeof number, node - file->data), sizeof number);
+        refused += refuses_any(store);
+        assert_int_equal(pwrite(fd, node, sizeof number, node - file->data), sizeof number);
+    }
+    return refused;
+}
+
+static void test_former_pages(void **state)
+{
+    struct fixture *f = *state;
+    struct places places = find_places();
+    unsigned refused = 0;
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    for (const unsigned char *page = places.file.data; page < places.file.data + places.file.len; page += PAGE)
+        for (int i = 0; page_head(page)->flags == PAGE_BRANCH && i < page_node_count(page); i++)
+            refused += redirect(f->store, fd, &places.file, page_node(page, i));
+    assert_true(refused > 10);
+    close(fd);
+    close_places(&places);
+}
+
 static void test_reads(void **state)
 {
     struct fixture *f = *state;
@@ -340,6 +379,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST("no flipped bit in a count or a pointer hides a record or shows an old one", test_pointers),
+        TEST("a pointer to a former version of a page is not followed", test_former_pages),
         TEST("no flipped bit in the structure of a page makes a read or a list wrong", test_reads),
         TEST("no flipped bit misleads a write, or is made to look intact by one", test_writes),
         TEST("an intact file is never taken for damaged, by new views or old ones", test_no_false_alarm),
