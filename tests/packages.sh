@@ -91,7 +91,9 @@ try_systemd() {
     cp tests/packages/test.service "$DIR/$release/etc/systemd/system/"
     say "under systemd"
     SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --quiet --directory "$DIR/$release" --private-network --register=no --keep-unit \
-        --console=passive --rlimit=RLIMIT_MEMLOCK=infinity --system-call-filter=@memlock --boot -- systemd.unit=test.service \
+        --console=passive --rlimit=RLIMIT_MEMLOCK=infinity \
+        --system-call-filter='@memlock landlock_create_ruleset landlock_add_rule landlock_restrict_self' \
+        --boot -- systemd.unit=test.service \
         >"$DIR/boot.log" 2>&1 || failed=yes
     cat "$DIR/$release/root/test.log"
     [ -z "${failed:-}" ] || die "it failed; the system's own output is in $DIR/boot.log"

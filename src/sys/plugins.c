@@ -192,6 +192,14 @@ static void reply_external(struct request *req, struct plugin_spec spec)
                               spec.version));
 }
 
+static void reply_built_in(struct request *req, const char *name)
+{
+    reply_data(req, json_pack("{s:n, s:b, s:s, s:b, s:s, s:s, s:b, s:s, s:s}", "args", "builtin", true, "command", "",
+                              "declarative", false, "deprecation_status", "supported", "name", name, "oci", false,
+                              "sha256", "", "version", VERSION));
+}
+
+/* As when mounting, a plugin hides what is built in only if it has no version, or that version is asked for. */
 int sys_plugins_read(struct request *req)
 {
     const char *name = capture(req, "name"), *version = field_str(req, "version", "");
@@ -199,13 +207,12 @@ int sys_plugins_read(struct request *req)
     enum plugin_type type;
     if (!plugin_type_parse(capture(req, "type"), &type))
         return ERR_NOTFOUND;
-    if (sys_plugin_is_built_in(req, capture(req, "type"), name, version)) {
-        reply_data(req, json_pack("{s:n, s:b, s:s, s:b, s:s, s:s, s:b, s:s, s:s}", "args", "builtin", true, "command",
-                                  "", "declarative", false, "deprecation_status", "supported", "name", name, "oci",
-                                  false, "sha256", "", "version", VERSION));
+    int rc = plugin_lookup(req, type, name, version, &spec);
+    bool may_be_built_in = rc == ERR_NOTFOUND || (rc == OK && version[0] == '\0' && spec.version[0] != '\0');
+    if (may_be_built_in && sys_plugin_is_built_in(req, capture(req, "type"), name, version)) {
+        reply_built_in(req, name);
         return OK;
     }
-    int rc = plugin_lookup(req, type, name, version, &spec);
     if (rc == OK)
         reply_external(req, spec);
     return rc;

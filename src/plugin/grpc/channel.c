@@ -17,7 +17,8 @@
 
 #define CHUNK_SIZE   (32 << 10)
 #define WINDOW_SIZE  (1 << 20)
-#define STREAMS_MAX  64 /* that the peer may have open on one connection */
+#define STREAMS_MAX  64    /* that the peer may have open on one connection */
+#define QUEUED_MAX   10000 /* frames that wait to be sent */
 #define BUFFERED_MAX (4 * (size_t)PLUGIN_MESSAGE_MAX)
 
 struct http2_library http2;
@@ -167,6 +168,17 @@ static void decrypt_frames(struct grpc_channel *channel)
     check_tls(channel, len);
 }
 
+static void check_session(struct grpc_channel *channel)
+{
+    bool is_over = http2.nghttp2_session_want_read(channel->session) == 0;
+    if (http2.nghttp2_session_get_outbound_queue_size(channel->session) > QUEUED_MAX)
+        break_off(channel, "kept sending without reading the answers");
+    else if (is_over && channel->role->is_server) /* after a GOAWAY, which is how a client leaves */
+        disconnect(channel);
+    else if (is_over)
+        break_off(channel, "violated the HTTP/2 protocol");
+}
+
 static void on_ready(void *arg)
 {
     struct grpc_channel *channel = arg;
@@ -180,12 +192,7 @@ static void on_ready(void *arg)
     else if (len >= 0 || errno != EAGAIN)
         disconnect(channel);
     grpc_channel_flush(channel);
-    if (http2.nghttp2_session_want_read(channel->session) != 0)
-        return;
-    if (channel->role->is_server) /* after a GOAWAY, which is how a client leaves */
-        disconnect(channel);
-    else
-        break_off(channel, "violated the HTTP/2 protocol");
+    check_session(channel);
 }
 
 /* ---- Opening and closing ---- */

@@ -21,6 +21,7 @@
     X(nghttp2_session_client_new)                                                                                      \
     X(nghttp2_session_server_new)                                                                                      \
     X(nghttp2_session_del)                                                                                             \
+    X(nghttp2_session_get_outbound_queue_size)                                                                         \
     X(nghttp2_session_mem_recv)                                                                                        \
     X(nghttp2_session_mem_send)                                                                                        \
     X(nghttp2_session_resume_data)                                                                                     \

@@ -5,9 +5,11 @@
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/failpoint.h"
 #include "plugin/private.h"
 
 #define TIMEOUTS_MAX 3
+#define HANG_MS_MIN  1000 /* a call that had less time says nothing about the plugin */
 
 static void wake_caller(void *arg)
 {
@@ -31,7 +33,7 @@ static void send_and_wait(struct process *process, struct grpc_call *sent, const
 static int note_timeout(struct process *process, const struct plugin_call *call, int64_t started_ms, struct err *err)
 {
     metric_count(&process->counters->timeouts);
-    if (started_ms >= process->timeout_ms) {
+    if (started_ms >= process->timeout_ms && call->timeout_ms >= HANG_MS_MIN) {
         process->stuck_method = call->method;
         process->timeout_ms = clock_steady_ms();
         process->n_timeouts++;
@@ -104,6 +106,8 @@ int plugin_call(struct plugin_instance *instance, struct plugin_call *call, stru
         return err_set(err, ERR_TOO_LARGE, "a request to a plugin has at most %u MiB", PLUGIN_MESSAGE_MAX >> 20);
     if (call->timeout_ms <= 0)
         return err_set(err, ERR_TIMEOUT, "no time was left to call the plugin \"%s\"", instance->process->spec.name);
+    if (call->timeout_ms > 60000 && failpoint("plugin.short_calls"))
+        call->timeout_ms /= 30;
     metric_count(&instance->process->counters->calls);
     return exchange(instance, call, err);
 }

@@ -42,9 +42,9 @@ bool output_count(struct output *output, size_t len)
 
 static void remember(struct output *output, const char *text)
 {
-    if (output->has_panicked)
+    if (output->has_final_words)
         return;
-    output->has_panicked = strncmp(text, "panic: ", 7) == 0 || strncmp(text, "fatal error: ", 13) == 0;
+    output->has_final_words = strncmp(text, "panic: ", 7) == 0 || strncmp(text, "fatal error: ", 13) == 0;
     snprintf(output->last_words, sizeof output->last_words, "%s", text);
     utf8_mend(output->last_words);
 }

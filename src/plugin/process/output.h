@@ -25,7 +25,7 @@ void line_buffer_add(struct line_buffer *lines, const void *data, size_t len,
 struct output {
     const char *label; /* "secret/ldap" */
     char last_words[240];
-    bool has_panicked; /* the last words are final: a stack trace follows them */
+    bool has_final_words; /* what follows them, such as a stack trace, would explain less */
     int64_t window_start_ms;
     size_t window_bytes, window_lines;
 };

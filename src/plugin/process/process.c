@@ -100,7 +100,7 @@ void process_check_health(struct process *process)
 {
     if (process->probe_deadline_ms != 0)
         return;
-    process->probe_deadline_ms = clock_steady_ms() + (failpoint("plugin.short_deadlines") ? HEALTH_MS / 10 : HEALTH_MS);
+    process->probe_deadline_ms = clock_steady_ms() + HEALTH_MS;
     start_probe(process, "/grpc.health.v1.Health/Check");
     process_wake(process);
 }
@@ -122,6 +122,7 @@ static void on_stdout_line(void *arg, const char *line)
         grpc_peer_fail(&process->peer, fault);
     if (fault != NULL || !is_first)
         on_log_line(process, line);
+    process->output.has_final_words |= fault != NULL;
 }
 
 static void take_output(struct process *process, struct line_buffer *lines, const void *data, size_t len)
@@ -279,7 +280,7 @@ static bool await_ready(struct process *process)
 {
     static const char late[] = "did not get ready in time";
     process->probe_deadline_ms =
-        clock_steady_ms() + (failpoint("plugin.short_deadlines") ? PLUGIN_START_MS / 10 : PLUGIN_START_MS);
+        clock_steady_ms() + (failpoint("plugin.short_start") ? PLUGIN_START_MS / 20 : PLUGIN_START_MS);
     while (!process->has_greeted && run_once(process, late))
         continue;
     if (process->peer.fault == NULL)

@@ -6,9 +6,11 @@ import pathlib
 import shutil
 
 import pytest
+
 from lib.client import Answer, Client
 from lib.node import Node
 from lib.plugin_programs import install, sha256
+from lib.probe import Probe
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
@@ -26,6 +28,7 @@ def directory(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     shutil.copy(folder / "probe", folder / "writable")
     (folder / "writable").chmod(0o755)
     (folder / "link").symlink_to("../probe")
+    pathlib.Path(shutil.copy("/bin/echo", folder)).chmod(0o555)
     (folder / "script").write_bytes(SCRIPT)
     (folder / "script").chmod(0o555)
     folder.chmod(0o555)
@@ -107,6 +110,21 @@ def test_nothing_is_registered_from_a_directory_that_the_server_can_write_to(roo
         directory.chmod(0o555)
 
 
+@pytest.mark.cve("N-116")
+def test_the_file_is_checked_at_every_start(root: Client, directory: pathlib.Path, unique: str) -> None:
+    register(root, unique).ok(204)
+    probe = Probe(root, unique, unique)
+    pid = probe.pid()
+    (directory / "probe").chmod(0o755)
+    try:
+        root.write("sys/plugins/reload/backend", plugin=unique).ok(200)
+        probe.ask("pid").refused(503, "can write to")
+    finally:
+        (directory / "probe").chmod(0o555)
+    root.write("sys/plugins/reload/backend", plugin=unique).ok(200)
+    assert probe.pid() != pid
+
+
 def test_a_server_that_runs_as_root_registers_only_from_a_read_only_mount(nodes, directory: pathlib.Path) -> None:
     node = nodes.node(config_extra=configuration(directory))
     node.start()
@@ -164,3 +182,8 @@ def test_a_faulty_stanza_is_an_error(server: Node, tmp_path: pathlib.Path, label
     (tmp_path / "more.hcl").write_text(f'plugin {labels} {{\ncommand = "a"\nsha256 = "{"0" * 64}"\n{settings}\n}}\n')
     done = server.cli("operator", "validate-config", f"-config={server.config_file}", f"-config={tmp_path}")
     assert done.returncode == 1 and error in " ".join(done.stdout.split()), done.stdout
+
+
+def test_a_dynamically_linked_program_finds_its_libraries(root: Client, directory: pathlib.Path, unique: str) -> None:
+    checksum = hashlib.sha256((directory / "echo").read_bytes()).hexdigest()
+    register(root, unique, command="echo", sha256=checksum, args=["it", "ran"]).refused(400, "Its last words: it ran")

@@ -26,6 +26,7 @@
 #include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
+#include "plugin/host.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 
@@ -135,14 +136,23 @@ void realm_check(struct core *core)
 
 /* ---- The thread ---- */
 
+static void fence_plugins_if_sealed(void *arg, struct barrier *realm)
+{
+    (void)arg;
+    if (barrier_is_sealed(realm))
+        plugin_host_fence_namespaces(barrier_realm_id(realm));
+}
+
 /* Requests that ran when a namespace was sealed may have kept something of it since. */
 static void drop_again(struct core *core)
 {
     long long due_ms = atomic_load(&core->node->drop_again_ms);
     if (due_ms == 0 || clock_steady_ms() < due_ms)
         return;
-    if (atomic_compare_exchange_strong(&core->node->drop_again_ms, &due_ms, 0))
-        core_drop_caches(core);
+    if (!atomic_compare_exchange_strong(&core->node->drop_again_ms, &due_ms, 0))
+        return;
+    core_drop_caches(core);
+    barrier_each_realm(core->barrier, fence_plugins_if_sealed, NULL);
 }
 
 /* In turns: some may be missing for ever, when all nodes have lost their keys. */
