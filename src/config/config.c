@@ -124,7 +124,8 @@ const struct config_block config_blocks[] = {
      config_listener_keys},
     {"seal", config_read_seal, "seal \"static\"",
      "[Unseals the node](../unsealing.md) with a key from a file, a variable or the configuration. Without a "
-     "`seal`, people enter key shares. There may be [several](../seals.md), of any types.",
+     "`seal`, people enter key shares. There may be [several](../seals.md), of any types. Other types "
+     "than those here are [plugins](../plugins.md#seal-plugins).",
      config_static_keys},
     {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../unsealing.md#aws-kms).",
      config_awskms_keys},
@@ -374,6 +375,8 @@ int config_load_over(const char *const *paths, size_t n, struct config *config, 
         rc = read_path(paths[i], &settings, err);
     config_inherit_namespaces(config);
     if (rc == OK)
+        rc = config_check_plugin_seals(config, err);
+    if (rc == OK)
         rc = read_environment(config, err);
     if (rc == OK)
         rc = config_finish_plugins(config, err);
@@ -454,6 +457,7 @@ void config_free(struct config *config)
     json_decref(config->retry_join);
     json_decref(config->seals);
     json_decref(config->old_seal);
+    json_decref(config->plugin_seals);
     json_decref(config->audit);
     json_decref(config->user_lockout);
     json_decref(config->namespaces);

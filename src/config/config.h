@@ -52,6 +52,8 @@ struct config_listener {
 };
 
 #define CONFIG_SEALS_MAX 4
+/* Among the settings of a seal that is a plugin: the plugin's name. */
+#define CONFIG_SEAL_PLUGIN "coffer:plugin"
 
 /* What is said where log_rotates is set. */
 #define CONFIG_NO_ROTATION "the log's file is not rotated here: leave that to logrotate, and send SIGHUP afterwards"
@@ -99,6 +101,7 @@ struct config {
     json_t *seal;              /* its settings: texts by Vault's names, owned by seals; or NULL */
     const char *old_seal_type; /* the same of one that is marked as disabled, since it is being replaced */
     json_t *old_seal;
+    json_t *plugin_seals;              /* the types of seals that are not built in: {"file", "line"} by type; or NULL */
     int64_t election_ms, heartbeat_ms; /* Coffer's own, in the storage stanza; 0: not given */
     json_t *audit;                     /* by path ("file/"): what sys/audit is told of a device; or NULL */
     json_t *initialize; /* [{"name", "requests": [{"name", "operation", "path", …}]}]: server/self_init.h; or NULL */

@@ -59,6 +59,8 @@ int config_finish_plugins(struct config *config, struct err *err) MUST_CHECK;
 int config_read_audit(const char *file, const struct hcl_item *item, struct config *config, struct err *err) MUST_CHECK;
 /* Sets the seal, or the one that it replaces; a second one of either is refused. */
 int config_read_seal(const char *file, const struct hcl_item *item, struct config *config, struct err *err) MUST_CHECK;
+/* After the last file: each seal that is not built in needs a `plugin "kms"` of its name. */
+int config_check_plugin_seals(const struct config *config, struct err *err) MUST_CHECK;
 /* Whatever stanza there is, or none; its settings stay. ERR_INVALID. */
 int config_set_seal_type(struct config *config, const char *type, struct err *err) MUST_CHECK;
 

@@ -14,7 +14,7 @@
 
 struct seal_settings {
     const char *type;
-    const struct config_key *keys; /* all of them are kept as texts */
+    const struct config_key *keys; /* all of them are kept as texts; NULL: a plugin, which takes any */
 };
 
 /* What every automatic seal has. */
@@ -133,7 +133,7 @@ static int read_setting(const char *file, const struct hcl_item *item, const str
 {
     if (strcmp(item->key, "disabled") == 0)
         return OK;
-    if (config_find_key(seal->keys, item->key) != NULL) {
+    if (seal->keys == NULL || config_find_key(seal->keys, item->key) != NULL) {
         json_t *text = text_of(item->value);
         if (text == NULL)
             return config_fail(err, file, item->line, "\"%s\" must be a text", item->key);
@@ -152,6 +152,50 @@ static int read_disabled(const char *file, const struct hcl_body *body, bool *re
     if (item == NULL || config_read_flag(item->value, ret_is_disabled))
         return OK;
     return config_fail(err, file, item->line, "\"disabled\" must be true or false");
+}
+
+static bool is_name(const char *name)
+{
+    return name[0] != '\0' && strlen(name) <= NAME_LEN_MAX && name[strspn(name, NAME_LETTERS)] == '\0';
+}
+
+/* ---- Seals that are plugins. The plugin's stanza may come later, or in another file. ---- */
+
+/* Returns a copy of the type that config owns. */
+static const char *note_plugin_seal(struct config *config, const char *type, const char *file, int line)
+{
+    if (config->plugin_seals == NULL)
+        config->plugin_seals = json_object();
+    if (json_object_get(config->plugin_seals, type) == NULL)
+        json_object_set_new(config->plugin_seals, type,
+                            json_pack("{s:o, s:i}", "file", json_string_nocheck(file), "line", line));
+    return json_object_iter_key(json_object_iter_at(config->plugin_seals, type));
+}
+
+static bool declares_kms(const struct config *config, const char *name)
+{
+    const json_t *declared = json_object_get(config->plugins, "declared");
+    for (size_t i = 0; i < json_array_size(declared); i++) {
+        const json_t *plugin = json_array_get(declared, i);
+        if (strcmp(json_str(plugin, "type", ""), "kms") == 0 && strcmp(json_str(plugin, "name", ""), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+int config_check_plugin_seals(const struct config *config, struct err *err)
+{
+    const struct seal_settings *built_in;
+    struct err why = {0};
+    const char *type;
+    json_t *place;
+    json_object_foreach(config->plugin_seals, type, place)
+    {
+        if (!declares_kms(config, type) && find_seal(type, &built_in, &why) != OK)
+            return config_fail(err, json_str(place, "file", ""), (int)json_int(place, "line", 0),
+                               "%s. Any other needs a stanza plugin \"kms\" \"%s\"", err_text(&why), type);
+    }
+    return OK;
 }
 
 /* ---- Several seals ---- */
@@ -179,7 +223,7 @@ static bool is_shamir(const json_t *seal)
 static int check_addition(const json_t *others, const json_t *seal, struct err *err)
 {
     const char *name = json_str(seal, "name", "");
-    if (name[0] == '\0' || strlen(name) > NAME_LEN_MAX || name[strspn(name, NAME_LETTERS)] != '\0')
+    if (!is_name(name))
         return err_set(err, ERR_INVALID, "a seal's \"name\" has 1 to %d letters, digits, \"-\" and \"_\"",
                        NAME_LEN_MAX);
     if (priority_of(seal) == 0)
@@ -247,14 +291,21 @@ int config_read_seal(const char *file, const struct hcl_item *item, struct confi
     if (type == NULL)
         return ERR_INVALID;
     const struct seal_settings *seal;
+    struct seal_settings plugin = {0};
     struct err why = {0};
     bool is_old;
-    if (find_seal(type, &seal, &why) != OK)
-        return config_fail(err, file, item->line, "%s", err_text(&why));
+    if (find_seal(type, &seal, &why) != OK) {
+        if (!is_name(type))
+            return config_fail(err, file, item->line, "%s", err_text(&why));
+        plugin.type = note_plugin_seal(config, type, file, item->line);
+        seal = &plugin;
+    }
     int rc = read_disabled(file, item->body, &is_old, err);
     json_t *settings = json_object();
     for (size_t i = 0; rc == OK && i < item->body->n_items; i++)
         rc = read_setting(file, &item->body->items[i], seal, settings, err);
+    if (seal == &plugin)
+        json_object_set_new(settings, CONFIG_SEAL_PLUGIN, json_string(type));
     if (rc == OK && (is_old ? set_old_seal : add_seal)(config, seal->type, settings, &why) != OK)
         rc = config_fail(err, file, item->line, "%s", err_text(&why));
     json_decref(settings);

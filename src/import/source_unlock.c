@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/node/seal/seal.h"
+#include "core/node/seal/seal_type.h"
 #include "core/node/seal/shares.h"
 #include "import/keys.h"
 #include "import/source_private.h"
@@ -60,8 +61,9 @@ static int open_blob(struct import_source *source, struct seal_place seal, const
     int rc = foreign_blob_read(data, len, &blob);
     if (rc != OK)
         return rc;
+    const struct foreign_ciphertext foreign = {data, len, &blob.sealed, blob.key_id};
     if (!is_held_by_people(seal.config))
-        rc = seal_open_foreign(source->core, json_str(seal.config, "type", ""), blob.key_id, &blob.sealed, ret, err);
+        rc = seal_open_foreign(source->core, json_str(seal.config, "type", ""), &foreign, ret, err);
     else if (!aead_open_with(seal.people_key, &blob.sealed, ret))
         rc = ERR_DENIED;
     buf_close(&blob.sealed);

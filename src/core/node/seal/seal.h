@@ -55,10 +55,11 @@ void seal_catch_up_again(struct core *core);
 int seal_accept_recovery(struct request *req) MUST_CHECK;
 /*
  * Appends what an automatic seal of OpenBao or Vault has encrypted: this node opens it by the seal of that type that is
- * in its configuration, be it the cluster's or a disabled one. Waits for it.
+ * in its configuration, be it the cluster's or a disabled one; or else by a seal that is a plugin. Waits for it.
  */
 struct buf;
-int seal_open_foreign(const struct core *core, const char *type, const char *key_id, const struct buf *sealed,
+struct foreign_ciphertext;
+int seal_open_foreign(const struct core *core, const char *type, const struct foreign_ciphertext *foreign,
                       struct buf *ret, struct err *err) MUST_CHECK;
 /*
  * In a state that is being made: people's shares of another server's key open this cluster from now on, or, if its seal

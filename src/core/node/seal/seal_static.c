@@ -164,9 +164,10 @@ static int decrypt(const json_t *settings, const json_t *stored, unsigned char r
 
 /* ---- Of OpenBao ---- */
 
-static int open_foreign(const json_t *settings, const char *key_id, const struct buf *sealed, struct buf *ret,
+static int open_foreign(const json_t *settings, const struct foreign_ciphertext *foreign, struct buf *ret,
                         struct err *err)
 {
+    const char *key_id = foreign->key_id;
     bool is_old = strcmp(key_id, json_str(settings, "previous_key_id", "")) == 0;
     if (!is_old && strcmp(key_id, json_str(settings, "current_key_id", "")) != 0)
         return err_set(err, ERR_INVALID,
@@ -175,7 +176,7 @@ static int open_foreign(const json_t *settings, const char *key_id, const struct
                        key_id);
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
     int rc = read_key(settings, is_old ? "previous_key" : "current_key", key, err);
-    if (rc == OK && !aead_open_with(key, sealed, ret))
+    if (rc == OK && !aead_open_with(key, foreign->sealed, ret))
         rc = err_set(err, ERR_DENIED, "the key \"%.64s\" cannot decrypt it", key_id);
     secret_free(key);
     return rc;

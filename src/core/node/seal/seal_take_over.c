@@ -11,27 +11,47 @@
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 
-/* The first configured seal of a type, or else the disabled one; its type is NULL if there is neither. */
-static struct seal find_seal(const struct core *core, const char *type)
+static bool is_named(const struct seal_type *type, const char *name)
+{
+    return strcmp(type->name, name) == 0;
+}
+
+static bool is_plugin(const struct seal_type *type, const char *name)
+{
+    (void)name;
+    return type->is_plugin;
+}
+
+/* The first configured seal that fits, or else the disabled one; its type is NULL if neither does. */
+static struct seal find_seal(const struct core *core, bool (*fits)(const struct seal_type *, const char *),
+                             const char *name)
 {
     const struct seals seals = seals_configured(core);
     for (size_t i = 0; i < seals.n; i++)
-        if (strcmp(seals.all[i].type->name, type) == 0)
+        if (fits(seals.all[i].type, name))
             return seals.all[i];
-    bool is_disabled = core->node->old_seal != NULL && strcmp(core->node->old_seal->name, type) == 0;
+    bool is_disabled = core->node->old_seal != NULL && fits(core->node->old_seal, name);
     return (struct seal){.type = is_disabled ? core->node->old_seal : NULL, .settings = core->options.old_seal};
 }
 
-int seal_open_foreign(const struct core *core, const char *type, const char *key_id, const struct buf *sealed,
+/* A plugin may stand in under any name, since those of the built-in seals are taken. */
+static struct seal find_opener(const struct core *core, const char *type)
+{
+    const struct seal named = find_seal(core, is_named, type), plugin = find_seal(core, is_plugin, NULL);
+    bool can_open = named.type != NULL && named.type->open_foreign != NULL;
+    return can_open || plugin.type == NULL ? named : plugin;
+}
+
+int seal_open_foreign(const struct core *core, const char *type, const struct foreign_ciphertext *foreign,
                       struct buf *ret, struct err *err)
 {
-    const struct seal seal = find_seal(core, type);
+    const struct seal seal = find_opener(core, type);
     if (seal.type == NULL)
         return err_set(err, ERR_INVALID, "this node has no seal \"%.32s\" in its configuration", type);
     if (seal.type->open_foreign == NULL)
         return err_set(err, ERR_UNSUPPORTED,
                        "Coffer cannot decrypt what the seal \"%s\" of another server has encrypted", type);
-    return seal.type->open_foreign(seal.settings, key_id, sealed, ret, err);
+    return seal.type->open_foreign(seal.settings, foreign, ret, err);
 }
 
 /* Nobody has the present unseal key, or the root key: so that becomes another one, and the present one's heir. */

@@ -227,12 +227,12 @@ static int decrypt(const json_t *settings, const json_t *stored, unsigned char r
 }
 
 /* Of OpenBao and Vault, which store the ciphertext as it is. They do not say by which of its keys. */
-static int open_foreign(const json_t *settings, const char *key_id, const struct buf *sealed, struct buf *ret,
+static int open_foreign(const json_t *settings, const struct foreign_ciphertext *foreign, struct buf *ret,
                         struct err *err)
 {
     json_t *answer;
     size_t size;
-    (void)key_id;
+    const struct buf *sealed = foreign->sealed;
     int rc = ask(settings, "decrypt", get(settings, "key_name"),
                  json_pack("{s:s%}", "ciphertext", (const char *)sealed->data, sealed->len), &answer, err);
     if (rc != OK)

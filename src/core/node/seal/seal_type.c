@@ -12,5 +12,5 @@ const struct seal_type *seal_type_find(const char *name)
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
         if (strcmp(types[i]->name, name) == 0)
             return types[i];
-    return NULL;
+    return seal_plugin_find(name);
 }

@@ -21,9 +21,18 @@
 
 #define SEALS_MAX 4 /* configured at a time, besides a disabled one */
 
+/* What a seal of OpenBao or Vault has encrypted. */
+struct foreign_ciphertext {
+    const void *blob; /* as they store it: the protobuf BlobInfo */
+    size_t blob_len;
+    const struct buf *sealed; /* its nonce and ciphertext */
+    const char *key_id;       /* or "" */
+};
+
 /* The functions may be called on any thread, and may wait for what keeps the key. `settings` is the stanza. */
 struct seal_type {
     const char *name;
+    bool is_plugin;
     /* Looks whether the settings can work, before the server starts; warns of what is unwise. NULL: no settings. */
     int (*check)(const json_t *settings, struct err *err);
     bool check_reads_key; /* so it also fails when the key is lost; the other functions are safe to call then */
@@ -37,9 +46,8 @@ struct seal_type {
     /* Has what the settings prove themselves with, a token that ends, last longer. ret_left_s: how long it does now; 0:
      * there is nothing that ends. NULL: there never is. */
     int (*renew)(const json_t *settings, int64_t *ret_left_s, struct err *err);
-    /* Appends what the same seal of OpenBao or Vault has encrypted: sealed as they store it, by the key of that id.
-     * NULL: that cannot be opened here. */
-    int (*open_foreign)(const json_t *settings, const char *key_id, const struct buf *sealed, struct buf *ret,
+    /* Appends what the same seal of OpenBao or Vault has encrypted. NULL: that cannot be opened here. */
+    int (*open_foreign)(const json_t *settings, const struct foreign_ciphertext *foreign, struct buf *ret,
                         struct err *err);
 };
 
@@ -47,5 +55,7 @@ extern const struct seal_type seal_static, seal_awskms, seal_transit, seal_pkcs1
 
 /* NULL when there is none of this name. */
 const struct seal_type *seal_type_find(const char *name);
+/* The same among the plugins that the configuration declares. */
+const struct seal_type *seal_plugin_find(const char *name);
 
 #endif
