@@ -136,7 +136,8 @@ static void check_parameters(struct import *import, struct request *req)
     json_t *value;
     json_object_foreach(req->data, name, value)
     {
-        if (import_is_set(value) && json_object_get(req->captures, name) == NULL && !has_field(req->route, name))
+        if (import_is_set(value) && json_object_get(req->captures, name) == NULL && !has_field(req->route, name) &&
+            json_object_get(req->fields, name) == NULL)
             import_lose_member(import, kind, name);
     }
 }

@@ -157,6 +157,15 @@ def moto(_moto):
 
 
 @pytest.fixture
+def redis(tmp_path):
+    """A real Redis of this test's own."""
+    from .redis import Redis
+    made = Redis(tmp_path)
+    yield made
+    made.close()
+
+
+@pytest.fixture
 def small_disk(tmp_path):
     """A file system of 16 MiB of its own; needs root."""
     folder = tmp_path / "small"

@@ -382,7 +382,7 @@ void field_warn(struct request *req)
     {
         if (json_object_get(req->captures, name) != NULL)
             json_array_append_new(replaced, json_string(name));
-        else if (field_find(req->route->fields, name) == NULL)
+        else if (field_find(req->route->fields, name) == NULL && json_object_get(req->fields, name) == NULL)
             json_array_append_new(unknown, json_string(name));
     }
     if (json_array_size(unknown) > 0)

@@ -20,4 +20,7 @@ int plugin_lookup(struct request *req, enum plugin_type type, const char *name, 
 /* A user with the request's namespace and epoch, and the UUID of its mount as the key. Set `ops` and `arg`. */
 struct plugin_user plugin_user_of(struct request *req, struct plugin_spec spec);
 
+/* Counts a request that may have made a plugin create a credential without a lease. */
+void plugin_count_unanswered(const struct request *req);
+
 #endif

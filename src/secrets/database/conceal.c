@@ -86,6 +86,12 @@ static void join_stars(char *text)
     *to = '\0';
 }
 
+void conceal_secret(struct err *err, const char *secret)
+{
+    hide_all(err->text, secret);
+    join_stars(err->text);
+}
+
 void statements_conceal(struct err *err, const char *sent, const char *password, sql_put *put)
 {
     char *from, *to, *hidden;

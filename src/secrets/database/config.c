@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/glob.h"
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/engine/lease.h"
@@ -40,7 +41,10 @@
 
 const struct field database_config_fields[] = {
     {"name", FIELD_STRING, "Name of the connection."},
-    {"plugin_name", FIELD_STRING, "Type of database: postgresql-database-plugin or mysql-database-plugin."},
+    {"plugin_name", FIELD_STRING,
+     "Type of database: postgresql-database-plugin, mysql-database-plugin, or an installed plugin, which gets all "
+     "parameters that are not listed here."},
+    {"plugin_version", FIELD_STRING, "Version of an installed plugin; default: the newest."},
     {"verify_connection", FIELD_BOOL, "Test the connection before saving it; default true."},
     {"allowed_roles", FIELD_LIST, "Roles that may use the connection; * matches any string. Default: none."},
     {"root_rotation_statements", FIELD_STRINGS,
@@ -165,30 +169,53 @@ static const char *shown_url(struct request *req, const char *url)
     return hide_parameters(req, hide_login(req, url));
 }
 
+/* Plugins do not say which of their settings are secret, so this goes by the names that are in use. */
 static bool is_secret(const char *name)
 {
-    return strcmp(name, "password") == 0 || strcmp(name, "private_key") == 0 ||
-           strcmp(name, "tls_certificate_key") == 0;
+    static const char *const patterns[] = {"*password", "*private_key", "tls_certificate_key",
+                                           "*secret*",  "*token",       "pem_*"};
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+        if (glob_fits(patterns[i], name))
+            return true;
+    return false;
+}
+
+static json_t *builtin_settings(const json_t *config)
+{
+    json_t *settings = json_object();
+    for (const struct field *field = connection_fields; field->name != NULL; field++)
+        if (json_object_get(config, field->name) != NULL)
+            json_object_set(settings, field->name, json_object_get(config, field->name));
+    return settings;
+}
+
+/* A new reference. */
+static json_t *details_of(struct request *req, const json_t *config)
+{
+    json_t *details = database_is_plugin(config) ? dbplugin_settings(config) : builtin_settings(config), *value;
+    const char *name;
+    void *next;
+    json_object_foreach_safe(details, next, name, value)
+    {
+        if (is_secret(name))
+            json_object_del(details, name);
+        else if (glob_fits("*url", name) && json_is_string(value))
+            json_object_set_new(details, name, json_string(shown_url(req, json_string_value(value))));
+    }
+    return details;
 }
 
 int database_config_read(struct request *req)
 {
-    json_t *config, *details = json_object();
-    request_own(req, details);
+    json_t *config;
     int rc = load(req, capture(req, "name"), &config);
     if (rc != OK)
         return rc;
-    for (const struct field *field = connection_fields; field->name != NULL; field++) {
-        json_t *value = json_object_get(config, field->name);
-        if (value != NULL && !is_secret(field->name))
-            json_object_set(details, field->name, value);
-    }
-    json_object_set_new(details, "connection_url", json_string(shown_url(req, json_str(config, "connection_url", ""))));
-    json_t *data = json_pack("{s:O, s:s, s:O, s:O, s:O, s:O}", "plugin_name", json_object_get(config, "plugin_name"),
-                             "plugin_version", "", "connection_details", details, "allowed_roles",
-                             json_object_get(config, "allowed_roles"), "root_credentials_rotate_statements",
-                             json_object_get(config, "root_rotation_statements"), "password_policy",
-                             json_object_get(config, "password_policy"));
+    json_t *data = json_pack("{s:O, s:s, s:o, s:O, s:O, s:O}", "plugin_name", json_object_get(config, "plugin_name"),
+                             "plugin_version", json_str(config, "plugin_version", ""), "connection_details",
+                             details_of(req, config), "allowed_roles", json_object_get(config, "allowed_roles"),
+                             "root_credentials_rotate_statements", json_object_get(config, "root_rotation_statements"),
+                             "password_policy", json_object_get(config, "password_policy"));
     rc = root_rotation_show(req, capture(req, "name"), data);
     reply_data(req, data);
     return rc;
@@ -228,26 +255,13 @@ static int check(struct request *req, const json_t *config)
     const char *plugin = json_str(config, "plugin_name", "");
     if (plugin[0] == '\0')
         return fail(req, ERR_INVALID, "empty plugin name");
-    if (sql_driver_find(plugin) == NULL)
-        return fail(req, ERR_INVALID,
-                    "the plugin %.64s is not supported: use postgresql-database-plugin or mysql-database-plugin",
-                    plugin);
-    const char *authentication = json_str(config, "password_authentication", "");
-    if (authentication[0] != '\0' && strcmp(authentication, "password") != 0 && !database_hashes_passwords(config))
-        return fail(req, ERR_INVALID,
-                    "error creating database object: '%.32s' is not a valid password authentication type",
-                    authentication);
-    if (json_str(config, "connection_url", "")[0] == '\0')
-        return fail(req, ERR_INVALID, "error creating database object: connection_url cannot be empty");
-    return OK;
+    return database_driver_of(config)->check(req, config);
 }
 
 static int try_out(struct request *req, const json_t *config)
 {
-    struct database database;
     struct err err = {0};
-    int rc = database_open_anew(req, capture(req, "name"), config, &database, &err);
-    database_close(&database);
+    int rc = database_verify(req, capture(req, "name"), config, &err);
     return rc == OK ? OK
                     : fail(req, ERR_INVALID, "error creating database object: error verifying connection: %s",
                            err_text(&err));
@@ -273,7 +287,9 @@ int database_config_write(struct request *req)
     const char *former_url = arena_strdup(&req->arena, json_str(former, "connection_url", ""));
     const char *former_login = login_of(req, former);
     json_t *config = merged(req, former);
-    rc = check(req, config);
+    rc = dbplugin_take_settings(req, config);
+    if (rc == OK)
+        rc = check(req, config);
     if (rc == OK && strcmp(login_of(req, config), former_login) != 0)
         rc = database_check_owners(req, config, NULL);
     if (rc == OK && field_bool(req, "verify_connection", true))

@@ -49,12 +49,17 @@ static int revoke_lease(struct request *req, const json_t *data)
     return root_rotation_is_timer(data) ? database_rotate_when_due(req, data) : database_revoke(req, data);
 }
 
+static int tidy(struct request *req)
+{
+    int rc = database_tidy_former(req);
+    return rc == OK ? database_tidy_unleased(req) : rc;
+}
+
 static const struct unsupported unsupported[] = {
     {"config/*", PARAMETERS("skip_static_role_import_rotation"),
      "a static role changes the password when it is created", NULL},
     {"config/*", PARAMETERS("self_managed", "auth_type", "service_account_json", "use_private_ip", "use_psc"),
      "Coffer logs in at connection_url, with username and password or a certificate", NULL},
-    {"config/*", PARAMETERS("plugin_version"), "all plugins are built in", NULL},
     {"static-roles/*", PARAMETERS("skip_import_rotation", "password", "self_managed_password"),
      "a static role changes the password when it is created", NULL},
     {0},
@@ -69,7 +74,7 @@ const struct engine database_engine = {
     .clean_up = database_clean_up,
     .renew = database_renew,
     .extend = database_extend,
-    .tidy = database_tidy,
+    .tidy = tidy,
     .import = &database_importer,
     .unsupported = unsupported,
 };

@@ -6,13 +6,13 @@
  *   former-config/NAME  one that was deleted; see former.c
  *   roles/NAME          {"db_name", "creation_statements", …}; see role.c
  *   static-roles/NAME   {"db_name", "username", "password", "next_password"?, "rotated", …}; see static_role.c
+ *   unleased/ID         see unleased.c
  */
 #ifndef COFFER_SECRETS_DATABASE_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_PRIVATE_H
 
 #include "core/engine/engine.h"
-#include "secrets/database/sql.h"
-#include "target/target.h"
+#include "secrets/database/driver.h"
 
 /* ---- config.c ---- */
 
@@ -37,7 +37,7 @@ int database_config_delete(struct request *req);
 int database_config_get_former(struct request *req, const char *name, json_t **ret_config) MUST_CHECK;
 /* There is a new one of that name. ret_url: where the former led; unchanged if there was none. */
 int database_former_forget(struct request *req, const char *name, const char **ret_url) MUST_CHECK;
-int database_tidy(struct request *req);
+int database_tidy_former(struct request *req);
 
 /* ---- role.c ---- */
 
@@ -71,19 +71,11 @@ int database_static_take_over(struct request *req, const char *name, json_t *rol
 
 /* ---- connection.c: an open connection, by a configuration ---- */
 
-struct database {
-    const struct sql_driver *driver;
-    struct sql_connection *connection;
-    bool hashes_passwords;
-    /* For connection.c: */
-    struct request *req;
-    struct target_slot *slot, *lock;
-    struct target_connection kept;
-    int idle_max;
-};
-
-/* Whether passwords are to be hashed before they are told to the database. */
-bool database_hashes_passwords(const json_t *config);
+bool database_is_plugin(const json_t *config);
+/* How many requests may use it at once. */
+int database_open_max(const json_t *config);
+/* Of the whole record: whatever changes in it, the connections of the former settings are not used again. */
+void database_digest(const json_t *config, unsigned char ret_digest[TARGET_SETTINGS_SIZE]);
 
 /*
  * Waits for a slot at the scheduler of the connection `name`, and reuses or opens a connection; only while this node
@@ -91,23 +83,14 @@ bool database_hashes_passwords(const json_t *config);
  */
 int database_open(struct request *req, const char *name, const json_t *config, struct database *ret,
                   struct err *err) MUST_CHECK;
-/* The same with a new connection, which proves that the login works. The idle ones are closed. */
-int database_open_anew(struct request *req, const char *name, const json_t *config, struct database *ret,
-                       struct err *err) MUST_CHECK;
 /* Unlocks, and leaves the connection for the next caller. May be called twice. */
 void database_close(struct database *database);
-/* Closes the connection but keeps its slot, so that database_try() stays within max_open_connections. */
-void database_hang_up(struct database *database);
 /* Closes the connections that are kept under this name. */
 void database_disconnect(struct request *req, const char *name);
-/*
- * Before statements that grant or drop: waits until no others of this tenant run in the same database, where they would
- * make each other fail. Holds until database_close(). Errors as of target_enter().
- */
-int database_lock(struct database *database, struct err *err) MUST_CHECK;
-/* With this password alone, leading or not. Codes as of the driver's connect(). */
-int database_try(const struct request *req, const struct sql_driver *driver, const json_t *config, const char *password,
-                 struct sql_connection **ret_connection, struct err *err) MUST_CHECK;
+/* The same, and then proves with a new connection that the login works. Errors as of database_open(). */
+int database_verify(struct request *req, const char *name, const json_t *config, struct err *err) MUST_CHECK;
+/* The latest record, if it has the same login with other passwords than database->config; or NULL. Of the request. */
+const json_t *database_rotated_config(const struct database *database);
 
 /*
  * Appends a text that is the same for all connections that log in as the same user at the same address; for another
@@ -137,6 +120,9 @@ struct statement_values {
 int statements_run(const struct database *database, const json_t *statements, const struct statement_values *values,
                    struct err *err) MUST_CHECK;
 
+/* For the error of a plugin that was given these statements: takes the password out of it. */
+void statements_conceal_as_if_run(struct err *err, const json_t *statements, const struct statement_values *values);
+
 /* Nothing in them: then the driver's own way is meant. NULL is blank. */
 bool statements_are_blank(const json_t *statements);
 
@@ -149,6 +135,14 @@ bool statements_have_expiration(const json_t *statements);
 
 /* Takes out of an error what may be of the password in the statement that was sent; put(): how it got there. */
 void statements_conceal(struct err *err, const char *sent, const char *password, sql_put *put);
+/* Takes a text out of an error wherever it stands whole. */
+void conceal_secret(struct err *err, const char *secret);
+
+/* ---- unleased.c ---- */
+
+/* In revoke(): logs and counts that the user of a lease with this data may exist. why: a sentence. */
+int database_report_unleased(struct request *req, const json_t *data, const char *why) MUST_CHECK;
+int database_tidy_unleased(struct request *req) MUST_CHECK;
 
 /* ---- creds.c, user_lease.c, rotate.c ---- */
 
@@ -170,7 +164,7 @@ int database_make_password(struct request *req, const json_t *config, const json
  * Only while this node leads. statements: blank for the driver's own way. ERR_INVALID: the database refused, and it is
  * as it was; other codes: nobody knows. All are said.
  */
-int database_set_password(struct request *req, const struct database *database, const json_t *statements,
+int database_set_password(struct request *req, struct database *database, const json_t *statements,
                           const char *username, const char *password) MUST_CHECK;
 
 /* ---- orphans.c ---- */

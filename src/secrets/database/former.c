@@ -73,7 +73,7 @@ int database_former_forget(struct request *req, const char *name, const char **r
     return mount_delete(req, path_of(req, name));
 }
 
-int database_tidy(struct request *req)
+int database_tidy_former(struct request *req)
 {
     json_t *names, *name;
     size_t i, n;
@@ -84,8 +84,10 @@ int database_tidy(struct request *req)
     json_array_foreach(names, i, name)
     {
         rc = lease_count_at(req, json_string_value(name), 1, &n);
-        if (rc == OK && n == 0)
+        if (rc == OK && n == 0) {
+            database_disconnect(req, json_string_value(name));
             rc = mount_delete(req, path_of(req, json_string_value(name)));
+        }
         if (rc != OK)
             return rc;
     }

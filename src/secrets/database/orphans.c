@@ -63,7 +63,7 @@ static int list_users(struct request *req, void *arg, json_t *users)
 {
     const struct database *database = arg;
     struct err err = {0};
-    int rc = database->driver->each_user(database->connection, add_user, users, &err);
+    int rc = database->sql->each_user(database->connection, add_user, users, &err);
     return rc == OK ? OK : fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot list the users: %s", err_text(&err));
 }
 
@@ -75,7 +75,7 @@ static int delete_user(struct request *req, void *arg, const char *name)
     int rc = database_lock(database, &err);
     if (rc != OK)
         return fail_with(req, &err);
-    rc = database->driver->drop_user(database->connection, name, &err);
+    rc = database->sql->drop_user(database->connection, name, &err);
     return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
 }
 
@@ -141,10 +141,12 @@ static int run(struct request *req, int (*handle)(struct request *req, const str
     int rc = choose_connection(req, &name);
     if (rc == OK)
         rc = database_config_get(req, name, &config);
+    if (rc == OK && database_is_plugin(config))
+        rc = fail(req, ERR_INVALID, "the connection %s uses a plugin, and plugins cannot list users", name);
     if (rc == OK && database_open(req, name, config, &database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
     if (rc == OK)
-        rc = find_patterns(req, database.driver, name, config, patterns);
+        rc = find_patterns(req, database.sql, name, config, patterns);
     if (rc == OK)
         rc =
             handle(req, &(struct orphan_target){patterns, "username", list_users, delete_user, claim_users, &database});

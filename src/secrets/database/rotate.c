@@ -3,8 +3,8 @@
  * rotate.c — a new password for the user that makes the others, which nobody knows but this mount.
  *
  * It is stored before it is set, beside the one that counts so far: a leader that dies in between leaves two, of which
- * one is good, and whoever connects finds out which (connection.c). There is never a third: who finds one begun goes on
- * with it, as the request that began it may be at work still.
+ * one is good, and whoever connects finds out which (*_connection.c). There is never a third: who finds one begun goes
+ * on with it, as the request that began it may be at work still.
  */
 #include "base/failpoint.h"
 #include "base/json.h"
@@ -13,18 +13,14 @@
 #include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
-int database_set_password(struct request *req, const struct database *database, const json_t *given,
+int database_set_password(struct request *req, struct database *database, const json_t *statements,
                           const char *username, const char *password)
 {
-    const struct statement_values values = {username, password, 0};
     struct err err = {0};
     int rc = request_still_leading(req);
     if (rc != OK)
         return rc;
-    json_t *statements =
-        statements_are_blank(given) ? json_pack("[s]", database->driver->rotation) : json_incref((json_t *)given);
-    rc = statements_run(database, statements, &values, &err);
-    json_decref(statements);
+    rc = database->driver->set_password(database, username, password, statements, &err);
     return rc == OK ? OK
                     : fail(req, rc == ERR_UPSTREAM ? ERR_INVALID : rc, "the password of %s could not be changed: %s",
                            username, err_text(&err));
@@ -41,7 +37,7 @@ static int store_one(struct request *req, const char *name, json_t *config, void
     const struct next *next = arg;
     if (!database_is_login(config, NULL, next->login))
         return OK;
-    if (!sql_has_place(json_str(config, "connection_url", ""), "password"))
+    if (!database_driver_of(config)->uses_password(config))
         return fail(req, ERR_INVALID,
                     "the connection %s logs in as the same user, with the password written into its connection_url",
                     name);
@@ -66,15 +62,16 @@ static int store_next(struct request *req, json_t *config)
     return rc == OK ? request_commit(req) : rc;
 }
 
-/* ERR_DENIED: it is not the password any more, or not yet. */
-static int try_password(const struct request *req, const struct database *database, const json_t *config,
-                        const char *name)
+/* With the password of this name alone. */
+static bool logs_in(struct database *database, const json_t *config, const char *name)
 {
-    struct sql_connection *connection = NULL;
-    int rc = database_try(req, database->driver, config, json_str(config, name, ""), &connection, NULL);
-    if (rc == OK)
-        database->driver->close(connection);
-    return rc;
+    struct err err = {0};
+    json_t *tried = json_copy((json_t *)config);
+    json_object_set_new(tried, "password", json_string(json_str(config, name, "")));
+    json_object_del(tried, "next_password");
+    int rc = database->driver->try_login(database, tried, &err);
+    json_decref(tried);
+    return rc == OK;
 }
 
 struct outcome {
@@ -108,10 +105,9 @@ static int settle(struct request *req, const json_t *begun, bool is_good)
 static int settle_refused(struct request *req, const json_t *config, struct database *database, bool is_begun)
 {
     struct err said = req->err;
-    database_hang_up(database);
-    if (try_password(req, database, config, "next_password") == OK)
+    if (logs_in(database, config, "next_password"))
         return settle(req, config, true);
-    if (!is_begun && try_password(req, database, config, "password") == OK && settle(req, config, false) == OK)
+    if (!is_begun && logs_in(database, config, "password") && settle(req, config, false) == OK)
         (void)!request_commit(req); /* so that the next call makes up another one */
     req->err = said;
     return ERR_INVALID;
@@ -136,9 +132,7 @@ const char *database_rotation_obstacle(const json_t *config)
 {
     if (json_str(config, "username", "")[0] == '\0')
         return "no username in configuration";
-    return sql_has_place(json_str(config, "connection_url", ""), "password")
-               ? NULL
-               : "the password is written into connection_url";
+    return database_driver_of(config)->uses_password(config) ? NULL : "the password is written into connection_url";
 }
 
 /* After the wait for a connection: a next_password that others have settled and replaced since must not be set again.

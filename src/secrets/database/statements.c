@@ -147,14 +147,22 @@ static void fill_all(const json_t *statements, const struct statement_values *va
 static int run(const struct database *database, const json_t *statements, const struct statement_values *values,
                struct err *err)
 {
-    sql_put *put = database->driver->escapes_backslash ? put_escaped : put_quoted;
+    sql_put *put = database->sql->escapes_backslash ? put_escaped : put_quoted;
     struct buf text = BUF_INIT;
     fill_all(statements, values, put, &text);
-    int rc = text.len > 0 ? database->driver->run(database->connection, buf_str(&text), err) : OK;
+    int rc = text.len > 0 ? database->sql->run(database->connection, buf_str(&text), err) : OK;
     if (rc != OK)
         statements_conceal(err, buf_str(&text), values->password, put);
     buf_close(&text);
     return rc == ERR_DENIED ? ERR_UPSTREAM : rc;
+}
+
+void statements_conceal_as_if_run(struct err *err, const json_t *statements, const struct statement_values *values)
+{
+    struct buf text = BUF_INIT;
+    fill_all(statements, values, put_quoted, &text);
+    statements_conceal(err, buf_str(&text), values->password, put_quoted);
+    buf_close(&text);
 }
 
 int statements_run(const struct database *database, const json_t *statements, const struct statement_values *values,
@@ -162,9 +170,9 @@ int statements_run(const struct database *database, const json_t *statements, co
 {
     struct statement_values hashed = *values;
     struct buf hash = BUF_INIT;
-    if (!database->hashes_passwords || database->driver->hash_password == NULL || values->password[0] == '\0')
+    if (!database->hashes_passwords || database->sql->hash_password == NULL || values->password[0] == '\0')
         return run(database, statements, values, err);
-    int rc = database->driver->hash_password(database->connection, values->username, values->password, &hash, err);
+    int rc = database->sql->hash_password(database->connection, values->username, values->password, &hash, err);
     hashed.password = buf_str(&hash);
     if (rc == OK)
         rc = run(database, statements, &hashed, err);

@@ -2,13 +2,16 @@
 /*
  * user_lease.c — ends or extends the lease of a database user. Its data:
  *
- *   "db_name", "role", "username"
+ *   "db_name", "role"
+ *   "username"               "" until a plugin that chooses the name has told it
+ *   "request"                with a plugin, until it has answered: the ID of the request; then ""
  *   "revocation_statements"  as the role had them
  *   "expires"                whether the database was told the lease's end; missing in leases of older versions
  *   "longest"                0, which makes an older version that leads during an upgrade move that end, too
  */
 #include "base/json.h"
 #include "core/engine/lease.h"
+#include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
 static int open_for(struct request *req, const json_t *data, struct database *ret)
@@ -33,52 +36,41 @@ static int find_statements(struct request *req, const json_t *data, const json_t
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
-/* Statements of an operator's need not bear that the user is gone already. */
-static int drop(struct database *database, const char *username, const json_t *statements, struct err *err)
+/*
+ * A plugin may fail to drop a user that does not exist, and cannot be asked whether it does. So if the creation was
+ * never confirmed, and the database can be reached, a refusal is taken to mean just that.
+ */
+static bool was_likely_not_created(struct database *database, const json_t *data)
 {
-    const struct statement_values values = {username, "", 0};
-    bool is_there = true;
-    int rc = database_lock(database, err);
-    if (rc != OK)
-        return rc;
-    if (statements_are_blank(statements))
-        return database->driver->drop_user(database->connection, username, err);
-    rc = database->driver->has_user(database->connection, username, &is_there, err);
-    return rc == OK && is_there ? statements_run(database, statements, &values, err) : rc;
+    struct err err = {0};
+    return json_str(data, "request", "")[0] != '\0' &&
+           database->driver->try_login(database, database->config, &err) == OK;
 }
 
-/* Statements that keep the user decide for themselves what it may still do. */
-static bool drops_user(const json_t *statements)
-{
-    return statements_are_blank(statements) || statements_contain(statements, "DROP ROLE") ||
-           statements_contain(statements, "DROP USER");
-}
-
-/* The operator's statements may have rights that locking out lacks, as through a function: then they run at once. */
-static int lock_out(struct database *database, const char *username, const json_t *statements, struct err *err)
-{
-    if (database->driver->lock_out == NULL || !drops_user(statements))
-        return drop(database, username, statements, err);
-    int rc = database->driver->lock_out(database->connection, username, err);
-    if (rc == OK)
-        lease_needs_cleanup(database->req);
-    else if (rc != ERR_NOTFOUND && rc != ERR_TIMEOUT && !statements_are_blank(statements))
-        return drop(database, username, statements, err);
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
-static int end_user(struct request *req, const json_t *data,
-                    int (*step)(struct database *, const char *, const json_t *, struct err *))
+static int end_at(struct database *database, const json_t *data, const json_t *statements, bool is_cleanup)
 {
     const char *username = json_str(data, "username", "");
-    struct database database = {0};
+    struct request *req = database->req;
     struct err err = {0};
+    int rc =
+        (is_cleanup ? database->driver->drop_user : database->driver->lock_out)(database, username, statements, &err);
+    if (rc == OK)
+        return OK;
+    const char *why = arena_printf(&req->arena, "user %s could not be dropped: %s", username, err_text(&err));
+    if (rc == ERR_UPSTREAM && was_likely_not_created(database, data))
+        return database_report_unleased(req, data, arena_join(&req->arena, "The ", why, NULL));
+    return fail(req, ERR_UPSTREAM, "the %s", why);
+}
+
+static int end_user(struct request *req, const json_t *data, bool is_cleanup)
+{
+    struct database database = {0};
     const json_t *statements;
     int rc = find_statements(req, data, &statements);
     if (rc == OK)
         rc = open_for(req, data, &database);
-    if (rc == OK && step(&database, username, statements, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "the user %s could not be dropped: %s", username, err_text(&err));
+    if (rc == OK)
+        rc = end_at(&database, data, statements, is_cleanup);
     database_close(&database);
     return rc;
 }
@@ -87,12 +79,14 @@ int database_revoke(struct request *req, const json_t *data)
 {
     if (json_object_get(data, "static_role") != NULL)
         return database_static_revoke(req, data);
-    return end_user(req, data, lock_out);
+    if (json_str(data, "username", "")[0] == '\0' && json_str(data, "request", "")[0] != '\0')
+        return database_report_unleased(req, data, "The plugin chooses the name, and that was never stored");
+    return end_user(req, data, false);
 }
 
 int database_clean_up(struct request *req, const json_t *data)
 {
-    return end_user(req, data, drop);
+    return end_user(req, data, true);
 }
 
 /* ---- Renewing, by the role as it is now ---- */
@@ -124,29 +118,15 @@ static bool has_end(const json_t *data, const json_t *role)
                      is_imported || statements_have_expiration(json_list_at(role, "creation_statements")));
 }
 
-/* The operator's, or else the driver's if the user has an end to move. NULL: none. Owned by the request. */
-static const json_t *renewal_of(struct request *req, const json_t *config, const json_t *data, const json_t *role)
-{
-    const struct sql_driver *driver = sql_driver_find(json_str(config, "plugin_name", ""));
-    const json_t *own = json_list_at(role, "renew_statements");
-    if (!statements_are_blank(own))
-        return own;
-    if (driver == NULL || driver->renewal == NULL || !has_end(data, role))
-        return NULL;
-    json_t *usual = json_pack("[s]", driver->renewal);
-    request_own(req, usual);
-    return usual;
-}
-
 static int run_renewal(struct request *req, const json_t *data, const json_t *statements, int64_t until_s)
 {
-    const struct statement_values values = {json_str(data, "username", ""), "", until_s};
+    const char *username = json_str(data, "username", "");
     struct database database = {0};
     struct err err = {0};
     int rc = request_waits_outside(req);
     if (rc == OK)
         rc = open_for(req, data, &database);
-    if (rc == OK && statements_run(&database, statements, &values, &err) != OK)
+    if (rc == OK && database.driver->renew_user(&database, username, until_s, statements, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "the user could not be renewed: %s", err_text(&err));
     database_close(&database);
     return rc;
@@ -158,6 +138,9 @@ int database_extend(struct request *req, const json_t *data, int64_t until_s)
     int rc = find_role(req, data, &role);
     if (rc == OK)
         rc = database_config_get_former(req, json_str(data, "db_name", ""), &config);
-    const json_t *statements = rc == OK ? renewal_of(req, config, data, role) : NULL;
-    return statements != NULL ? run_renewal(req, data, statements, until_s) : rc;
+    if (rc != OK)
+        return rc;
+    const json_t *statements =
+        database_driver_of(config)->renewal(req, config, json_list_at(role, "renew_statements"), has_end(data, role));
+    return statements != NULL ? run_renewal(req, data, statements, until_s) : OK;
 }

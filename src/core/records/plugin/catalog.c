@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "core/context/metrics.h"
 #include "core/records/plugin/catalog.h"
 
 #include <string.h>
@@ -162,4 +163,9 @@ struct plugin_user plugin_user_of(struct request *req, struct plugin_spec spec)
                                 .namespace_id = request_namespace_id(req),
                                 .host = namespace_host_access(req),
                                 .epoch = req->epoch};
+}
+
+void plugin_count_unanswered(const struct request *req)
+{
+    metric_count(&core_metrics(req->core)->plugin_unanswered);
 }

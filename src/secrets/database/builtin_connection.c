@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* builtin_connection.c — connections of the built-in drivers, which the scheduler keeps between requests. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/duration.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "core/engine/request.h"
+#include "secrets/database/database_private.h"
+
+/* Clients write certificate and key into one parameter for MySQL, and into two for PostgreSQL. */
+static struct sql_target target_of(const json_t *config, const char *password)
+{
+    const char *both = json_str(config, "tls_certificate_key", "");
+    return (struct sql_target){
+        .url = json_str(config, "connection_url", ""),
+        .username = json_str(config, "username", ""),
+        .password = password,
+        .ca = json_str(config, "tls_ca", ""),
+        .certificate = json_str(config, "tls_certificate", both),
+        .key = json_str(config, "private_key", both),
+        .server_name = json_str(config, "tls_server_name", ""),
+        .is_unchecked = json_flag(config, "tls_skip_verify", false),
+        .is_raw = json_flag(config, "disable_escaping", false),
+    };
+}
+
+static int connect_with(struct database *database, const json_t *config, const char *password, struct err *err)
+{
+    struct sql_target target = target_of(config, password);
+    target.host = namespace_host_access(database->req);
+    return database->sql->connect(&target, &database->connection, err);
+}
+
+int builtin_name_login(const json_t *config, const char *username, struct buf *ret)
+{
+    const struct sql_driver *driver = sql_driver_find(json_str(config, "plugin_name", ""));
+    const struct sql_target target = target_of(config, "");
+    struct buf own = BUF_INIT;
+    int rc = driver != NULL ? driver->name_login(&target, &own, NULL) : ERR_INVALID;
+    if (rc == OK) {
+        const char *address = strrchr(buf_str(&own), '@');
+        buf_printf(ret, "%s %s%s", driver->name, username != NULL ? username : "",
+                   username != NULL ? address : buf_str(&own));
+    }
+    buf_close(&own);
+    return rc;
+}
+
+bool database_hashes_passwords(const json_t *config)
+{
+    return strcmp(json_str(config, "password_authentication", ""), "scram-sha-256") == 0;
+}
+
+/* ---- Limits, which mean what they mean in Vault ---- */
+
+static int idle_max(const json_t *config)
+{
+    int64_t n = json_int(config, "max_idle_connections", 0);
+    return n < 0 ? 0 : n == 0 || n > database_open_max(config) ? database_open_max(config) : (int)n;
+}
+
+static int64_t expires_ms(const json_t *config)
+{
+    int64_t lifetime_s = 0;
+    bool has_limit = duration_parse_s(json_str(config, "max_connection_lifetime", ""), &lifetime_s) == OK;
+    return has_limit && lifetime_s > 0 ? clock_steady_ms() + lifetime_s * 1000 : INT64_MAX;
+}
+
+/* ---- Opening and closing ---- */
+
+static int choose_driver(struct database *database, struct err *err)
+{
+    const char *name = json_str(database->config, "plugin_name", "");
+    database->sql = sql_driver_find(name);
+    database->hashes_passwords = database_hashes_passwords(database->config);
+    return database->sql != NULL ? OK : err_set(err, ERR_INVALID, "unknown plugin %s", name);
+}
+
+/* If one is dead, the database has probably restarted or moved, and the others are dead too. */
+static bool reuse(struct database *database, const unsigned char settings[TARGET_SETTINGS_SIZE])
+{
+    struct err err = {0};
+    if (!target_reuse(database->slot, settings, &database->kept))
+        return false;
+    if (database->sql->reset(database->kept.handle, &err) == OK) {
+        database->connection = database->kept.handle;
+        return true;
+    }
+    database->sql->close(database->kept.handle);
+    database_disconnect(database->req, database->name);
+    return false;
+}
+
+/* A leader that died while it changed the password left both: one of them is good (rotate.c). */
+static int log_in(struct database *database, const json_t *config, struct err *err)
+{
+    const char *next = json_str(config, "next_password", "");
+    int rc = connect_with(database, config, json_str(config, "password", ""), err);
+    return rc == ERR_DENIED && next[0] != '\0' ? connect_with(database, config, next, err) : rc;
+}
+
+int builtin_open(struct database *database, struct err *err)
+{
+    unsigned char settings[TARGET_SETTINGS_SIZE];
+    database_digest(database->config, settings);
+    int rc = choose_driver(database, err);
+    if (rc != OK || reuse(database, settings))
+        return rc;
+    memcpy(database->kept.settings, settings, sizeof settings);
+    database->kept.expires_ms = expires_ms(database->config);
+    (void)failpoint("database.before_log_in");
+    rc = log_in(database, database->config, err);
+    const json_t *rotated = rc == ERR_DENIED ? database_rotated_config(database) : NULL;
+    return rotated != NULL ? log_in(database, rotated, err) : rc;
+}
+
+void builtin_close(struct database *database)
+{
+    target_leave(database->lock);
+    if (database->connection != NULL) {
+        bool is_kept = database->sql->is_reusable(database->connection);
+        database->kept.handle = database->connection;
+        database->kept.close = database->sql->close;
+        target_keep(database->slot, &database->kept, is_kept ? idle_max(database->config) : 0);
+    }
+    database->connection = NULL;
+    database->lock = NULL;
+}
+
+static void hang_up(struct database *database)
+{
+    if (database->connection != NULL)
+        database->sql->close(database->connection);
+    database->connection = NULL;
+}
+
+/* An open connection is closed first, to stay within max_open_connections. */
+int builtin_try_login(struct database *database, const json_t *config, struct err *err)
+{
+    hang_up(database);
+    int rc = choose_driver(database, err);
+    if (rc == OK)
+        rc = log_in(database, config, err);
+    hang_up(database);
+    return rc;
+}
+
+/* Tenants have separate locks, or one could hold up another's statements with slow ones of its own. */
+int database_lock(struct database *database, struct err *err)
+{
+    struct request *req = database->req;
+    struct buf key = BUF_INIT;
+    if (database->sql->name_catalog == NULL || database->lock != NULL)
+        return OK;
+    buf_puts(&key, "catalog/");
+    database->sql->name_catalog(database->connection, &key);
+    const struct target_spec spec = {.key = request_of_tenant(req, req->namespace, buf_str(&key)), .slots_max = 1};
+    buf_close(&key);
+    return target_enter(request_caller(req), &spec, &database->lock, err);
+}

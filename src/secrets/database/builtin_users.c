@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* builtin_users.c — users, by the built-in drivers: the operator's statements, or else the driver's own. */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "core/engine/lease.h"
+#include "core/engine/request.h"
+#include "secrets/database/database_private.h"
+
+/* ---- Settings ---- */
+
+static int check(struct request *req, const json_t *config)
+{
+    const char *plugin = json_str(config, "plugin_name", "");
+    if (sql_driver_find(plugin) == NULL)
+        return fail(req, ERR_INVALID,
+                    "the plugin %.64s is not supported: use postgresql-database-plugin or mysql-database-plugin"
+                    ", or install it with a stanza plugin \"database\" (docs/plugins.md)",
+                    plugin);
+    const char *authentication = json_str(config, "password_authentication", "");
+    if (authentication[0] != '\0' && strcmp(authentication, "password") != 0 && !database_hashes_passwords(config))
+        return fail(req, ERR_INVALID,
+                    "error creating database object: '%.32s' is not a valid password authentication type",
+                    authentication);
+    if (json_str(config, "connection_url", "")[0] == '\0')
+        return fail(req, ERR_INVALID, "error creating database object: connection_url cannot be empty");
+    return OK;
+}
+
+static bool uses_password(const json_t *config)
+{
+    return sql_has_place(json_str(config, "connection_url", ""), "password");
+}
+
+/* ---- Creating ---- */
+
+static int choose_name(struct database *database, const struct template_field *fields, const char **ret_name,
+                       struct err *err)
+{
+    const char *template = json_str(database->config, "username_template", "");
+    return template_name(template[0] != '\0' ? template : database->sql->username_template, fields,
+                         database->sql->username_max, &database->req->arena, ret_name, err);
+}
+
+/* After the database has refused. Returns whether nothing is left. */
+static bool undo(const struct database *database, const struct new_user *user)
+{
+    const struct statement_values values = {user->name, user->password, 0};
+    struct err err = {0};
+    if (statements_run(database, json_list_at(user->role, "rollback_statements"), &values, &err) != OK)
+        log_info("database", "the rollback_statements of the role %s failed: %s", user->role_name, err_text(&err));
+    return database->sql->drop_user(database->connection, user->name, &err) == OK;
+}
+
+/* A user who only joins a role conflicts with nobody. If a function hides a grant, the driver retries a conflict. */
+static bool may_conflict(const json_t *statements)
+{
+    return statements_contain(statements, "GRANT") || statements_contain(statements, "REVOKE");
+}
+
+static int create_user(struct database *database, struct new_user *user, struct err *err)
+{
+    const json_t *statements = json_list_at(user->role, "creation_statements");
+    const struct statement_values values = {user->name, user->password, user->expires_s};
+    struct err why = {0};
+    int rc = may_conflict(statements) ? database_lock(database, err) : OK;
+    if (rc != OK)
+        return rc;
+    rc = statements_run(database, statements, &values, &why);
+    if (rc == OK)
+        return OK;
+    user->may_exist = rc != ERR_UPSTREAM || !undo(database, user);
+    return err_set(err, rc == ERR_UPSTREAM ? ERR_INVALID : rc, "cannot create the user in %s: %s", database->name,
+                   err_text(&why));
+}
+
+/* ---- Changing ---- */
+
+static int set_password(struct database *database, const char *username, const char *password, const json_t *given,
+                        struct err *err)
+{
+    const struct statement_values values = {username, password, 0};
+    json_t *statements =
+        statements_are_blank(given) ? json_pack("[s]", database->sql->rotation) : json_incref((json_t *)given);
+    int rc = statements_run(database, statements, &values, err);
+    json_decref(statements);
+    return rc;
+}
+
+static const json_t *renewal(struct request *req, const json_t *config, const json_t *statements, bool has_end)
+{
+    const struct sql_driver *sql = sql_driver_find(json_str(config, "plugin_name", ""));
+    if (!statements_are_blank(statements))
+        return statements;
+    if (sql == NULL || sql->renewal == NULL || !has_end)
+        return NULL;
+    json_t *usual = json_pack("[s]", sql->renewal);
+    request_own(req, usual);
+    return usual;
+}
+
+static int renew_user(struct database *database, const char *username, int64_t until_s, const json_t *statements,
+                      struct err *err)
+{
+    return statements_run(database, statements, &(struct statement_values){username, "", until_s}, err);
+}
+
+/* ---- Revoking ---- */
+
+/* Statements of an operator's need not bear that the user is gone already. */
+static int drop_user(struct database *database, const char *username, const json_t *statements, struct err *err)
+{
+    const struct statement_values values = {username, "", 0};
+    bool is_there = true;
+    int rc = database_lock(database, err);
+    if (rc != OK)
+        return rc;
+    if (statements_are_blank(statements))
+        return database->sql->drop_user(database->connection, username, err);
+    rc = database->sql->has_user(database->connection, username, &is_there, err);
+    return rc == OK && is_there ? statements_run(database, statements, &values, err) : rc;
+}
+
+/* Statements that keep the user decide for themselves what it may still do. */
+static bool drops_user(const json_t *statements)
+{
+    return statements_are_blank(statements) || statements_contain(statements, "DROP ROLE") ||
+           statements_contain(statements, "DROP USER");
+}
+
+/* The operator's statements may have rights that locking out lacks, as through a function: then they run at once. */
+static int lock_out(struct database *database, const char *username, const json_t *statements, struct err *err)
+{
+    if (database->sql->lock_out == NULL || !drops_user(statements))
+        return drop_user(database, username, statements, err);
+    int rc = database->sql->lock_out(database->connection, username, err);
+    if (rc == OK)
+        lease_needs_cleanup(database->req);
+    else if (rc != ERR_NOTFOUND && rc != ERR_TIMEOUT && !statements_are_blank(statements))
+        return drop_user(database, username, statements, err);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+const struct database_driver database_builtin = {
+    .check = check,
+    .name_login = builtin_name_login,
+    .uses_password = uses_password,
+    .open = builtin_open,
+    .close = builtin_close,
+    .try_login = builtin_try_login,
+    .choose_name = choose_name,
+    .create_user = create_user,
+    .set_password = set_password,
+    .renewal = renewal,
+    .renew_user = renew_user,
+    .lock_out = lock_out,
+    .drop_user = drop_user,
+};

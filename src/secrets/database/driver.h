@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * driver.h — the two ways to a database: the built-in SQL drivers (builtin_*.c, on sql.h), and plugins (plugin_*.c).
+ *
+ * The rest of the engine decides what is stored when; a driver only acts on the database.
+ */
+#ifndef COFFER_SECRETS_DATABASE_DRIVER_H
+#define COFFER_SECRETS_DATABASE_DRIVER_H
+
+#include "base/template.h"
+#include "core/engine/engine.h"
+#include "secrets/database/sql.h"
+#include "target/target.h"
+
+struct plugin_instance;
+
+/* An open connection, with a slot at its scheduler. */
+struct database {
+    const struct database_driver *driver;
+    struct request *req;
+    const char *name, *key; /* the connection's name, and its key at the scheduler */
+    const json_t *config;
+    struct target_slot *slot;
+
+    /* Of a built-in driver. */
+    const struct sql_driver *sql;
+    struct sql_connection *connection;
+    bool hashes_passwords;
+    struct target_slot *lock;
+    struct target_connection kept;
+
+    /* Of a plugin. */
+    struct plugin_instance *instance;
+};
+
+struct new_user {
+    const char *role_name;
+    const json_t *role;
+    const char *name; /* "" if the plugin chooses it. create_user() sets the real one, owned by the request */
+    const char *password;
+    int64_t expires_s; /* 0: never */
+    bool may_exist;    /* result of a create_user() that failed */
+};
+
+/* Statements are a role's, as they are stored; blank ones mean the driver's default. */
+struct database_driver {
+    /* ---- A connection's settings ---- */
+
+    /* Whether they can be stored. Sets the request's error. */
+    int (*check)(struct request *req, const json_t *config);
+    /* See database_name_login(). */
+    int (*name_login)(const json_t *config, const char *username, struct buf *ret);
+    /* Whether it logs in with the setting `password`, so that changing that has an effect. */
+    bool (*uses_password)(const json_t *config);
+
+    /* ---- Connecting ---- */
+
+    int (*open)(struct database *database, struct err *err);
+    /* Also without open(), or after it has failed. May be called twice. */
+    void (*close)(struct database *database);
+    /* Logs in anew with these settings, and out again. Afterwards the database may only be closed, or tried again. */
+    int (*try_login)(struct database *database, const json_t *config, struct err *err);
+
+    /* ---- Users ---- */
+
+    /* ret_name is owned by the request; "" if the plugin insists on choosing it. */
+    int (*choose_name)(struct database *database, const struct template_field *fields, const char **ret_name,
+                       struct err *err);
+    /* The error is the one for the client. */
+    int (*create_user)(struct database *database, struct new_user *user, struct err *err);
+    /* ERR_UPSTREAM: the database refused. Other codes: the outcome is unknown. */
+    int (*set_password)(struct database *database, const char *username, const char *password, const json_t *statements,
+                        struct err *err);
+    /*
+     * The statements for renew_user(), owned by the request; NULL if a renewal need not reach the database. has_end:
+     * the user was created with an expiration.
+     */
+    const json_t *(*renewal)(struct request *req, const json_t *config, const json_t *statements, bool has_end);
+    int (*renew_user)(struct database *database, const char *username, int64_t until_s, const json_t *statements,
+                      struct err *err);
+    /* Makes the user useless. If something is left for drop_user(), it calls lease_needs_cleanup(). */
+    int (*lock_out)(struct database *database, const char *username, const json_t *statements, struct err *err);
+    int (*drop_user)(struct database *database, const char *username, const json_t *statements, struct err *err);
+};
+
+extern const struct database_driver database_builtin, database_plugin;
+
+const struct database_driver *database_driver_of(const json_t *config);
+
+/* ---- builtin_connection.c ---- */
+
+int builtin_name_login(const json_t *config, const char *username, struct buf *ret);
+int builtin_open(struct database *database, struct err *err);
+void builtin_close(struct database *database);
+int builtin_try_login(struct database *database, const json_t *config, struct err *err);
+/* Whether passwords are to be hashed before they are told to the database. */
+bool database_hashes_passwords(const json_t *config);
+/*
+ * Before statements that grant or drop: waits until no others of this tenant run in the same database, where they would
+ * make each other fail. Holds until database_close(). Errors as of target_enter().
+ */
+int database_lock(struct database *database, struct err *err) MUST_CHECK;
+
+/* ---- plugin_settings.c ---- */
+
+/*
+ * While a connection is written: decides between a plugin and a built-in driver, and adds the request's parameters that
+ * only the plugin knows.
+ */
+int dbplugin_take_settings(struct request *req, json_t *config) MUST_CHECK;
+/* What the plugin is given of a connection's record; a new reference. */
+json_t *dbplugin_settings(const json_t *config);
+/* Appends a google.protobuf.Struct. */
+void dbplugin_put_struct(struct buf *out, uint32_t number, json_t *object);
+int dbplugin_name_login(const json_t *config, const char *username, struct buf *ret);
+bool dbplugin_uses_password(const json_t *config);
+
+/* ---- plugin_connection.c ---- */
+
+struct plugin_call;
+
+int dbplugin_check(struct request *req, const json_t *config);
+int dbplugin_open(struct database *database, struct err *err);
+void dbplugin_close(struct database *database);
+int dbplugin_try_login(struct database *database, const json_t *config, struct err *err);
+/* Whether the open plugin gives a new user the role name that it is sent, as its whole name. */
+bool dbplugin_takes_names(const struct database *database);
+/* As plugin_call(); sets the timeout. */
+int dbplugin_call(struct database *database, struct plugin_call *call, struct err *err) MUST_CHECK;
+
+#endif

@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plugin_connection.c — instances of a database plugin (dbplugin.v5). A connection has one that stays, until its record
+ * changes; the plugin pools the connections to the database itself. Each test of a login gets an instance of its own.
+ */
+#include <string.h>
+
+#include "base/encoding.h"
+#include "base/json.h"
+#include "base/protobuf.h"
+#include "core/engine/plugin_lookup.h"
+#include "core/engine/request.h"
+#include "import/import.h"
+#include "secrets/database/database_private.h"
+
+#define CALL_MS ((int64_t)SQL_TIMEOUT_S * 1000)
+
+struct setup {
+    const json_t *config;
+    bool verifies;
+};
+
+/* ---- Setting an instance up ---- */
+
+static int initialize(struct plugin_instance *instance, json_t *settings, bool verifies, struct err *err)
+{
+    struct buf request = BUF_INIT;
+    struct plugin_call call = {
+        .method = "/dbplugin.v5.Database/Initialize", .request = &request, .timeout_ms = CALL_MS};
+    dbplugin_put_struct(&request, 1, settings);
+    protobuf_put_varint(&request, 2, verifies);
+    int rc = plugin_call(instance, &call, err);
+    if (rc != OK)
+        conceal_secret(err, json_str(settings, "password", ""));
+    buf_close(&request);
+    return rc;
+}
+
+/*
+ * No call tells whether a plugin has username_template. But one that has it refuses a broken template, in the words of
+ * Go's parser. It then gets one that passes on the name which Coffer has chosen.
+ */
+static int take_over_naming(struct plugin_instance *instance, json_t *settings, struct err *err)
+{
+    static char takes_names;
+    struct err why = {0};
+    json_t *probe = json_copy(settings);
+    json_object_set_new(probe, "username_template", json_string("{{"));
+    int rc = initialize(instance, probe, false, &why);
+    json_decref(probe);
+    if (rc == ERR_UPSTREAM && strstr(err_text(&why), "unclosed action") != NULL) {
+        json_object_set_new(settings, "username_template", json_string("{{.RoleName}}"));
+        plugin_set_data(instance, &takes_names);
+    }
+    return rc == OK || rc == ERR_UPSTREAM ? OK : err_set(err, rc, "%s", err_text(&why));
+}
+
+/* A rotation that has not ended leaves two passwords, and only logging in tells which is good (rotate.c). */
+static int set_up(struct plugin_instance *instance, void *arg, struct err *err)
+{
+    const struct setup *setup = arg;
+    json_t *settings = dbplugin_settings(setup->config), *next = json_object_get(setup->config, "next_password");
+    int rc = take_over_naming(instance, settings, err);
+    if (rc == OK)
+        rc = initialize(instance, settings, setup->verifies || next != NULL, err);
+    if (rc == ERR_UPSTREAM && next != NULL) {
+        json_object_set(settings, "password", next);
+        rc = initialize(instance, settings, true, err);
+    }
+    json_decref(settings);
+    return rc;
+}
+
+static void tear_down(struct plugin_instance *instance)
+{
+    struct plugin_call call = {.method = "/dbplugin.v5.Database/Close", .timeout_ms = CALL_MS};
+    struct err err = {0};
+    (void)!plugin_call(instance, &call, &err);
+}
+
+static int acquire(struct request *req, const char *key, struct setup setup, struct plugin_instance **ret_instance,
+                   struct err *err)
+{
+    static const struct plugin_ops ops = {.set_up = set_up, .tear_down = tear_down};
+    const char *name = json_str(setup.config, "plugin_name", ""),
+               *version = json_str(setup.config, "plugin_version", "");
+    unsigned char digest[TARGET_SETTINGS_SIZE];
+    char revision[2 * sizeof digest + 1];
+    struct plugin_spec spec;
+    int rc = plugin_lookup(req, PLUGIN_DATABASE, name, version, &spec);
+    if (rc == ERR_NOTFOUND)
+        return err_set(err, ERR_UNAVAILABLE, "the database plugin %s%s%s is not installed on this node", name,
+                       version[0] != '\0' ? " " : "", version);
+    if (rc != OK)
+        return err_set(err, rc, "%s", err_text(&req->err));
+    database_digest(setup.config, digest);
+    hex_encode(digest, sizeof digest, revision);
+    struct plugin_user user = plugin_user_of(req, spec);
+    user.ops = &ops;
+    user.arg = &setup;
+    user.key = key;
+    user.revision = revision;
+    return plugin_acquire(&user, CALL_MS, ret_instance, err);
+}
+
+/* ---- Instances for one request ---- */
+
+static int try_settings(struct request *req, struct setup setup, struct err *err)
+{
+    const char *key = arena_join(&req->arena, req->mount->uuid, "//", req->id, NULL); /* no connection is named "" */
+    struct plugin_instance *instance = NULL;
+    int rc = acquire(req, key, setup, &instance, err);
+    plugin_release(instance);
+    plugin_drop(key);
+    return rc;
+}
+
+/* Without verify_connection the plugin still judges its settings. An import starts no plugin. */
+int dbplugin_check(struct request *req, const json_t *config)
+{
+    struct err err = {0};
+    if (field_bool(req, "verify_connection", true) || import_is_caller(req))
+        return OK;
+    json_t *settings = json_copy((json_t *)config);
+    json_object_del(settings, "next_password");
+    int rc = try_settings(req, (struct setup){settings, false}, &err);
+    json_decref(settings);
+    return rc == OK ? OK : fail(req, ERR_INVALID, "error creating database object: %s", err_text(&err));
+}
+
+int dbplugin_try_login(struct database *database, const json_t *config, struct err *err)
+{
+    return try_settings(database->req, (struct setup){config, true}, err);
+}
+
+/* ---- The instance that stays ---- */
+
+static const char *key_of(const struct database *database)
+{
+    return arena_join(&database->req->arena, database->key, "open", NULL);
+}
+
+static int open_with(struct database *database, const json_t *config, struct err *err)
+{
+    database->config = config;
+    return acquire(database->req, key_of(database), (struct setup){config, false}, &database->instance, err);
+}
+
+/* Not with an outdated password: that instance would replace the one that works. */
+int dbplugin_open(struct database *database, struct err *err)
+{
+    const json_t *rotated = database_rotated_config(database);
+    return open_with(database, rotated != NULL ? rotated : database->config, err);
+}
+
+void dbplugin_close(struct database *database)
+{
+    plugin_release(database->instance);
+    database->instance = NULL;
+}
+
+bool dbplugin_takes_names(const struct database *database)
+{
+    return plugin_data(database->instance) != NULL;
+}
+
+/* After a refusal: the settings to try again with, if a rotation may have changed the password meanwhile; or NULL. */
+static const json_t *config_for_retry(struct database *database)
+{
+    const json_t *rotated = database_rotated_config(database);
+    if (rotated != NULL || json_object_get(database->config, "next_password") == NULL)
+        return rotated;
+    plugin_drop(key_of(database));
+    return database->config;
+}
+
+int dbplugin_call(struct database *database, struct plugin_call *call, struct err *err)
+{
+    struct plugin_instance *first = database->instance;
+    struct err why = {0};
+    call->timeout_ms = CALL_MS;
+    int rc = plugin_call(first, call, err);
+    const json_t *config = rc == ERR_UPSTREAM ? config_for_retry(database) : NULL;
+    if (config == NULL || open_with(database, config, &why) != OK)
+        return rc;
+    plugin_release(first);
+    return plugin_call(database->instance, call, err);
+}

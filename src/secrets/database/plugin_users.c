@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plugin_users.c — users, through a database plugin (dbplugin.v5). Statements are passed on as they are: their language
+ * and their defaults are the plugin's.
+ */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/protobuf.h"
+#include "core/engine/request.h"
+#include "plugin/plugin.h"
+#include "secrets/database/database_private.h"
+
+#define USERNAME_MAX 256
+/* For every database: Oracle allows 30 characters, and Cassandra and others neither capitals nor hyphens. */
+#define USERNAME_TEMPLATE                                                                                              \
+    "{{ printf \"v_%s_%s_%s\" (.DisplayName | truncate 6) (.RoleName | truncate 6) (random 14) "                       \
+    "| replace \"-\" \"_\" | replace \".\" \"_\" | replace \"@\" \"_\" | lowercase }}"
+
+/* ---- Messages ---- */
+
+/* Present even if it is empty: some plugins do not check. */
+static void put_statements(struct buf *out, uint32_t number, const json_t *statements)
+{
+    size_t start = protobuf_begin(out, number);
+    for (size_t i = 0; i < json_array_size(statements); i++)
+        if (json_string_length(json_array_get(statements, i)) > 0)
+            protobuf_put_string(out, 1, json_string_value(json_array_get(statements, i)));
+    protobuf_end(out, start);
+}
+
+static void put_new_user(struct buf *out, struct request *req, const struct new_user *user)
+{
+    size_t names = protobuf_begin(out, 1);
+    protobuf_put_string(out, 1, template_clean_name(&req->arena, request_display_name(req)));
+    protobuf_put_string(out, 2, user->name[0] != '\0' ? user->name : user->role_name);
+    protobuf_end(out, names);
+    protobuf_put_string(out, 2, user->password);
+    protobuf_put_time(out, 3, user->expires_s * 1000000000);
+    put_statements(out, 4, json_list_at(user->role, "creation_statements"));
+    put_statements(out, 5, json_list_at(user->role, "rollback_statements"));
+}
+
+/* Closes the request. */
+static int send_request(struct database *database, const char *method, struct buf *request, struct err *err)
+{
+    struct plugin_call call = {.method = method, .request = request};
+    int rc = dbplugin_call(database, &call, err);
+    buf_close(request);
+    return rc;
+}
+
+/* ---- Creating ---- */
+
+static int choose_name(struct database *database, const struct template_field *fields, const char **ret_name,
+                       struct err *err)
+{
+    const char *template = json_str(database->config, "username_template", "");
+    if (dbplugin_takes_names(database))
+        return template_name(template[0] != '\0' ? template : USERNAME_TEMPLATE, fields, USERNAME_MAX,
+                             &database->req->arena, ret_name, err);
+    *ret_name = "";
+    return OK;
+}
+
+static bool is_username(const char *name)
+{
+    for (const char *at = name; *at != '\0'; at++)
+        if ((unsigned char)*at < ' ')
+            return false;
+    return name[0] != '\0' && strlen(name) <= USERNAME_MAX;
+}
+
+static int take_name(struct database *database, const struct buf *reply, struct new_user *user, struct err *err)
+{
+    static const struct protobuf_row rows[] = {{1, PROTOBUF_TEXT, "username", NULL}, {0}};
+    json_t *message = protobuf_json(reply->data, reply->len, rows);
+    const char *name = arena_strdup(&database->req->arena, json_str(message, "username", ""));
+    json_decref(message);
+    if (!is_username(name))
+        return plugin_reject(database->instance, "sent no valid name for the new user", err);
+    user->name = name;
+    return OK;
+}
+
+static int drop_user(struct database *database, const char *username, const json_t *statements, struct err *err)
+{
+    struct buf request = BUF_INIT;
+    protobuf_put_string(&request, 1, username);
+    put_statements(&request, 2, statements);
+    return send_request(database, "/dbplugin.v5.Database/DeleteUser", &request, err);
+}
+
+/* After the plugin has answered with an error. If it alone knows the name, its own rollback has to do. */
+static bool undo(struct database *database, const struct new_user *user)
+{
+    struct err err = {0};
+    return user->name[0] == '\0' ||
+           drop_user(database, user->name, json_list_at(user->role, "revocation_statements"), &err) == OK;
+}
+
+static int create_user(struct database *database, struct new_user *user, struct err *err)
+{
+    const struct statement_values values = {user->name, user->password, user->expires_s};
+    struct buf request = BUF_INIT, reply = BUF_INIT;
+    struct plugin_call call = {.method = "/dbplugin.v5.Database/NewUser", .request = &request, .reply = &reply};
+    put_new_user(&request, database->req, user);
+    int rc = dbplugin_call(database, &call, err);
+    if (rc == OK)
+        rc = take_name(database, &reply, user, err);
+    buf_close(&request);
+    buf_close(&reply);
+    if (rc == OK)
+        return OK;
+    user->may_exist = rc == ERR_UPSTREAM ? !undo(database, user) : call.was_sent;
+    statements_conceal_as_if_run(err, json_list_at(user->role, "creation_statements"), &values);
+    return err_wrap(err, "cannot create the user in %s", database->name);
+}
+
+/* ---- Changing ---- */
+
+static int set_password(struct database *database, const char *username, const char *password, const json_t *statements,
+                        struct err *err)
+{
+    struct buf request = BUF_INIT;
+    protobuf_put_string(&request, 1, username);
+    size_t change = protobuf_begin(&request, 2);
+    protobuf_put_string(&request, 1, password);
+    put_statements(&request, 2, statements);
+    protobuf_end(&request, change);
+    int rc = send_request(database, "/dbplugin.v5.Database/UpdateUser", &request, err);
+    if (rc != OK)
+        statements_conceal_as_if_run(err, statements, &(struct statement_values){username, password, 0});
+    return rc;
+}
+
+/* Only the plugin knows whether its users have an end. */
+static const json_t *renewal(struct request *req, const json_t *config, const json_t *statements, bool has_end)
+{
+    (void)req;
+    (void)config;
+    (void)has_end;
+    return statements != NULL ? statements : json_null();
+}
+
+static int renew_user(struct database *database, const char *username, int64_t until_s, const json_t *statements,
+                      struct err *err)
+{
+    struct buf request = BUF_INIT;
+    protobuf_put_string(&request, 1, username);
+    size_t change = protobuf_begin(&request, 3);
+    protobuf_put_time(&request, 1, until_s * 1000000000);
+    put_statements(&request, 2, statements);
+    protobuf_end(&request, change);
+    return send_request(database, "/dbplugin.v5.Database/UpdateUser", &request, err);
+}
+
+const struct database_driver database_plugin = {
+    .check = dbplugin_check,
+    .name_login = dbplugin_name_login,
+    .uses_password = dbplugin_uses_password,
+    .open = dbplugin_open,
+    .close = dbplugin_close,
+    .try_login = dbplugin_try_login,
+    .choose_name = choose_name,
+    .create_user = create_user,
+    .set_password = set_password,
+    .renewal = renewal,
+    .renew_user = renew_user,
+    .lock_out = drop_user,
+    .drop_user = drop_user,
+};
