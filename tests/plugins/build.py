@@ -63,8 +63,8 @@ def _go() -> str:
 
 
 def _compile(name: str, path: pathlib.Path) -> None:
-    toolchain = re.search(r"^go (\S+)$", (HERE / "go.mod").read_text(), re.M)[1]
-    # The compiler spends a fifth of its time collecting garbage.
+    toolchain = re.search(r"^go (\S+)$", (HERE / "go.mod").read_text(), re.MULTILINE)[1]
+    # GOGC: the compiler collects its garbage less often.
     env = {**os.environ, "CGO_ENABLED": "0", "GOTOOLCHAIN": f"go{toolchain}", "GOGC": "400"}
     partial = path.with_suffix(".partial")
     done = subprocess.run([_go(), "build", *_FLAGS, "-o", str(partial), UPSTREAM.get(name, f"./{name}")], cwd=HERE, env=env,
