@@ -84,7 +84,7 @@ const struct metric_def metrics_table[METRICS] = {
                            "Calls that it did not answer in time."},
 
     [M_PLUGIN_UNANSWERED] = {"coffer.plugin.unanswered_requests_total", METRIC_COUNTER, NULL,
-                             "Requests that a secrets plugin received and did not answer. Each may have created a "
+                             "Requests that a secrets or database plugin did not answer. Each may have created a "
                              "credential without a lease."},
     [M_PLUGIN_UNLEASED] = {"coffer.plugin.unleased_credentials_total", METRIC_COUNTER, NULL,
                            "Credentials of plugins that could be neither leased nor revoked."},

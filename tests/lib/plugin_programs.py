@@ -5,7 +5,9 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
+from collections.abc import Iterable
 
 import pytest
 from plugins.build import Unavailable, build
@@ -36,3 +38,9 @@ def stanza(kind: str, name: str, built: str, **settings: object) -> str:
         pytest.skip("needs root")
     members = {"command": str(program(built)), "sha256": sha256(built), **settings}
     return f'plugin "{kind}" "{name}" {{\n' + "".join(f"  {key} = {json.dumps(value)}\n" for key, value in members.items()) + "}\n"
+
+
+def with_built_programs(blocks: Iterable[str]) -> str:
+    """Those of a manual's blocks that declare just a plugin of Vault, each with the file and checksum that it has here."""
+    shown = (re.fullmatch(r'plugin "(\w+)" "([\w-]+)" {\n.*/vault-plugin-([\w-]+)"\n *sha256.*\n}\n', block) for block in blocks)
+    return "".join(stanza(found[1], found[2], f"vault-{found[3]}") for found in shown if found)

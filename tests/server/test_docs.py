@@ -33,6 +33,7 @@ from lib.databases import PASSWORD, PostgreSQL
 from lib.kubernetes_api import Kubernetes
 from lib.moto import OWN_USER
 from lib.oidc import SECRET, Provider, install_browser
+from lib.plugin_programs import with_built_programs
 from lib.slapd import PASSWORD as PASSWORD_OF_ALL
 from lib.slapd import Slapd
 
@@ -199,6 +200,9 @@ def adapted(text, request, place):
         database = request.getfixturevalue("postgresql")
         text = text.replace("db.example.com/shop?sslmode=verify-full", f"127.0.0.1:{database.port}/postgres?sslmode=disable")
         text = text.replace("username=coffer password=…", f"username=coffer password={PASSWORD}")
+    if "host=cache.example.com" in text:
+        text = text.replace("host=cache.example.com port=6379 username=admin password=…",
+                            " ".join(f"{name}={value}" for name, value in request.getfixturevalue("redis").settings().items()))
     if "url=ldaps://ldap.example.com" in text:
         directory = request.getfixturevalue("slapd")
         shutil.copy(request.getfixturevalue("authority").ca_file, place / "home" / "ca.pem")
@@ -244,8 +248,8 @@ def ends_as(shown, printed):
     return re.search(rf"(^|\n){re.escape(plain(shown)).replace('…', '.*')}$", plain(printed)) is not None
 
 
-def new_server(nodes, port=None):
-    node = nodes.node()
+def new_server(nodes, port=None, config=""):
+    node = nodes.node(config_extra=config)
     node.port = port or node.port
     node.start()
     node.ready(3, 2)
@@ -260,7 +264,8 @@ def test_the_examples_of_a_page_do_what_it_says(page, request, place):
     has_own_machine = page.parent == HOW_TO and any(NAMES_A_PLACE.search(example.text) for example in examples)
     if has_own_machine:
         request.getfixturevalue("machine")
-    node = None if has_own_server else new_server(request.getfixturevalue("nodes"), 8200 if has_own_machine else None)
+    plugins = with_built_programs(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")
+    node = None if has_own_server else new_server(request.getfixturevalue("nodes"), 8200 if has_own_machine else None, plugins)
     follow(page, examples, node, request, place)
 
 
