@@ -80,6 +80,7 @@ NO_SECRETS = {
     ("src/core/records/token/token.c", "token->type"): "service or batch",
     ("src/core/engine/tools.c", "digests[i].name"): "an algorithm's name",
     ("src/core/records/token/token_create.c", "token->path"): "the path that made a token",
+    ("src/plugin_mount/login.c", "json_str(json_map_at(reply"): "the text of an error",
     ("src/secrets/ssh/otp.c", "otp"): "a word that everybody knows, by which a helper tries out whether it is answered",
     ("src/secrets/transit/import.c", "digests[i].name"): "an algorithm's name",
     ("src/sys/leases.c", "token->path"): "the path that made a token",
