@@ -110,4 +110,4 @@ def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_the
     stays.binary = released.binary()
     stays.launch()
     wait_for("it ends", lambda: not stays.process.is_running())
-    assert re.search(r"form 4.*reads forms up to 1", stays.log_file.read_text())
+    assert re.search(r"form 5.*reads forms up to 1", stays.log_file.read_text())

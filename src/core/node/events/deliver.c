@@ -143,8 +143,8 @@ static int deliver(const struct walk *walk, const struct buf *record, struct are
     return OK;
 }
 
-/* Nobody can tell whom it would have reached, so all are told who might have. A deleted realm's events are gone. */
-static void end_subscribers_of_realm(const struct walk *walk, const char *realm)
+/* Nobody can tell whom it would have reached, so all are held whom it might have. A deleted realm's events are gone. */
+static void hold_subscribers_of_realm(const struct walk *walk, const char *realm)
 {
     struct request *req = walk->events->req;
     const struct namespace *namespace;
@@ -155,7 +155,7 @@ static void end_subscribers_of_realm(const struct walk *walk, const char *realm)
         bool is_concerned = rc == OK ? grant_touches_namespace(&sub->grant, namespace->path)
                                      : rc != ERR_NOTFOUND && json_array_size(sub->grant.namespaces) > 0;
         if (is_due(walk, sub) && (is_concerned || rc != OK) && rights_check(sub) && is_concerned)
-            subscription_end(sub, END_EVENTS_LOST, "an event belongs to a namespace that is sealed on this node");
+            subscription_await_keys(sub, walk->position.index);
     }
 }
 
@@ -171,7 +171,7 @@ static int visit_event(void *arg, const struct entry_event *stored)
     if (rc == OK)
         rc = deliver(walk, &record, &arena);
     if (rc != OK && stored->realm != NULL) {
-        end_subscribers_of_realm(walk, stored->realm);
+        hold_subscribers_of_realm(walk, stored->realm);
         rc = OK;
     }
     if (rc == OK)

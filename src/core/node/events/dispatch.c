@@ -139,7 +139,9 @@ static void tend(struct subscription *sub, int64_t now_ms, bool is_review)
 {
     if (sub->state == SUB_ARRIVED || ((is_review || now_ms >= sub->check_ms) && !rights_check(sub)))
         return;
-    if (sub->state == SUB_STALLED && now_ms - sub->stalled_ms >= STALLED_MS)
+    if (sub->awaits_keys)
+        subscription_route(sub);
+    else if (sub->state == SUB_STALLED && now_ms - sub->stalled_ms >= STALLED_MS)
         subscription_end(sub, END_TOO_SLOW, "the client has not taken its events for 10 s");
     else if (sub->state != SUB_STALLED && now_ms >= sub->ping_ms)
         subscription_tell_position(sub);

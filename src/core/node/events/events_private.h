@@ -76,8 +76,11 @@ struct subscription {
     struct cursor *cursor;     /* while SUB_READING */
     struct log_position after; /* it has all events up to here, or up to its cursor if that is further */
     struct index_links links;
-    struct acl *acl; /* as last checked; NULL for the root policy */
-    bool is_watched; /* the index has all records that its rights depend on */
+    struct acl *acl;     /* as last checked; NULL for the root policy */
+    bool is_watched;     /* the index has all records that its rights depend on */
+    bool awaits_keys;    /* while SUB_STALLED: that is why */
+    uint64_t keys_index; /* the last entry at which it had to, */
+    int64_t keys_ms;     /* and since when */
     uint64_t checked_round, seen_event;
     int64_t check_ms, ping_ms, stalled_ms; /* steady clock: when the first two are due, and since when it is stalled */
 };
@@ -141,6 +144,8 @@ void subscription_arrive(struct subscription *sub);
 void subscription_route(struct subscription *sub);
 void subscription_join(struct subscription *sub, struct cursor *cursor);
 void subscription_stall(struct subscription *sub);
+/* An event of this entry is of a sealed namespace: stalls it until the next tick, or after a while ends it. */
+void subscription_await_keys(struct subscription *sub, uint64_t index);
 void subscription_tell_position(struct subscription *sub);
 /* Nothing happens to one that has ended. reason: at most 120 bytes. */
 void subscription_end(struct subscription *sub, enum subscription_end end, const char *reason);

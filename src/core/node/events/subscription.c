@@ -7,6 +7,7 @@
 #include "core/records/policy/policy.h"
 
 #define NEAR_ENTRIES (failpoint("events.short_near") ? 16u : 1024u) /* behind the live cursor */
+#define KEYS_MS      3000
 #define PING_MS      10000
 
 struct log_position subscription_position(const struct subscription *sub)
@@ -24,6 +25,7 @@ static void move(struct subscription *sub, int state, struct subscriptions *list
 {
     sub->after = subscription_position(sub);
     sub->cursor = NULL;
+    sub->awaits_keys = false;
     if (sub->state != SUB_NEW)
         LIST_REMOVE(sub, entry);
     if (list != NULL)
@@ -65,6 +67,20 @@ void subscription_stall(struct subscription *sub)
 {
     sub->stalled_ms = clock_steady_ms();
     move(sub, SUB_STALLED, &sub->events->stalled);
+}
+
+/* When a namespace is unsealed, the other nodes get its keys about a second later (namespace/realm_keeper.c). */
+void subscription_await_keys(struct subscription *sub, uint64_t index)
+{
+    if (sub->keys_index != index)
+        sub->keys_ms = clock_steady_ms();
+    sub->keys_index = index;
+    if (clock_steady_ms() - sub->keys_ms >= KEYS_MS) {
+        subscription_end(sub, END_EVENTS_LOST, "an event belongs to a namespace that is sealed on this node");
+        return;
+    }
+    subscription_stall(sub);
+    sub->awaits_keys = true;
 }
 
 void subscription_tell_position(struct subscription *sub)
