@@ -1,25 +1,118 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/events/filter.h"
 
-int event_filter_compile(const char *text, struct event_filter **ret_filter, struct err *err)
+#include <string.h>
+
+#include "base/regex.h"
+#include "core/node/events/event.h"
+#include "core/node/events/filter_private.h"
+
+/* For all regular expressions of a filter on one event. An ordinary one takes a few steps for each character. */
+#define REGEX_STEPS_MAX 10000
+
+struct event_filter {
+    struct arena arena;
+    struct expression *root;
+    const char *data_path_prefix;
+};
+
+/* ---- The prefix ---- */
+
+struct prefix {
+    const char *text;
+    size_t len;
+};
+
+static struct prefix common_prefix(struct prefix a, struct prefix b)
 {
-    (void)text, (void)ret_filter;
-    return err_set(err, ERR_INVALID, "filters are not supported");
+    size_t len = 0;
+    while (len < a.len && len < b.len && a.text[len] == b.text[len])
+        len++;
+    return (struct prefix){a.text, len};
 }
 
-void event_filter_free(struct event_filter *filter)
+static struct prefix data_path_prefix(const struct expression *expression)
 {
-    (void)filter;
-}
-
-bool event_filter_matches(const struct event_filter *filter, const struct event *event)
-{
-    (void)filter, (void)event;
-    return false;
+    bool is_equality = expression->kind == EXPRESSION_EQUALS && expression->field == offsetof(struct event, data_path);
+    if (expression->is_negated || (!is_equality && expression->operands == NULL))
+        return (struct prefix){"", 0};
+    if (is_equality)
+        return (struct prefix){expression->value, strlen(expression->value)};
+    struct prefix prefix = data_path_prefix(expression->operands);
+    for (const struct expression *operand = expression->operands->next; operand != NULL; operand = operand->next) {
+        struct prefix other = data_path_prefix(operand);
+        if (expression->kind == EXPRESSION_OR)
+            prefix = common_prefix(prefix, other);
+        else if (other.len > prefix.len)
+            prefix = other;
+    }
+    return prefix;
 }
 
 const char *event_filter_data_path_prefix(const struct event_filter *filter)
 {
-    (void)filter;
-    return "";
+    return filter->data_path_prefix;
+}
+
+/* ---- Evaluating ---- */
+
+struct evaluation {
+    const struct event *event;
+    long steps_left;
+    bool is_undecided;
+};
+
+static bool compare(const struct expression *comparison, struct evaluation *evaluation)
+{
+    const char *actual = *(const char *const *)((const char *)evaluation->event + comparison->field);
+    if (comparison->kind == EXPRESSION_EQUALS)
+        return strcmp(actual, comparison->value) == 0;
+    if (comparison->kind == EXPRESSION_CONTAINS)
+        return strstr(actual, comparison->value) != NULL;
+    enum regex_result result = regex_search(comparison->regex, actual, &evaluation->steps_left);
+    evaluation->is_undecided |= result == REGEX_OUT_OF_STEPS;
+    return result == REGEX_MATCH;
+}
+
+static bool evaluate(const struct expression *expression, struct evaluation *evaluation)
+{
+    if (expression->operands == NULL)
+        return compare(expression, evaluation) != expression->is_negated;
+    bool decisive = expression->kind == EXPRESSION_OR;
+    for (const struct expression *operand = expression->operands; operand != NULL; operand = operand->next) {
+        if (evaluate(operand, evaluation) == decisive)
+            return decisive != expression->is_negated;
+    }
+    return decisive == expression->is_negated;
+}
+
+/* A filter protects nothing, policies do. So an event too many does no harm, but one that is missing would. */
+bool event_filter_matches(const struct event_filter *filter, const struct event *event)
+{
+    struct evaluation evaluation = {.event = event, .steps_left = REGEX_STEPS_MAX};
+    return evaluate(filter->root, &evaluation) || evaluation.is_undecided;
+}
+
+/* ---- Its life ---- */
+
+int event_filter_compile(const char *text, struct event_filter **ret_filter, struct err *err)
+{
+    struct event_filter *filter = must_have(calloc(1, sizeof *filter));
+    int rc = filter_parse(&filter->arena, text, &filter->root, err);
+    if (rc != OK) {
+        event_filter_free(filter);
+        return rc;
+    }
+    struct prefix prefix = data_path_prefix(filter->root);
+    filter->data_path_prefix = arena_strndup(&filter->arena, prefix.text, prefix.len);
+    *ret_filter = filter;
+    return OK;
+}
+
+void event_filter_free(struct event_filter *filter)
+{
+    if (filter == NULL)
+        return;
+    arena_close(&filter->arena);
+    free(filter);
 }
