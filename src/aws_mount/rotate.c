@@ -14,6 +14,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
@@ -148,7 +149,7 @@ static int store_key(struct request *req, const struct aws_root *root, const cha
     json_object_set_new(config, "secret_key", json_string(key->secret));
     rc = mount_put(req, root->path, config);
     if (rc == OK)
-        rc = root_rotation_done(req, AWS_ROOT);
+        rc = event_if_ok(req, root_rotation_done(req, AWS_ROOT), "aws/root-rotate", "config/rotate-root", NULL);
     return rc == OK ? request_commit(req) : rc;
 }
 
@@ -246,7 +247,7 @@ int aws_root_rotate(struct request *req, const struct aws_root *root)
     if (rc == OK)
         rc = rotate(req, root, client, user, old);
     aws_client_free(client);
-    return rc;
+    return event_if_failed(req, rc, "aws/root-rotate", "config/rotate-root", NULL);
 }
 
 /* Its lease is filed under the same path as that of a client's request, so that each sees the other. */

@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "base/encoding.h"
 #include "base/json.h"
+#include "core/engine/event_outcome.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/records/token/token.h"
@@ -222,7 +223,9 @@ static int change(struct request *req, struct policy_record *record, const int64
     record->allows_slashes = field_bool(req, "allow_slashes_in_identity_templates", record->allows_slashes);
     record->allows_wildcards = field_bool(req, "allow_wildcards_in_identity_templates", record->allows_wildcards);
     int rc = take_end(req, record);
-    return rc == OK ? policy_write(req, record, field_given(req, "cas") ? &given : cas) : rc;
+    if (rc == OK)
+        rc = policy_write(req, record, field_given(req, "cas") ? &given : cas);
+    return event_if_ok(req, rc, "policy/write", "policies/acl/", record->name);
 }
 
 int sys_policy_write(struct request *req)
@@ -252,7 +255,10 @@ int sys_policies_acl_patch(struct request *req)
 
 int sys_policy_delete(struct request *req)
 {
-    return policy_delete(req, name_of(req));
+    const char *name = name_of(req);
+    bool exists = policy_exists(req, name);
+    int rc = policy_delete(req, name);
+    return exists ? event_if_ok(req, rc, "policy/delete", "policies/acl/", name) : rc;
 }
 
 /* ---- Capabilities ---- */

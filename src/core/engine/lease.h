@@ -21,6 +21,9 @@ struct lease_terms {
     /* Likewise; and lease_come_again() keeps it: who revokes all below a prefix passes it by, unless the mount is being
      * disabled. */
     bool comes_round;
+    /* An event to tell when the lease is activated, with the request's path, and its last segment as `name`; or NULL.
+     */
+    const char *event_type;
 };
 
 /*

@@ -101,7 +101,7 @@ static int choose_terms(struct request *req, struct lease_terms *terms)
 
 static int begin(struct request *req, struct aws_user_order *order)
 {
-    struct lease_terms terms = {.renewable = true};
+    struct lease_terms terms = {.renewable = true, .event_type = "aws/creds-create"};
     (void)failpoint("aws.before_intent");
     int rc = choose_terms(req, &terms);
     if (rc == OK)

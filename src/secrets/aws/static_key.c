@@ -10,6 +10,7 @@
 
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "core/engine/event_outcome.h"
 #include "secrets/aws/aws_private.h"
 
 struct holder {
@@ -125,7 +126,7 @@ static int store_key(struct request *req, const char *name, int64_t number, stru
     json_object_set_new(role, "access_key", json_string(buf_str(&made->access_key)));
     json_object_set_new(role, "secret_key", json_string(buf_str(&made->secret_key)));
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    rc = aws_static_store(req, name, role);
+    rc = event_if_ok(req, aws_static_store(req, name, role), "aws/rotate", "static-creds/", name);
     return rc == OK ? request_commit(req) : rc;
 }
 
@@ -161,7 +162,7 @@ int aws_static_rotate(struct request *req, const char *name, const json_t *role)
     if (rc == OK)
         rc = replace_key(req, name, role, &holder);
     aws_client_free(holder.client);
-    return rc;
+    return event_if_failed(req, rc, "aws/rotate", "static-creds/", name);
 }
 
 /* ---- Letting go ---- */

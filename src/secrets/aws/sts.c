@@ -152,7 +152,7 @@ static int reply_session(struct request *req, const struct sts_call *call, const
     if (end_ns < 0 || ttl_s <= 0)
         return fail(req, ERR_UPSTREAM, "Error %s: the response does not say how long the credentials are valid",
                     call->doing);
-    struct lease_terms terms = {.renewable = false};
+    struct lease_terms terms = {.renewable = false, .event_type = "aws/creds-create"};
     int rc = lease_begin(req, &terms, json_pack("{s:s}", "type", "sts"));
     if (rc != OK)
         return rc;

@@ -6,6 +6,8 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "core/engine/event.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
@@ -307,12 +309,17 @@ int database_config_write(struct request *req)
         rc = lease_warn_of_change(req, "connection_url");
     if (rc == OK)
         rc = root_rotation_configure(req, name, database_rotation_obstacle(config));
-    return rc == OK ? database_config_put(req, name, config) : rc;
+    return event_if_ok(req, rc == OK ? database_config_put(req, name, config) : rc, "database/config-write", "config/",
+                       name);
 }
 
 int database_reset(struct request *req)
 {
     json_t *config;
     int rc = database_config_get(req, capture(req, "name"), &config);
-    return rc == OK ? try_out(req, config) : rc;
+    if (rc == OK && (rc = try_out(req, config)) == OK)
+        event_add(req, &(struct event_draft){.type = "database/reset",
+                                             .path = req->mount_relative,
+                                             .fields = EVENT_FIELDS({"name", capture(req, "name")})});
+    return rc;
 }

@@ -69,7 +69,8 @@ static int begin(struct request *req, const struct order *order)
     const struct lease_terms terms = {.place = order->db_name,
                                       .ttl_s = json_int(order->user.role, "default_ttl", 0),
                                       .max_ttl_s = json_int(order->user.role, "max_ttl", 0),
-                                      .renewable = true};
+                                      .renewable = true,
+                                      .event_type = "database/creds-create"};
     const struct new_user *user = &order->user;
     bool is_plugin = database_is_plugin(order->config);
     bool expires = is_plugin || statements_have_expiration(json_list_at(user->role, "creation_statements"));

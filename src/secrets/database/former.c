@@ -5,6 +5,7 @@
  */
 #include "base/json.h"
 #include "base/log.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
@@ -46,7 +47,9 @@ int database_config_delete(struct request *req)
         rc = keep_aside(req, name, n);
     if (rc == OK)
         rc = root_rotation_delete(req, name);
-    return rc == OK ? mount_delete(req, arena_printf(&req->arena, "config/%s", name)) : rc;
+    if (rc == OK)
+        rc = mount_delete(req, arena_printf(&req->arena, "config/%s", name));
+    return event_if_ok(req, rc, "database/config-delete", "config/", name);
 }
 
 int database_config_get_former(struct request *req, const char *name, json_t **ret_config)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
@@ -42,7 +43,7 @@ int database_role_list(struct request *req)
 
 int database_role_delete(struct request *req)
 {
-    return record_delete(req, &role_records);
+    return event_if_ok(req, record_delete(req, &role_records), "database/role-delete", "roles/", capture(req, "name"));
 }
 
 int database_role_read(struct request *req)
@@ -83,6 +84,7 @@ int database_role_write(struct request *req)
 {
     json_t *role;
     int rc = database_role_get(req, capture(req, "name"), &role);
+    const char *event = rc == ERR_NOTFOUND ? "database/role-create" : "database/role-update";
     if (rc == ERR_NOTFOUND)
         role = role_new(req);
     else if (rc != OK)
@@ -92,5 +94,6 @@ int database_role_write(struct request *req)
         return fail(req, ERR_INVALID, "database name is required");
     if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
         return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
-    return record_save(req, &role_records, capture(req, "name"), role);
+    rc = record_save(req, &role_records, capture(req, "name"), role);
+    return event_if_ok(req, rc, event, "roles/", capture(req, "name"));
 }

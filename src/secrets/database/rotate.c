@@ -8,6 +8,7 @@
  */
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/password_store.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
@@ -166,7 +167,8 @@ static int rotate_connection(struct request *req, const char *name, const void *
     if (rc == OK)
         rc = rotate(req, config, &database);
     database_close(&database);
-    return rc;
+    event_if_ok(req, rc, "database/root-rotate", "rotate-root/", name);
+    return event_if_failed(req, rc, "database/root-rotate", "rotate-root/", name);
 }
 
 int database_rotate_root(struct request *req)

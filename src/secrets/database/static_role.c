@@ -12,6 +12,7 @@
 #include "base/failpoint.h"
 #include "base/glob.h"
 #include "base/json.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
@@ -100,8 +101,9 @@ static int change_password(struct request *req, const char *name, const json_t *
     return rc == OK ? set_password(req, config, role) : rc;
 }
 
-static void settle(struct request *req, json_t *role)
+static void settle(struct request *req, const char *name, json_t *role)
 {
+    event_if_ok(req, OK, "database/static-creds-create", "static-creds/", name);
     json_object_set(role, "password", json_object_get(role, "next_password"));
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
     json_object_del(role, "next_password");
@@ -115,14 +117,16 @@ static int rotate(struct request *req, const char *name, json_t **ret_role)
     int rc = check_allowed(req, name, role, &config);
     if (rc == OK)
         rc = change_password(req, name, config, role);
+    event_if_failed(req, rc, "database/static-creds-create", "static-creds/", name);
+    event_if_failed(req, rc, "database/rotate", "rotate-role/", name);
     (void)failpoint("database.after_static_rotate");
     if (rc == OK)
         rc = database_static_get(req, name, ret_role);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", name) : rc;
     if (json_equal(json_object_get(role, "next_password"), json_object_get(*ret_role, "next_password")))
-        settle(req, *ret_role);
-    return record_save(req, &role_records, name, *ret_role);
+        settle(req, name, *ret_role);
+    return event_if_ok(req, record_save(req, &role_records, name, *ret_role), "database/rotate", "rotate-role/", name);
 }
 
 /* By a client's request on this node, which will settle it. One of a former leader will not. */
@@ -209,15 +213,17 @@ static int take_given(struct request *req, json_t *role, bool is_new)
 
 static int create_now(struct request *req, const char *name, const json_t *config, json_t *role)
 {
-    int rc = set_password(req, config, role);
+    int rc =
+        event_if_failed(req, set_password(req, config, role), "database/static-creds-create", "static-creds/", name);
     if (rc != OK) {
         struct err said = req->err;
         (void)!lease_cancel(req);
         req->err = said;
         return rc;
     }
-    settle(req, role);
-    rc = record_save(req, &role_records, name, role);
+    settle(req, name, role);
+    rc = event_if_ok(req, record_save(req, &role_records, name, role), "database/static-role-create", "static-roles/",
+                     name);
     if (rc == OK)
         rc = lease_activate(req);
     lease_hide(req); /* nobody else has to know of it */
@@ -277,7 +283,9 @@ int database_static_write(struct request *req)
     rc = take_given(req, role, is_new);
     if (rc != OK)
         return rc;
-    return is_new ? create(req, name, role) : look_again(req, name, role);
+    if (is_new)
+        return create(req, name, role);
+    return event_if_ok(req, look_again(req, name, role), "database/static-role-update", "static-roles/", name);
 }
 
 static json_t *time_text(const json_t *role)
@@ -312,7 +320,8 @@ int database_static_list(struct request *req)
 
 int database_static_delete(struct request *req)
 {
-    return record_delete(req, &role_records);
+    return event_if_ok(req, record_delete(req, &role_records), "database/static-role-delete", "static-roles/",
+                       capture(req, "name"));
 }
 
 int database_static_creds(struct request *req)

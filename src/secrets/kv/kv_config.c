@@ -81,5 +81,5 @@ int kv_config_write(struct request *req)
         return rc;
     json_t *record = json_object();
     kv_limits_write(record, &config);
-    return mount_put_new(req, "config", record);
+    return kv_event_if_ok(req, mount_put_new(req, "config", record), KV_EVENT_CONFIG_WRITE);
 }

@@ -8,7 +8,6 @@
 
 #include "base/json.h"
 #include "base/json_text.h"
-#include "core/engine/event.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -137,19 +136,10 @@ static int add_and_reply(struct request *req, struct kv_key *key, const struct k
 {
     struct kv_version version;
     int rc = kv_version_add(req, key, config, data, &version);
-    if (rc != OK)
-        return rc;
-    const char *path = arena_join(&req->arena, "data/", capture(req, "path"), NULL);
-    const char *current = arena_printf(&req->arena, "%lld", (long long)key->current);
-    const char *oldest = arena_printf(&req->arena, "%lld", (long long)key->oldest);
-    event_add(req,
-              &(struct event_draft){.type = req->operation == OP_PATCH ? "kv-v2/data-patch" : "kv-v2/data-write",
-                                    .path = path,
-                                    .data_path = path,
-                                    .modified = true,
-                                    .fields = EVENT_FIELDS({"current_version", current}, {"oldest_version", oldest})});
-    reply_version(req, key, &version);
-    return OK;
+    if (rc == OK)
+        reply_version(req, key, &version);
+    return kv_versions_event_if_ok(req, rc, req->operation == OP_PATCH ? KV_EVENT_DATA_PATCH : KV_EVENT_DATA_WRITE,
+                                   key);
 }
 
 /* `null` counts as given here: it is stored as it is. */
@@ -265,7 +255,7 @@ static int mark_destroyed(struct request *req, const struct kv_key *key, struct 
 }
 
 /* A key, or version, that is not there is no error. */
-static int change_versions(struct request *req, const json_t *numbers, version_change *change)
+static int change_versions(struct request *req, const json_t *numbers, version_change *change, enum kv_event event)
 {
     struct kv_limits config;
     struct kv_key key;
@@ -279,30 +269,30 @@ static int change_versions(struct request *req, const json_t *numbers, version_c
         if (version != NULL)
             rc = change(req, &key, version, &config);
     }
-    return rc == OK ? kv_key_save(req, &key) : rc;
+    return rc == OK ? kv_versions_event_if_ok(req, kv_key_save(req, &key), event, &key) : rc;
 }
 
-static int change_given(struct request *req, const char *complaint, version_change *change)
+static int change_given(struct request *req, const char *complaint, version_change *change, enum kv_event event)
 {
     const json_t *numbers = field_json(req, "versions");
     if (json_array_size(numbers) == 0)
         return fail(req, ERR_INVALID, "%s", complaint);
-    return change_versions(req, numbers, change);
+    return change_versions(req, numbers, change, event);
 }
 
 int kv_versions_delete(struct request *req)
 {
-    return change_given(req, "No version number provided", mark_deleted);
+    return change_given(req, "No version number provided", mark_deleted, KV_EVENT_DELETE);
 }
 
 int kv_versions_undelete(struct request *req)
 {
-    return change_given(req, "No version number provided", mark_undeleted);
+    return change_given(req, "No version number provided", mark_undeleted, KV_EVENT_UNDELETE);
 }
 
 int kv_versions_destroy(struct request *req)
 {
-    return change_given(req, "no version number provided", mark_destroyed);
+    return change_given(req, "no version number provided", mark_destroyed, KV_EVENT_DESTROY);
 }
 
 int kv_data_delete(struct request *req)
@@ -311,7 +301,10 @@ int kv_data_delete(struct request *req)
     int rc = kv_key_load(req, &key);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
+    const struct kv_version *current = kv_key_version(&key, key.current);
+    if (current == NULL || kv_version_is_gone(req, current))
+        return OK;
     json_t *numbers = json_pack("[I]", (json_int_t)key.current);
     request_own(req, numbers);
-    return change_versions(req, numbers, mark_deleted);
+    return change_versions(req, numbers, mark_deleted, KV_EVENT_DATA_DELETE);
 }

@@ -249,7 +249,7 @@ static int change_key(struct request *req, struct kv_key *key, bool is_patch)
     key->limits = limits;
     key->updated_ns = request_time_ns(req);
     key->metadata_version++;
-    return kv_key_save(req, key);
+    return kv_event_if_ok(req, kv_key_save(req, key), is_patch ? KV_EVENT_METADATA_PATCH : KV_EVENT_METADATA_WRITE);
 }
 
 int kv_metadata_write(struct request *req)
@@ -270,13 +270,19 @@ int kv_metadata_patch(struct request *req)
     return change_key(req, &key, true);
 }
 
+int kv_key_erase(struct request *req, const struct kv_key *key)
+{
+    int rc = OK;
+    for (size_t i = 0; i < key->n_versions && rc == OK; i++)
+        rc = kv_version_erase(req, key, key->versions[i].number);
+    return rc == OK ? mount_delete(req, arena_printf(&req->arena, "meta/%s", capture(req, "path"))) : rc;
+}
+
 int kv_metadata_delete(struct request *req)
 {
     struct kv_key key;
     int rc = kv_key_load(req, &key);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    for (size_t i = 0; i < key.n_versions && rc == OK; i++)
-        rc = kv_version_erase(req, &key, key.versions[i].number);
-    return rc == OK ? mount_delete(req, arena_printf(&req->arena, "meta/%s", capture(req, "path"))) : rc;
+    return kv_event_if_ok(req, kv_key_erase(req, &key), KV_EVENT_METADATA_DELETE);
 }

@@ -244,7 +244,7 @@ static int carry_key(const struct move *move)
             rc = copy_version(move, &copy, copy.versions[i].number);
     if (rc == OK)
         rc = kv_key_save(at(move, move->to), &copy);
-    return rc == OK ? kv_metadata_delete(at(move, move->from)) : rc;
+    return rc == OK ? kv_key_erase(at(move, move->from), &move->key) : rc;
 }
 
 static int move_versioned(struct move *move)
@@ -264,6 +264,18 @@ static int move_versioned(struct move *move)
     return move->from->mount == move->to->mount ? rename_key(move) : carry_key(move);
 }
 
+/* As a write and a deletion. Neither names the other path, which its subscribers may have no right to know. */
+static int add_events(const struct move *move)
+{
+    struct request *req = at(move, move->to);
+    struct kv_key key;
+    int rc = kv_is_versioned(move->to->mount)
+                 ? kv_versions_event_if_ok(req, kv_key_load(req, &key), KV_EVENT_DATA_WRITE, &key)
+                 : kv_event_if_ok(req, OK, KV_EVENT_V1_WRITE);
+    return kv_event_if_ok(at(move, move->from), rc,
+                          kv_is_versioned(move->from->mount) ? KV_EVENT_METADATA_DELETE : KV_EVENT_V1_DELETE);
+}
+
 int kv_move(struct request *req, const struct mount_path *from, const struct mount_path *to)
 {
     struct move move = {.req = req, .from = from, .to = to};
@@ -273,6 +285,8 @@ int kv_move(struct request *req, const struct mount_path *from, const struct mou
         rc = check_not_upgrading(&move, from);
     if (rc == OK)
         rc = kv_is_versioned(from->mount) ? move_versioned(&move) : move_unversioned(&move);
+    if (rc == OK)
+        rc = add_events(&move);
     req->mount = own;
     return rc;
 }

@@ -97,6 +97,31 @@ int kv_version_add(struct request *req, struct kv_key *key, const struct kv_limi
                    struct kv_version *ret_version) MUST_CHECK;
 int kv_version_erase(struct request *req, const struct kv_key *key, int64_t number) MUST_CHECK;
 
+/* Deletes the key that the path names, with all its versions. */
+int kv_key_erase(struct request *req, const struct kv_key *key) MUST_CHECK;
+
+/* ---- Events (kv_event.c) ---- */
+
+enum kv_event {
+    KV_EVENT_V1_WRITE,
+    KV_EVENT_V1_DELETE,
+    KV_EVENT_DATA_WRITE,
+    KV_EVENT_DATA_PATCH,
+    KV_EVENT_DATA_DELETE,
+    KV_EVENT_DELETE,
+    KV_EVENT_UNDELETE,
+    KV_EVENT_DESTROY,
+    KV_EVENT_METADATA_WRITE,
+    KV_EVENT_METADATA_PATCH,
+    KV_EVENT_METADATA_DELETE,
+    KV_EVENT_CONFIG_WRITE,
+};
+
+/* If rc is OK, adds the event for the key that the path names. Returns rc. */
+int kv_event_if_ok(struct request *req, int rc, enum kv_event event) MUST_CHECK;
+/* The same for an event that tells the key's versions. */
+int kv_versions_event_if_ok(struct request *req, int rc, enum kv_event event, const struct kv_key *key) MUST_CHECK;
+
 /* ---- Handlers ---- */
 
 int kv_data_read(struct request *req);

@@ -61,12 +61,12 @@ static int v1_write(struct request *req)
 {
     if (json_object_size(request_data(req)) == 0)
         return fail(req, ERR_INVALID, "missing data fields");
-    return mount_put(req, storage_path(req), request_data(req));
+    return kv_event_if_ok(req, mount_put(req, storage_path(req), request_data(req)), KV_EVENT_V1_WRITE);
 }
 
 static int v1_delete(struct request *req)
 {
-    return mount_delete(req, storage_path(req));
+    return kv_event_if_ok(req, mount_delete(req, storage_path(req)), KV_EVENT_V1_DELETE);
 }
 
 static int v1_list(struct request *req)

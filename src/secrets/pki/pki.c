@@ -206,6 +206,14 @@ static const struct unsupported unsupported[] = {
     {0},
 };
 
+static int run_hourly(struct request *req)
+{
+    int rc = acme_tidy_nonces(req);
+    if (rc == OK)
+        rc = request_commit(req);
+    return rc == OK ? pki_warn_of_expiry(req) : rc;
+}
+
 const struct engine pki_engine = {
     .type = "pki",
     .kind = ENGINE_SECRET,
@@ -213,7 +221,7 @@ const struct engine pki_engine = {
     .routes = routes,
     .revoke = pki_lease_revoke,
     .no_leases_by_renew = true,
-    .tidy = acme_tidy_nonces,
+    .tidy = run_hourly,
     .import = &pki_importer,
     .unsupported = unsupported,
 };

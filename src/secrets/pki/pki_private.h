@@ -22,6 +22,7 @@
  *   deltas/<authority>             likewise, with "base": the number of the list that it adds to
  *   sizes/<authority>              of its list, in bytes
  *   tidied                         see tidy_when.c
+ *   warned                         see expiring.c
  */
 #ifndef COFFER_SECRETS_PKI_PRIVATE_H
 #define COFFER_SECRETS_PKI_PRIVATE_H
@@ -298,6 +299,9 @@ int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *t
 /* The settings of the lists and of OCSP; the request's. */
 int crl_config(struct request *req, json_t **ret_config) MUST_CHECK;
 int64_t config_seconds(const json_t *config, const char *name);
+
+/* expiring.c: adds events for the certificates and issuers that expire soon. Waits. */
+int pki_warn_of_expiry(struct request *req) MUST_CHECK;
 
 /* ---- tidy.c, tidy_when.c ---- */
 

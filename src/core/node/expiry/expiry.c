@@ -45,7 +45,7 @@ static void hand_on(struct expiry *expiry, struct due_list *list)
             expiry_offer(expiry, &list->items[i]);
 }
 
-static bool is_stopping(struct expiry *expiry)
+bool expiry_is_stopping(struct expiry *expiry)
 {
     pthread_mutex_lock(&expiry->mutex);
     bool stopping = expiry->is_stopping;
@@ -98,7 +98,7 @@ static void walk(struct expiry *expiry, const char *common, struct round *round)
         round->reading_ms += clock_steady_ms() - began_ms;
         if (rc == OK)
             hand_on(expiry, list);
-    } while (rc == OK && list->more && !is_stopping(expiry));
+    } while (rc == OK && list->more && !expiry_is_stopping(expiry));
     round->next_s = list->next_s < round->next_s ? list->next_s : round->next_s;
     round->has_failed |= rc != OK && rc != ERR_SEALED;
     due_list_free(list);
@@ -128,7 +128,7 @@ static struct pause walk_all(struct expiry *expiry)
     json_t *realms = json_pack("[s]", "");
     barrier_each_realm(core_barrier(expiry->core), add_realm, realms);
     size_t n = json_array_size(realms), first = expiry->n_walks++;
-    for (size_t i = 0; i < n && !is_stopping(expiry); i++)
+    for (size_t i = 0; i < n && !expiry_is_stopping(expiry); i++)
         walk_realm(expiry, json_string_value(json_array_get(realms, (first + i) % n)), &round);
     json_decref(realms);
     struct pause pause = pause_after(expiry, round.next_s, round.reading_ms);
@@ -157,6 +157,7 @@ static void *work(void *arg)
     pthread_mutex_lock(&expiry->mutex);
     while (!expiry->is_stopping) {
         expiry_queues_tidy(expiry);
+        expiry_warn_if_due(expiry);
         expiry->is_woken = false;
         pthread_mutex_unlock(&expiry->mutex);
         struct pause pause = walk_all(expiry);

@@ -29,10 +29,15 @@ struct expiry {
     json_t *adopted;                   /* expiry_adopt.c: the realms that it is done with */
     struct expiry_queue *targets;      /* expiry_queue.c */
     bool ends_tokens, has_more_tokens; /* expiry_tokens.c: is at some; a walk had to leave others */
+    bool is_warning;                   /* expiry_warn.c: its job runs, */
+    int64_t warned_minute;             /* and has got this far; minutes since 1970 */
 };
 
 /* Ends the thread's sleep. Under the mutex. */
 void expiry_wake_locked(struct expiry *expiry);
+
+/* Takes the mutex. */
+bool expiry_is_stopping(struct expiry *expiry);
 
 /* ---- expiry_queue.c ---- */
 
@@ -47,6 +52,11 @@ void expiry_queues_close(struct expiry *expiry);
 
 /* Takes over the tokens of the list, unless it is still at others. */
 void expiry_offer_tokens(struct expiry *expiry, struct due_list *list);
+
+/* ---- expiry_warn.c ---- */
+
+/* Once a minute, starts a job that tells of the leases that end soon. Under the mutex. */
+void expiry_warn_if_due(struct expiry *expiry);
 
 /* ---- expiry_adopt.c ---- */
 

@@ -22,6 +22,7 @@
 #include "storage/txn/txn.h"
 
 #define DAY_S        86400
+#define DAY_MINUTES  1440
 #define WHEN_S_MAX   ((int64_t)999999 * DAY_S)
 #define DAYS_AT_ONCE 64
 #define PAGE         1024 /* names */
@@ -164,6 +165,17 @@ static bool is_entry_name(const char *name)
     return isdigit((unsigned char)name[0]) && isdigit((unsigned char)name[1]) && name[2] != '\0';
 }
 
+char expiry_entry_kind(const char *name)
+{
+    return is_entry_name(plain(name)) ? plain(name)[2] : '\0';
+}
+
+const char *expiry_minute_dir(struct request *req, const char *common, int64_t minute)
+{
+    return arena_printf(&req->arena, "%s" EXPIRY_DIR "%06lld/%04d/", common, (long long)(minute / DAY_MINUTES),
+                        (int)(minute % DAY_MINUTES));
+}
+
 /* What a walk over the order carries along. */
 struct walk {
     struct request *req;
@@ -205,8 +217,7 @@ static int meet_entry(struct walk *walk, int64_t minute_s, const char *dir, cons
 static int walk_minute(struct walk *walk, int64_t day, int minute)
 {
     struct due_list *list = walk->list;
-    const char *dir =
-        arena_printf(&walk->req->arena, "%s" EXPIRY_DIR "%06lld/%04d/", list->common, (long long)day, minute);
+    const char *dir = expiry_minute_dir(walk->req, list->common, day * DAY_MINUTES + minute);
     size_t n = PAGE;
     int rc = OK;
     if (day != list->day || minute != list->minute)

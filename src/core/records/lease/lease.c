@@ -289,6 +289,7 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
     lease->expires_s = now_s + lease->ttl_s;
     lease->last_renewal_s = now_s;
     req->lease = lease;
+    lease_tell_renewed(req, lease);
     return lease_refile(req, lease, lease->expires_s);
 }
 
@@ -306,6 +307,8 @@ int lease_mark_revoking(struct request *req, struct lease *lease, int64_t when_s
 {
     int rc = lease->state == LEASE_PENDING ? lease_forget_pending(req, lease) : OK;
     int64_t now_s = lease_now_s(req);
+    if (lease->state == LEASE_ACTIVE)
+        lease_tell_ended(req, lease);
     if (lease->state != LEASE_REVOKING)
         lease->due_s = when_s < now_s ? when_s : now_s;
     lease->state = LEASE_REVOKING;

@@ -37,17 +37,18 @@ struct lease {
     int64_t base_ttl_s;       /* what a renewal without an increment asks for */
     int64_t filed_s;          /* under what time it stands in the order of expiry */
     bool renewable;
-    bool comes_round;   /* see lease_terms */
-    bool is_locked_out; /* while revoking: the credential no longer works */
-    bool needs_cleanup; /* the next attempt is the engine's clean_up() */
-    uint64_t epoch;     /* in which it was begun */
-    int64_t deadline_s; /* by when its request, and every call it made, has certainly ended; 0 once active */
-    int64_t due_s;      /* since when it should be revoked; 0 before */
-    int64_t attempts;   /* of revocation that failed */
-    int64_t calls;      /* how often it was told to end at once */
-    const char *error;  /* of the last of them; or "" */
-    json_t *data;       /* the engine's, for revocation and renewal */
-    json_t *record;     /* what is stored; owns all of the above */
+    bool comes_round;       /* see lease_terms */
+    bool is_locked_out;     /* while revoking: the credential no longer works */
+    bool needs_cleanup;     /* the next attempt is the engine's clean_up() */
+    uint64_t epoch;         /* in which it was begun */
+    int64_t deadline_s;     /* by when its request, and every call it made, has certainly ended; 0 once active */
+    int64_t due_s;          /* since when it should be revoked; 0 before */
+    int64_t attempts;       /* of revocation that failed */
+    int64_t calls;          /* how often it was told to end at once */
+    const char *error;      /* of the last of them; or "" */
+    const char *event_type; /* while it is begun: see lease_terms */
+    json_t *data;           /* the engine's, for revocation and renewal */
+    json_t *record;         /* what is stored; owns all of the above */
 };
 
 /*

@@ -81,6 +81,8 @@ static json_t *record_new(struct request *req, const struct lease_terms *terms, 
                                (json_int_t)terms->max_ttl_s, "renewable", terms->renewable && end_of_token(token) == 0,
                                "comes_round", terms->comes_round, "epoch", (json_int_t)req->epoch, "data", data);
     assert(record != NULL);
+    if (terms->is_own)
+        json_object_set_new(record, "own", json_true());
     return record;
 }
 
@@ -105,6 +107,7 @@ int lease_begin(struct request *req, const struct lease_terms *terms, json_t *da
     lease->expires_s = now_s + ttl_s;
     lease->not_after_s = not_after_s;
     lease->deadline_s = now_s + DEADLINE_S;
+    lease->event_type = terms->event_type;
     req->lease = lease;
     return lease_insert(req, lease, lease->deadline_s);
 }
@@ -156,6 +159,7 @@ int lease_activate_in(struct request *own, void *granted_lease)
     lease->expires_s = granted->expires_s = lease->issued_s + lease->ttl_s;
     lease->deadline_s = 0;
     json_object_update(lease->data, granted->data);
+    lease_tell_issued(own, lease, granted->event_type);
     int rc = lease_forget_pending(own, lease);
     return rc == OK ? lease_refile(own, lease, lease->expires_s) : rc;
 }

@@ -87,6 +87,20 @@ int lease_say_at_work(struct err *err);
 /* Those that hang on a token, in the realm of `name`: "/lease/token/<hash>/". */
 const char *lease_token_dir(struct request *req, const char *name, const char *token_hash);
 
+/* ---- lease_event.c: each adds its event to the transaction, if the lease is one to tell of ---- */
+
+#define LEASE_WARNING_S 600 /* lease/expiring comes this long before the end */
+
+/* engine_event: see lease_terms. */
+void lease_tell_issued(struct request *req, const struct lease *lease, const char *engine_event);
+void lease_tell_renewed(struct request *req, const struct lease *lease);
+/* An active lease has expired, or is being revoked. */
+void lease_tell_ended(struct request *req, const struct lease *lease);
+/* Returns whether it added one. */
+bool lease_tell_expiring(struct request *req, const struct lease *lease);
+/* After each attempt that failed. */
+void lease_tell_failing(struct request *req, const struct lease *lease);
+
 /* ---- lease_wish.c: what hangs on a token may be in a realm that is sealed when the token ends ---- */
 
 /* A lease of a token is made in another realm than the token's. */
@@ -160,6 +174,9 @@ int64_t lease_target_now_s(const struct request *req);
 
 /* Where an entry stands in the order; of the request's arena. */
 const char *expiry_entry_path(struct request *req, int64_t when_s, char kind, const char *uid);
+/* The directory of a minute since 1970, owned by the request's arena; and the kind of an entry in it, by its name. */
+const char *expiry_minute_dir(struct request *req, const char *common, int64_t minute);
+char expiry_entry_kind(const char *name);
 /* What is filed anew during a quarantine is not in it: this time, or the first one after it. */
 int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_when_s) MUST_CHECK;
 /* Files an entry with more said about it than a target. Takes over the reference. */

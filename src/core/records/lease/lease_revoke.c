@@ -271,6 +271,7 @@ static int settle_failed(struct request *req, struct attempt *attempt, struct le
     attempt->attempts = ++lease->attempts;
     attempt->due_s = lease->due_s;
     lease->error = err_text(&attempt->said);
+    lease_tell_failing(req, lease);
     int rc = lease_note_failing(req, lease);
     return rc == OK ? lease_mark_revoking(req, lease, lease_now_s(req) + pause_s) : rc;
 }

@@ -18,6 +18,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
+#include "core/engine/event.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/mount/mount_table.h"
 #include "core/records/namespace/namespace.h"
@@ -325,6 +326,31 @@ void mount_each_unsettled(struct core *core, uint64_t epoch,
 
 /* ---- Changing a row ---- */
 
+static bool is_serving(const json_t *row)
+{
+    return row != NULL && !json_flag(row, "tainted", false);
+}
+
+/* A mount is tainted while it moves, so a move is told as disabling and enabling. */
+static void add_event(struct request *req, const json_t *old_row, const json_t *row)
+{
+    struct mount mount;
+    if (!is_serving(old_row) && !is_serving(row))
+        return;
+    mount_parse(req, is_serving(row) ? row : old_row, &mount);
+    if (old_row == NULL && mount_is_protected(mount.path))
+        return;
+    const char *path = arena_printf(&req->arena, "sys/%s%.*s", mount_is_auth(&mount) ? "" : "mounts/",
+                                    (int)strlen(mount.path) - 1, mount.path);
+    const char *type = !is_serving(row) ? "mount/disable" : is_serving(old_row) ? "mount/tune" : "mount/enable";
+    event_add(req, &(struct event_draft){.type = type,
+                                         .path = path,
+                                         .data_path = is_serving(row) ? path : NULL,
+                                         .modified = true,
+                                         .mount = &mount,
+                                         .has_full_paths = true});
+}
+
 /* path: NULL to add the row. */
 static int change_row(struct request *req, const char *path, json_t *row)
 {
@@ -334,6 +360,7 @@ static int change_row(struct request *req, const char *path, json_t *row)
         return rc;
     const struct change change = {table, path != NULL ? mount_table_entry(table, path) : NULL, row};
     assert(path != NULL ? change.old != NULL : row != NULL);
+    add_event(req, change.old != NULL ? change.old->row : NULL, row);
     rc = put_change(req, &change);
     if (rc == OK && !namespace_is_top(req->namespace))
         rc = note_unsettled(req, leaves_unsettled(req, &change));

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kv_event.c — the engine's events, with the paths and metadata that Vault gives them. */
+#include <inttypes.h>
+
+#include "base/json.h"
+#include "base/json_text.h"
+#include "core/engine/event.h"
+#include "core/engine/request.h"
+#include "secrets/kv/kv_private.h"
+
+/* The key follows both routes. Deletions have no data_path: there is nothing to read. */
+static const struct {
+    const char *type, *route, *data_route;
+    const char *versions_field;
+} types[] = {
+    [KV_EVENT_V1_WRITE] = {"kv-v1/write", "", "", NULL},
+    [KV_EVENT_V1_DELETE] = {"kv-v1/delete", "", NULL, NULL},
+    [KV_EVENT_DATA_WRITE] = {"kv-v2/data-write", "data/", "data/", NULL},
+    [KV_EVENT_DATA_PATCH] = {"kv-v2/data-patch", "data/", "data/", NULL},
+    [KV_EVENT_DATA_DELETE] = {"kv-v2/data-delete", "data/", NULL, NULL},
+    [KV_EVENT_DELETE] = {"kv-v2/delete", "delete/", NULL, "deleted_versions"},
+    [KV_EVENT_UNDELETE] = {"kv-v2/undelete", "undelete/", "data/", "undeleted_versions"},
+    [KV_EVENT_DESTROY] = {"kv-v2/destroy", "destroy/", NULL, "destroyed_versions"},
+    [KV_EVENT_METADATA_WRITE] = {"kv-v2/metadata-write", "metadata/", "metadata/", NULL},
+    [KV_EVENT_METADATA_PATCH] = {"kv-v2/metadata-patch", "metadata/", "metadata/", NULL},
+    [KV_EVENT_METADATA_DELETE] = {"kv-v2/metadata-delete", "metadata/", NULL, NULL},
+    [KV_EVENT_CONFIG_WRITE] = {"kv-v2/config-write", "config", "config", NULL},
+};
+
+static const char *path_of(struct request *req, const char *route)
+{
+    return route != NULL ? arena_join(&req->arena, route, json_str(req->captures, "path", ""), NULL) : NULL;
+}
+
+static void add(struct request *req, enum kv_event event, const struct event_field *fields)
+{
+    event_add(req, &(struct event_draft){.type = types[event].type,
+                                         .path = path_of(req, types[event].route),
+                                         .data_path = path_of(req, types[event].data_route),
+                                         .modified = true,
+                                         .fields = fields});
+}
+
+int kv_event_if_ok(struct request *req, int rc, enum kv_event event)
+{
+    if (rc == OK)
+        add(req, event, NULL);
+    return rc;
+}
+
+int kv_versions_event_if_ok(struct request *req, int rc, enum kv_event event, const struct kv_key *key)
+{
+    struct buf versions = BUF_INIT;
+    if (rc != OK)
+        return rc;
+    if (types[event].versions_field != NULL)
+        json_put(&versions, field_json(req, "versions"));
+    add(req, event,
+        EVENT_FIELDS({"current_version", arena_printf(&req->arena, "%" PRId64, key->current)},
+                     {"oldest_version", arena_printf(&req->arena, "%" PRId64, key->oldest)},
+                     {types[event].versions_field, versions.len > 0 ? buf_str(&versions) : NULL}));
+    buf_close(&versions);
+    return OK;
+}
