@@ -33,6 +33,20 @@ char *cli_printf(struct cli *cli, const char *fmt, ...)
     return text;
 }
 
+int cli_in_scratch_memory(struct cli *cli, int (*fn)(void *arg), void *arg)
+{
+    struct arena arena = cli->arena;
+    json_t *kept = cli->kept;
+    arena_init(&cli->arena);
+    cli->kept = json_array();
+    int code = fn(arg);
+    arena_close(&cli->arena);
+    json_decref(cli->kept);
+    cli->arena = arena;
+    cli->kept = kept;
+    return code;
+}
+
 const char *cli_text(const json_t *value)
 {
     const char *text = json_string_value(value);

@@ -51,6 +51,9 @@ void cli_close(struct cli *cli);
 json_t *cli_keep(struct cli *cli, json_t *value);
 char *cli_printf(struct cli *cli, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
+/* Runs fn, and frees what the two functions above gave it: for the rounds of a command that may last for months. */
+int cli_in_scratch_memory(struct cli *cli, int (*fn)(void *arg), void *arg);
+
 /* The text of a value that should be one; "" when it is none. */
 const char *cli_text(const json_t *value);
 

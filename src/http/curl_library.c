@@ -26,6 +26,10 @@
     X(CURLcode, return, curl_global_init, (long flags), (flags))                                                       \
     X(CURL *, return, curl_easy_init, (void), ())                                                                      \
     X(CURLcode, return, curl_easy_perform, (CURL * handle), (handle))                                                  \
+    X(CURLcode, return, curl_easy_send, (CURL * handle, const void *data, size_t size, size_t *len),                   \
+      (handle, data, size, len))                                                                                       \
+    X(CURLcode, return, curl_easy_recv, (CURL * handle, void *data, size_t size, size_t *len),                         \
+      (handle, data, size, len))                                                                                       \
     X(void, , curl_easy_cleanup, (CURL * handle), (handle))                                                            \
     X(char *, return, curl_easy_escape, (CURL * handle, const char *text, int len), (handle, text, len))               \
     X(const char *, return, curl_easy_strerror, (CURLcode code), (code))                                               \

@@ -342,3 +342,37 @@ int http_exchange(struct http *http, const char *method, const char *url, const 
     }
     return rc;
 }
+
+/* ---- A bare connection ---- */
+
+int http_connect(struct http *http, const char *url, struct err *err)
+{
+    struct http_reply reply = {0};
+    curl_easy_setopt(http->curl, CURLOPT_CONNECT_ONLY, 1L);
+    curl_easy_setopt(http->curl, CURLOPT_HTTPPROXYTUNNEL, 1L);
+    curl_easy_setopt(http->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    int rc = ask(http, "GET", url, (const char *const[]){NULL}, NULL, NULL, &reply, err);
+    buf_close(&reply.body);
+    return rc;
+}
+
+int http_socket(const struct http *http)
+{
+    curl_socket_t socket = CURL_SOCKET_BAD;
+    curl_easy_getinfo(http->curl, CURLINFO_ACTIVESOCKET, &socket);
+    return socket;
+}
+
+int http_send(struct http *http, const void *data, size_t size, size_t *ret_len, struct err *err)
+{
+    *ret_len = 0;
+    CURLcode rc = curl_easy_send(http->curl, data, size, ret_len);
+    return rc == CURLE_OK || rc == CURLE_AGAIN ? OK : err_set(err, ERR_UPSTREAM, "the connection was lost");
+}
+
+int http_receive(struct http *http, void *data, size_t size, size_t *ret_len, struct err *err)
+{
+    *ret_len = 0;
+    CURLcode rc = curl_easy_recv(http->curl, data, size, ret_len);
+    return *ret_len > 0 || rc == CURLE_AGAIN ? OK : err_set(err, ERR_UPSTREAM, "the connection was lost");
+}

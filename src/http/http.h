@@ -67,4 +67,13 @@ int http_exchange(struct http *http, const char *method, const char *url, const 
                   struct err *err) MUST_CHECK;
 bool http_is_redirect(long status);
 
+/* ---- For who speaks HTTP/1.1 itself. Errors: ERR_UPSTREAM. ---- */
+
+/* Connects to the URL's host, with TLS and through a proxy as usual. The handle is good for nothing else afterwards. */
+int http_connect(struct http *http, const char *url, struct err *err) MUST_CHECK;
+int http_socket(const struct http *http);
+/* Neither waits: ret_len is 0 if it would have to. The end of the connection is an error. */
+int http_send(struct http *http, const void *data, size_t size, size_t *ret_len, struct err *err) MUST_CHECK;
+int http_receive(struct http *http, void *data, size_t size, size_t *ret_len, struct err *err) MUST_CHECK;
+
 #endif

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "core/engine/request.h"
+#include "core/records/policy/policy.h"
 #include "sys/handlers.h"
 
 const struct field sys_events_fields[] = {
@@ -14,6 +15,7 @@ const struct field sys_events_fields[] = {
     {"namespaces", FIELD_LIST, "Patterns of further namespaces, relative to that of the request."},
     {"filter", FIELD_STRING, "An expression that events must match."},
     {"after", FIELD_STRING, "The ID of the last event that the client has; the events since then are sent first."},
+    {"path", FIELD_STRING, "Without an upgrade: also return the event types that the token may see for this path."},
     {0},
 };
 
@@ -26,6 +28,19 @@ static bool is_upgrade(const struct request *req)
     return is_websocket;
 }
 
+/* A subscription that may see nothing is only silent, so a client can ask beforehand. */
+static int add_event_types(struct request *req)
+{
+    struct acl *acl;
+    int rc = policy_acl(req, req->token, NULL, &acl);
+    if (rc != OK)
+        return rc;
+    const char *path = request_whole_path(req, field_str(req, "path", ""));
+    json_object_set_new(req->reply, "subscribe_event_types", acl_event_types(acl, path));
+    acl_unref(acl);
+    return OK;
+}
+
 int sys_events_subscribe(struct request *req)
 {
     const struct events_query query = {.pattern = capture(req, "pattern"),
@@ -34,5 +49,6 @@ int sys_events_subscribe(struct request *req)
                                        .after = field_str(req, "after", ""),
                                        .as_json = field_bool(req, "json", false),
                                        .is_upgrade = is_upgrade(req)};
-    return events_grant(req, &query);
+    int rc = events_grant(req, &query);
+    return rc == OK && req->reply != NULL && field_given(req, "path") ? add_event_types(req) : rc;
 }

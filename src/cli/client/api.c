@@ -9,7 +9,7 @@
 
 #include "base/duration.h"
 #include "base/env.h"
-#include "http/http.h"
+#include "http/websocket.h"
 #include "base/secret.h"
 #include "cli/client/needed_policy.h"
 #include "cli/options.h"
@@ -23,6 +23,7 @@
 #define DEFAULT_TIMEOUT "60s"
 /* A failover in the middle of a call can lead from one standby over another to the new active node. */
 #define REDIRECTS_MAX 4
+#define HANDSHAKE_MS  10000
 
 const char *api_address(struct cli *cli)
 {
@@ -165,12 +166,23 @@ void api_close(struct cli *cli)
     cli->http = NULL;
 }
 
+static int upgrade(struct cli *cli, const struct request *request, struct http_reply *reply, struct err *err)
+{
+    struct http_settings settings = http_settings(cli);
+    settings.timeout_ms = HANDSHAKE_MS;
+    int rc = websocket_open(&settings, request->url, request->headers, reply, request->ret_socket, err);
+    if (rc == OK && reply->status != 101 && reply->status < 300)
+        return err_set(err, ERR_UPSTREAM, "the server, or a proxy before it, does not upgrade to WebSocket");
+    return rc;
+}
+
 /* Leaves the answer in cli->body and cli->status. */
 static int exchange(struct cli *cli, struct request *request, struct err *err)
 {
     struct http_reply reply = {0};
-    int rc = http_exchange(cli->http, request->method, request->url, request->headers, request->body, request->files,
-                           &reply, err);
+    int rc = request->ret_socket != NULL ? upgrade(cli, request, &reply, err)
+                                         : http_exchange(cli->http, request->method, request->url, request->headers,
+                                                         request->body, request->files, &reply, err);
     request->url = arena_strdup(&cli->arena, buf_str(&reply.url));
     buf_close(&reply.url);
     buf_close(&cli->body);
@@ -251,6 +263,14 @@ static int fetch(struct cli *cli, struct request *request, const char *path, con
 int api_transfer(struct cli *cli, const char *method, const char *path, json_t *query, const struct http_files *files)
 {
     struct request request = {.method = method, .files = files};
+    int rc = fetch(cli, &request, path, query);
+    json_decref(query);
+    return rc;
+}
+
+int api_upgrade(struct cli *cli, const char *path, json_t *query, struct websocket **ret_socket)
+{
+    struct request request = {.method = "GET", .ret_socket = ret_socket};
     int rc = fetch(cli, &request, path, query);
     json_decref(query);
     return rc;

@@ -40,6 +40,10 @@ struct http_files;
 int api_transfer(struct cli *cli, const char *method, const char *path, json_t *query,
                  const struct http_files *files) MUST_CHECK;
 
+struct websocket;
+/* Opens a WebSocket (http/websocket.h), which is the caller's. query is consumed. */
+int api_upgrade(struct cli *cli, const char *path, json_t *query, struct websocket **ret_socket) MUST_CHECK;
+
 /* The token in use: the environment's, else the stored one; "" when there is none. */
 const char *api_token(struct cli *cli);
 /* Uses this token from now on instead. */

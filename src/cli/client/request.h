@@ -16,6 +16,7 @@ struct request {
     int header_count;
     const struct buf *body;         /* NULL: none */
     const struct http_files *files; /* NULL: none */
+    struct websocket **ret_socket;  /* NULL: it asks for no upgrade */
 };
 
 /*

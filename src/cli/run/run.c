@@ -13,32 +13,32 @@
 
 static const struct {
     const char *name;
-    enum on_expiry on_expiry;
-    int signal_number;
-} actions[] = {
-    {"stop", ON_EXPIRY_STOP, 0},       {"restart", ON_EXPIRY_RESTART, 0},   {"ignore", ON_EXPIRY_IGNORE, 0},
-    {"HUP", ON_EXPIRY_SIGNAL, SIGHUP}, {"USR1", ON_EXPIRY_SIGNAL, SIGUSR1}, {"USR2", ON_EXPIRY_SIGNAL, SIGUSR2},
+    struct reaction reaction;
+} reactions[] = {
+    {"stop", {ACTION_STOP, 0}},       {"restart", {ACTION_RESTART, 0}},   {"ignore", {ACTION_IGNORE, 0}},
+    {"HUP", {ACTION_SIGNAL, SIGHUP}}, {"USR1", {ACTION_SIGNAL, SIGUSR1}}, {"USR2", {ACTION_SIGNAL, SIGUSR2}},
 };
 
-static int parse_on_expiry(struct cli *cli, struct run_settings *settings)
+static int parse_reaction(struct cli *cli, const char *option, const char *fallback, struct reaction *ret_reaction)
 {
-    const char *given = option_is_set(cli, "on-expiry") ? option_text(cli, "on-expiry") : "stop";
+    const char *given = option_is_set(cli, option) ? option_text(cli, option) : fallback;
     const char *name = strncasecmp(given, "SIG", 3) == 0 && strcasecmp(given, "SIGSTOP") != 0 ? given + 3 : given;
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
-        if (strcasecmp(name, actions[i].name) == 0) {
-            settings->on_expiry = actions[i].on_expiry;
-            settings->signal_number = actions[i].signal_number;
+    for (size_t i = 0; i < sizeof reactions / sizeof *reactions; i++) {
+        if (strcasecmp(name, reactions[i].name) == 0) {
+            *ret_reaction = reactions[i].reaction;
             return EXIT_OK;
         }
     }
-    return cli_mistake(
-        "invalid value \"%s\" for flag -on-expiry: use stop, restart, ignore, SIGHUP, SIGUSR1 or SIGUSR2", given);
+    return cli_mistake("invalid value \"%s\" for flag -%s: use stop, restart, ignore, SIGHUP, SIGUSR1 or SIGUSR2",
+                       given, option);
 }
 
 static int run(struct cli *cli)
 {
     struct run_settings settings = {.kill_timeout_ms = option_duration_ms(cli, "kill-timeout", KILL_TIMEOUT_MS)};
-    int code = parse_on_expiry(cli, &settings);
+    int code = parse_reaction(cli, "on-expiry", "stop", &settings.on_expiry);
+    if (code == EXIT_OK)
+        code = parse_reaction(cli, "on-change", "ignore", &settings.on_change);
     if (code != EXIT_OK)
         return code;
     if (cli->argv[0][0] == '-')
@@ -74,6 +74,10 @@ static const struct option_def run_options[] = {
      "What to do when a credential can be renewed no further: stop the program, restart it with new secrets, ignore "
      "it, or replace the files and send SIGHUP, SIGUSR1 or SIGUSR2. The default is stop.",
      NULL, NULL},
+    {"on-change", OPTION_TEXT,
+     "What to do when a kv secret is written or a static role is rotated: restart the program with the new value, "
+     "stop it, ignore it, or replace the files and send SIGHUP, SIGUSR1 or SIGUSR2. The default is ignore.",
+     NULL, NULL},
     {"kill-timeout", OPTION_DURATION,
      "Time between SIGTERM and SIGKILL when the program is stopped or restarted. The default is 10s.", NULL, NULL},
     IAM_WAIT_OPTION,
@@ -88,6 +92,7 @@ const struct command run_commands[] = {
      "$ coffer run -secret=secret/shop/web -- npm start\n"
      "$ coffer run -secret=database/creds/reader -- psql -h db.example.com shop\n"
      "$ coffer run -env=STRIPE_KEY=coffer://secret/stripe#key -file=TLS_KEY=coffer://secret/tls#key -- ./server\n"
+     "$ coffer run -secret=secret/shop/web -on-change=restart -- npm start\n"
      "$ coffer run -method=kubernetes -login=role=shop -on-expiry=restart -- ./server\n",
      run_options, 1, ARGS_ANY, COMMAND_PASSES_ON},
     {0},

@@ -14,6 +14,7 @@
 
 struct location {
     const char *path; /* as the API knows it */
+    size_t mount_len;
     const char *engine;
     bool is_versioned; /* kv version 2 */
 };
@@ -27,8 +28,8 @@ static int locate(struct cli *cli, const char *path, struct location *ret)
     const json_t *mount = json_map_at(reply, "data");
     const char *prefix = json_str(mount, "path", "");
     *ret = (struct location){.path = path, .engine = json_str(mount, "type", "")};
-    ret->is_versioned = strcmp(json_str(json_map_at(mount, "options"), "version", ""), "2") == 0 &&
-                        strncmp(path, prefix, strlen(prefix)) == 0;
+    ret->mount_len = strncmp(path, prefix, strlen(prefix)) == 0 ? strlen(prefix) : 0;
+    ret->is_versioned = strcmp(json_str(json_map_at(mount, "options"), "version", ""), "2") == 0 && ret->mount_len > 0;
     if (ret->is_versioned)
         ret->path = cli_printf(cli, "%sdata/%s", prefix, path + strlen(prefix));
     return EXIT_OK;
@@ -50,11 +51,14 @@ static int refuse_missing(const char *path, const struct location *location)
                       is_doubled ? "\n\nHint: write the path without \"data/\", as for \"coffer kv get\"." : "");
 }
 
-static struct secret *add(struct secrets *secrets, const char *source, const char *engine, json_t *data)
+static struct secret *add(struct secrets *secrets, const char *source, const struct location *location, json_t *data)
 {
     struct secret *secret = arena_alloc(&secrets->arena, sizeof *secret);
     *secret = (struct secret){.source = arena_strdup(&secrets->arena, source),
-                              .engine = arena_strdup(&secrets->arena, engine),
+                              .engine = arena_strdup(&secrets->arena, location->engine),
+                              .path = arena_strdup(&secrets->arena, location->path),
+                              .mount_len = location->mount_len,
+                              .is_versioned = location->is_versioned,
                               .data = json_incref(data),
                               .next = secrets->first};
     secrets->first = secret;
@@ -80,12 +84,15 @@ int secrets_read(struct cli *cli, struct secrets *secrets, const char *source)
     if (code != EXIT_OK || location.path == NULL)
         return code;
     int64_t asked_ms = lease_now_ms();
-    if (api_read(cli, location.path, query_of(source), &reply) != OK)
+    if (api_read(cli, location.path, query_of(source), &reply) != OK) {
+        if (cli->is_dry_run)
+            add(secrets, source, &location, NULL);
         return cli_fail(cli, "Error reading %s", path);
+    }
     json_t *data = json_map_at(location.is_versioned ? json_map_at(reply, "data") : reply, "data");
     if (data == NULL)
         return refuse_missing(path, &location);
-    start_lease(secrets, add(secrets, source, location.engine, data), reply, asked_ms);
+    start_lease(secrets, add(secrets, source, &location, data), reply, asked_ms);
     return EXIT_OK;
 }
 
@@ -96,6 +103,16 @@ const struct secret *secrets_find(const struct secrets *secrets, const char *sou
         secret = secret->next;
     assert(secret != NULL);
     return secret;
+}
+
+void secrets_swap_data(struct secrets *all, struct secrets *some)
+{
+    for (struct secret *one = some->first; one != NULL; one = one->next) {
+        struct secret *other = (struct secret *)secrets_find(all, one->source);
+        json_t *data = one->data;
+        one->data = other->data;
+        other->data = data;
+    }
 }
 
 bool secrets_have_lease(const struct secrets *secrets)

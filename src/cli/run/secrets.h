@@ -11,7 +11,10 @@
 struct secret {
     const char *source; /* see reference.h */
     const char *engine; /* the type of its mount; "" if the server does not say */
-    json_t *data;
+    const char *path;   /* as the API knows it */
+    size_t mount_len;   /* how much of that is the mount's */
+    bool is_versioned;  /* kv version 2 */
+    json_t *data;       /* NULL in a dry run */
     struct lease lease;
     struct secret *next;
 };
@@ -22,10 +25,12 @@ struct secrets {
     struct secret *first;
 };
 
-/* Reads a secret and adds it. Prints the error and returns its exit code. Adds nothing in a dry run. */
+/* Reads a secret and adds it. Prints the error and returns its exit code. */
 int secrets_read(struct cli *cli, struct secrets *secrets, const char *source) MUST_CHECK;
 /* The source must have been read. */
 const struct secret *secrets_find(const struct secrets *secrets, const char *source);
+/* Swaps the data of each secret in `some` with that of the same source in `all`. */
+void secrets_swap_data(struct secrets *all, struct secrets *some);
 bool secrets_have_lease(const struct secrets *secrets);
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets);
 /* Wipes them; the set is empty again. */

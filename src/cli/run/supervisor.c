@@ -9,6 +9,7 @@
 #include "cli/run/child.h"
 #include "cli/run/files.h"
 #include "cli/run/session.h"
+#include "cli/run/watch.h"
 
 #define WAIT_MAX_MS  5000 /* a timeout does not count the time in which the machine was suspended */
 #define RETRY_MIN_MS 500
@@ -19,6 +20,7 @@ struct expiry {
     const char *name; /* NULL: there is none */
     int64_t at_ms;
     int64_t retry_ms, pause_ms;
+    bool is_own_token; /* only the watch needs it, so the program is left alone */
 };
 
 struct run {
@@ -30,6 +32,8 @@ struct run {
     struct files files;
     struct child child;
     struct expiry expiry;
+    struct watch watch;
+    struct environment given; /* what the program has; these references are the run's */
 };
 
 /* ---- Renewing ---- */
@@ -104,7 +108,7 @@ static const char *find_leased_variable(const struct run *run)
 
 static int check_signal_suffices(const struct run *run)
 {
-    const char *name = run->settings->on_expiry == ON_EXPIRY_SIGNAL ? find_leased_variable(run) : NULL;
+    const char *name = run->settings->on_expiry.action == ACTION_SIGNAL ? find_leased_variable(run) : NULL;
     if (name == NULL)
         return EXIT_OK;
     return cli_mistake("coffer run: %s expires, and a signal cannot change a variable. Pass it with -file, or use "
@@ -112,22 +116,59 @@ static int check_signal_suffices(const struct run *run)
                        name);
 }
 
+static int check_signal_suffices_for_changes(const struct run *run)
+{
+    for (const struct secret *secret = run->current.first; secret != NULL; secret = secret->next) {
+        if (watch_covers(secret) && manifest_puts_in_variable(&run->settings->manifest, secret->source))
+            return cli_mistake("coffer run: %s is passed in a variable, which a signal cannot change. Pass it with "
+                               "-file, or use -on-change=restart.",
+                               secret->source);
+    }
+    return EXIT_OK;
+}
+
+static int start_watching(struct run *run)
+{
+    enum action action = run->settings->on_change.action;
+    int code = action == ACTION_SIGNAL ? check_signal_suffices_for_changes(run) : EXIT_OK;
+    return code != EXIT_OK || action == ACTION_IGNORE ? code : watch_start(run->cli, &run->watch, &run->current);
+}
+
+static void remember(json_t **given, json_t *values)
+{
+    json_decref(*given);
+    *given = json_copy(values);
+}
+
+static int write_files(struct run *run, struct environment *environment)
+{
+    remember(&run->given.files, environment->files);
+    return files_write(run->cli, &run->files, environment);
+}
+
 static int launch(struct run *run, struct environment *environment)
 {
     struct err err = {0};
-    int code = files_write(run->cli, &run->files, environment);
+    remember(&run->given.variables, environment->variables);
+    int code = write_files(run, environment);
     if (code != EXIT_OK || child_pending_signal())
         return code;
     struct launch launch = {run->cli->argv, environment_as_array(run->cli, environment), run->files.dir,
                             run->settings->kill_timeout_ms};
-    api_close(run->cli); /* or the program would inherit the connection */
+    api_close(run->cli); /* or the program would inherit the connections */
+    watch_disconnect(&run->watch);
     return child_start(&run->child, &launch, &err) == OK ? EXIT_OK : cli_mistake("coffer run: %s", err_text(&err));
 }
 
-/* Without a lease, the token has done its job, and the server is not called again. */
+static bool program_needs_token(const struct run *run)
+{
+    return secrets_have_lease(&run->current) || option_flag(run->cli, "pass-token");
+}
+
+/* Otherwise the token has done its job, and the server is not called again. */
 static void keep_token_if_needed(struct run *run)
 {
-    if (secrets_have_lease(&run->current) || option_flag(run->cli, "pass-token"))
+    if (program_needs_token(run) || run->settings->on_change.action != ACTION_IGNORE)
         session_keep_alive(run->cli, &run->session);
     else
         session_log_out(run->cli, &run->session);
@@ -137,12 +178,16 @@ static int start(struct run *run)
 {
     struct environment environment;
     int code = read_all(run, &run->current);
+    if (code == EXIT_OK && option_flag(run->cli, "output-policy") && run->settings->on_change.action != ACTION_IGNORE)
+        watch_print_policy(run->cli, &run->current);
     if (code != EXIT_OK || run->cli->is_dry_run || child_pending_signal())
         return code;
     keep_token_if_needed(run);
     code = check_signal_suffices(run);
     if (code == EXIT_OK)
         code = environment_build(run->cli, &run->settings->manifest, &run->current, &environment);
+    if (code == EXIT_OK)
+        code = start_watching(run);
     if (code != EXIT_OK)
         return code;
     wait_for_iam(run, &run->current);
@@ -173,21 +218,26 @@ static int restart(struct run *run, struct environment *environment)
     return code;
 }
 
+static int react(struct run *run, struct reaction reaction, struct environment *environment)
+{
+    child_wait(&run->child, 0);
+    if (!child_is_running(&run->child) || child_is_terminating())
+        return EXIT_OK;
+    if (reaction.action == ACTION_RESTART)
+        return restart(run, environment);
+    int code = write_files(run, environment);
+    if (code == EXIT_OK)
+        child_signal(&run->child, reaction.signal_number);
+    return code;
+}
+
 static int hand_over(struct run *run, struct secrets *fresh, struct environment *environment)
 {
     discard(run, &run->retired);
     run->retired = run->current;
     run->current = *fresh;
     run->expiry = (struct expiry){0};
-    child_wait(&run->child, 0);
-    if (!child_is_running(&run->child) || child_is_terminating())
-        return EXIT_OK;
-    if (run->settings->on_expiry == ON_EXPIRY_RESTART)
-        return restart(run, environment);
-    int code = files_write(run->cli, &run->files, environment);
-    if (code == EXIT_OK)
-        child_signal(&run->child, run->settings->signal_number);
-    return code;
+    return react(run, run->settings->on_expiry, environment);
 }
 
 /* An outage of the server must not become one of the program. A refusal ends it, so that somebody notices. */
@@ -217,47 +267,112 @@ static int replace(struct run *run)
     return retry_or_give_up(run, is_refused);
 }
 
+static int replace_own_token(struct run *run)
+{
+    run->cli->status = 200; /* an error before the first call is no outage */
+    if (session_replace_token(run->cli, &run->session) != EXIT_OK)
+        return retry_or_give_up(run, !failover_may_help(run->cli));
+    run->expiry = (struct expiry){0};
+    watch_disconnect(&run->watch);
+    return EXIT_OK;
+}
+
+/* The user's own token cannot be replaced without the user, so -on-expiry=ignore lets it end. */
+static bool can_replace_quietly(const struct run *run)
+{
+    return run->settings->on_change.action != ACTION_IGNORE && !program_needs_token(run) &&
+           (run->session.method != NULL || run->settings->on_expiry.action != ACTION_IGNORE);
+}
+
 static int begin_expiry(struct run *run, struct lease *lease)
 {
-    if (run->settings->on_expiry == ON_EXPIRY_STOP)
+    if (can_replace_quietly(run)) {
+        run->expiry = (struct expiry){.name = lease->name, .at_ms = lease->expires_ms, .is_own_token = true};
+        return EXIT_OK;
+    }
+    if (run->settings->on_expiry.action == ACTION_STOP)
         return cli_refuse("coffer run: %s can be renewed no further; stopping the program\n\n"
                           "Hint: with -on-expiry=restart, it starts again with new secrets.",
                           lease->name);
     cli_mistake("coffer run: %s can be renewed no further", lease->name);
-    if (run->settings->on_expiry == ON_EXPIRY_IGNORE)
+    if (run->settings->on_expiry.action == ACTION_IGNORE)
         *lease = (struct lease){0};
     else
         run->expiry = (struct expiry){.name = lease->name, .at_ms = lease->expires_ms};
     return EXIT_OK;
 }
 
+/* ---- Changes ---- */
+
+/* A secret that is gone, or that the token may no longer read, keeps its value. Returns false in an outage. */
+static bool read_watched(struct run *run, struct secrets *fresh)
+{
+    for (const struct secret *secret = run->current.first; secret != NULL; secret = secret->next) {
+        if (!watch_covers(secret) || secrets_read(run->cli, fresh, secret->source) == EXIT_OK)
+            continue;
+        if (failover_may_help(run->cli))
+            return false;
+        cli_mistake("coffer run: the program keeps the old value of %s", secret->source);
+    }
+    return true;
+}
+
+/* A write of the same values, or of a field that the program does not get, changes nothing. */
+static int react_if_different(struct run *run, struct environment *environment)
+{
+    struct reaction reaction = run->settings->on_change;
+    if (json_equal(environment->files, run->given.files) &&
+        (reaction.action == ACTION_SIGNAL || json_equal(environment->variables, run->given.variables)))
+        return EXIT_OK;
+    if (reaction.action == ACTION_STOP)
+        return cli_refuse("coffer run: a secret has changed; stopping the program");
+    return react(run, reaction, environment);
+}
+
+/* Credentials with a lease stay as they are. */
+static int look_for_changes(struct run *run)
+{
+    struct secrets fresh = {0};
+    struct environment environment;
+    int code = EXIT_OK;
+    if (!read_watched(run, &fresh)) {
+        run->watch.is_stale = true;
+        failover_next(&run->session.failover, run->cli);
+    }
+    secrets_swap_data(&run->current, &fresh);
+    if (environment_build(run->cli, &run->settings->manifest, &run->current, &environment) == EXIT_OK) {
+        code = react_if_different(run, &environment);
+    } else {
+        cli_mistake("coffer run: the program keeps its old secrets");
+        secrets_swap_data(&run->current, &fresh);
+    }
+    secrets_close(&fresh);
+    return code;
+}
+
 /* ---- While the program runs ---- */
 
-static int maintain(struct run *run)
+static void maintain_watch(struct run *run)
 {
+    struct session *session = &run->session;
+    if (!watch_maintain(run->cli, &session->failover, &run->watch) && session->lease.name != NULL &&
+        lease_token_is_invalid(run->cli))
+        lease_start(&session->lease, lease_now_ms() - 1000, 1, false); /* it was revoked: as if it had just expired */
+}
+
+static int maintain(void *arg)
+{
+    struct run *run = arg;
     renew_all(run);
+    maintain_watch(run);
     struct lease *lease = earliest(run, lease_ends_ms);
     int code = EXIT_OK;
     if (run->expiry.name == NULL && lease_ends_ms(lease) <= lease_now_ms())
         code = begin_expiry(run, lease);
     if (run->expiry.name != NULL && run->expiry.retry_ms <= lease_now_ms() && !child_is_terminating())
-        code = replace(run);
-    return code;
-}
-
-/* A run may last for months, so what each round allocates is freed. */
-static int maintain_in_scratch_memory(struct run *run)
-{
-    struct cli *cli = run->cli;
-    struct arena arena = cli->arena;
-    json_t *kept = cli->kept;
-    arena_init(&cli->arena);
-    cli->kept = json_array();
-    int code = maintain(run);
-    arena_close(&cli->arena);
-    json_decref(cli->kept);
-    cli->arena = arena;
-    cli->kept = kept;
+        code = run->expiry.is_own_token ? replace_own_token(run) : replace(run);
+    if (code == EXIT_OK && watch_take_turn(&run->watch))
+        code = look_for_changes(run);
     return code;
 }
 
@@ -273,9 +388,10 @@ static int supervise(struct run *run)
 {
     int code = EXIT_OK;
     while (code == EXIT_OK && child_is_running(&run->child)) {
-        child_wait(&run->child, idle_ms(run));
+        watch_wait(&run->watch, run->child.socket, idle_ms(run));
+        child_wait(&run->child, 0);
         if (child_is_running(&run->child))
-            code = maintain_in_scratch_memory(run);
+            code = cli_in_scratch_memory(run->cli, maintain, run);
     }
     return code;
 }
@@ -283,6 +399,9 @@ static int supervise(struct run *run)
 static void finish(struct run *run)
 {
     child_stop(&run->child);
+    watch_disconnect(&run->watch);
+    json_decref(run->given.variables);
+    json_decref(run->given.files);
     files_remove(&run->files);
     discard(run, &run->retired);
     if (!session_log_out(run->cli, &run->session))

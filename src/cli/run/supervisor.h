@@ -5,13 +5,17 @@
 
 #include "cli/run/manifest.h"
 
-/* What happens when a credential can be renewed no further. */
-enum on_expiry { ON_EXPIRY_STOP, ON_EXPIRY_RESTART, ON_EXPIRY_SIGNAL, ON_EXPIRY_IGNORE };
+enum action { ACTION_STOP, ACTION_RESTART, ACTION_SIGNAL, ACTION_IGNORE };
+
+struct reaction {
+    enum action action;
+    int signal_number; /* for ACTION_SIGNAL */
+};
 
 struct run_settings {
     struct manifest manifest;
-    enum on_expiry on_expiry;
-    int signal_number; /* for ON_EXPIRY_SIGNAL */
+    struct reaction on_expiry; /* when a credential can be renewed no further */
+    struct reaction on_change; /* when a secret without a lease has changed */
     int64_t kill_timeout_ms;
 };
 

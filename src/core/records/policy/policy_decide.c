@@ -45,14 +45,23 @@ bool acl_touches(const struct acl *acl, const char *prefix)
     return false;
 }
 
+static json_t *event_types_of(const struct acl *acl, const char *path)
+{
+    if (acl->n_closures > 0 && closure_find(acl, path, false) != NULL)
+        return NULL;
+    const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
+    return rule != NULL && (rule->capabilities & CAP_SUBSCRIBE) != 0 ? rule->limits.event_types : NULL;
+}
+
 bool acl_allows_event(const struct acl *acl, const char *path, const char *type)
 {
-    if (acl->is_root)
-        return true;
-    if (acl->n_closures > 0 && closure_find(acl, path, false) != NULL)
-        return false;
-    const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
-    return rule != NULL && (rule->capabilities & CAP_SUBSCRIBE) != 0 && glob_list_fits(rule->limits.event_types, type);
+    return acl->is_root || glob_list_fits(event_types_of(acl, path), type);
+}
+
+json_t *acl_event_types(const struct acl *acl, const char *path)
+{
+    const json_t *types = acl->is_root ? NULL : event_types_of(acl, path);
+    return acl->is_root ? json_pack("[s]", "*") : types != NULL ? json_deep_copy(types) : json_array();
 }
 
 void acl_each_event_prefix(const struct acl *acl, void (*visit)(void *arg, const char *prefix, size_t len), void *arg)
