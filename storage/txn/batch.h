@@ -75,6 +75,8 @@ int64_t entry_time_ms(const void *data, size_t len);
 struct window;
 /* Nothing before `index` is known. */
 struct window *window_new(uint64_t index);
+/* For the changes of one entry: quick to make and to free. */
+struct window *window_new_small(void);
 void window_free(struct window *window);
 /* Whether anything the batch's transaction read, got or listed, changed after its snapshot. */
 bool window_conflicts(const struct window *window, const struct batch *batch);

@@ -10,6 +10,7 @@
 
 #define GENERATION_MAX 65536 /* ids: at most 3 MB a generation; the tables start small */
 #define BUCKETS        2048
+#define BUCKETS_SMALL  64
 
 struct generation {
     struct idmap changed; /* id → the index of its last change, plus one: 0 is no value */
@@ -21,20 +22,32 @@ struct window {
     struct generation young, old;
     /* The last change of any id in each bucket: a filter that spares most lookups when a batch has read many records.
      */
-    uint64_t latest[BUCKETS];
+    size_t n_buckets; /* a power of two */
+    uint64_t latest[];
 };
 
 /* Ids are MACs, but for the first bytes of a realm's directories. */
-static size_t bucket_of(const unsigned char id[ID_SIZE])
+static size_t bucket_of(const struct window *window, const unsigned char id[ID_SIZE])
 {
-    return ((size_t)id[8] << 8 | id[9]) % BUCKETS;
+    return ((size_t)id[8] << 8 | id[9]) & (window->n_buckets - 1);
+}
+
+static struct window *window_with(uint64_t index, size_t n_buckets)
+{
+    struct window *window = must_have(calloc(1, sizeof *window + n_buckets * sizeof *window->latest));
+    window->floor = window->young.last = window->old.last = index;
+    window->n_buckets = n_buckets;
+    return window;
 }
 
 struct window *window_new(uint64_t index)
 {
-    struct window *window = must_have(calloc(1, sizeof *window));
-    window->floor = window->young.last = window->old.last = index;
-    return window;
+    return window_with(index, BUCKETS);
+}
+
+struct window *window_new_small(void)
+{
+    return window_with(0, BUCKETS_SMALL);
 }
 
 void window_free(struct window *window)
@@ -52,7 +65,7 @@ bool window_conflicts(const struct window *window, const struct batch *batch)
         return true;
     for (size_t at = 0; at < batch->reads.len; at += ID_SIZE) {
         const unsigned char *id = batch->reads.data + at;
-        if (window->latest[bucket_of(id)] <= batch->index)
+        if (window->latest[bucket_of(window, id)] <= batch->index)
             continue;
         if (idmap_get(&window->young.changed, id) > batch->index + 1 ||
             idmap_get(&window->old.changed, id) > batch->index + 1)
@@ -75,7 +88,7 @@ void window_add(struct window *window, const struct batch *batch, uint64_t index
         if (window->young.changed.count >= GENERATION_MAX)
             forget_oldest(window);
         idmap_set(&window->young.changed, batch->changes.data + at, index + 1);
-        uint64_t *latest = &window->latest[bucket_of(batch->changes.data + at)];
+        uint64_t *latest = &window->latest[bucket_of(window, batch->changes.data + at)];
         *latest = index > *latest ? index : *latest;
         if (index > window->young.last)
             window->young.last = index;

@@ -240,7 +240,7 @@ struct flight *commit_flight_send(struct commit *commit, struct waiting *group)
 {
     struct buf entry = BUF_INIT;
     struct flight *flight = must_have(calloc(1, sizeof *flight));
-    *flight = (struct flight){.commit = commit, .group = group, .changes = window_new(0)};
+    *flight = (struct flight){.commit = commit, .group = group, .changes = window_new_small()};
     if (make_entry(commit, flight, &entry)) {
         TAILQ_INSERT_TAIL(&commit->flights, flight, link);
         commit->n_flights++;
