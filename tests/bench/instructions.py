@@ -68,6 +68,7 @@ def measure(options, folder):
     bed = Bed(Coffer, 1, folder, options.audit, launcher=launcher, env={"LD_PRELOAD": str(small_maps)})
     try:
         counter = Counter(bed.cluster.nodes[0].process, folder)
+        counter.count("start", lambda: time.sleep(3))  # what the node still does after being filled is no idle work
         idle, seconds = counter.count("idle", lambda: time.sleep(3))
         for work in options.work:
             ask = asker(bed, work)
