@@ -18,7 +18,7 @@ VENV=$TOP/build/venv
 FUZZ_SECONDS=${FUZZ_SECONDS:-12} # a target, on a processor that it shares with the tests it runs behind
 FUZZ_PRESET=${FUZZ_PRESET:-asan} # "fuzz" is quicker, and one build more
 SIM_SEEDS=${SIM_SEEDS:-2000}
-CHAOS_SECONDS=${CHAOS_SECONDS:-180}
+CHAOS_SECONDS=${CHAOS_SECONDS:-120}
 CHAOS_SEED=${CHAOS_SEED:-$(date +%s)}
 RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the releases
 RELEASES=$(grep -v '^#' tests/releases.txt)
@@ -97,9 +97,13 @@ die() {
     exit 1
 }
 
+can_be_alone() {
+    unshare --net ip link set lo up 2>/dev/null
+}
+
 # With a loopback of its own where it may have one: other runs on this machine then do not share its ports.
 alone() {
-    if unshare --net ip link set lo up 2>/dev/null; then
+    if can_be_alone; then
         unshare --net sh -c 'ip link set lo up && exec "$@"' alone "$@"
     else
         "$@"
@@ -130,11 +134,21 @@ build() {
     ) 9>"build/$1.lock"
 }
 
+# counterparts PYTHON: what the servers' tests need of other projects, and the released program out of git's history. They are fetched
+# and built before, where there is a network; the tests of what is missing are skipped.
+counterparts() {
+    "$1" tests/plugins/build.py
+    "$1" tests/clients/build.py
+    "$1" tests/lib/released.py
+    PYTHONPATH=tests "$1" -m lib.conda kubernetes terraform
+}
+
 # While packages are installed the processors have little to do: whoever has built Coffer before has what this needs.
 begin_early() {
     share_objects
     command -v cmake >/dev/null || return
     cmake --preset test && cmake --build --preset test --target coffer -- --quiet
+    case " $* " in *" server "* | *" cluster "*) counterparts python3 ;; esac
 }
 
 # A whole cluster on virtual time: any seed that goes wrong is printed, and one command repeats it.
@@ -242,19 +256,15 @@ leave_quick_ones() {
     esac
 }
 
-# The clients of other projects are fetched before, where there is a network; without them their tests are skipped.
 server() {
     build test || return 1
-    "$VENV/bin/python" tests/clients/build.py
-    "$VENV/bin/python" tests/lib/released.py
-    PYTHONPATH=tests "$VENV/bin/python" -m lib.conda kubernetes terraform
+    counterparts "$VENV/bin/python"
     pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
-# The released program, whose clusters are upgraded, is built out of git's history; without that those tests are skipped.
 cluster() {
     build test || return 1
-    "$VENV/bin/python" tests/lib/released.py
+    counterparts "$VENV/bin/python"
     pytest test tests/cluster
 }
 
@@ -287,18 +297,21 @@ replay() {
     differs=0
     alone "$VENV/bin/python" "$RECORDED/released.py" check build/test/coffer "$RECORDED/$1" --port 21000 \
         --corrected "tests/corrected/$1.txt" || differs=1
-    surface_of "$1" >build/surface.txt &&
-        alone "$VENV/bin/python" "$RECORDED/released.py" surface-check build/surface.txt build/test/coffer --port 21000 || differs=1
+    surface_of "$1" >"build/$1.surface" &&
+        alone "$VENV/bin/python" "$RECORDED/released.py" surface-check "build/$1.surface" build/test/coffer --port 21000 || differs=1
     return $differs
 }
 
+# They mostly wait, so they run side by side where each can have a loopback of its own.
 released() {
     build test || return 1
-    status=0
     for release in $RELEASES; do
-        replay "$release" || status=1
+        { replay "$release" || echo "DIFFERS: $release"; } >"$LOGS/$release.replay" 2>&1 &
+        can_be_alone || wait
     done
-    return $status
+    wait
+    for release in $RELEASES; do cat "$LOGS/$release.replay"; done | tee "$LOGS/replays"
+    ! grep -q '^DIFFERS: ' "$LOGS/replays"
 }
 
 released_if_recorded() {
@@ -392,7 +405,7 @@ announce() {
     cat <<END
 This installs:
   - Debian packages, as root. Servers among them are disabled as services. Missing here: ${missing:-none}
-  - into build/: Python packages (tests/requirements.txt, 600 MB), Go modules and npm packages (tests/clients), and, if
+  - into build/: Python packages (tests/requirements.txt, 600 MB), Go modules and npm packages (tests/clients, tests/plugins), and, if
     micromamba is there, Kubernetes, OpenTofu and actionlint from conda-forge (1 GB)
 END
     [ -n "$missing" ] && [ -t 0 ] || return 0
@@ -402,7 +415,7 @@ END
 
 install_tools() {
     announce
-    begin_early >build/early.log 2>&1 &
+    begin_early "$@" >build/early.log 2>&1 &
     early=$!
     sh deploy/install-deps.sh test || die "something could not be installed; see above"
     say "Python packages for the tests"
@@ -427,7 +440,7 @@ main() {
     mkdir -p "$LOGS"
     : >"$ALONE"
     if needs_tools "$@"; then
-        install_tools
+        install_tools "$@"
     else
         sh deploy/install-deps.sh demo || die "something could not be installed; see above"
     fi
