@@ -6,10 +6,12 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/protobuf.h"
@@ -22,6 +24,8 @@
 
 #define BUCKETS       256
 #define INITIALIZE_MS 30000
+#define REFUSALS      16
+#define REFUSAL_MS    2000
 
 /* Only `link`, `is_listed` and `is_stopped` change once it is set up. */
 struct backend {
@@ -203,6 +207,36 @@ void backend_stop(const char *mount_uuid)
     pthread_mutex_unlock(&all.mutex);
 }
 
+/* ---- Mounts that a plugin has refused to set up: anybody's request would have it started and asked again ---- */
+
+struct refusal {
+    char mount_uuid[37];
+    int64_t until_ms;
+    struct err err;
+};
+
+static struct refusal refusals[REFUSALS]; /* under the mutex */
+
+static int note_refusal(const struct mount *mount, const struct err *err)
+{
+    struct refusal refusal = {.until_ms = clock_steady_ms() + REFUSAL_MS, .err = *err};
+    snprintf(refusal.mount_uuid, sizeof refusal.mount_uuid, "%s", mount->uuid);
+    pthread_mutex_lock(&all.mutex);
+    refusals[bucket_of(mount->uuid) % REFUSALS] = refusal;
+    pthread_mutex_unlock(&all.mutex);
+    return err->code;
+}
+
+static int check_refusal(struct request *req)
+{
+    const struct refusal *refusal = &refusals[bucket_of(req->mount->uuid) % REFUSALS];
+    pthread_mutex_lock(&all.mutex);
+    bool holds = strcmp(refusal->mount_uuid, req->mount->uuid) == 0 && clock_steady_ms() < refusal->until_ms;
+    int rc = holds ? fail_with(req, &refusal->err) : OK;
+    pthread_mutex_unlock(&all.mutex);
+    return rc;
+}
+
 /* ---- Setting one up ---- */
 
 enum plugin_type backend_type(enum engine_kind kind)
@@ -245,10 +279,11 @@ static int call_setup(struct request *req, struct plugin_instance *instance, str
     put_setup(&args, req->mount, plugin_running(instance), service_id);
     rc = ask(req, instance, (struct plugin_call){"/pb.Backend/Setup", .request = &args}, message_text, &reply, err);
     buf_close(&args);
-    if (rc == OK && json_str(reply, "text", "")[0] != '\0')
-        return err_set(err, ERR_UNAVAILABLE, "the plugin %s cannot set up the mount: %s", req->mount->type,
-                       json_str(reply, "text", ""));
-    return rc;
+    if (rc != OK || json_str(reply, "text", "")[0] == '\0')
+        return rc;
+    err_set(err, ERR_UNAVAILABLE, "the plugin %s cannot set up the mount: %s", req->mount->type,
+            json_str(reply, "text", ""));
+    return note_refusal(req->mount, err);
 }
 
 static int check_type(struct request *req, struct plugin_instance *instance, struct err *err)
@@ -256,10 +291,11 @@ static int check_type(struct request *req, struct plugin_instance *instance, str
     bool is_auth = req->mount->engine->kind == ENGINE_AUTH;
     json_t *reply;
     int rc = ask(req, instance, (struct plugin_call){.method = "/pb.Backend/Type"}, message_number, &reply, err);
-    if (rc == OK && json_int(reply, "number", 0) != (is_auth ? BACKEND_CREDENTIAL : BACKEND_LOGICAL))
-        return err_set(err, ERR_UNAVAILABLE, "the plugin %s is not %s", req->mount->type,
-                       is_auth ? "an auth method" : "a secrets engine");
-    return rc;
+    if (rc != OK || json_int(reply, "number", 0) == (is_auth ? BACKEND_CREDENTIAL : BACKEND_LOGICAL))
+        return rc;
+    err_set(err, ERR_UNAVAILABLE, "the plugin %s is not %s", req->mount->type,
+            is_auth ? "an auth method" : "a secrets engine");
+    return note_refusal(req->mount, err);
 }
 
 static int read_paths(struct request *req, struct plugin_instance *instance, struct err *err)
@@ -363,6 +399,8 @@ int backend_acquire(struct request *req, struct plugin_instance **ret_instance)
     struct plugin_spec spec;
     struct core *core;
     int rc = find_spec(req, &spec);
+    if (rc == OK)
+        rc = check_refusal(req);
     if (rc == OK)
         rc = enter(req->epoch, &core, &req->err);
     if (rc == OK && (rc = acquire(req, spec, ret_instance)) != OK)

@@ -87,10 +87,12 @@ static int serve(struct request *req, struct plugin_instance *instance, void *ar
     return has_flag(req, ROUTE_LOGIN) ? log_in(req, instance) : forward(req, instance);
 }
 
-/* A plugin's last words are not for clients without a token; the errors that it answers are. */
+/* A plugin's last words are only for callers whose policies allow the request; the errors that it answers are for all.
+ */
 static int hide_cause(struct request *req, int rc)
 {
-    if (req->token != NULL || req->error_status != 0 || (rc != ERR_UNAVAILABLE && rc != ERR_TIMEOUT))
+    bool is_authorized = req->token != NULL && req->operation != OP_HELP;
+    if (is_authorized || req->error_status != 0 || (rc != ERR_UNAVAILABLE && rc != ERR_TIMEOUT))
         return rc;
     return fail(req, rc, "the plugin of this mount is not available");
 }
@@ -222,12 +224,6 @@ static json_t *openapi(struct request *req)
     return rc == OK ? json_map_at(json_map_at(json_map_at(reply, "response"), "data"), "openapi") : NULL;
 }
 
-static void activate(struct core *core, uint64_t epoch)
-{
-    backend_begin_epoch(core, epoch);
-    rollback_start(core, epoch);
-}
-
 static void deactivate(void)
 {
     backend_end_epoch();
@@ -243,6 +239,7 @@ const struct external_engines plugin_mounts = {
     .stop = backend_stop,
     .describe = backend_describe,
     .openapi = openapi,
-    .activate = activate,
+    .activate = backend_begin_epoch,
+    .start_all = rollback_start,
     .deactivate = deactivate,
 };

@@ -39,8 +39,10 @@ struct external_engines {
     /* The OpenAPI document of req->mount, owned by the request; NULL if the plugin gives none. Waits. */
     json_t *(*openapi)(struct request *req);
 
-    /* This node has become active. Does not wait for any plugin. */
+    /* This node is about to serve requests in this epoch. */
     void (*activate)(struct core *core, uint64_t epoch);
+    /* It does so now: the plugins of all mounts are to start, in the background. */
+    void (*start_all)(struct core *core, uint64_t epoch);
     /* It is no longer active. Waits for the calls that are in progress, which get two more seconds. */
     void (*deactivate)(void);
 };

@@ -177,6 +177,8 @@ static void activate(struct core *core, uint64_t epoch)
     core->node->expiry = expiry_start(core, epoch);
     core->node->snapshots = snapshot_auto_start(core, epoch);
     core->node->rotator = rotator_start(core, epoch);
+    if (core->options.external != NULL)
+        core->options.external->start_all(core, epoch);
     log_info("core", "this node is active, epoch %llu", (unsigned long long)epoch);
     pool_run(core->pool, work_at_activation, core);
 }

@@ -133,6 +133,9 @@ func data(name string, value any, err error) (*logical.Response, error) {
 }
 
 func factory(ctx context.Context, config *logical.BackendConfig) (logical.Backend, error) {
+	if config.Config["refuse"] != "" {
+		return nil, errors.New(config.Config["refuse"])
+	}
 	kind := logical.TypeLogical
 	if len(os.Args) > 1 && os.Args[1] == "auth" {
 		kind = logical.TypeCredential

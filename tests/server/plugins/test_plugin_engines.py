@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.coffer_only
 
-NAMESPACES = 'namespace "team/" {\n  trusted_plugins = ["scripted"]\n}\n'
+NAMESPACES = "".join(f'namespace "{name}/" {{\n  trusted_plugins = ["scripted"]\n}}\n' for name in ("team", "moved"))
 
 
 def start(nodes: Any, extra: str = "", **options: Any) -> Node:
@@ -81,6 +81,30 @@ def test_a_well_known_type_that_is_not_installed_says_where_to_get_it(root: Clie
 def test_a_plugin_that_cannot_be_set_up_leaves_no_mount(root: Client) -> None:
     root.write("sys/mounts/wrong", type="no-engine").refused(400, "is not a secrets engine")
     assert "wrong/" not in root.read("sys/mounts").ok(200).data
+
+
+def test_a_mount_that_its_plugin_refuses_says_why_to_those_who_may_use_it_until_it_is_tuned_back(
+        root: Client, at: str, policy_token: Callable[..., Client]) -> None:
+    root.write(f"sys/mounts/{at}/tune", options={"refuse": "a bad option"}).ok(204)
+    root.read(f"{at}/x").refused(503, "a bad option")
+    root.write("keeps-it-running/x").ok(204)
+    other = policy_token('path "other" { capabilities = ["read"] }')
+    assert other.read(f"{at}/", help=1).refused(503).errors == ["the plugin of this mount is not available"]
+    root.write(f"sys/mounts/{at}/tune", options={"refuse": ""}).ok(204)
+    wait_for("it is set up again", lambda: root.write(f"{at}/x").status == 204)
+
+
+def test_a_mount_moves_into_a_namespace_with_its_records_and_goes_with_it(root: Client, at: str) -> None:
+    root.write("sys/namespaces/moved").ok(200)
+    root.write(f"{at}/put", key="a//b", value=encoded(b"1")).ok(204)
+    root.write(f"{at}/x", response=secret()).ok(200)
+    root.write("sys/remount", **{"from": at, "to": "moved/m"}).ok(200)
+    moved = root.within("moved")
+    assert wait_for("it has arrived", lambda: moved.write("m/get", key="a//b").data)["entry"]["Value"] == encoded(b"1")
+    assert root.list(f"sys/leases/lookup/{at}").status == 404
+    moved.write("m/x", response=secret()).ok(200)
+    root.delete("sys/namespaces/moved").ok(200)
+    wait_for("the namespace is gone", lambda: root.read("sys/namespaces/moved").status == 404)
 
 
 def test_a_plugin_with_the_name_of_a_built_in_engine_is_mounted_by_its_version(root: Client, unique: str) -> None:
