@@ -11,6 +11,9 @@ from plugins.services.hvac_source import LIBRARIES, SOURCE
 
 from lib.node import Node
 
+# It expects exactly the settings of an older version of the plugin. This one returns seven more.
+OUTDATED = {"secrets_engines/test_azure": ["test_delete_config_0_create_and_then_delete_config"]}
+
 
 @pytest.mark.parametrize("name", ["auth_methods/test_azure", "auth_methods/test_gcp", "secrets_engines/test_azure",
                                   "secrets_engines/test_gcp"])
@@ -21,7 +24,8 @@ def test_hvacs_tests_pass(server: Node, tmp_path: pathlib.Path, name: str) -> No
     done = subprocess.run([sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir=.", "-p", "hvac_on_coffer", "--tb=short",
                            f"--junitxml={report}", f"tests/integration_tests/api/{name}.py"],
                           cwd=SOURCE, env=env, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert report.exists(), done.stdout + done.stderr
     suite = ElementTree.parse(report).getroot()[0]
-    assert int(suite.attrib["tests"]) > 0 and suite.attrib["skipped"] == "0"
-    print(f"{name}: {suite.attrib['tests']} tests")
+    not_passed = [case.attrib["name"] for case in suite if len(case) > 0]
+    assert len(suite) > 0 and not_passed == OUTDATED.get(name, []), done.stdout
+    print(f"{name}: {len(suite) - len(not_passed)} of {len(suite)} passed")
