@@ -69,6 +69,7 @@ enum frame_type {
     FRAME_DIGEST_ASK,    /* cluster_digest.c, as the next two */
     FRAME_DIGEST,
     FRAME_DIGEST_DIFFERS,
+    FRAME_COMMITTED, /* to a candidate: this entry is (driver_committed.c) */
 };
 
 /* A finished request, named by the token that it was begun with. why: a sentence that goes with the code, or NULL. */

@@ -95,6 +95,8 @@ bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate)
          may_be = driver_now(driver) < driver->started + driver->options.election_ms;
     bool is_damaged = driver->damaged && KEEPS_RULE(driver, RULE_DAMAGED_VOTE);
     if (is_damaged)
+        driver_committed_tell(driver, candidate);
+    if (is_damaged)
         driver_tell_refusal(driver, candidate, "the state of this node is damaged");
     else if (is_bound)
         driver_tell_refusal(driver, candidate, "this node has promised its leader not to vote for another yet");

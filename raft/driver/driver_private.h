@@ -35,17 +35,18 @@
 #define RULE_MEMBERS         64u /* who is no member is not heard */
 #define RULE_R10             128u
 #define RULE_R11             256u
-#define RULE_SLOW            512u    /* a slow disk is noticed */
-#define RULE_LOST            1024u   /* a member that has lost entries is found out, */
-#define RULE_LOST_VOTE       2048u   /* and votes as if it had them */
-#define RULE_HISTORY_TERMS   4096u   /* two histories are found out by their terms, */
-#define RULE_HISTORY_CONTENT 8192u   /* and by their entries */
-#define RULE_TOLD            16384u  /* a peer's list of members does not outrank the log */
-#define RULE_CATCH_UP        32768u  /* the log is kept after a snapshot is confirmed */
-#define RULE_DAMAGED         65536u  /* a node whose state is damaged serves nothing, */
-#define RULE_DAMAGED_VOTE    131072u /* and does not vote */
-#define RULE_DURABLE         262144u /* the log is trimmed only as far as it was applied */
-#define RULE_BAD_ENTRY       524288u /* the log is trimmed past a damaged entry */
+#define RULE_SLOW            512u     /* a slow disk is noticed */
+#define RULE_LOST            1024u    /* a member that has lost entries is found out, */
+#define RULE_LOST_VOTE       2048u    /* and votes as if it had them */
+#define RULE_HISTORY_TERMS   4096u    /* two histories are found out by their terms, */
+#define RULE_HISTORY_CONTENT 8192u    /* and by their entries */
+#define RULE_TOLD            16384u   /* a peer's list of members does not outrank the log */
+#define RULE_CATCH_UP        32768u   /* the log is kept after a snapshot is confirmed */
+#define RULE_DAMAGED         65536u   /* a node whose state is damaged serves nothing, */
+#define RULE_DAMAGED_VOTE    131072u  /* and does not vote */
+#define RULE_DURABLE         262144u  /* the log is trimmed only as far as it was applied */
+#define RULE_BAD_ENTRY       524288u  /* the log is trimmed past a damaged entry */
+#define RULE_COMMITTED       1048576u /* a damaged node tells candidates what is committed */
 
 /* Of an entry in a log. */
 struct position {
@@ -281,6 +282,11 @@ void driver_lost_asked(struct driver *driver, uint64_t from, const void *payload
 void driver_lost_watch(struct driver *driver);
 /* False, and the log says why, for a candidate that lacks what this node has lost. */
 bool driver_lost_may_vote(struct driver *driver, const struct raft_request_vote *asked);
+
+/* ---- driver_committed.c ---- */
+/* A damaged node has refused its vote; for FRAME_COMMITTED. */
+void driver_committed_tell(struct driver *driver, uint64_t candidate);
+void driver_committed_told(struct driver *driver, uint64_t from, const void *payload, size_t len);
 
 /* ---- driver_history.c ---- */
 /* Before an AppendEntries is stepped. False: it is to be dropped, and ops.diverged may have been called. */

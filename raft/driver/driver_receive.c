@@ -299,6 +299,7 @@ static void (*const receivers[])(struct driver *driver, uint64_t from, const voi
     [FRAME_COMPARED] = driver_history_answered,
     [FRAME_AHEAD] = driver_history_challenged,
     [FRAME_STILL_LEADING] = driver_history_refuted,
+    [FRAME_COMMITTED] = driver_committed_told,
 };
 
 void driver_receive(struct driver *driver, uint64_t from, uint8_t type, const void *payload, size_t len)

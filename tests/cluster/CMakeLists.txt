@@ -5,7 +5,7 @@ target_link_libraries(coffer_digest PRIVATE coffer_raft)
 
 # The simulation builds the driver a second time: with the switches that leave its rules out, which no server has.
 set(DRIVER_SOURCES driver driver_autopilot driver_ballot driver_known driver_lead driver_members driver_promise driver_read driver_receive
-    driver_history driver_lost driver_send driver_slow driver_start driver_state
+    driver_committed driver_history driver_lost driver_send driver_slow driver_start driver_state
     driver_step driver_tell entry fifo member message tail)
 list(TRANSFORM DRIVER_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/../../raft/driver/)
 list(TRANSFORM DRIVER_SOURCES APPEND .c)
@@ -28,7 +28,7 @@ endif()
 set(first_no-r1a 2070)
 set(first_no-r1b 680)
 set(first_no-r3 90)
-set(first_trims-unapplied 140)
+set(first_trims-unapplied 260)
 foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise
         hears-removed restore-beside-log restore-no-pause restore-any-epoch
         slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared
@@ -44,3 +44,5 @@ foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3
 endforeach()
 # A leader gives up the last entry of a restore, and leads on: no write that rests on the old state may follow it.
 add_test(NAME sim_undecided_restore COMMAND coffer_sim --seeds 87601-87601)
+# An election needs the vote of a damaged node, whose log begins later than any peer's state ends.
+add_test(NAME sim_repair_without_leader COMMAND coffer_sim --seeds 9444-9444)

@@ -71,6 +71,7 @@ TESTED = {
     "bug.page_unchecked": "storage_flips",
     "bug.free_page_read": "storage_flips",
     "bug.write_unchecked": "storage_flips",
+    "bug.RULE_COMMITTED": "raft_driver",
     "bug.dead_on_arrival": "raft_driver",
     "bug.serves_undecided_restore": "core_restore",
     "bug.first_target_only":

@@ -420,6 +420,56 @@ static void a_new_member_is_not_dead_before_it_has_had_its_time(void **state)
     }
 }
 
+static void tell_committed(uint64_t from, uint64_t index, uint64_t term)
+{
+    struct buf frame = BUF_INIT;
+    buf_put_u64(&frame, index);
+    buf_put_u64(&frame, term);
+    driver_receive(rig.driver, from, FRAME_COMMITTED, frame.data, frame.len);
+    buf_close(&frame);
+    rig_apply(&rig);
+}
+
+static uint64_t applied(void)
+{
+    struct driver_standing standing;
+    driver_standing(rig.driver, &standing);
+    return standing.applied;
+}
+
+static void a_candidate_applies_what_a_voter_knows_to_be_committed(void **state)
+{
+    (void)state;
+    rig_disk(&rig, rig_members(1, 1, 3, 3));
+    for (uint64_t index = 2; index <= 5; index++)
+        rig_disk(&rig, rig_command(index, 1));
+    rig_begin(&rig);
+    rig_pass(&rig, 1000);
+    rig_apply(&rig);
+    tell_committed(3, 4, 1); /* it has no vote */
+    tell_committed(2, 4, 2); /* another entry */
+    tell_committed(2, 6, 0);
+    assert_int_equal(applied(), 1);
+    tell_committed(2, 4, 1);
+    assert_int_equal(applied(), 4);
+}
+
+static void a_damaged_node_tells_a_candidate_where_its_log_begins(void **state)
+{
+    (void)state;
+    struct raft_message asked = {.type = RAFT_REQUEST_VOTE};
+    asked.request_vote =
+        (struct raft_request_vote){.term = 5, .candidate_id = 2, .last_log_index = 27, .last_log_term = 1};
+    kept_by(3);
+    driver_set_damaged(rig.driver, true);
+    rig_forget_sent(&rig);
+    rig_deliver(&rig, 2, &asked, NULL);
+    assert_int_equal(rig.n_sent, 1);
+    assert_int_equal(rig.sent[0].type, FRAME_COMMITTED);
+    assert_int_equal(rig.sent[0].numbers[0], 20);
+    assert_int_equal(rig.sent[0].numbers[1], 1);
+}
+
 #define TEST(sentence, fn)                                                                                             \
     {                                                                                                                  \
         sentence, fn, set_up, tear_down, NULL                                                                          \
@@ -449,6 +499,10 @@ int main(void)
         TEST("without room nothing is taken on", without_room_nothing_is_taken_on),
         TEST("a new member is not dead before it has had its time",
              a_new_member_is_not_dead_before_it_has_had_its_time),
+        TEST("a candidate applies what a voter knows to be committed",
+             a_candidate_applies_what_a_voter_knows_to_be_committed),
+        TEST("a damaged node tells a candidate where its log begins",
+             a_damaged_node_tells_a_candidate_where_its_log_begins),
         TEST("who stepped down rests", who_stepped_down_rests),
         TEST("a snapshot that nobody needs is dropped", a_snapshot_that_nobody_needs_is_dropped),
         TEST("a standby may lead, but not use up the terms", a_standby_may_lead_but_not_use_up_the_terms),

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A way out of a deadlock: no leader is elected without the vote of a damaged node, which needs a peer's state that its
+ * own log continues, and the peers apply nothing more without a leader.
+ *
+ * The damaged node has trimmed only committed entries, so some peer has them in its log. It tells each candidate that
+ * it refuses; one that has the same entry applies its log up to there, and can then supply the state.
+ *
+ * FRAME_COMMITTED: index u64 ‖ that entry's term u64.
+ */
+#include "raft/driver/driver_private.h"
+
+void driver_committed_tell(struct driver *driver, uint64_t candidate)
+{
+    uint64_t index = driver->tail.first < driver->applied ? driver->tail.first : driver->applied;
+    if (driver->tail.first <= 1 || !KEEPS_RULE(driver, RULE_COMMITTED))
+        return; /* any state will do */
+    struct buf frame = BUF_INIT;
+    buf_put_u64(&frame, index);
+    buf_put_u64(&frame, driver_term_at(driver, index));
+    driver->ops->send(driver->ctx, candidate, FRAME_COMMITTED, frame.data, frame.len);
+    buf_close(&frame);
+}
+
+/* Only a voter is believed: it could say the same as a leader. */
+void driver_committed_told(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    struct raft *raft = &driver->raft;
+    struct reader reader = reader_of(payload, len);
+    uint64_t index = reader_u64(&reader), term = reader_u64(&reader);
+    const struct raft_server *sender = driver_member(driver, from);
+    if (!reader_done(&reader) || sender == NULL || sender->role != RAFT_VOTER || raft->state != RAFT_CANDIDATE)
+        return;
+    if (index <= raft->commit_index || index > raft->last_stored || tail_term(&driver->tail, index) != term)
+        return;
+    raft->commit_index = index;
+    driver_advance(driver);
+}
