@@ -148,8 +148,10 @@ static int hold(const struct plugin_user *user, struct plugin_instance **ret_ins
         struct plugin_instance *outdated = instance;
         int rc = registry_find_process(user, &process, err);
         instance = rc == OK ? instance_new(user, process) : NULL;
-        if (outdated != NULL)
+        if (outdated != NULL) {
+            outdated->is_replaced = true;
             retire(outdated);
+        }
         if (rc != OK)
             return rc;
     }
@@ -175,9 +177,15 @@ static int set_up(struct plugin_instance *instance, const struct plugin_user *us
     return err_set(err, rc, "%s", failure.text);
 }
 
+/* Holders of a replaced instance go on with it. Otherwise two revisions would keep replacing each other. */
+static bool is_abandoned(const struct plugin_instance *instance)
+{
+    return instance->is_retired && !instance->is_replaced;
+}
+
 static bool is_pending(const struct plugin_instance *instance)
 {
-    return !instance->is_retired &&
+    return !is_abandoned(instance) &&
            (instance->process->state == PROCESS_STARTING || instance->state == INSTANCE_SETTING_UP);
 }
 
@@ -195,9 +203,11 @@ static int make_ready(struct plugin_instance *instance, const struct plugin_user
                        user->spec.name);
     if (process->state == PROCESS_ENDED)
         return err_set(err, ERR_UNAVAILABLE, "%s", process->failure.text);
-    if (instance->state == INSTANCE_NEW && process->is_taken && !process->multiplexes)
+    if (instance->state == INSTANCE_NEW && process->is_taken && !process->multiplexes) {
         retire(instance);
-    if (instance->is_retired)
+        return AGAIN;
+    }
+    if (is_abandoned(instance))
         return AGAIN;
     return instance->state == INSTANCE_NEW ? set_up(instance, user, err) : OK;
 }

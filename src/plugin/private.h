@@ -91,6 +91,7 @@ struct plugin_instance {
     LIST_ENTRY(plugin_instance) link; /* until it is retired */
     enum instance_state state;
     bool is_retired;
+    bool is_replaced; /* retired for another revision or spec */
     int n_holders;
     struct err failure; /* of set_up() */
 };

@@ -228,6 +228,7 @@ def test_a_static_role_changes_a_users_password(root: Client, redis: Redis, uniq
     assert redis.may("shop", password()) and not redis.may("shop", first) and not redis.may("shop", PASSWORD)
 
 
+@pytest.mark.quick
 def test_no_request_fails_while_the_root_password_is_rotated(root: Client, redis: Redis, unique: str) -> None:
     def use_until(done: threading.Event) -> None:
         while not done.is_set():
