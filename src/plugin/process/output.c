@@ -40,11 +40,22 @@ bool output_count(struct output *output, size_t len)
     return output->window_bytes <= WINDOW_BYTES;
 }
 
+/* The first line of a Go program's crash, which names the cause. Stacks and registers follow it. */
+static bool begins_crash(const char *text)
+{
+    static const char *const beginnings[] = {
+        "panic: ", "fatal error: ", "SIGSEGV: ", "SIGBUS: ", "SIGABRT: ", "SIGSYS: "};
+    for (size_t i = 0; i < sizeof beginnings / sizeof *beginnings; i++)
+        if (strncmp(text, beginnings[i], strlen(beginnings[i])) == 0)
+            return true;
+    return false;
+}
+
 static void remember(struct output *output, const char *text)
 {
     if (output->has_final_words)
         return;
-    output->has_final_words = strncmp(text, "panic: ", 7) == 0 || strncmp(text, "fatal error: ", 13) == 0;
+    output->has_final_words = begins_crash(text);
     snprintf(output->last_words, sizeof output->last_words, "%s", text);
     utf8_mend(output->last_words);
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 	"time"
 )
@@ -68,6 +69,7 @@ var actions = map[string]func(c call) any{
 		return nil
 	},
 	"exhaust": func(call) any {
+		debug.SetGCPercent(-1) // a collector that finds no memory crashes with another text
 		var all [][]byte
 		for range 64 {
 			all = append(all, make([]byte, 64<<20))
