@@ -8,7 +8,8 @@ import {namespace, session} from "./session.js";
 /** What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. */
 export class Refused extends Error {
   constructor(status, answer, {method, path} = {}) {
-    super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "") || `the server responded with status ${status}`);
+    super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "")
+      || (status === 404 && path ? `There is nothing at ${path}. It may have been deleted.` : `the server responded with status ${status}`));
     Object.assign(this, {status, answer, method, path});
   }
 }

@@ -23,7 +23,7 @@ async function group(mount, {title, roles, creds, none, create, settings}, shown
   const row = role => [role, h("div", {className: "actions"},
     action("Settings", settings?.(role) ?? link("paths", mount, {at: `/${roles}{name}`, name: role}), {kind: "quiet", needs: `read ${mount}${roles}${role}`, ariaLabel: `Settings of ${role}`}),
     button("Get credentials", () => get(role), {kind: "main", needs: `read ${mount}${creds}${role}`, ariaLabel: `Get credentials for ${role}`}))];
-  const rows = all => longTable(["Role", ""], all, row);
+  const rows = all => longTable(["Name", ""], all, row);
   const listed = await listing(mount + roles, [mount + creds]);
   if (listed.names.length === 0 && !none) return null;
   return [

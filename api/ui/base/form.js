@@ -4,7 +4,8 @@
 // - form() keeps what was typed as a draft, and names a required input that is empty.
 // - createForm() refuses a name that exists.
 // - editForm() sends only what was changed, and shows a colleague's change before it overwrites it.
-import {attempt, dataAt, names, read, Refused, write} from "./api.js";
+// - deletion() asks first, and does not delete what a colleague has changed.
+import {attempt, dataAt, names, read, Refused, remove, write} from "./api.js";
 import {changedFields} from "./difference.js";
 import {again, go, h} from "./dom.js";
 import {keepsDraft} from "./drafts.js";
@@ -116,13 +117,15 @@ const withoutEmpty = values => Object.fromEntries(Object.entries(values).filter(
  * A form for something new. All of these are functions of the values: what, its name in a sentence ("the role web"); path, where
  * it is read and written; body, by default all that is filled in but `name`; send, instead of writing the body to the path; href,
  * its page; done, by default going there. checksItself: the server refuses an existing name, by itself or by check-and-set.
+ * Success is announced, because the next page may be one that the token may not see: "The role web was `participle`."
  */
-export function createForm({what, path, body = ({name, ...rest}) => rest, send, href, done = values => go(href(values)), checksItself, ...options}) {
+export function createForm({what, path, body = ({name, ...rest}) => rest, send, href, done = values => go(href(values)), checksItself, participle = "saved", ...options}) {
   return form({verb: "Create", ...options, async submit(values) {
     if (!checksItself) await refuseExisting(what(values), path(values), href?.(values));
     const answer = await (send ? send(values) : write(path(values), withoutEmpty(body(values)))).catch(error => {
       throw isLostRace(error) ? taken(what(values), href?.(values)) : error;
     });
+    announce("", `${capitalized(what(values))} was ${participle}.`);
     return done(values, answer);
   }});
 }
@@ -177,4 +180,23 @@ export function editForm({what, record, path, load = () => dataAt(path), save = 
     }
   }
   return form({needs: path && `write ${path}`, ...options, submit});
+}
+
+// ---- Deleting ----
+
+/** Throws unless load() gives `record` again, or nothing. */
+export async function refuseChanged(what, record, load) {
+  const now = await load();
+  if (now && !isSame(now, record)) throw new Error(`Somebody else has changed ${what} since you opened it. Nothing was deleted: reload the page.`);
+}
+
+/** The button that deletes the record at `path` and then leads to `href`. record: as it is shown; none if it may not be read. about: the consequences. */
+export function deletion({what, path, record, about, href}) {
+  const work = async () => {
+    if (record) await refuseChanged(what, record, () => dataAt(path));
+    await remove(path);
+    announce("", `${capitalized(what)} was deleted.`);
+    go(href);
+  };
+  return button("Delete", work, {kind: "danger", needs: `delete ${path}`, asks: [`Delete ${what}?`, {about, verb: "Delete"}]});
 }

@@ -2,8 +2,8 @@
 // Secrets that people store: folders, and what is in them.
 import {values} from "../base/answer.js";
 import {again, h, link} from "../base/dom.js";
+import {refuseChanged} from "../base/form.js";
 import {hiddenValues} from "../base/hidden.js";
-import {isSame} from "../base/json.js";
 import {action, badge, button, empty, head, notice, panel, problem, tabs, when} from "../base/parts.js";
 import {may} from "../base/rights.js";
 import {editPage, newPage} from "./kv/edit.js";
@@ -34,12 +34,13 @@ function valuesView(store, path, secret) {
 const customView = (store, path, {custom = {}}) => Object.keys(custom).length > 0 && panel("Custom metadata", values(custom),
   h("div", {className: "actions"}, action("Change", link("paths", store.mount, {at: "/metadata/{path}", path, verb: "post"}), {kind: "quiet", needs: `update ${store.above(path)}`})));
 
+const contentOf = ({version, data}) => [version, data];
+
 /** Deletes what is in view, and not what somebody else has saved since. */
 function deletion(store, path, secret, isLatest) {
   const name = store.mount + path;
   const remove = async () => {
-    const now = isLatest && await store.read(path);
-    if (now && !isSame([now.version, now.data], [secret.version, secret.data])) throw new Error(`Somebody else has changed ${name} since you opened it. Nothing was deleted: reload the page.`);
+    if (isLatest) await refuseChanged(name, contentOf(secret), () => store.read(path).then(contentOf));
     await store.remove(path, secret);
     again();
   };

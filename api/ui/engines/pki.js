@@ -57,11 +57,18 @@ async function issueForm(mount) {
   }));
 }
 
+/** The server would add a second root beside a colleague's. */
+async function createRoot(mount, values) {
+  if ((await names(`${mount}issuers`)).length > 0) throw new Error(`Somebody else has created an authority in ${mount} meanwhile. Nothing was changed: reload the page.`);
+  await write(`${mount}root/generate/internal`, values);
+  again();
+}
+
 /** Where there is no authority yet, making one is all there is to do. */
 const beginning = mount => form({
   fields: [h("h2", null, "This engine has no certificate authority yet"), text("common_name", "Common name", {required: true, placeholder: "Example Root CA"}),
     text("ttl", "Valid for", {value: "87600h", help: "87600h is ten years"})],
-  verb: "Create a root certificate", needs: `update ${mount}root/generate/internal`, submit: values => write(`${mount}root/generate/internal`, values).then(again),
+  verb: "Create a root certificate", needs: `update ${mount}root/generate/internal`, submit: values => createRoot(mount, values),
   actions: action("Import one, or have it signed elsewhere", link("paths", mount), {kind: "quiet"}),
 });
 

@@ -50,6 +50,8 @@ async function overview(mount) {
   const [roles, authority] = await Promise.all([listing(`${mount}roles`, [`${mount}sign/`]), authorityOf(mount)]);
   const hasNoRoles = roles.names.length === 0 && !roles.refused;
   const create = button("Create the authority", async () => {
+    // The server would put a new one in the place of a colleague's.
+    if (await authorityOf(mount)) throw new Error(`Somebody else has created an authority in ${mount} meanwhile. Nothing was changed: reload the page.`);
     await write(`${mount}config/ca`, {key_type: "ed25519"});
     again();
   }, {kind: "main", needs: `write ${mount}config/ca`});

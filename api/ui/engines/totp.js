@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // One-time passwords: the current code of a shared account, and keys for authenticator apps.
-import {orElse, read, remove, write} from "../base/api.js";
+import {orElse, read, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
-import {createForm, form} from "../base/form.js";
+import {createForm, deletion, form} from "../base/form.js";
 import {hiddenValues} from "../base/hidden.js";
 import {icon} from "../base/icons.js";
 import {password, select, text} from "../base/inputs.js";
@@ -45,7 +45,7 @@ function newPage(mount) {
   return [head("New key", {trail: trailOf(mount)}), createForm({
     fields: [
       text("name", "Name", {required: true, "data-first": ""}),
-      select("source", "Purpose", [["import", "Show the codes of an account at another service"], ["generate", "Verify codes from somebody's authenticator app"]]),
+      select("source", "Purpose", [["import", "Show codes for another service"], ["generate", "Verify codes from an app"]]),
       password("secret", "Key from that service", {required: true, when: values => !isGenerated(values), help: "The text beside its QR code, or an otpauth:// URL"}),
       text("issuer", "Issuer", {required: true, when: isGenerated, help: "The name of your service, as the app shows it"}),
       text("account_name", "Account", {required: true, when: isGenerated}),
@@ -73,8 +73,7 @@ const verification = path => form({
 
 async function keyPage(mount, name) {
   const path = `${mount}keys/${name}`, key = (await orElse(null, read(path)))?.data; // who may use a key need not know it
-  const drop = button("Delete", () => remove(path).then(() => go(link("totp", mount))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the key ${name} of ${mount}?`, {about: "Its codes can no longer be generated or verified. This cannot be undone.", verb: "Delete"}]});
+  const drop = deletion({what: `the key ${name} of ${mount}`, path, record: key, href: link("totp", mount), about: "Its codes can no longer be generated or verified. This cannot be undone."});
   return [head(name, {trail: trailOf(mount), about: key && [key.issuer, key.account_name].filter(Boolean).join(": "), actions: drop}),
     h("div", {className: "halves"}, codePanel(`${mount}code/${name}`, key?.period), verification(`${mount}code/${name}`))];
 }

@@ -31,13 +31,13 @@ const of = wanted => ({type}) => type === wanted;
 
 const inputs = () => [
   select("type", "Write to", TYPES, {"data-first": ""}),
-  text("file_path", "File", {value: "/var/log/coffer/audit.log", required: true, when: of("file"), help: "Its directory must be writable on every node. Or: stdout"}),
+  text("file_path", "File", {value: "/var/log/coffer/audit.log", required: true, when: of("file"), help: "Its directory must be writable on every node. Enter stdout for the server's output"}),
   check("sync", "Wait until each entry is on disk (slower)", {when: of("file")}),
   text("address", "Address", {placeholder: "logs.example.com:9090", required: true, when: of("socket"), help: "Host and port, or the path of a socket"}),
   select("socket_type", "Protocol", ["tcp", "udp", "unix"], {when: of("socket")}),
   text("facility", "Facility", {value: "AUTH", when: of("syslog")}),
   text("tag", "Tag", {value: "coffer", when: of("syslog")}),
-  check("elide_list_responses", "Of a list, record only the number of its items"),
+  check("elide_list_responses", "For lists, record only the number of items"),
   text("name", "Name", {help: "Leave empty to name it by its type"}),
   text("description", "Description"),
 ];
@@ -47,7 +47,8 @@ const deviceOf = ({name, type, description, ...options}) =>
 
 const newPage = () => [
   head("Enable an audit device", {trail: [["Audit log", link("audit")]], about: "Secrets and tokens are recorded as hashes. Two devices keep the server working when one fails."}),
-  createForm({verb: "Enable", fields: inputs(), checksItself: true, path: ({name, type}) => `sys/audit/${name || type}`, body: deviceOf, done: () => go(link("audit")), cancel: link("audit"),
+  createForm({verb: "Enable", fields: inputs(), checksItself: true, participle: "enabled",
+    what: ({name, type}) => `the device ${name || type}`, path: ({name, type}) => `sys/audit/${name || type}`, body: deviceOf, done: () => go(link("audit")), cancel: link("audit"),
     actions: action("All options", link("paths", "sys/", {at: "/audit/{path}", verb: "post"}), {kind: "quiet"})}),
 ];
 

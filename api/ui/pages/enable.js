@@ -39,7 +39,8 @@ function formPage(type, {kinds, back, path: api, above}) {
   return [head(title, {trail: [back, ["All types", link("enable", above ? "auth" : "secret")]], about}), createForm({
     fields: [text("path", "Path", {value: type, required: true, help: `Its secrets and settings are below ${above}PATH/`, "data-first": ""}), settings.map(inputOf),
       text("description", "Description", {help: "Shown in the list"})],
-    verb: "Enable", cancel: back[1], checksItself: true, path: values => api + nameOf(values), body, done: values => go(link(page, `${above}${nameOf(values)}/`)),
+    verb: "Enable", cancel: back[1], checksItself: true, participle: "enabled",
+    what: values => `the ${above ? "login method" : "engine"} ${nameOf(values)}/`, path: values => api + nameOf(values), body, done: values => go(link(page, `${above}${nameOf(values)}/`)),
   })];
 }
 

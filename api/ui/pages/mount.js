@@ -5,6 +5,7 @@ import {go, h, link} from "../base/dom.js";
 import {editForm} from "../base/form.js";
 import {check, text, timeSpan} from "../base/inputs.js";
 import {ENGINES, METHODS} from "../base/kinds.js";
+import {announce} from "../base/messages.js";
 import {action, button, field, head, panel} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
 
@@ -36,7 +37,12 @@ function settings(api, what, type, record, {lends}) {
 
 /** The name has to be typed, so that it is not another one that is lost. */
 function disabling(api, name, {loses, list}) {
-  const [disable, said] = button("Disable", () => remove(api).then(() => go(list[1])), {kind: "danger", asks: null, disabled: true});
+  const work = async () => {
+    await remove(api);
+    announce("", `${name}/ was disabled.`);
+    go(list[1]);
+  };
+  const [disable, said] = button("Disable", work, {kind: "danger", asks: null, disabled: true});
   const typed = h("input", {autocomplete: "off", spellcheck: false, oninput: () => (disable.disabled = typed.value !== name)});
   return h("form", null, h("p", null, loses), field(["Type ", h("code", null, name), " to confirm"], typed), h("div", {className: "actions"}, disable, said));
 }

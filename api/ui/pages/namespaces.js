@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Namespaces: parts of the server with engines, logins, people and policies of their own.
-import {described, orNone, read, Refused, remove, write} from "../base/api.js";
+import {described, orElse, read, Refused, remove, write} from "../base/api.js";
 import {again, h} from "../base/dom.js";
 import {createForm} from "../base/form.js";
 import {check, text} from "../base/inputs.js";
+import {announce} from "../base/messages.js";
 import {asked, badge, button, empty, head, panel, problem, table} from "../base/parts.js";
 import {ifAllowed} from "../base/rights.js";
 import {homeOf, namespace} from "../base/session.js";
@@ -21,9 +22,11 @@ const deletionQuestion = (name, path, isSealed) => [`Delete the namespace ${path
   about: isSealed ? "Its data is wiped, but its leases cannot be revoked. Remove what they created, such as database users, by hand."
     : "Everything in it is deleted: secrets, logins, people and policies. Its credentials are revoked."}];
 
-async function drop(at, isSealed) {
+async function drop(at, path, isSealed) {
   await remove(isSealed ? `${at}/delete-sealed` : at);
-  for (let n = 0; n < LOOKS && await orNone(null, read(at)); n++) await new Promise(done => setTimeout(done, LOOK_MS));
+  const isThere = () => orElse(null, read(at));
+  for (let n = 0; n < LOOKS && await isThere(); n++) await new Promise(done => setTimeout(done, LOOK_MS));
+  announce("", `The namespace ${path}/ ${await isThere() ? "is being" : "was"} deleted.`);
   anew();
 }
 
@@ -49,10 +52,11 @@ function row(here, key, {tainted: isGoing, locked, sealed}) {
   const does = (verb, work, options) => button(verb, work, {kind: "quiet", ariaLabel: `${verb} ${key}`, ...options});
   return [isGoing || sealed ? key : h("a", {href: homeOf(path)}, key),
     [isGoing && badge("being deleted", "warn"), locked && badge("locked", "bad"), sealed && badge("sealed", "bad")],
-    !isGoing && h("div", {className: "actions"}, locked && does("Unlock", () => unlock(name)), sealed && does("Unseal", () => unseal(at, path)),
+    !isGoing && h("div", {className: "actions"}, locked && does("Unlock", () => unlock(name), {needs: `update sys/namespaces/api-lock/unlock/${name}`}),
+      sealed && does("Unseal", () => unseal(at, path), {needs: `update ${at}/unseal`}),
       sealed === false && does("Seal", () => write(`${at}/seal`).then(anew), {needs: `update ${at}/seal`,
         asks: [`Seal the namespace ${path}/?`, {about: "It serves no requests until its unseal keys are entered again.", verb: "Seal"}]}),
-      does("Delete", () => drop(at, sealed), {kind: "quiet danger", needs: `delete ${at}${sealed ? "/delete-sealed" : ""}`, asks: deletionQuestion(name, path, sealed)}))];
+      does("Delete", () => drop(at, path, sealed), {kind: "quiet danger", needs: `delete ${at}${sealed ? "/delete-sealed" : ""}`, asks: deletionQuestion(name, path, sealed)}))];
 }
 
 /** In the place of the whole page. */

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Single sign-on: the identity provider, and the roles that people log in with.
-import {attempt, dataAt, remove, write} from "../base/api.js";
+import {attempt, dataAt, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
-import {createForm, editForm} from "../base/form.js";
+import {createForm, deletion, editForm} from "../base/form.js";
 import {icon} from "../base/icons.js";
 import {commaList, folded, lines, password, policyChoices, text, textArea, timeSpan} from "../base/inputs.js";
 import {listing, listView, longList} from "../base/list.js";
-import {action, badge, button, copier, empty, head, notice, panel, problem, table} from "../base/parts.js";
+import {action, badge, copier, empty, head, notice, panel, problem, table} from "../base/parts.js";
 
 const LOGINS = ["Login methods", link("logins")];
 const CLIENT = ["oidc_discovery_url", "oidc_discovery_ca_pem", "oidc_client_id"]; // a write of the first resets the others
@@ -49,10 +49,10 @@ async function overview(mount) {
 
 const roleInputs = async role => [
   await policyChoices("token_policies", role.token_policies),
-  text("user_claim", "Claim that identifies a person", {value: role.user_claim, required: true, help: "sub never changes. email is easier to read, if people cannot choose theirs"}),
-  text("groups_claim", "Claim with their groups", {value: role.groups_claim, help: "Usually groups. Leave empty if the provider sends none"}),
+  text("user_claim", "Claim that identifies a person", {value: role.user_claim, required: true, help: '"sub" never changes. "email" is easier to read, but safe only if people cannot choose their address'}),
+  text("groups_claim", "Claim with their groups", {value: role.groups_claim, help: 'Usually "groups". Leave empty if the provider sends none'}),
   commaList("oidc_scopes", "Scopes besides openid", {value: role.oidc_scopes, placeholder: "email, groups"}),
-  timeSpan("token_ttl", "Logins expire after", {value: role.token_ttl}),
+  timeSpan("token_ttl", "Logins expire after", {value: role.token_ttl, help: "For example 1h. Leave empty for the login method's default"}),
   timeSpan("token_max_ttl", "Maximum, including renewals", {value: role.token_max_ttl}),
   lines("allowed_redirect_uris", "Redirect URIs", {value: role.allowed_redirect_uris, required: role.role_type !== "jwt", help: "One on each line. Add those of the other nodes, unless all have one address"}),
 ];
@@ -73,8 +73,7 @@ async function rolePage(mount, name) {
   const path = `${mount}role/${name}`, record = await dataAt(path);
   if (!record) throw new Error(`There is no role ${name} in ${mount}.`);
   const isBound = record.bound_subject || Object.keys(record.bound_claims ?? {}).length > 0;
-  const drop = button("Delete", () => remove(path).then(() => go(link("oidc", mount))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the role ${name} of ${mount}?`, {about: "Nobody can log in with it any more.", verb: "Delete"}]});
+  const drop = deletion({what: `the role ${name} of ${mount}`, path, record, href: link("oidc", mount), about: "Nobody can log in with it any more."});
   return [head(name, {trail: trailOf(mount), actions: drop, about: isBound ? "Only people with certain claims can use this role: see All options." : ABOUT_ROLE}),
     editForm({what: `the role ${name}`, path, record, fields: await roleInputs(record), canRecreate: false, cancel: link("oidc", mount), actions: allOptions(mount, {name})})];
 }

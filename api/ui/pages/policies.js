@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Policies: written with help for the paths that exist here, and tried before anybody has them.
-import {dataAt, remove, write} from "../base/api.js";
+import {dataAt, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {codeEditor} from "../base/editor.js";
-import {createForm, editForm} from "../base/form.js";
+import {createForm, deletion, editForm} from "../base/form.js";
 import {icon} from "../base/icons.js";
 import {text} from "../base/inputs.js";
 import {filtered, listing, listView, longList} from "../base/list.js";
 import {announce} from "../base/messages.js";
-import {action, badge, button, field, head, when} from "../base/parts.js";
+import {action, badge, field, head, when} from "../base/parts.js";
 import {checked, helpFor} from "./policies/help.js";
 
 const BEGINNING = `# Read the secrets of an application
@@ -74,8 +74,7 @@ async function editPage(name) {
   if (!record) return newPage(name);
   if (name === "root") return head(name, {trail: TRAIL, about: "It may do everything, and cannot be changed."});
   const editor = codeEditor(record.policy, {ariaLabel: "Policy"});
-  const drop = button("Delete", () => remove(path).then(() => go(link("policies"))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the policy ${name}?`, {about: "Everybody who has this policy loses its permissions immediately.", verb: "Delete"}]});
+  const drop = deletion({what: `the policy ${name}`, path, record, href: link("policies"), about: "Everybody who has this policy loses its permissions immediately."});
   return [
     head(name, {trail: TRAIL, actions: name !== "default" && drop, about: [`Version ${record.version}`, record.modified && [", saved ", when(record.modified)], " ",
       record.expiration && badge(["expires ", when(record.expiration)], "warn")]}),

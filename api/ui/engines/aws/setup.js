@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The AWS account that the engine works in, and what the credentials of a role may do there.
-import {dataAt, remove, write} from "../../base/api.js";
+import {dataAt, write} from "../../base/api.js";
 import {again, go, link} from "../../base/dom.js";
-import {createForm, editForm} from "../../base/form.js";
+import {createForm, deletion, editForm} from "../../base/form.js";
 import {folded, lines, password, select, text, textArea, timeSpan} from "../../base/inputs.js";
 import {parse, textOf} from "../../base/json.js";
 import {announce} from "../../base/messages.js";
@@ -69,8 +69,7 @@ export const newRolePage = mount => [
 export async function rolePage(mount, name) {
   const path = `${mount}roles/${name}`, record = await dataAt(path);
   if (!record) throw new Error(`There is no role ${name} in ${mount}.`);
-  const drop = button("Delete", () => remove(path).then(() => go(link("aws", mount))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the role ${name} of ${mount}?`, {about: "Credentials that it has created stay valid until their leases end.", verb: "Delete"}]});
+  const drop = deletion({what: `the role ${name} of ${mount}`, path, record, href: link("aws", mount), about: "Credentials that it has created stay valid until their leases end."});
   return [
     head(name, {trail: trailOf(mount), about: new Map(TYPES).get(record.credential_type), actions: drop}),
     editForm({what: `the role ${name}`, path, record, fields: roleInputs(record, () => record.credential_type), cancel: link("aws", mount), actions: allOptions(mount, {name}), canRecreate: false}),

@@ -2,7 +2,9 @@
 // The versions of a secret: compare two, bring one back, or destroy it.
 import {changedFields} from "../../base/difference.js";
 import {again, go, h, link} from "../../base/dom.js";
-import {badge, button, choice, panel, problem, table, when} from "../../base/parts.js";
+import {refuseChanged} from "../../base/form.js";
+import {announce} from "../../base/messages.js";
+import {badge, button, choice, panel, table, when} from "../../base/parts.js";
 
 const state = one => (one.destroyed ? badge("destroyed", "bad") : one.isDeleted ? badge("deleted", "warn") : null);
 
@@ -19,6 +21,12 @@ function row(store, path, secret, one) {
   ];
 }
 
+async function dataOf(store, path, version) {
+  const {data, refused} = await store.read(path, version);
+  if (!data) throw refused ?? new Error(`Version ${version} has been deleted since you opened this page.`);
+  return data;
+}
+
 function comparison(store, path, {versions}, query) {
   const readable = versions.filter(one => !one.destroyed && !one.isDeleted).map(one => one.version);
   if (readable.length < 2) return null;
@@ -27,8 +35,9 @@ function comparison(store, path, {versions}, query) {
   const from = choice(options, older, {name: "from"}), to = choice(options, newer, {name: "to"});
   const shown = h("div", {className: "compared"});
   const compare = async () => {
-    const [before, after] = await Promise.all([store.read(path, from.value), store.read(path, to.value)]);
-    shown.replaceChildren(...[before.refused || after.refused ? problem(before.refused ?? after.refused) : changedFields(before.data ?? {}, after.data ?? {})].flat());
+    shown.replaceChildren();
+    const [before, after] = await Promise.all([dataOf(store, path, from.value), dataOf(store, path, to.value)]);
+    shown.replaceChildren(...[changedFields(before, after)].flat());
   };
   return panel("Compare", h("form", {className: "inline"}, h("label", null, h("b", null, "From"), from), h("label", null, h("b", null, "To"), to),
     button("Compare", compare)), shown);
@@ -37,7 +46,9 @@ function comparison(store, path, {versions}, query) {
 export function versionsPage(store, path, secret, query) {
   const name = store.mount + path;
   const removeAll = async () => {
+    await refuseChanged(name, secret.current, async () => (await store.read(path)).current);
     await store.removeAll(path);
+    announce("", `${name} was deleted with all its versions.`);
     go(link("kv", name.replace(/[^/]*$/, "")));
   };
   return [

@@ -3,9 +3,9 @@
 // A place is {mount, type, at, item, names, record}: the path "/roles/{name}" of a mount, its description, the values of its
 // names, and what is stored there, if that was read.
 import {answerView} from "../../base/answer.js";
-import {ask} from "../../base/api.js";
+import {ask, dataAt} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
-import {editForm, form, refuseExisting} from "../../base/form.js";
+import {editForm, form, refuseChanged, refuseExisting} from "../../base/form.js";
 import {announce} from "../../base/messages.js";
 import {button, sure} from "../../base/parts.js";
 import {schemaInput, schemaInputs} from "../../base/schema.js";
@@ -43,11 +43,12 @@ function confirmDeletion(path) {
 }
 
 /** Returns when the request may be sent. */
-async function check(verb, {mount, at, item}, names) {
+async function check(verb, {mount, at, item, record}, names) {
   const path = pathIn(mount, at, names);
   if (verb === "delete") await confirmDeletion(path);
   else if (verb === "post" && isRecord(at, item)) await refuseExisting(path, path, link("paths", mount, {...names, at, verb}));
   else if (verb !== "get" && IS_DESTRUCTIVE.test(at)) await sure(`Send this to ${path}?`, {about: item[verb].summary, verb: "Send"});
+  if (verb === "delete" && record) await refuseChanged(path, record, () => dataAt(path));
 }
 
 /** Sends what is typed. */

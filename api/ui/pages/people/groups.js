@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Groups: whoever is in one has its policies.
-import {attempt, dataAt, described, remove, write} from "../../base/api.js";
+import {attempt, dataAt, described, write} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
-import {createForm, editForm} from "../../base/form.js";
+import {createForm, deletion, editForm} from "../../base/form.js";
 import {choices, policyChoices, text} from "../../base/inputs.js";
 import {filtered, longTable} from "../../base/list.js";
-import {action, button, empty, head, incomplete, problem} from "../../base/parts.js";
+import {action, empty, head, incomplete, problem} from "../../base/parts.js";
 import {allEntities, nameOf} from "./methods.js";
 
 const TRAIL = [["People", link("people")], ["Groups", link("people", "groups")]];
@@ -41,7 +41,6 @@ export async function groupPage(id) {
   if (!id) return newPage();
   const path = `identity/group/id/${id}`, record = await dataAt(path);
   if (!record) throw new Error("There is no such group. It may have been deleted.");
-  const drop = button("Delete", () => remove(path).then(() => go(link("people", "groups"))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the group ${record.name}?`, {about: "Its members lose the policies that they have through it.", verb: "Delete"}]});
+  const drop = deletion({what: `the group ${record.name}`, path, record, href: link("people", "groups"), about: "Its members lose the policies that they have through it."});
   return [head(record.name, {trail: TRAIL, actions: drop}), editForm({what: `the group ${record.name}`, path, record, fields: await inputs(record), canRecreate: false})];
 }

@@ -4,6 +4,7 @@ import {attempt, dataAt, each, remove, write} from "../../base/api.js";
 import {again, go, h, link} from "../../base/dom.js";
 import {editForm} from "../../base/form.js";
 import {policyChoices} from "../../base/inputs.js";
+import {announce} from "../../base/messages.js";
 import {action, asked, badge, button, head, notice, panel, table} from "../../base/parts.js";
 import {ifAllowed} from "../../base/rights.js";
 import {grantsPanel, loginSource} from "./grants.js";
@@ -17,10 +18,15 @@ function userActions({path, name, mount_type: type}, done) {
     const password = await asked(`New password of ${name}`, {type: "password", autocomplete: "new-password"});
     return password && write(`${at}/password`, {password}).then(() => "The password was changed.");
   };
+  const removeLogin = async () => {
+    await remove(at);
+    announce("", `The login ${name} was removed.`);
+    done();
+  };
   return type === "userpass" && h("div", {className: "actions"},
     button("Change password", changePassword, {kind: "quiet", needs: `update ${at}/password`}),
     action("Settings", link("paths", `auth/${path}`, {at: "/users/{username}", username: name}), {kind: "quiet", needs: `read ${at}`}),
-    button("Remove", () => remove(at).then(done), {kind: "quiet danger", needs: `delete ${at}`, asks: [`Remove the login ${name} at ${path}?`,
+    button("Remove", removeLogin, {kind: "quiet danger", needs: `delete ${at}`, asks: [`Remove the login ${name} at ${path}?`,
       {about: "They cannot log in with it any more. Their current tokens work until they expire, or until you revoke them under Leases.", verb: "Remove"}]}));
 }
 

@@ -3,7 +3,7 @@
 import {mounts as enabled, read, remove, write} from "../../base/api.js";
 import {h} from "../../base/dom.js";
 import {badge, button, choice, field, panel} from "../../base/parts.js";
-import {ifAllowed} from "../../base/rights.js";
+import {may} from "../../base/rights.js";
 
 /** The line that an error is about: the server tells it, or the path whose rule is wrong. */
 function lineOf(message, text) {
@@ -83,4 +83,10 @@ function trial(editor) {
     }), said));
 }
 
-export const helpFor = async editor => h("aside", {ariaLabel: "Help"}, ifAllowed("update auth/token/create", trial(editor)), await help(editor));
+/** All of them. Without "sudo", a token can give another only the policies that it has itself. */
+const TRIAL_NEEDS = ["write sys/policies/acl/try-*", "delete sys/policies/acl/try-*", "sudo auth/token/create", "update sys/capabilities", "update auth/token/revoke-accessor"];
+
+export async function helpFor(editor) {
+  const [rights, paths] = await Promise.all([Promise.all(TRIAL_NEEDS.map(may)), help(editor)]);
+  return h("aside", {ariaLabel: "Help"}, !rights.includes(false) && trial(editor), paths);
+}

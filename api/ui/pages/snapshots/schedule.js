@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // When snapshots are saved, and where.
-import {attempt, dataAt, each, names, remove, write} from "../../base/api.js";
+import {attempt, dataAt, each, names, write} from "../../base/api.js";
 import {go, link} from "../../base/dom.js";
-import {createForm, editForm} from "../../base/form.js";
+import {createForm, deletion, editForm} from "../../base/form.js";
 import {check, folded, password, select, text, timeSpan} from "../../base/inputs.js";
-import {action, button, head} from "../../base/parts.js";
+import {action, head} from "../../base/parts.js";
 
 export const CONFIG = "sys/storage/raft/snapshot-auto/config/";
 const TRAIL = [["Snapshots", link("snapshots")]];
@@ -55,7 +55,7 @@ const allOptions = query => action("All options", link("paths", "sys/", {at: "/s
 export const newSchedulePage = () => [
   head("Schedule snapshots", {trail: TRAIL, about: "The first one is saved at once, so that you see whether it works."}),
   createForm({
-    verb: "Schedule", fields: [text("name", "Name", {value: "hourly", required: true, "data-first": ""}), inputs(USUAL)], cancel: link("snapshots"), actions: allOptions(),
+    verb: "Schedule", participle: "created", fields: [text("name", "Name", {value: "hourly", required: true, "data-first": ""}), inputs(USUAL)], cancel: link("snapshots"), actions: allOptions(),
     what: ({name}) => `the schedule ${name}`, path: ({name}) => CONFIG + name, href: ({name}) => link("snapshots", name), done: () => go(link("snapshots")),
     body: ({name, ...rest}) => ({...rest, file_prefix: name}), // schedules that share a place must not delete each other's files
   }),
@@ -64,8 +64,7 @@ export const newSchedulePage = () => [
 export async function schedulePage(name) {
   const path = CONFIG + name, record = await dataAt(path);
   if (!record) throw new Error(`There is no schedule ${name}.`);
-  const drop = button("Delete", () => remove(path).then(() => go(link("snapshots"))), {kind: "danger", needs: `delete ${path}`,
-    asks: [`Delete the schedule ${name}?`, {about: "No more snapshots are saved by it. Those that it has saved stay.", verb: "Delete"}]});
+  const drop = deletion({what: `the schedule ${name}`, path, record, href: link("snapshots"), about: "No more snapshots are saved by it. Those that it has saved stay."});
   const save = (changes, _, {path_prefix}) => write(path, "storage_type" in changes ? {path_prefix, ...changes} : changes);
   return [head(name, {trail: TRAIL, actions: drop}),
     editForm({what: `the schedule ${name}`, path, record, save, canRecreate: false, fields: inputs(record), cancel: link("snapshots"), actions: allOptions({name})})];
