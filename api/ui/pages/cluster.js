@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster: what needs looking at, and the nodes.
-import {ask, leader, read, write} from "../base/api.js";
+import {ask, leader, moved, read, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
 import {live} from "../base/live.js";
 import {announce} from "../base/messages.js";
@@ -15,7 +15,8 @@ const removal = ({id, name}) => h("div", {className: "actions"}, button("Remove"
   asks: [`Remove ${name} from the cluster?`, {about: "It no longer counts towards the quorum. It can rejoin only as a new node, without its data.", verb: "Remove"}]}));
 
 async function stepDown() {
-  const before = (await leader()).leader_address;
+  const {is_self: isLeader, leader_address: before} = await leader();
+  if (!isLeader) return announce("warn", (await moved()).message); // a standby would accept the request, and do nothing
   await write("sys/step-down");
   for (let n = 0; n < LOOKS; n++) {
     const now = (await leader().catch(() => null))?.leader_address;
