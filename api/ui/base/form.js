@@ -3,15 +3,16 @@
 //
 // - form() keeps what was typed as a draft, and names a required input that is empty.
 // - createForm() refuses a name that exists.
-// - editForm() sends only what was changed, and shows a colleague's change before it overwrites it.
+// - editForm() sends only what was changed, and shows a colleague's change before it overwrites it; with events, at once.
 // - deletion() asks first, and does not delete what a colleague has changed.
 import {attempt, dataAt, names, read, Refused, remove, write} from "./api.js";
 import {changedFields} from "./difference.js";
 import {again, go, h} from "./dom.js";
 import {keepsDraft} from "./drafts.js";
+import {subscription} from "./events.js";
 import {isSame, textOf} from "./json.js";
 import {announce} from "./messages.js";
-import {button, sure} from "./parts.js";
+import {button, notice, sure} from "./parts.js";
 import {may} from "./rights.js";
 
 /** What is typed, for comparing; read() throws while that is not valid. */
@@ -145,6 +146,19 @@ function conflict({title, difference, verb = "Save mine anyway"}, overwrite, giv
     h("div", {className: "actions"}, button(verb, overwrite, {type: "button", kind: "danger", asks: null}), button("Continue with theirs", giveUp, {type: "button"})))});
 }
 
+/** A field for the top of a form, which says so as soon as the record is no longer that of edit.before. It is silent while edit.isSaving. */
+function changeNotice(what, load, edit, {content = record => record, ...events}) {
+  const shown = h("div", {role: "status"});
+  const check = async () => {
+    const theirs = await load().catch(() => undefined);
+    if (theirs === undefined || edit.isSaving) return;
+    const text = `Somebody else has just ${theirs ? "changed" : "deleted"} ${what}. Saving will not undo that without asking you.`;
+    if (isSame(edit.before && content(edit.before), theirs && content(theirs))) shown.replaceChildren();
+    else shown.replaceChildren(notice("warn", h("p", null, text)));
+  };
+  return {element: h("div", null, subscription(events, check), shown), clear: () => shown.replaceChildren()};
+}
+
 function saved() {
   announce("", "Saved.");
   again();
@@ -155,17 +169,19 @@ function saved() {
  * in a sentence. Before saving, it is loaded again: from `path`, or by load(). save(changes, theirs) writes, by default the changes
  * to the path; theirs is null if the record is gone. clash: as fieldClash(). done: by default, the page is shown anew.
  * savesUnchanged: saving means something even if nothing was typed. canRecreate: the form has all that the record needs.
+ * events: {types, concerns(path), content(record)}, which events may be about the record, and which part of it counts.
  */
-export function editForm({what, record, path, load = () => dataAt(path), save = changes => write(path, changes), clash = fieldClash, done = saved, savesUnchanged, canRecreate = true, ...options}) {
-  let before = record;
+export function editForm({what, record, path, load = () => dataAt(path), save = changes => write(path, changes), clash = fieldClash, done = saved, savesUnchanged, canRecreate = true, events, fields, ...options}) {
+  const edit = {before: record, isSaving: false}, warning = events && changeNotice(what, load, edit, events);
   async function submit(values, state) {
-    const {changes, inputs, retry, discard} = state;
+    const {changes, inputs, retry, discard} = state, {before} = edit;
     const theirs = await load();
     if (!theirs && before && !canRecreate) throw new Error(`${capitalized(what)} has been deleted since you started editing.`);
     const found = theirs ? clash({what, before, theirs, values, changes: before ? changes : values, inputs})
       : before && {title: `${capitalized(what)} has been deleted since you started editing`, verb: "Create it again"};
+    warning?.clear();
     if (found) throw conflict(found, () => {
-      before = theirs;
+      edit.before = theirs;
       retry();
     }, () => {
       discard();
@@ -173,13 +189,15 @@ export function editForm({what, record, path, load = () => dataAt(path), save = 
     });
     if (theirs && before && Object.keys(changes).length === 0 && !savesUnchanged) return "Nothing has changed.";
     try {
+      edit.isSaving = true; // until the page is replaced: the event of this write is not a colleague's
       return done(await save(theirs && record ? changes : withoutEmpty(values), theirs, values));
     } catch (error) {
+      edit.isSaving = false;
       if (isLostRace(error) && !isSame(theirs, await load())) return submit(values, state);
       throw error;
     }
   }
-  return form({needs: path && `write ${path}`, ...options, submit});
+  return form({needs: path && `write ${path}`, ...options, fields: [warning, ...fields], submit});
 }
 
 // ---- Deleting ----

@@ -79,7 +79,7 @@ async function editPage(name) {
     head(name, {trail: TRAIL, actions: name !== "default" && drop, about: [`Version ${record.version}`, record.modified && [", saved ", when(record.modified)], " ",
       record.expiration && badge(["expires ", when(record.expiration)], "warn")]}),
     editForm({
-      ...await parts(editor, record), what: `the policy ${name}`, path, record,
+      ...await parts(editor, record), what: `the policy ${name}`, path, record, events: {types: "policy/*", concerns: at => at === path.toLowerCase()},
       save: (changes, theirs, values) => store(editor, name, theirs ? {...theirs, ...changes} : {...record, ...values}, theirs?.version ?? MUST_BE_NEW),
       done() {
         announce("", "Saved. It applies to everybody who has this policy from now on.");

@@ -16,8 +16,13 @@ async function latest(store, path) {
   return secret.data || secret.current ? secret : null;
 }
 
+const content = ({current, data}) => [current, data];
+
+/** The paths of a secret's events differ between the mount and its name: data/, metadata/, destroy/ and so on. */
+const eventsOf = (store, path) => ({types: "kv*", concerns: at => at.startsWith(store.mount) && at.endsWith(`/${path}`), content});
+
 function clash({what, before, theirs, values}) {
-  if (isSame([before?.current, before?.data], [theirs.current, theirs.data])) return null;
+  if (isSame(content(before ?? {}), content(theirs))) return null;
   const difference = changedFields(theirs.data ?? {}, values.data);
   if (theirs.current === before?.current || !theirs.current) return {title: `Somebody else has changed ${what} since you started editing`, difference};
   return {title: `Somebody else has saved version ${theirs.current} since you started editing`, verb: `Save mine as version ${theirs.current + 1}`, difference};
@@ -30,7 +35,7 @@ export async function editPage(store, path, secret) {
   return [
     head(`Edit ${title}`, {trail: [...above, [title, page]],
       about: secret.version > 0 && `You are editing version ${secret.version}${isLatest ? "" : `, and the latest is ${record?.current}`}. Saving creates a new version.`}),
-    editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true,
+    editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true, events: eventsOf(store, path),
       load: () => latest(store, path), save: (_, theirs, {data}) => store.write(path, data, {current: theirs?.current ?? 0}), done: () => go(page)}),
   ];
 }

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// The server's events, for a part of a page that wants to hear of changes. Without them, the page works as before and says nothing.
+import {may} from "./rights.js";
+import {namespace, session} from "./session.js";
+
+const RETRY_MS = 3000, RETRIES = 5;
+
+const base64url = text => btoa(text).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+
+/** A browser cannot add headers to a WebSocket, so the token is sent as a subprotocol, and the namespace in the path. */
+function connect(path) {
+  const whole = [...namespace().split("/").filter(Boolean), ...path.split("/")].map(encodeURIComponent).join("/");
+  return new WebSocket(`${location.origin.replace(/^http/, "ws")}/v1/${whole}?json=true`, ["coffer.events", `coffer.token.${base64url(session.token)}`]);
+}
+
+/** An element, so that the socket is open exactly while it is in the page: also when a draft comes back. */
+class Subscription extends HTMLElement {
+  socket = null;
+
+  async connectedCallback() {
+    if (await may(`read ${this.path}`)) this.open(0);
+  }
+
+  disconnectedCallback() {
+    this.socket?.close();
+    this.socket = null;
+  }
+
+  open(retries) {
+    if (!this.isConnected || this.socket || !session.token) return;
+    const socket = this.socket = connect(this.path);
+    socket.onopen = () => {
+      retries = RETRIES;
+      this.onChange(); // for what happened before
+    };
+    socket.onmessage = ({data}) => this.concerns(JSON.parse(data).data.event.metadata.path ?? "") && this.onChange();
+    socket.onclose = () => {
+      if (socket !== this.socket) return;
+      this.socket = null;
+      if (retries > 0) setTimeout(() => this.open(retries - 1), RETRY_MS);
+    };
+  }
+}
+customElements.define("coffer-subscription", Subscription);
+
+/** An empty element. While it is in the page, onChange() is called whenever an event of the `types` may have had a path that concerns(path). */
+export const subscription = ({types, concerns}, onChange) => Object.assign(new Subscription(), {path: `sys/events/subscribe/${types}`, concerns, onChange});
