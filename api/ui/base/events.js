@@ -28,7 +28,8 @@ class Subscription extends HTMLElement {
 
   open(retries) {
     if (!this.isConnected || this.socket || !session.token) return;
-    const socket = this.socket = connect(this.path);
+    const socket = connect(this.path);
+    this.socket = socket;
     socket.onopen = () => {
       retries = RETRIES;
       this.onChange(); // for what happened before
