@@ -11,7 +11,7 @@ import time
 
 from lib import settings
 
-from . import damage, plugin_mount
+from . import damage, plugin_mount, subscribers
 from . import load as clients
 from .targets import role_of
 from .world import BUILT
@@ -160,6 +160,7 @@ def request_of(line):
 CHECKS = (
     ("registers and policies are linearizable", linearizable, ("coffer", "bao")),
     ("acknowledged writes are there", nothing_lost, ("coffer", "bao")),
+    ("events", subscribers.check, ("coffer",)),
     ("leases and users", leases, ("coffer", "bao")),
     ("the plugin's mount", plugin_mount.check_ledger, ("coffer",)),
     ("states", digests, ("coffer",)),

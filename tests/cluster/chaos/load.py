@@ -116,7 +116,7 @@ class Load:
         self.history = open(world.folder / "history.jsonl", "w", encoding="utf-8")
         self.statuses, self.request_ids = {}, set()
         self.registers = [Register(f"r{number}-0") for number in range(5)]
-        self.left_registers = []
+        self.left_registers, self.subscribers = [], []
         self.ledger, self.go_ledger, self.credentials = set(), set(), []
         self.plugin_ledger, self.plugin_refused = set(), set()
         workers = WORKERS[world.server]

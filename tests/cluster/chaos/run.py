@@ -26,7 +26,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1]))
 
-from cluster.chaos import checks, faults, go_client, plugin_mount, selftest  # noqa: E402
+from cluster.chaos import checks, faults, go_client, plugin_mount, selftest, subscribers  # noqa: E402
 from cluster.chaos.load import Load  # noqa: E402
 from cluster.chaos.world import BUILT, LATE, Beyond, World  # noqa: E402
 from lib import settings  # noqa: E402
@@ -155,6 +155,7 @@ def carry_out(given, folder):
     try:
         load = Load(world, given.seed, given.slowdown)
         load.prepare()
+        load.subscribers = subscribers.start(load) if given.server == "coffer" else []
         load.start()
         run = Run(world, given)
         try:

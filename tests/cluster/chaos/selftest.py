@@ -10,7 +10,7 @@ import sys
 
 from lib import settings
 
-from . import copies, damage, disks
+from . import copies, damage, disks, subscribers
 
 SEEDS = 5
 SECONDS = 25
@@ -45,6 +45,8 @@ PLANTED = (
     Planted("damage is ignored", "bug.damage_ignored=error", "bit-flip-standby", (damage.REPAIRED,)),
     Planted("damage looks like a missing key", "bug.miss_unchecked=error,bug.no_scrub=error", "bit-flip-leader",
             ("damage is never served",)),
+    Planted("an event is skipped", "bug.event_skipped=error", "step-down", (subscribers.ONCE,)),
+    Planted("an event is told twice", "bug.event_repeated=error", "step-down", (subscribers.ONCE,)),
 )
 
 # Guards that no fault of the suite reaches: {failpoint: the test that must pass without it, and fail with it}.
