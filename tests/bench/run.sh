@@ -17,6 +17,7 @@
 #   sh tests/bench/run.sh many-namespaces what ten thousand namespaces change; about ten minutes
 #   sh tests/bench/run.sh plugin          the CPU time of a request to the same plugin; two minutes; needs Go
 #   sh tests/bench/run.sh first-page      how soon the web UI can be used; two minutes
+#   sh tests/bench/run.sh events          5,000 subscribers: memory, and how soon they are told; about a minute
 set -eu
 cd "$(dirname "$0")/../.."
 TOP=$PWD
@@ -35,7 +36,7 @@ for library in new_sessions client_certificate; do
 done
 bench=bench
 case ${1:-} in
-cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page)
+cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | migration | namespaces | many-namespaces | first-page | events)
     bench=$(echo "$1" | tr - _)
     shift
     ;;
