@@ -28,6 +28,7 @@ BEGIN, END = "<!-- events: begin -->", "<!-- events: end -->"
 READERS = 3  # of each secret
 WRITERS = 64  # connections
 DEAF = 10
+ROUND_S = 2
 WORKS = ("kv v2 write", "approle login")
 POLICY = '''path "sys/events/subscribe/kv*" { capabilities = ["read"] }
 path "kv/data/%s" {
@@ -54,7 +55,7 @@ class Connection:
     def receive(self) -> None:
         with contextlib.suppress(ssl.SSLWantReadError):
             piece = self.socket.recv(65536)
-            assert piece, "the server closed a connection"
+            assert piece, f"the server closed the connection of a {type(self).__name__}"
             self.received += piece
 
 
@@ -84,6 +85,12 @@ class Subscriber(Connection):
 
 
 class Writer(Connection):
+    def greet(self) -> None:
+        """The server soon closes a connection that has never sent a request."""
+        self.send_request("GET /v1/sys/health", "", "")
+        while not self.is_answered():
+            self.receive()
+
     def write(self, token: str, key: int) -> None:
         body = json.dumps({"data": {"value": VALUE}})
         self.send_request(f"POST /v1/kv/data/key-{key}", token, f"Content-Length: {len(body)}\r\n", body)
@@ -123,8 +130,9 @@ class Clients:
         for key, readers in self.readers.items():
             self._add_subscribers(key, readers)
             self.serve(0)
-        self.idle.extend(Writer(bed, self.tls) for _ in range(WRITERS))
-        for writer in self.idle:
+        for _ in range(WRITERS):
+            self.idle.append(writer := Writer(bed, self.tls))
+            writer.greet()
             self._register(writer)
 
     def _register(self, connection: Connection) -> None:
@@ -204,7 +212,7 @@ def compare(beds: list[Bed], work: str, rounds: int) -> str:
     runs: list[list[dict[str, float]]] = [[] for _ in beds]
     for number in range(rounds + 1):
         for bed, own in list(zip(beds, runs, strict=True))[::(-1) ** number]:
-            own.append(bed.run(work, 128, 1, KEYS))
+            own.append(bed.run(work, 128, ROUND_S, KEYS))
             assert own[-1]["errors"] == 0
     (rate, cpu), (old_rate, old_cpu) = ([statistics.median(run[name] for run in own[1:]) for name in ("rate", "cpu")] for own in runs)
     return (f"| {work} | {rate:,.0f} | {old_rate:,.0f} | {100 * (rate / old_rate - 1):+.0f} % | "
@@ -225,14 +233,17 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=1000, help="writes a second")
     parser.add_argument("--seconds", type=int, default=10, help="for each row")
     parser.add_argument("--against", metavar="BINARY", help="a build without events, to compare writes and logins with")
-    parser.add_argument("--rounds", type=int, default=5, help="of that comparison, one second for each build and request")
+    parser.add_argument("--rounds", type=int, default=3, help=f"of that comparison, {ROUND_S} s for each build and request")
     parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     command = " ".join(["sh tests/bench/run.sh events", *sys.argv[1:]]).replace(options.against or "BINARY", "BINARY")
     lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; one node.", "",
-             *measure_subscribers(options), *(measure_cost(options) if options.against else [])]
+             *measure_subscribers(options)]
     say("\n".join(lines))
+    if options.against:
+        lines += (cost := measure_cost(options))
+        say("\n".join(cost))
     if not options.no_report:
         write_report(lines, BEGIN, END)
 

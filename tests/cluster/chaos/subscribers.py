@@ -7,6 +7,7 @@ import collections
 import dataclasses
 import itertools
 import json
+import logging
 import math
 import ssl
 import threading
@@ -126,6 +127,7 @@ class Subscriber:
 
 def start(load: Load) -> list[Subscriber]:
     """Returns once all are subscribed, so before the load's first write."""
+    logging.getLogger("websockets").setLevel(logging.CRITICAL)  # it prints a traceback when a connection breaks while it closes
     nodes = load.world.nodes
     subscribers = [Subscriber(load, number, node, stay_s) for number, (node, stay_s)
                    in enumerate([*((node, math.inf) for node in nodes), (nodes[0], RESTLESS_S)], 1)]
@@ -137,13 +139,13 @@ def start(load: Load) -> list[Subscriber]:
 
 # ---- In the end ----
 
-def disorder(stretch: list[Told]) -> Iterator[str]:
+def disorder(stretch: list[Told], is_first: bool) -> Iterator[str]:
     """Versions count the writes of a key, so one that is told twice, late or never shows in them."""
     yield from (f"{later} after {earlier}" for earlier, later in itertools.pairwise(stretch) if later.id <= earlier.id)
     versions: dict[str, int] = {}
     for told in stretch:
-        if told.version != versions.get(told.path, told.version - 1) + 1:
-            yield f"{told} after version {versions[told.path]}"
+        if told.version != versions.get(told.path, 0 if is_first else told.version - 1) + 1:
+            yield f"{told} after version {versions.get(told.path, 0)}"
         versions[told.path] = told.version
 
 
@@ -175,7 +177,7 @@ def first_gap_allowed_at(world: World) -> float:
 
 def faults_of(subscriber: Subscriber, stored: dict[str, int], gap_allowed_at: float) -> Iterator[tuple[str, str]]:
     for stretch in subscriber.stretches:
-        yield from ((ONCE, what) for what in disorder(stretch))
+        yield from ((ONCE, what) for what in disorder(stretch, stretch is subscriber.stretches[0]))
         yield from ((COMMITTED, f"{told}, but version {stored[told.path]} is stored")
                     for told in stretch if told.version > stored[told.path])
     yield from ((ONCE, what) for what in ledger_faults(subscriber, sorted(map(int, subscriber.load.ledger))))
