@@ -19,7 +19,7 @@ BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev lib
     libldap-dev libc-ares-dev liboath-dev libqrencode-dev libpng-dev libp11-kit-dev libidn2-dev libnghttp2-dev"
 DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
 TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
-    mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver softhsm2 btrfs-progs
+    mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver chromium-headless-shell softhsm2 btrfs-progs
     libjemalloc2 krb5-kdc krb5-admin-server krb5-user mariadb-plugin-gssapi-server mariadb-plugin-gssapi-client"
 PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static python3 debian-archive-keyring"
 RELEASE_PACKAGES="git rpm minisign buildah"

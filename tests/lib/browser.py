@@ -46,7 +46,7 @@ class Browser:
         options = webdriver.ChromeOptions()
         for option in OPTIONS:
             options.add_argument(option)
-        options.binary_location = shutil.which("chromium")
+        options.binary_location = shutil.which("chromium-headless-shell") or shutil.which("chromium")  # the same engine, with less CPU time
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         self.driver = webdriver.Chrome(options, webdriver.ChromeService(shutil.which("chromedriver")))
 
@@ -93,11 +93,21 @@ class Browser:
         return self._poll(f"return {TEXT}") or ""
 
     def sees(self, text):
-        wait_for(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text), timeout=10)
+        try:
+            wait_for(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text), timeout=10)
+        except AssertionError as error:
+            raise AssertionError(f"{error}, but:\n{self.text()[-1500:]}") from None
 
     def waits(self):
         """Until no page is loading and no button is at work."""
         wait_for("the page is at rest", lambda: self._poll("return !document.querySelector('[aria-busy]')"), timeout=10)
+
+    def settles(self) -> None:
+        """The same, or until a dialog waits for an answer."""
+        wait_for("the page is at rest, or asks", lambda: self._poll("return !document.querySelector('[aria-busy]') || !!document.querySelector('dialog[open]')"), timeout=10)
+
+    def errors_of_buttons(self) -> list[str]:
+        return self.driver.execute_script("return [...document.querySelectorAll('.said :is(.bad, .conflict)')].map(one => one.innerText)")
 
     def press(self, text):
         """A link or a button by its name: what stands on it, or what a screen reader says of it. In a dialog, one of the dialog's."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from .browser import Browser
+from .databases import PostgreSQL
 from .node import Node
 
 
@@ -35,6 +36,14 @@ def site(shared_nodes) -> Node:
     return node
 
 
+@pytest.fixture(scope="session")
+def site_database() -> Iterator[PostgreSQL]:
+    made = PostgreSQL()
+    made.do("CREATE TABLE orders (n int)")
+    yield made
+    made.close()
+
+
 def log_in(site: Node, browser: Browser, token: str, page: str = "#/secrets/") -> None:
     """Without the login page. Where the web UI is open already, it stays loaded."""
     if not browser.driver.current_url.startswith(f"{site.address}/ui/"):
@@ -54,35 +63,39 @@ def rules(capabilities: dict[str, str]) -> str:
     return "\n".join(f'path "{path}" {{ capabilities = {json.dumps(names.split())} }}' for path, names in capabilities.items())
 
 
+# Forgets what was typed, and says whether that was all: whether this site's first address is loaded, without drafts of other pages.
+RESET = """const [address, done] = arguments;
+    if (location.href.split("#")[0] !== address) return done(false);
+    document.querySelector("dialog")?.close();
+    document.querySelector(".messages")?.replaceChildren();
+    document.querySelector("main").replaceChildren();
+    import(new URL("base/drafts.js", document.querySelector("script").src)).then(({hasDrafts}) => done(!hasDrafts()), () => done(false));"""
+
+
 @pytest.fixture
-def inside(site: Node, browser: Browser) -> Browser:
+def tab(site: Node, chromium: Browser) -> Iterator[Browser]:
+    """That of the test before where possible, which saves loading the web UI again. Tests begin with log_in()."""
+    if not chromium.driver.execute_async_script(RESET, f"{site.address}/ui/"):
+        chromium.new_tab()
+    yield chromium
+    assert chromium.complaints() == []
+
+
+@pytest.fixture
+def inside(site: Node, tab: Browser) -> Browser:
     """Logged in with the root token."""
-    log_in(site, browser, site.keys.root_token)
-    return browser
+    log_in(site, tab, site.keys.root_token)
+    return tab
 
 
 @pytest.fixture
-def enters(site: Node, browser: Browser) -> Callable[[str, str], str]:
+def enters(site: Node, tab: Browser) -> Callable[[str, str], str]:
     """Logs somebody in whose token has this policy, and gives the token."""
     def enter(name: str, policy: str) -> str:
         token = token_with(site, name, policy)
-        log_in(site, browser, token)
+        log_in(site, tab, token)
         return token
     return enter
-
-
-@pytest.fixture(scope="module")
-def shared_tab(chromium: Browser) -> Browser:
-    chromium.new_tab()
-    return chromium
-
-
-@pytest.fixture
-def tab(shared_tab: Browser) -> Iterator[Browser]:
-    """The same for all tests of a module, which saves loading the web UI for each. They begin with log_in()."""
-    yield shared_tab
-    shared_tab.driver.execute_script("document.querySelector('dialog')?.close()")
-    assert shared_tab.complaints() == []
 
 
 def visit(browser: Browser, page: str) -> None:

@@ -6,6 +6,7 @@ import pytest
 import requests
 
 from lib.oidc import Provider
+from lib.pages import log_in
 from lib.pgp import Gpg
 from lib.process import wait_for
 
@@ -46,8 +47,9 @@ def test_any_operation_is_used_through_its_own_description(site, inside):
     assert site.root.read("sys/quotas/rate-limit/logins").ok(200).data["rate"] == 5
 
 
-def test_the_first_page_weighs_less_than_150_kb(inside):
-    sizes = inside.driver.execute_script("return performance.getEntries().filter(one => one.decodedBodySize).map(one => one.decodedBodySize)")
+def test_the_first_page_weighs_less_than_150_kb(site, browser):
+    log_in(site, browser, site.keys.root_token)
+    sizes = browser.driver.execute_script("return performance.getEntries().filter(one => one.decodedBodySize).map(one => one.decodedBodySize)")
     assert len(sizes) > 5 and sum(sizes) < 150_000
 
 

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.coffer_only
 
 RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 CHECK = """const done = arguments[1];
-axe.run(document, {runOnly: arguments[0]}).then(({violations}) =>
+axe.run(document, {runOnly: arguments[0], resultTypes: ["violations"], selectors: false}).then(({violations}) =>
   done(violations.flatMap(({id, nodes}) => nodes.map(({html, failureSummary}) => `${id}: ${html}: ${failureSummary}`))), error => done([String(error)]))"""
 PERSON = "<id>"  # of the entity that has logged in
 PAGES = {
@@ -26,6 +26,7 @@ PAGES = {
     "pki/authority/": "Issue a certificate", "transit/cipher/": "New key", "transit/cipher/letters": "Decrypt", "ssh/shell/": "Create the authority", "aws/cloudy/": "no roles yet",
     "people/user/userpass/bob": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",
     "audit/?new=1": "Write to", "snapshots/?new=1": "Save one every", "oidc/auth/sso/": "Enter the provider", "aws/cloudy/?new=role": "Inline policy", "totp/codes/shop": "Current code",
+    "kv/secret/app/db?move=1": "New path",
 }
 
 
@@ -69,7 +70,8 @@ def screen(chromium: Browser) -> Iterator[Callable[[int, str], None]]:
 
 
 def complaints(browser: Browser, axe: str) -> list[str]:
-    browser.driver.execute_script(axe)
+    if not browser.driver.execute_script("return 'axe' in window"):
+        browser.driver.execute_script(axe)
     return browser.driver.execute_async_script(CHECK, RULES)
 
 

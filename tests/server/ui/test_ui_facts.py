@@ -6,8 +6,10 @@ from pathlib import Path
 import pytest
 
 from lib.browser import Browser
+from lib.cluster import Cluster
 from lib.node import Node
 from lib.pages import log_in, rules, token_with, visit
+from lib.process import wait_for
 from lib.static_seal import StaticSeal
 
 pytestmark = pytest.mark.coffer_only
@@ -74,26 +76,59 @@ def test_a_certificate_is_shown_with_all_its_names_and_the_warning_about_its_val
     tab.sees(", ".join(names))
 
 
-def test_the_cluster_page_follows_the_nodes_and_says_where_the_leader_went(nodes, tab: Browser) -> None:
-    cluster = nodes.cluster(3, config_extra="ui = true").ready()
-    leader = cluster.wait_leader()
-    cluster.root.write("sys/storage/raft/autopilot/configuration", last_contact_threshold="1s").ok()
-    log_in(leader, tab, cluster.root_token, "#/cluster")
+@pytest.fixture(scope="module")
+def five(shared_nodes) -> Cluster:
+    return shared_nodes.cluster(5, config_extra="ui = true").ready()
+
+
+def test_the_cluster_page_follows_the_nodes(five: Cluster, tab: Browser) -> None:
+    five.root.write("sys/storage/raft/autopilot/configuration", last_contact_threshold="1s").ok()
+    log_in(five.wait_leader(), tab, five.root_token, "#/cluster")
     tab.sees("Hand over leadership")
-    paused = cluster.standbys()[0]
+    paused = five.standbys()[0]
     paused.process.pause()
     try:
         tab.sees(f"{paused.name} is not healthy")
     finally:
         paused.process.resume()
-    cluster.wait_level()
-    tab.press("Hand over leadership")
-    tab.confirm("Hand over", leader.name)
-    tab.sees(f"The leader is now {cluster.wait_leader(other_than=leader).address}")
+    five.wait_level()
+
+
+@pytest.mark.parametrize("way", ["root", "team member", "second"])
+def test_the_leadership_is_handed_over_and_nodes_are_removed_and_sealed(five: Cluster, tab: Browser, way: str) -> None:
+    """Each way takes one of the five nodes away."""
+    leader = five.wait_leader()
+    policy = {"sys/storage/raft/autopilot/state": "read", "sys/storage/raft/remove-peer": "update sudo", "sys/step-down": "update sudo", "sys/seal": "update sudo", "sys/audit": "read sudo"}
+    token = token_with(leader, "operator", rules(policy)) if way == "team member" else five.root_token
+
+    def do(button: str, verb: str, node: Node, path: str, **body: str) -> None:
+        tab.press(button)
+        if way == "second":
+            five.root.write(path, **body).ok()
+            wait_for("the colleague's step-down has taken effect", lambda: path != "sys/step-down" or five.wait_leader(other_than=node))
+        tab.confirm(verb, node.name)
+        tab.waits()
+
+    log_in(leader, tab, token, "#/cluster")
+    leaving = five.standbys()[0]
+    do(f"Remove {leaving.name}", "Remove", leaving, "sys/storage/raft/remove-peer", server_id=leaving.name)
+    assert leaving.name not in five.members()
+    leaving.kill()
+
+    do("Hand over leadership", "Hand over", leader, "sys/step-down")
+    heir = five.wait_leader(other_than=leader)
+    tab.sees(f"The leader is now {heir.address}")
     tab.sees("Go to the leader")
-    assert "Seal this node" not in tab.text()
+    wait_for("it offers to seal only the leader", lambda: "Seal this node" not in tab.text())
     visit(tab, "#/audit")  # its module comes from the former leader
     tab.sees("There is no audit device")
+
+    log_in(heir, tab, token, "#/cluster")
+    do("Seal this node", "Seal", heir, "sys/seal")
+    tab.sees("This node is sealed")
+    heir.unseal()
+    five.wait_leader()
+    five.wait_level()
 
 
 def test_a_node_that_unseals_itself_takes_recovery_keys_after_it_was_sealed_by_hand(nodes, tab: Browser, tmp_path: Path) -> None:

@@ -9,24 +9,9 @@ from lib.process import wait_for
 pytestmark = pytest.mark.coffer_only
 
 
-def test_an_engine_is_chosen_and_enabled(site, inside):
-    inside.press("Enable an engine")
-    inside.press("Key/value")
-    inside.fill(path="chosen")
-    inside.press("Enable")
-    inside.sees("There are no secrets here yet")
-    assert site.root.read("sys/mounts").ok(200).data["chosen/"]["options"] == {"version": "2"}
-
-
-def test_an_engine_is_described_anew_and_then_disabled(site, inside):
-    site.root.write("sys/mounts/old", type="database", description="Unclear").ok()
-    visit(inside, "#/secrets/")
-    inside.press("Settings of old/")
-    inside.fill(description="Accounts of the shop", default_lease_ttl="90m")
-    inside.press("Save")
-    inside.sees("Saved.")
-    tuned = site.root.read("sys/mounts/old/tune").ok(200).data
-    assert (tuned["description"], tuned["default_lease_ttl"]) == ("Accounts of the shop", 5400)
+def test_an_engine_is_disabled_only_after_its_whole_name_is_typed(site, inside):
+    site.root.write("sys/mounts/old", type="database").ok()
+    visit(inside, "#/mount/old/")
     inside.fill_labelled("Type old to confirm", "ol")
     inside.press("Disable")
     assert "old/" in site.root.read("sys/mounts").ok(200).data
@@ -35,9 +20,9 @@ def test_an_engine_is_described_anew_and_then_disabled(site, inside):
     wait_for("it is gone", lambda: "old/" not in site.root.read("sys/mounts").ok(200).data)
 
 
-def test_a_login_method_is_enabled_and_offered_to_whoever_comes(browser, enters):
+def test_a_login_method_is_enabled_and_offered_to_whoever_comes(tab, enters):
     enters("doorkeeper", 'path "*" { capabilities = ["create", "read", "update", "list", "sudo"] }')
-    inside = browser
+    inside = tab
     inside.press("Login methods")
     inside.press("Enable a login method")
     inside.press("User name and password")
@@ -209,18 +194,18 @@ def test_the_clusters_page_says_what_needs_looking_at(site, inside):
 
 
 @pytest.mark.parametrize("page", ["leases", "policies", "cluster", "policies/x", "people/entity/x", "pki/closed/", "aws/closed/", "transit/closed/"])
-def test_who_may_not_do_something_is_told_what_to_ask_for(site, browser, enters, page):
+def test_who_may_not_do_something_is_told_what_to_ask_for(site, tab, enters, page):
     site.root.write("sys/mounts/closed", type="kv")
     enters("hardly", 'path "closed/nothing" { capabilities = ["read"] }')
-    visit(browser, f"#/{page}")
-    browser.sees("permission denied")
-    browser.press("What to ask an administrator for")
-    browser.sees("capabilities = [")
+    visit(tab, f"#/{page}")
+    tab.sees("permission denied")
+    tab.press("What to ask an administrator for")
+    tab.sees("capabilities = [")
 
 
-def test_the_rule_that_somebody_needs_is_whole(browser, enters):
+def test_the_rule_that_somebody_needs_is_whole(tab, enters):
     """Leases can be listed only with "sudo" besides: with the rule as the page gives it, they can."""
     enters("curious", 'path "x" { capabilities = ["read"] }')
-    visit(browser, "#/leases")
-    browser.press("What to ask an administrator for")
-    browser.sees('capabilities = ["list", "sudo"]')
+    visit(tab, "#/leases")
+    tab.press("What to ask an administrator for")
+    tab.sees('capabilities = ["list", "sudo"]')

@@ -63,7 +63,7 @@ def test_a_namespace_is_created_filled_and_deleted(site: Node, inside: Browser):
     inside.press("Delete payments/")
     inside.type("payments")
     inside.press("Delete")
-    inside.sees("There are none here yet")
+    inside.sees("The namespace payments/ was deleted")
     assert site.root.read("sys/namespaces/payments").status == 404
 
 
@@ -101,14 +101,14 @@ def test_the_token_of_a_namespace_leads_to_it(site: Node, browser: Browser, team
     browser.sees("app")
 
 
-def test_who_is_refused_in_a_namespace_is_told_the_rule_as_it_is_written_where_the_token_is_from(site: Node, browser: Browser, enters, team):
+def test_who_is_refused_in_a_namespace_is_told_the_rule_as_it_is_written_where_the_token_is_from(site: Node, tab: Browser, enters, team):
     team("bank")
     enters("visitor", 'path "secret/*" { capabilities = ["read"] }')
-    browser.open(f"{site.address}/ui/?namespace=bank#/policies")
-    browser.press("What to ask an administrator for")
-    browser.sees('path "bank/sys/policies/acl"')
-    visit(browser, "#/namespaces")
-    browser.sees("permission denied")
+    tab.open(f"{site.address}/ui/?namespace=bank#/policies")
+    tab.press("What to ask an administrator for")
+    tab.sees('path "bank/sys/policies/acl"')
+    visit(tab, "#/namespaces")
+    tab.sees("permission denied")
 
 
 def test_a_namespace_that_is_gone_is_not_taken_for_an_empty_one(site: Node, inside: Browser):

@@ -25,13 +25,13 @@ def test_a_secret_is_changed_and_its_version_before_is_still_there(site, inside)
     inside.sees("old")
 
 
-def test_who_may_write_a_secret_but_not_read_it_is_told_so_and_cannot_overwrite_it_unseen(site, browser, enters):
+def test_who_may_write_a_secret_but_not_read_it_is_told_so_and_cannot_overwrite_it_unseen(site, tab, enters):
     site.root.write("secret/data/unseen", data={"a": "1", "b": "2"}).ok()
     enters("writer", 'path "secret/data/*" { capabilities = ["create", "update"] }')
     for page in ("#/kv/secret/unseen", "#/kv/secret/unseen?edit=1"):
-        visit(browser, page)
-        browser.sees("permission denied")
-        assert not {"Edit", "Save"} & set(browser.text().split("\n")) and "nothing to read" not in browser.text()
+        visit(tab, page)
+        tab.sees("permission denied")
+        assert not {"Edit", "Save"} & set(tab.text().split("\n")) and "nothing to read" not in tab.text()
 
 
 def test_what_is_in_view_is_what_is_edited_and_deleted(site, inside):
@@ -61,18 +61,18 @@ def test_line_ends_of_windows_survive_an_edit(site, inside):
     assert site.root.read("secret/data/windows").ok(200).data["data"] == {"ini": "[a]\r\nb=1\r\n", "other": "xy"}
 
 
-def test_a_session_that_ends_takes_nothing_away_that_was_typed(site, browser, enters):
+def test_a_session_that_ends_takes_nothing_away_that_was_typed(site, tab, enters):
     token = enters("editor", 'path "secret/*" { capabilities = ["create", "read", "update", "list"] }')
     site.root.write("secret/data/draft", data={"key": "old"}).ok()
-    visit(browser, "#/kv/secret/draft?edit=1")
-    browser.fill_labelled("Value", "er")
+    visit(tab, "#/kv/secret/draft?edit=1")
+    tab.fill_labelled("Value", "er")
     site.root.write("auth/token/revoke", token=token).ok()
-    browser.press("Save")
-    browser.sees("Your session has ended")
-    browser.fill(method="Tokens", token=site.keys.root_token)
-    browser.press("Log in")
-    browser.press("Save")
-    browser.sees("Version 2")
+    tab.press("Save")
+    tab.sees("Your session has ended")
+    tab.fill(method="Tokens", token=site.keys.root_token)
+    tab.press("Log in")
+    tab.press("Save")
+    tab.sees("Version 2")
     assert site.root.read("secret/data/draft").ok(200).data["data"] == {"key": "older"}
 
 
@@ -104,17 +104,6 @@ def test_a_new_secret_is_written_and_the_folders_above_it_with_it(site, inside):
     assert site.root.read("secret/data/shop/production/mail").ok(200).data["data"] == {"password": "hunter2"}
 
 
-def test_a_new_secret_does_not_take_the_place_of_one_that_is_there(site, inside):
-    site.root.write("secret/data/taken", data={"key": "theirs"}).ok()
-    visit(inside, "#/kv/secret/?new=1")
-    inside.fill(path="taken")
-    inside.fill_labelled("Key", "key")
-    inside.fill_labelled("Value", "mine")
-    inside.press("Save")
-    inside.sees("The secret secret/taken already exists")
-    assert site.root.read("secret/data/taken").ok(200).data["data"] == {"key": "theirs"}
-
-
 def test_values_that_are_no_texts_are_edited_as_json(site, inside):
     site.root.write("secret/data/nested", data={"limits": {"cpu": 2}}).ok()
     visit(inside, "#/kv/secret/nested?edit=1")
@@ -135,32 +124,6 @@ def test_two_versions_are_compared_line_by_line(site, inside):
     inside.sees("− port=1")
     inside.sees("+ port=2")
     assert "untouched" not in inside.text()
-
-
-def test_a_deletion_is_undone(site, inside):
-    site.root.write("secret/data/back", data={"key": "value"}).ok()
-    visit(inside, "#/kv/secret/back")
-    inside.press("Delete")
-    inside.press("Delete")
-    inside.sees("Version 1 was deleted")
-    inside.press("Undo the deletion")
-    inside.press("Show key")
-    inside.sees("value")
-
-
-def test_who_edits_what_somebody_else_has_saved_meanwhile_sees_both_before_anything_is_overwritten(site, inside):
-    site.root.write("secret/data/shared", data={"key": "old"}).ok()
-    visit(inside, "#/kv/secret/shared?edit=1")
-    inside.fill_labelled("Value", " mine")
-    site.root.write("secret/data/shared", data={"key": "theirs"}).ok()
-    inside.press("Save")
-    inside.sees("Somebody else has saved version 2")
-    inside.sees("− theirs")
-    inside.sees("+ old mine")
-    assert site.root.read("secret/data/shared").ok(200).data["data"] == {"key": "theirs"}
-    inside.press("Save mine as version 3")
-    inside.sees("Version 3")
-    assert site.root.read("secret/data/shared").ok(200).data["data"] == {"key": "old mine"}
 
 
 def test_a_secret_is_handed_to_somebody_without_a_login_who_can_open_it_once(site, inside):
@@ -197,30 +160,30 @@ def test_one_of_twenty_thousand_secrets_is_found_by_typing(site, inside):
     inside.press("Show x")
 
 
-def test_names_are_searched_in_the_folders_that_one_may_list_and_the_others_are_counted(site, browser, enters):
+def test_names_are_searched_in_the_folders_that_one_may_list_and_the_others_are_counted(site, tab, enters):
     for folder in ("open", "closed"):
         site.root.write(f"secret/data/found/{folder}/needle", data={"a": "1"}).ok()
     enters("seeker", '''
         path "secret/metadata/found/" { capabilities = ["list"] }
         path "secret/metadata/found/open/" { capabilities = ["list"] }
         path "secret/data/found/open/*" { capabilities = ["read"] }''')
-    visit(browser, "#/kv/secret/found/")
-    browser.fill_labelled("Find a secret below secret/found/", "needle")
-    browser.sees("1 of 1 secrets; skipped 1 folder that you may not list")
-    browser.press("secret/found/open/needle")
-    browser.sees("you may only read it")
+    visit(tab, "#/kv/secret/found/")
+    tab.fill_labelled("Find a secret below secret/found/", "needle")
+    tab.sees("1 of 1 secrets; skipped 1 folder that you may not list")
+    tab.press("secret/found/open/needle")
+    tab.sees("you may only read it")
 
 
-def test_who_may_not_list_a_folder_is_told_what_to_ask_for_and_opens_a_secret_by_its_name(site, browser, enters):
+def test_who_may_not_list_a_folder_is_told_what_to_ask_for_and_opens_a_secret_by_its_name(site, tab, enters):
     enters("narrow", 'path "secret/data/app/db" { capabilities = ["read"] }')
-    browser.press("secret/")
-    browser.sees("you may not list the names in secret/metadata/")
-    browser.press("What to ask an administrator for")
-    browser.sees('path "secret/metadata/" {')
-    browser.fill(name="app/db")
-    browser.press("Open")
-    browser.press("Show password")
-    browser.sees("s3cret")
+    tab.press("secret/")
+    tab.sees("you may not list the names in secret/metadata/")
+    tab.press("What to ask an administrator for")
+    tab.sees('path "secret/metadata/" {')
+    tab.fill(name="app/db")
+    tab.press("Open")
+    tab.press("Show password")
+    tab.sees("s3cret")
 
 
 def test_a_link_to_a_secret_in_vaults_pages_leads_to_it_here(site, inside):

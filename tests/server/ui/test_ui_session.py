@@ -20,7 +20,7 @@ def is_valid(site: Node, token: str) -> bool:
     return site.client(token).read("auth/token/lookup-self").status == 200
 
 
-def test_logging_out_leaves_the_token_valid_and_revoking_it_asks_first(site: Node, browser: Browser, enters: Enters) -> None:
+def test_logging_out_leaves_the_token_valid(site: Node, browser: Browser, enters: Enters) -> None:
     token = enters("reader", rules({"secret/*": "read"}))
     browser.press("Log out")
     browser.fill(method="Tokens", token=f"{token}x")
@@ -30,9 +30,20 @@ def test_logging_out_leaves_the_token_valid_and_revoking_it_asks_first(site: Nod
     browser.fill(token=f" {token} ")
     browser.press("Log in")
     browser.sees("Copy token")
-    browser.press("Revoke token")
-    browser.confirm("Revoke", "all tokens and credentials that were created with it")
-    browser.sees("Log in to Coffer")
+
+
+@pytest.mark.parametrize("policy, is_second", [("root", False), ("default", False), ("default", True)])
+def test_revoking_the_token_asks_first(site: Node, tab: Browser, policy: str, is_second: bool) -> None:
+    token = site.root.write("auth/token/create", policies=[policy]).ok(200).auth["client_token"]
+    log_in(site, tab, token)
+    tab.press("Revoke token")
+    tab.settles()
+    if policy == "root":
+        tab.type("root")
+    if is_second:
+        site.root.write("auth/token/revoke", token=token).ok()
+    tab.confirm("Revoke", "all tokens and credentials that were created with it")
+    tab.sees("Log in to Coffer")
     assert not is_valid(site, token)
 
 

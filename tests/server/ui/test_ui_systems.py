@@ -12,7 +12,7 @@ from lib import settings
 from lib.browser import Browser
 from lib.databases import PASSWORD, PostgreSQL
 from lib.node import Node
-from lib.pages import visit
+from lib.pages import log_in, rules, token_with, visit
 from lib.process import Process, wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -30,12 +30,9 @@ PidFile none
 """
 
 
-@pytest.fixture(scope="module")
-def database() -> Iterator[PostgreSQL]:
-    made = PostgreSQL()
-    made.do("CREATE TABLE orders (n int)")
-    yield made
-    made.close()
+@pytest.fixture
+def database(site_database: PostgreSQL) -> PostgreSQL:
+    return site_database
 
 
 @pytest.fixture
@@ -136,7 +133,12 @@ def test_somebody_logs_in_to_a_server_with_the_key_that_the_page_has_signed(site
     wait_for("the server lets it in", lambda: subprocess.run(login, capture_output=True, text=True, check=False).stdout == "in\n")
 
 
-def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens_to_leases(site, inside, downloads, tmp_path):
+@pytest.mark.parametrize("way", ["root", "team member", "second"])
+def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens_to_leases(site, inside, downloads, tmp_path, way):
+    raft = "sys/storage/raft"
+    if way == "team member":
+        policy = {f"{raft}/snapshot": "read update sudo", f"{raft}/autopilot/state": "read", f"{raft}/quarantine": "read sudo", f"{raft}/quarantine/*": "update sudo"}
+        log_in(site, inside, token_with(site, "backups", rules(policy)))
     inside.press("Snapshots")
     inside.press("Download a snapshot")
     snapshot = downloads(".snap")
@@ -150,7 +152,10 @@ def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens
         inside.sees("the snapshot is damaged" if file is not snapshot else "A snapshot was restored")
     assert site.root.read("secret/data/later").status == 404
     inside.press("Let them expire")
+    if way == "second":
+        site.root.write(f"{raft}/quarantine/extend", ttl="24h").ok()
     inside.confirm("Let them expire", "in quarantine")
+    inside.waits()
     wait_for("there is nothing to choose any more", lambda: "A snapshot was restored" not in inside.text())
     assert "quarantine" not in site.root.read("sys/health").json
 
