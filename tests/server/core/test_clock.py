@@ -177,7 +177,7 @@ def test_certificates_are_good_at_once_wherever_they_are_shown(ahead):
     certificate = x509.load_pem_x509_certificate(issued.data["certificate"].encode())
     assert certificate.not_valid_before_utc < now < certificate.not_valid_after_utc < now + datetime.timedelta(minutes=61)
     assert abs(issued.json["lease_duration"] - HOUR) < 60
-    assert x509.load_der_x509_crl(root.read("pki/crl").raw).last_update_utc <= now + datetime.timedelta(seconds=5)
+    assert x509.load_der_x509_crl(root.read("pki/crl").raw).last_update_utc <= datetime.datetime.now(datetime.timezone.utc)
     root.write("sys/mounts/ssh", type="ssh").ok(204)
     root.write("ssh/config/ca", generate_signing_key=True, key_type="ed25519").ok(200)
     root.write("ssh/roles/r", key_type="ca", allow_user_certificates=True, allowed_users="*", default_user="ann", ttl="1h").ok(204)
