@@ -26,6 +26,14 @@ async function stepDown() {
   return announce("warn", "No other node has taken over yet.");
 }
 
+/** If a colleague has sealed it meanwhile, the request fails, but its aim is reached. */
+async function seal() {
+  await write("sys/seal").catch(async error => {
+    if (!(await ask("GET", "sys/seal-status", {token: null, within: ""})).sealed) throw error;
+  });
+  again();
+}
+
 /** A standby may forward this page's requests, but sealing and stepping down concern the node that gets them. */
 function nodesView({servers}, {is_self: isLeader, leader_address: address}) {
   const nodes = Object.values(servers), leading = nodes.find(node => node.status === "leader")?.name;
@@ -36,7 +44,7 @@ function nodesView({servers}, {is_self: isLeader, leader_address: address}) {
     !isLeader && /^https?:/.test(address) && action("Go to the leader", `${address}/ui/${location.hash}`),
     isLeader && nodes.length > 1 && button("Hand over leadership", stepDown, {needs: "update sys/step-down",
       asks: [`Hand over the leadership of ${leading}?`, {about: "Another node takes over. If it has another address, you have to log in there again.", verb: "Hand over"}]}),
-    isLeader && button("Seal this node", () => write("sys/seal").then(again), {kind: "danger", needs: "update sys/seal",
+    isLeader && button("Seal this node", seal, {kind: "danger", needs: "update sys/seal",
       asks: [`Seal ${leading}?`, {about: "It serves no requests until enough unseal or recovery keys are entered. With auto-unseal, a restart also unseals it.", verb: "Seal"}]})));
 }
 
