@@ -60,6 +60,7 @@ def take_all(camera: Camera) -> None:
     browser = camera.go("policies/shop-developers", "Paths that exist here")
     browser.fill(tried="secret/data/shop/staging/database")
     browser.press("Try")
+    browser.waits()
     browser.sees("update")
     camera.take("policy")
     browser = camera.go("pki/certificates/", "Issue a certificate", PHONE)
