@@ -89,7 +89,9 @@ static int settle_one(struct request *req, const char *name, json_t *config, voi
     if (outcome->is_good)
         json_object_set(config, "password", outcome->next);
     json_object_del(config, "next_password");
-    int rc = outcome->is_good ? root_rotation_done(req, name) : OK;
+    int rc = OK;
+    if (outcome->is_good)
+        rc = event_if_ok(req, root_rotation_done(req, name), "database/root-rotate", "rotate-root/", name);
     return rc == OK ? database_config_put(req, name, config) : rc;
 }
 
@@ -167,7 +169,6 @@ static int rotate_connection(struct request *req, const char *name, const void *
     if (rc == OK)
         rc = rotate(req, config, &database);
     database_close(&database);
-    event_if_ok(req, rc, "database/root-rotate", "rotate-root/", name);
     return event_if_failed(req, rc, "database/root-rotate", "rotate-root/", name);
 }
 
