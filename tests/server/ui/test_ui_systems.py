@@ -156,6 +156,8 @@ def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens
         site.root.write(f"{raft}/quarantine/extend", ttl="24h").ok()
     inside.confirm("Let them expire", "in quarantine")
     inside.waits()
+    if way == "second":
+        inside.sees("Somebody else has decided already")
     wait_for("there is nothing to choose any more", lambda: "A snapshot was restored" not in inside.text())
     assert "quarantine" not in site.root.read("sys/health").json
 

@@ -2,6 +2,7 @@
 // What needs attention in a cluster. A finding is [what, why, ...ways to mend it].
 import {attempt, dataAt, read, write} from "../../base/api.js";
 import {again, h, link} from "../../base/dom.js";
+import {announce} from "../../base/messages.js";
 import {action, button, counted, notice, panel, when} from "../../base/parts.js";
 import {schedules} from "../snapshots/schedule.js";
 
@@ -18,7 +19,10 @@ const aboutNodes = ({servers, failure_tolerance: spare}) => [
 /** After a restore the server does not know which credentials live on elsewhere: it holds those that seem to have ended. */
 function aboutRestore({since, leases = [], tokens = 0}) {
   const choose = (text, what, body, asks) => button(text, async () => {
-    await write(`sys/storage/raft/quarantine/${what}`, body);
+    await write(`sys/storage/raft/quarantine/${what}`, body).catch(error => {
+      if (error.message !== "nothing is in quarantine") throw error;
+      announce("warn", "Somebody else has decided already, so nothing was changed.");
+    });
     again();
   }, {asks, needs: `update sys/storage/raft/quarantine/${what}`});
   const count = leases.length + tokens;
