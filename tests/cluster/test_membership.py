@@ -66,6 +66,14 @@ def test_a_leader_that_hands_over_amid_a_join_does_not_lose_the_joiner(nodes):
     wait_for("it is a member", lambda: "node4" in cluster.members() and fourth.health() == 429, timeout=30)
 
 
+def test_a_joiner_that_is_answered_503_asks_again_without_new_key_shares(nodes):
+    cluster = nodes.cluster(0)
+    cluster.add_node("node1", env={"COFFER_FAILPOINTS": "join.admit=error@1"})
+    cluster.add_node("node2")
+    cluster.ready()
+    assert "node2" in cluster.members()
+
+
 def test_a_node_that_waits_to_join_says_for_whom_and_does_not_advise_to_make_another_cluster(nodes):
     joiner = nodes.node(storage_extra='retry_join { leader_api_addr = "https://127.0.0.1:1" }')
     joiner.start()

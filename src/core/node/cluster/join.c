@@ -34,6 +34,9 @@
 #define ASK_AGAIN_MS 5000 /* when nothing has come for so long, */
 #define VAIN_MAX     12   /* so many times in a row at the most */
 
+#define UNAVAILABLE_TRIES    8
+#define UNAVAILABLE_PAUSE_MS 500
+
 struct joining {
     json_t *params;     /* whom to ask and how to trust it: Vault's names */
     json_t *seal;       /* the configuration that was fetched */
@@ -266,7 +269,7 @@ static int join_through(struct core *core, const json_t *params, bool is_configu
     json_t *data;
     int rc = get_challenge(core, params, &data, err);
     if (rc != OK)
-        return rc;
+        return err->code = ERR_INVALID;
     json_t *seal = json_map_at(data, "seal_config");
     pthread_mutex_lock(&core->node->seal_mutex);
     rc = check_seal(core, seal, err);
@@ -384,6 +387,21 @@ out:
     return rc;
 }
 
+/* During a change of leader the cluster answers 503, and whoever has entered the keys should not have to again. */
+static int ask_patiently(struct core *core, struct joining *joining, const unsigned char unseal_key[32],
+                         struct err *err)
+{
+    for (int tries = 1;; tries++) {
+        struct err why = {0};
+        int rc = ask_to_join(core, joining, unseal_key, &why);
+        if (rc == OK)
+            return OK;
+        if (rc != ERR_UNAVAILABLE || tries == UNAVAILABLE_TRIES || is_ending(core))
+            return err_set(err, rc == ERR_UNAVAILABLE ? ERR_INVALID : rc, "%s", err_text(&why));
+        usleep(UNAVAILABLE_PAUSE_MS * 1000);
+    }
+}
+
 /*
  * A leader may hand over before it has added this node; the next one has never heard of it, and is asked again. But not
  * while something comes: with a new certificate all connections begin anew.
@@ -391,7 +409,7 @@ out:
 static int join(struct core *core, struct joining *joining, const unsigned char unseal_key[32], struct err *err)
 {
     bool is_vain;
-    int rc = ask_to_join(core, joining, unseal_key, err);
+    int rc = ask_patiently(core, joining, unseal_key, err);
     for (int vain = 0; rc == OK && !state_comes(core, joining->index, &is_vain);) {
         struct err again = {0};
         vain = is_vain ? vain + 1 : 0;

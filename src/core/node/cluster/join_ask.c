@@ -38,8 +38,8 @@ static int read_answer(long status, const struct buf *body, const char *url, jso
         return OK;
     }
     const char *said = json_string_value(json_array_get(json_object_get(answer, "errors"), 0));
-    int rc =
-        err_set(err, ERR_INVALID, "%s answered %ld: %.300s", url, status, said != NULL ? said : "without a reason");
+    int rc = err_set(err, status == 503 ? ERR_UNAVAILABLE : ERR_INVALID, "%s answered %ld: %.300s", url, status,
+                     said != NULL ? said : "without a reason");
     json_decref(answer);
     return rc;
 }

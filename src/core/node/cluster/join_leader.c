@@ -168,6 +168,8 @@ static int admit(struct request *req, const json_t *params, const json_t *join, 
 {
     struct err err = {0};
     const char *authority = json_str(join, "authority", "");
+    if (failpoint("join.admit"))
+        return fail(req, ERR_NOTLEADER, "%s", err_default_text(ERR_NOTLEADER));
     pthread_mutex_lock(&req->core->node->seal_mutex);
     int rc = join_trust(req->core, join, &err); /* again, if it could not be done at unsealing */
     pthread_mutex_unlock(&req->core->node->seal_mutex);

@@ -15,7 +15,7 @@ void join_proof(const unsigned char secret[32], const char *challenge, const cha
 
 /*
  * POSTs to a path below /v1/sys/ of the node at leader_api_addr in params, and waits. ret_data: the response's "data",
- * a new reference. Errors: ERR_INVALID, with the reason.
+ * a new reference. Errors, with the reason: ERR_UNAVAILABLE if that node answered 503, otherwise ERR_INVALID.
  */
 int join_ask(const json_t *params, const char *path, const json_t *body, json_t **ret_data, struct err *err) MUST_CHECK;
 
