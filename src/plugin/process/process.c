@@ -30,8 +30,9 @@ static const char stopped[] = "was stopped";
 int process_new(struct plugin_spec spec, json_t *plan, struct process **ret_process, struct err *err)
 {
     struct process *process = must_have(malloc(sizeof *process));
-    *process = (struct process){.spec = spec, .plan = plan, .refs = 1, .child = CHILD_INIT};
-    json_incref(spec.record);
+    /* A copy: the record may share values with a request, which ends on another thread. */
+    *process = (struct process){
+        .spec = plugin_spec_of(json_deep_copy(spec.record)), .plan = plan, .refs = 1, .child = CHILD_INIT};
     pthread_mutex_init(&process->mutex, NULL);
     snprintf(process->whose, sizeof process->whose, "%p", (void *)process);
     process->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -174,11 +174,10 @@ struct change {
     json_t *row;                     /* NULL: the old one is deleted */
 };
 
-/* The rows of the parts from first to before end, with the change made; owned by the request. */
-static json_t *changed_rows(struct request *req, const struct change *change, size_t first, size_t end)
+/* The rows of the parts from first to before end, with the change made; a new reference. */
+static json_t *changed_rows(const struct change *change, size_t first, size_t end)
 {
     json_t *rows = json_array();
-    request_own(req, rows);
     for (size_t number = first; number < end; number++) {
         const struct mount_part *part = change->table->parts[number];
         for (size_t i = 0; part != NULL && i < part->n; i++) {
@@ -219,10 +218,13 @@ static int put_part(struct request *req, size_t number, json_t *rows, json_t *ma
 static int put_changed_part(struct request *req, const struct change *change)
 {
     size_t number = change->old != NULL ? change->old->part : part_of_row(change->row);
-    json_t *marks = json_copy(change->table->marks);
-    request_own(req, marks);
-    int rc = put_part(req, number, changed_rows(req, change, number, number + 1), marks);
-    return rc == OK ? put_record(req, MOUNT_RECORD, "parts", marks) : rc;
+    json_t *marks = json_copy(change->table->marks), *rows = changed_rows(change, number, number + 1);
+    int rc = put_part(req, number, rows, marks);
+    if (rc == OK)
+        rc = put_record(req, MOUNT_RECORD, "parts", marks);
+    json_decref(rows);
+    json_decref(marks);
+    return rc;
 }
 
 /* For a table that was one record until now. */
@@ -266,8 +268,10 @@ static int put_change(struct request *req, const struct change *change)
     bool is_split = n > TOGETHER_MAX && request_format(req) >= FORMAT_MOUNTS_APART;
     if (is_split && marks != NULL)
         return put_changed_part(req, change);
-    json_t *rows = changed_rows(req, change, 0, table != NULL ? table->n_parts : 0);
-    return is_split ? put_split(req, rows) : put_together(req, rows, marks);
+    json_t *rows = changed_rows(change, 0, table != NULL ? table->n_parts : 0);
+    int rc = is_split ? put_split(req, rows) : put_together(req, rows, marks);
+    json_decref(rows);
+    return rc;
 }
 
 /* ---- What a new leader goes on with ---- */

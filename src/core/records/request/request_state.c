@@ -42,7 +42,6 @@ static void let_go(struct request *req)
     if (req->retired_keys != NULL)
         key_cache_drop_mount(req->retired_keys->tenant, req->retired_keys->mount);
     txn_free(req->txn);
-    mount_table_unref(req->mounts);
     names_free(req->names);
     reply_drop(req);
     buf_close(&req->reply_bytes);
@@ -50,6 +49,7 @@ static void let_go(struct request *req)
         close(req->reply_file.fd);
     while (req->n_owned > 0)
         json_decref(req->owned[--req->n_owned]);
+    mount_table_unref(req->mounts); /* last, so that the table's counter orders the freeing of its JSON */
 }
 
 void request_reset(struct request *req)
