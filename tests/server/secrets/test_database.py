@@ -682,7 +682,9 @@ def test_renewals_that_wait_for_the_database_hold_up_nobody_who_computes(root, u
     database = PostgreSQL()
     try:
         configure(root, unique, database)
-        root.write(f"{unique}/roles/app", renew_statements="SELECT pg_sleep(4)").ok(204)
+        database.do("CREATE TABLE go (); CREATE FUNCTION wait_for_go() RETURNS void LANGUAGE plpgsql SECURITY DEFINER AS "
+                    "'BEGIN WHILE NOT EXISTS (SELECT FROM go) LOOP PERFORM pg_sleep(0.2); END LOOP; END'")
+        root.write(f"{unique}/roles/app", renew_statements="SELECT wait_for_go()").ok(204)
         root.write(f"sys/mounts/{unique}-t", type="transit").ok(204)
         leases = [creds(root, unique)[2] for _ in range(3)]
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -691,6 +693,7 @@ def test_renewals_that_wait_for_the_database_hold_up_nobody_who_computes(root, u
             wait_for("all of them wait", lambda: database.do(sleeping) == ["3"])
             root.write(f"{unique}-t/keys/k", type="rsa-2048").ok()
             assert not any(renewal.done() for renewal in renewals)
+            database.do("INSERT INTO go DEFAULT VALUES")
             assert all(renewal.result().ok(200) for renewal in renewals)
         root.write(f"sys/leases/revoke-force/{unique}").ok(204)
     finally:

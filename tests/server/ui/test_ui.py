@@ -41,10 +41,12 @@ def test_somebody_logs_in_with_a_password_and_finds_a_secret_that_the_policy_all
 def test_any_operation_is_used_through_its_own_description(site, inside):
     inside.press("All settings")
     inside.fill_labelled("What do you want to do?", "quotas/rate-limit/{name}\n")
-    inside.fill(name="logins", rate="5")
+    inside.fill(name="logins", rate="5000")
     inside.press("Limit how many requests each client address may send")
     inside.sees("Done.")
-    assert site.root.read("sys/quotas/rate-limit/logins").ok(200).data["rate"] == 5
+    rate = site.root.read("sys/quotas/rate-limit/logins").ok(200).data["rate"]
+    site.root.delete("sys/quotas/rate-limit/logins").ok()  # other tests share the server
+    assert rate == 5000
 
 
 def test_the_first_page_weighs_less_than_150_kb(site, browser):
