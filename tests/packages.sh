@@ -7,8 +7,8 @@
 #   sh tests/packages.sh DIR trixie         in one release of Debian
 #   sh tests/packages.sh DIR arm64          those for another processor, whose program is run by qemu, in Debian 13
 #   sh tests/packages.sh DIR rpm            the RPM package, by dnf, in Debian 13
-#   sh tests/packages.sh DIR systemd        the package under a real systemd, in Debian 13 (needs systemd-nspawn)
-#   sh tests/packages.sh DIR image          the container image
+#   sh tests/packages.sh DIR systemd        the package under a real systemd, in Debian 13 (needs systemd-nspawn and Go)
+#   sh tests/packages.sh DIR image          the container image (needs Go)
 #
 # Needs root, debootstrap and unshare. The released package, which is upgraded, is built once and kept in build/bare, too.
 set -eu
@@ -83,12 +83,18 @@ try_rpm() {
     part rpm_removal
 }
 
+# add_plugin ROOT
+add_plugin() {
+    cp "$(python3 tests/plugins/build.py vault-secrets-kv)" "$1/tests/kv-plugin"
+}
+
 # The system boots, runs the script as a unit, and ends with the script's status.
 try_systemd() {
     release=trixie
     prepare_root "$(dpkg --print-architecture)"
     install_package "/coffer.deb systemd postgresql"
     cp tests/packages/test.service "$DIR/$release/etc/systemd/system/"
+    add_plugin "$DIR/$release"
     say "under systemd"
     SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --quiet --directory "$DIR/$release" --private-network --register=no --keep-unit \
         --console=passive --rlimit=RLIMIT_MEMLOCK=infinity \
@@ -107,6 +113,7 @@ try_image() {
         tar -xOf "$image" "$layer" | tar -xz -C "$DIR/image"
     done
     cp -R tests/packages "$DIR/image/tests/" && cp tests/lib/machine.sh "$DIR/image/tests/lib/"
+    add_plugin "$DIR/image"
     say "a node"
     part image
 }

@@ -64,3 +64,16 @@ unseal_coffer() {
         wait_for "key $number is taken" coffer operator unseal "$(said "Unseal Key $number")"
     done
 }
+
+# Installs Vault's kv plugin, which packages.sh has built, and prints its stanza.
+install_plugin() {
+    install -D /tests/kv-plugin /usr/lib/coffer/plugins/kv
+    printf 'plugin "secret" "vault-kv" {\n  command = "/usr/lib/coffer/plugins/kv"\n  sha256 = "%s"\n}\n' \
+        "$(sha256sum </tests/kv-plugin | cut -c 1-64)"
+}
+
+use_plugin() {
+    coffer secrets enable vault-kv >/dev/null
+    coffer write vault-kv/app password=secret >/dev/null
+    expect "what a plugin has stored" secret "$(coffer read -field=password vault-kv/app)"
+}

@@ -52,10 +52,12 @@ systemctl daemon-reload
 start_unit
 expect "group and mode of its socket" "app 660" "$(stat -c '%G %a' /run/coffer/api.sock)"
 
-# The unit lets the server confine a plugin. Any program shows that: this one tries to read the server's configuration.
+# The unit lets the server run a plugin, and confine it. Any program shows the latter: this one tries to read the server's configuration.
 install -D /bin/cat /usr/lib/coffer/plugins/cat
 echo 'plugin_directory = "/usr/lib/coffer/plugins"' >>/etc/coffer/coffer.hcl
+install_plugin >>/etc/coffer/coffer.hcl
 start_unit
+use_plugin
 checksum=$(sha256sum </bin/cat | cut -c 1-64)
 coffer plugin register -sha256="$checksum" -args=/etc/coffer/coffer.hcl secret cat 2>&1 | grep -q 'coffer.hcl: Permission denied' ||
     fail "a plugin does not run, or is not confined"
