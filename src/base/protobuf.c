@@ -145,6 +145,8 @@ static bool add_entry(json_t *map, const struct protobuf_row *row, const struct 
         return false;
     protobuf_find(entry->data, entry->len, 1, &key);
     protobuf_find(entry->data, entry->len, 2, &value);
+    if (key.is_block && memchr(key.data, '\0', key.len) != NULL)
+        return false; /* whoever reads the key would see only its beginning */
     snprintf(number, sizeof number, "%lld", (long long)key.value);
     json_t *item = value_of(row, &value);
     return item != NULL && (key.is_block ? json_object_setn_new(map, (const char *)key.data, key.len, item)
