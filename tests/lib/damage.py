@@ -44,4 +44,5 @@ def flip(path: pathlib.Path, at: int = KEY - 1, unnoticeably: bool = False, bit:
             changed[at] ^= 1 << bit
             if unnoticeably:
                 changed[KEY:KEY + CHECKSUM] = checksum(changed[:KEY], changed[KEY + CHECKSUM:])
-            os.pwrite(file.fileno(), changed, offset)
+            if os.pread(file.fileno(), len(record), offset) == record:  # a running server may have reused a free page meanwhile
+                os.pwrite(file.fileno(), changed, offset)

@@ -318,7 +318,7 @@ def test_a_forced_snapshot_of_a_cluster_with_the_same_key_is_unsealed_even_amid_
         rekey = pool.submit(node.api, "PUT", "sys/rekey/update", node.keys.root_token, key=node.keys.shares[0], nonce=nonce)
         wait_for("the share is taken", lambda: not node.root.read("sys/rekey/init").ok(200).json["started"])
         restore = pool.submit(node.root.request, "POST", "sys/storage/raft/snapshot-force", raw=snapshot)
-        wait_for("the states are about to be swapped", lambda: node.health() != 200)
+        wait_for("the states are about to be swapped", lambda: restoring.stat().st_size)
         rekeying.unlink()
         with pytest.raises(concurrent.futures.TimeoutError):  # it waits for the log
             rekey.result(timeout=1)

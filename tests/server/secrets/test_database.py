@@ -750,4 +750,5 @@ def test_nothing_of_a_password_stands_in_an_error_of_the_database(server, root, 
                        "CREATE ROLE \"{{name}}\" PASSWORD {{password}}"):
             root.write(f"{mount}/roles/app", creation_statements=broken, credential_config={"password_policy": mount}).ok(204)
             error = root.read(f"{mount}/creds/app").refused(400, "cannot create the user").errors[0]
-            assert not re.search("[xyz']*[xyz]{2}[xyz']*", error.partition("cannot create the user")[2]), error
+            without_name = re.sub(r"v-root-app-[\w-]*", "", error.partition("cannot create the user")[2])
+            assert not re.search("[xyz']*[xyz]{2}[xyz']*", without_name), error
