@@ -14,6 +14,7 @@ with_uv() {
 }
 
 cmp -s "$2" "$1/requirements.txt" && exit 0
-python3 -m venv --clear "$1"
+# Debian's own Python, if it can: it is built with optimisations, and far faster than one that pyenv has compiled.
+/usr/bin/python3 -m venv --clear "$1" >/dev/null 2>&1 || python3 -m venv --clear "$1"
 with_uv "$1" "$2" || "$1/bin/pip" install -q --no-compile -r "$2"
 cp "$2" "$1/requirements.txt"

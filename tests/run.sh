@@ -5,7 +5,7 @@
 #   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
 #   sh tests/run.sh all           everything: about 45 minutes, as root. Says first what it will install.
-#   sh tests/run.sh unit server   some parts: lint tour unit server cluster released asan tsan sim fuzz chaos
+#   sh tests/run.sh unit server   some parts: lint tour unit cluster released server asan tsan chaos sim fuzz
 #
 # Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
 # end. Tests run side by side, and a machine that is too busy for some of them is not Coffer's mistake: what failed is tried
@@ -23,7 +23,8 @@ CHAOS_SEED=${CHAOS_SEED:-$(date +%s)}
 RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the releases
 RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
-ALL_PARTS="lint tour unit server cluster released asan tsan sim fuzz chaos"
+# Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
+ALL_PARTS="lint tour unit cluster released server asan tsan chaos sim fuzz"
 QUICK_PARTS="unit job sim"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
@@ -36,6 +37,7 @@ WRAP=
 NICE=
 MARKS=
 UNIT_MARKS=
+WORKERS=
 PASSED=0
 FAILED=0
 FAILED_PARTS=
@@ -212,13 +214,18 @@ fuzz() {
 }
 
 # The README's first command; it speaks only when something is wrong.
-tour() {
+quickstart() {
     sh deploy/quickstart.sh >build/tour.log 2>&1 || { tail -n 60 build/tour.log; return 1; }
+}
+
+# With the warning options of the test preset, or ccache would not share its objects.
+tour() {
+    cmake --preset release -DCOFFER_TESTS=OFF -DCOFFER_WERROR=ON >build/release.configure.log 2>&1 && quickstart
 }
 
 # The same with the program that the tests have built, which saves a second build.
 job() {
-    build test && COFFER_BIN=$TOP/build/test/coffer tour
+    build test && COFFER_BIN=$TOP/build/test/coffer quickstart
 }
 
 # unit_tests PRESET ARGUMENT …
@@ -245,7 +252,7 @@ pytest() {
     kept=$LOGS/pytest
     rm -rf "$kept"
     set -- "$VENV/bin/python" -m pytest -c tests/pytest.ini -o "cache_dir=$kept" "$@"
-    alone $WRAP "$@" -n $((CORES + 2)) --dist worksteal --junitxml "$kept.xml" ||
+    alone $WRAP "$@" -n "${WORKERS:-$((CORES + 2))}" --dist worksteal --junitxml "$kept.xml" ||
         once_more "$kept/v/cache/lastfailed" "$kept.xml" alone $WRAP "$@" --last-failed --last-failed-no-failures none
 }
 
@@ -259,7 +266,7 @@ leave_quick_ones() {
 server() {
     build test || return 1
     counterparts "$VENV/bin/python"
-    pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
+    WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
 cluster() {

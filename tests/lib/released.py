@@ -25,7 +25,7 @@ def build() -> None:
     subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
     # Warnings of newer compilers would end it; and nobody waits for what it does.
     subprocess.run(["cmake", "-S", source, "-B", binary().parent, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF",
-                    "-DCMAKE_C_FLAGS=-w"], stdout=subprocess.DEVNULL, check=True)
+                    "-DCMAKE_C_FLAGS_DEBUG=-w", "-DCMAKE_C_COMPILER_LAUNCHER="], stdout=subprocess.DEVNULL, check=True)
     subprocess.run(["cmake", "--build", binary().parent, "--target", "coffer", "--", "--quiet"], check=True)
 
 
