@@ -92,7 +92,7 @@ add_plugin() {
 try_systemd() {
     release=trixie
     prepare_root "$(dpkg --print-architecture)"
-    install_package "/coffer.deb systemd postgresql"
+    install_package "/coffer.deb systemd postgresql libnghttp2-14"
     cp tests/packages/test.service "$DIR/$release/etc/systemd/system/"
     add_plugin "$DIR/$release"
     say "under systemd"
