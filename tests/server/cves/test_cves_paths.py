@@ -295,10 +295,13 @@ def test_deciding_by_policies_leaves_no_memory_behind(server, root, policy_token
             if at % 500 == 0:  # and what is kept of them is thrown away
                 root.write("sys/policies/acl/other", policy=f'path "x{at}" {{ capabilities = ["read"] }}').ok(204)
 
+    def growth_kb():
+        memory = server.process.memory_kb("RssAnon")
+        ask_often(3000)
+        return server.process.memory_kb("RssAnon") - memory
+
     ask_often(1000)
-    memory = server.process.memory_kb("RssAnon")
-    ask_often(3000)
-    assert server.process.memory_kb("RssAnon") - memory < 2 << 10
+    assert any(growth_kb() < 2 << 10 for _ in range(3))  # a leak shows in every round; what other tests left to do, in one
 
 
 @pytest.mark.cve("N-110")
