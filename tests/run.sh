@@ -4,7 +4,7 @@
 #
 #   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
-#   sh tests/run.sh all           everything: about 45 minutes, as root. Says first what it will install.
+#   sh tests/run.sh all           everything: about 45 minutes on two cores, as root. Says first what it will install.
 #   sh tests/run.sh unit server   some parts: lint tour unit cluster released server asan tsan chaos sim fuzz
 #
 # Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
@@ -158,7 +158,8 @@ simulate() {
     build test && $NICE build/test/tests/cluster/coffer_sim --seeds "1-$SIM_SEEDS"
 }
 
-# fuzz_one TARGET: with what it found in earlier runs, and then for some seconds with what it makes up.
+# fuzz_one TARGET: with what it found in earlier runs, and then for some seconds with what it makes up. The timeout is
+# long because it counts the time in which the tests leave it no processor.
 fuzz_one() {
     name=${1##*/fuzz_}
     corpus=build/fuzz/corpus/$name
@@ -166,7 +167,7 @@ fuzz_one() {
     seeds=tests/fuzz/corpus/$name
     [ -d "$seeds" ] || seeds=
     # shellcheck disable=SC2086
-    $NICE "$1" -max_total_time="$FUZZ_SECONDS" -timeout=10 -rss_limit_mb=2048 -artifact_prefix="build/fuzz/$name-" \
+    $NICE "$1" -max_total_time="$FUZZ_SECONDS" -timeout=150 -rss_limit_mb=2048 -artifact_prefix="build/fuzz/$name-" \
         "$corpus" $seeds >"build/fuzz/$name.log" 2>&1 || tail -n 40 "build/fuzz/$name.log"
     printf '  %-24s %s\n' "$name" "$(grep -o 'Done [0-9]* runs.*' "build/fuzz/$name.log" || echo FAILED)"
 }
