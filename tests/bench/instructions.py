@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How many instructions a request costs the server, counted by valgrind. Run it with `run.sh instructions`.
 
-Unlike times, the figures are nearly the same on a busy machine, and show what a change of the code has done. They leave
+Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. They leave
 out the kernel, and what the node does without being asked; SHA-256 counts for more than it costs, since valgrind lacks
 the processor's instructions for it. --keep leaves valgrind's files, for callgrind_annotate."""
 import argparse

@@ -11,7 +11,7 @@
 #   sh tests/bench/run.sh tokens          what 120,000 tokens cost in memory and disk; about five minutes
 #   sh tests/bench/run.sh writes          writes with distance between the nodes, and their bytes on the disk; ten minutes
 #   sh tests/bench/run.sh fair            how long one client waits for another; about ten minutes
-#   sh tests/bench/run.sh instructions    what a request costs Coffer, told alike by a busy machine; needs valgrind
+#   sh tests/bench/run.sh instructions    how many a request costs Coffer; needs valgrind
 #   sh tests/bench/run.sh migration       what it takes to import a million secrets of OpenBao; about five minutes
 #   sh tests/bench/run.sh namespaces      what a request costs in a namespace; seven minutes
 #   sh tests/bench/run.sh many-namespaces what ten thousand namespaces change; about ten minutes
