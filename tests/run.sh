@@ -158,8 +158,14 @@ simulate() {
     build test && $NICE build/test/tests/cluster/coffer_sim --seeds "1-$SIM_SEEDS"
 }
 
-# fuzz_one TARGET: with what it found in earlier runs, and then for some seconds with what it makes up. The timeout is
-# long because it counts the time in which the tests leave it no processor.
+# recheck_slow TARGET PREFIX: at a low priority, an input may have taken 10 s for lack of a processor. At a normal one it must not.
+recheck_slow() {
+    for input in "$2"slow-unit-*; do
+        [ ! -e "$input" ] || "$1" -timeout=10 -artifact_prefix="$2" "$input" >"$2again" 2>&1 || return 1
+    done
+}
+
+# fuzz_one TARGET: with what it found in earlier runs, and then for some seconds with what it makes up.
 fuzz_one() {
     name=${1##*/fuzz_}
     corpus=build/fuzz/corpus/$name
@@ -167,8 +173,9 @@ fuzz_one() {
     seeds=tests/fuzz/corpus/$name
     [ -d "$seeds" ] || seeds=
     # shellcheck disable=SC2086
-    $NICE "$1" -max_total_time="$FUZZ_SECONDS" -timeout=150 -rss_limit_mb=2048 -artifact_prefix="build/fuzz/$name-" \
-        "$corpus" $seeds >"build/fuzz/$name.log" 2>&1 || tail -n 40 "build/fuzz/$name.log"
+    $NICE "$1" -max_total_time="$FUZZ_SECONDS" -report_slow_units=10 -timeout=150 -rss_limit_mb=2048 \
+        -artifact_prefix="build/fuzz/$name-" "$corpus" $seeds >"build/fuzz/$name.log" 2>&1 || tail -n 40 "build/fuzz/$name.log"
+    recheck_slow "$1" "build/fuzz/$name-" || tee "build/fuzz/$name.log" <"build/fuzz/$name-again"
     printf '  %-24s %s\n' "$name" "$(grep -o 'Done [0-9]* runs.*' "build/fuzz/$name.log" || echo FAILED)"
 }
 

@@ -9,8 +9,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
-	"runtime/debug"
 	"syscall"
 	"time"
 )
@@ -69,12 +67,14 @@ var actions = map[string]func(c call) any{
 		return nil
 	},
 	"exhaust": func(call) any {
-		debug.SetGCPercent(-1) // a collector that finds no memory crashes with another text
-		var all [][]byte
+		// Not on Go's heap: its runtime crashes with one of several texts when it finds no memory.
 		for range 64 {
-			all = append(all, make([]byte, 64<<20))
+			_, err := syscall.Mmap(-1, 0, 64<<20, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+			if err == syscall.ENOMEM {
+				syscall.Write(2, []byte("fatal error: out of memory\n"))
+				os.Exit(2)
+			}
 		}
-		runtime.KeepAlive(all)
 		return nil
 	},
 	"log": func(call) any {

@@ -283,10 +283,16 @@ def test_connections_that_come_and_go_cost_nothing(server, port):
 
 @pytest.mark.cve("N-051")
 @pytest.mark.coffer_only
-def test_deciding_by_policies_leaves_no_memory_behind(server, root, policy_token, kv):
-    client = policy_token("\n".join([f'path "{kv}/+/{{{{identity.entity.id}}}}/*" {{ capabilities = ["read"] }}',
-                                     f'path "{kv}/+" {{ capabilities = ["read"] allowed_parameters = {{ "x" = ["a*"] }} }}',
-                                     f'path "{kv}/d*" {{ capabilities = ["deny"] }}']))
+def test_deciding_by_policies_leaves_no_memory_behind(nodes):
+    server = nodes.node()  # of its own: on a shared one, what other tests left to do takes memory too
+    server.start()
+    root, kv = server.ready().root, "kv"
+    root.write(f"sys/mounts/{kv}", type="kv").ok(204)
+    rules = [f'path "{kv}/+/{{{{identity.entity.id}}}}/*" {{ capabilities = ["read"] }}',
+             f'path "{kv}/+" {{ capabilities = ["read"] allowed_parameters = {{ "x" = ["a*"] }} }}',
+             f'path "{kv}/d*" {{ capabilities = ["deny"] }}']
+    root.write("sys/policies/acl/reader", policy="\n".join(rules)).ok(204)
+    client = server.client(root.write("auth/token/create", policies=["reader"]).ok(200).auth["client_token"])
     paths = (f"{kv}/a", f"{kv}/d", f"{kv}/b/x/y", "other/a")
 
     def ask_often(times):
@@ -295,13 +301,10 @@ def test_deciding_by_policies_leaves_no_memory_behind(server, root, policy_token
             if at % 500 == 0:  # and what is kept of them is thrown away
                 root.write("sys/policies/acl/other", policy=f'path "x{at}" {{ capabilities = ["read"] }}').ok(204)
 
-    def growth_kb():
-        memory = server.process.memory_kb("RssAnon")
-        ask_often(3000)
-        return server.process.memory_kb("RssAnon") - memory
-
     ask_often(1000)
-    assert any(growth_kb() < 2 << 10 for _ in range(3))  # a leak shows in every round; what other tests left to do, in one
+    memory = server.process.memory_kb("RssAnon")
+    ask_often(3000)
+    assert server.process.memory_kb("RssAnon") - memory < 2 << 10
 
 
 @pytest.mark.cve("N-110")

@@ -26,7 +26,7 @@ BAD_STARTS = {
 }
 FAULTS = {
     "crash": "exited with code 2. Its last words: panic: the probe was asked to crash",
-    "exhaust": "exited with code 2. Its last words: ",  # which Go chooses by where its runtime runs out
+    "exhaust": "out of memory",
     "flood": "flooded its output",
     "reply-huge": "sent a message of more than 32 MiB",
     "reply-endless": "sent a message of more than 32 MiB",
