@@ -36,12 +36,16 @@ static _Noreturn void fail_to_run(const struct launch *launch)
     _exit(error == ENOENT ? EXIT_NO_COMMAND : EXIT_CANNOT_EXECUTE);
 }
 
-/* A signal that was ignored when `coffer run` started stays ignored, as nohup expects. */
-static void restore_signals(const sigset_t *mask)
+/*
+ * A signal that was ignored when `coffer run` started stays ignored, as nohup expects. The reload signals do not: a
+ * shell cannot trap an ignored signal, and would keep its old secrets.
+ */
+static void restore_signals(const struct launch *launch, const sigset_t *mask)
 {
     struct sigaction action;
     for (int number = 1; number < NSIG; number++) {
-        if (sigaction(number, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+        bool is_reload = number == launch->reload_signals[0] || number == launch->reload_signals[1];
+        if (is_reload || (sigaction(number, NULL, &action) == 0 && action.sa_handler != SIG_IGN))
             signal(number, SIG_DFL);
     }
     sigprocmask(SIG_SETMASK, mask, NULL);
@@ -57,7 +61,7 @@ static pid_t start_program(const struct launch *launch, const sigset_t *mask)
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* in case the guardian is killed too */
     if (getppid() != guardian)
         _exit(EXIT_CANNOT_EXECUTE);
-    restore_signals(mask);
+    restore_signals(launch, mask);
     environ = launch->envp;
     execvp(launch->argv[0], launch->argv);
     fail_to_run(launch);

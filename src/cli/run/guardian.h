@@ -22,6 +22,7 @@ struct launch {
     char **argv, **envp;
     const char *files_dir;   /* or NULL */
     int64_t kill_timeout_ms; /* between SIGTERM and SIGKILL */
+    int reload_signals[2];   /* of -on-expiry and -on-change; 0 for none */
 };
 
 /* Call it in a new process, with all signals blocked. `mask` is the program's signal mask. */

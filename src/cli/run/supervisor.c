@@ -153,8 +153,13 @@ static int launch(struct run *run, struct environment *environment)
     int code = write_files(run, environment);
     if (code != EXIT_OK || child_pending_signal())
         return code;
-    struct launch launch = {run->cli->argv, environment_as_array(run->cli, environment), run->files.dir,
-                            run->settings->kill_timeout_ms};
+    struct launch launch = {
+        .argv = run->cli->argv,
+        .envp = environment_as_array(run->cli, environment),
+        .files_dir = run->files.dir,
+        .kill_timeout_ms = run->settings->kill_timeout_ms,
+        .reload_signals = {run->settings->on_expiry.signal_number, run->settings->on_change.signal_number},
+    };
     api_close(run->cli); /* or the program would inherit the connections */
     watch_disconnect(&run->watch);
     return child_start(&run->child, &launch, &err) == OK ? EXIT_OK : cli_mistake("coffer run: %s", err_text(&err));

@@ -252,6 +252,15 @@ def test_a_signal_that_nohup_ignores_stays_ignored(env: Env) -> None:
     assert done.stdout == "alive\n"
 
 
+@pytest.mark.parametrize("option", ["-on-expiry", "-on-change"])
+def test_a_shell_can_trap_its_reload_signal_under_nohup(server: Node, env: Env, option: str) -> None:
+    command = ["nohup", settings.coffer_bin(), "run", "-file=KEY=coffer://secret/app#PASSWORD", f"{option}=SIGHUP",
+               "sh", "-c", "trap 'echo reloaded' HUP; kill -HUP $$"]
+    done = subprocess.run(command, env={**env, "VAULT_TOKEN": server.keys.root_token}, capture_output=True, text=True, timeout=60,
+                          check=False)
+    assert done.stdout == "reloaded\n", done.stderr
+
+
 @pytest.mark.parametrize("kill", [os.kill, os.killpg], ids=["process", "group"])
 def test_after_kill_9_all_descendants_end_and_the_files_are_gone(env: Env, kill: Callable[[int, int], None]) -> None:
     with Run(env, "-file=KEY=coffer://secret/app#PASSWORD", "-kill-timeout=200ms") as run:
