@@ -249,6 +249,13 @@ def authority(node):
     return (node.data_dir / "raft" / "ca.crt").read_text()
 
 
+def other_authorities(node):
+    try:
+        return (node.data_dir / "raft" / "trusted.crt").read_text()
+    except FileNotFoundError:
+        return ""
+
+
 def wait_keys_listed(cluster):
     """A new cluster takes a moment to list all keys. From then on, a new leader replaces the first authority."""
     def is_replaced():
@@ -262,5 +269,10 @@ def test_after_a_forced_restore_the_cluster_has_an_authority_of_its_own(filled, 
     other = nodes.cluster(1).ready()
     former = {authority(node) for node in (*filled.nodes, *other.nodes)}
     force(filled, save(other), other.keys)
-    wait_for("it is replaced", lambda: authority(filled.wait_leader()) not in former)
-    assert not any((node.data_dir / "raft" / "trusted.crt").exists() for node in filled.nodes)
+
+    def is_replaced():
+        """A node lists the new authority among the others for a moment, while it replaces its own."""
+        others = "".join(other_authorities(node) for node in filled.nodes)
+        assert not any(old in others for old in former)
+        return authority(filled.wait_leader()) not in former and not others
+    wait_for("it is replaced, and no other is trusted", is_replaced)

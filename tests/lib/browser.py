@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Somebody at a browser, Chromium: reads, types, presses."""
+import contextlib
+import os
 import shutil
+import signal
 
 from selenium import webdriver
 from selenium.common.exceptions import (
@@ -48,10 +51,14 @@ class Browser:
             options.add_argument(option)
         options.binary_location = shutil.which("chromium-headless-shell") or shutil.which("chromium")  # the same engine, with less CPU time
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-        self.driver = webdriver.Chrome(options, webdriver.ChromeService(shutil.which("chromedriver")))
+        self.driver = webdriver.Chrome(options, webdriver.ChromeService(shutil.which("chromedriver"), popen_kw={"process_group": 0}))
 
     def close(self):
+        """Debian starts the browser from a shell script, and the driver kills only that."""
+        group = self.driver.service.process.pid
         self.driver.quit()
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(group, signal.SIGKILL)
 
     def new_tab(self):
         """Which knows nothing of what was done in the one before."""

@@ -22,6 +22,17 @@ def pytest_runtest_setup(item):
         pytest.skip("needs root")
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    """A failure shows the end of the servers' logs: a rare one cannot be repeated, and the next run deletes the files."""
+    report = yield
+    if report.failed:
+        for made in (value for value in (item.funcargs or {}).values() if isinstance(value, _Nodes)):
+            for log in sorted(made.folder.rglob("server.log")):
+                report.sections.append((str(log), "\n".join(log.read_text(errors="replace").splitlines()[-20:])))
+    return report
+
+
 def pytest_collection_modifyitems(config, items):
     """The longest begin, and nobody waits for them in the end: each of xdist's workers gets an equal part of the list, and the
     longest are spread over the heads of these parts."""

@@ -5,6 +5,8 @@
     hsm.new_aes("unseal-1")
     node = nodes.node(config_extra=hsm.stanza(key_label="unseal-1"), env=hsm.env)
 """
+import contextlib
+import fcntl
 import os
 import pathlib
 import secrets
@@ -14,6 +16,8 @@ import subprocess
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
+
+from .process import wait_for
 
 LIBRARY = "/usr/lib/softhsm/libsofthsm2.so"
 PIN = "123456"
@@ -57,6 +61,14 @@ class SoftHsm:
         key = rsa.generate_private_key(65537, 2048)
         return self._import(label, key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
                                                      serialization.NoEncryption()))
+
+    @contextlib.contextmanager
+    def between_writes(self):
+        """Each login truncates the token's file under this lock, and then writes it again. A kill in between destroys the token."""
+        with next(self.folder.glob("tokens/*/token.object")).open("rb") as token:
+            fcntl.lockf(token, fcntl.LOCK_SH)
+            wait_for("the token is written", lambda: os.fstat(token.fileno()).st_size > 0)
+            yield
 
     def slot(self):
         """The first slot, where the token is."""

@@ -47,11 +47,12 @@ def opens_with(node, stanza):
 
 # ---- Keys ----
 
-def test_a_key_of_aes_unseals_it(node):
+def test_a_key_of_aes_unseals_it(node, hsm):
     node.root.write("sys/mounts/kv", type="kv").ok(204)
     node.root.write("kv/a", x="1").ok(204)
     assert node.status()["type"] == "pkcs11"
-    node.kill()
+    with hsm.between_writes():
+        node.kill()
     node.start()
     wait_open(node)
     assert node.root.read("kv/a").ok(200).data == {"x": "1"}

@@ -378,9 +378,11 @@ def test_the_health_check_of_bao_passes_over_an_issuer_whose_key_is_elsewhere(se
 
 def test_a_certificate_with_a_lease_is_revoked_with_it(root, pki):
     path = new_role(root, pki, generate_lease=True)
+    began = int(time.time())
     answer = root.write(path, common_name="a.example.com", ttl="2s").ok(200)
+    ticks = int(time.time()) - began  # the lease ends with the certificate, which is made first
     long = root.write(path, common_name="b.example.com").ok(200)
-    assert answer.json["lease_duration"] == 2 and not answer.json["renewable"]
+    assert 2 - ticks <= answer.json["lease_duration"] <= 2 and not answer.json["renewable"]
     root.write("sys/leases/revoke", lease_id=long.lease_id, sync=True).ok(204)
     assert serials(read_list(root, pki)) == {plain(long.data["serial_number"])}
 

@@ -334,14 +334,15 @@ static int apply_entry(struct store *store, uint64_t index)
     return apply_raw(store, index, key_of((uint32_t)(index * 7919 % 500)), value, index * 37 % sizeof value);
 }
 
-static void apply_until_killed(const char *dir, int report)
+/* Slow moves fall ever further behind, so that a kill hits one wherever the scheduler puts it. */
+static void apply_until_killed(const char *dir, bool moves_slowly, int report)
 {
     struct store *store = NULL;
     bool is_done;
     if (store_open(dir, &store, NULL) != OK)
         _exit(1);
     for (uint64_t i = position_of(store).index + 1;; i++)
-        if (apply_entry(store, i) != OK || store_move(store, i % 5, &is_done, NULL) != OK ||
+        if (apply_entry(store, i) != OK || store_move(store, i % (moves_slowly ? 2 : 5), &is_done, NULL) != OK ||
             write(report, &i, sizeof i) != sizeof i)
             _exit(1);
 }
@@ -383,12 +384,13 @@ static void test_killed(void **state)
     make_temp_dir(dir, sizeof dir);
     assert_int_equal(store_open(dir, &other, NULL), OK);
     store_close(f->store);
+    f->store = NULL;
     for (int round = 0; round < 20; round++) {
         int report[2];
         assert_int_equal(pipe(report), 0);
         pid_t child = fork();
         if (child == 0)
-            apply_until_killed(f->dir, report[1]);
+            apply_until_killed(f->dir, round % 2 == 1, report[1]);
         close(report[1]);
         uint64_t index = 0, n;
         for (int i = 0; i < 20 + round * 3 && read(report[0], &n, sizeof n) == sizeof n; i++)
@@ -404,6 +406,7 @@ static void test_killed(void **state)
             fail_msg("%s", err_text(&f->err));
         parted += take_up(f->store, other, index + 1); /* one more may have been applied than was reported */
         store_close(f->store);
+        f->store = NULL; /* or the teardown after a failure closes it again */
     }
     assert_true(parted > 0);
     store_close(other);
