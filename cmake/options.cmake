@@ -30,9 +30,9 @@ add_compile_options("SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_S
 if(COFFER_PORTABLE) # and the same bytes in whatever folder it is built
     add_compile_options("-ffile-prefix-map=${CMAKE_SOURCE_DIR}=." "-ffile-prefix-map=${CMAKE_BINARY_DIR}=build" "-ffile-prefix-map=${CMAKE_PREFIX_PATH}=libraries")
 endif()
-if(COFFER_FAILPOINTS)
-    add_compile_definitions(COFFER_FAILPOINTS)
-endif()
+# A header instead of a flag: files without failpoints are compiled alike for tests and releases, so ccache shares them.
+file(CONFIGURE OUTPUT generated/base/build_options.h CONTENT "#cmakedefine COFFER_FAILPOINTS\n")
+add_compile_options("SHELL:-iquote ${CMAKE_BINARY_DIR}/generated")
 if(COFFER_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)
 endif()

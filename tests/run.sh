@@ -5,7 +5,7 @@
 #   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
 #   sh tests/run.sh all           everything: about 45 minutes on two cores, as root. Says first what it will install.
-#   sh tests/run.sh unit server   some parts: lint tour unit cluster released server asan tsan chaos sim fuzz
+#   sh tests/run.sh unit server   some parts: lint tour unit chaos cluster released server asan tsan sim fuzz
 #
 # Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
 # end. Tests run side by side, and a machine that is too busy for some of them is not Coffer's mistake: what failed is tried
@@ -24,7 +24,7 @@ RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the rel
 RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
 # Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
-ALL_PARTS="lint tour unit cluster released server asan tsan chaos sim fuzz"
+ALL_PARTS="lint tour unit chaos cluster released server asan tsan sim fuzz"
 QUICK_PARTS="unit job sim"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
@@ -103,10 +103,11 @@ can_be_alone() {
     unshare --net ip link set lo up 2>/dev/null
 }
 
-# With a loopback of its own where it may have one: other runs on this machine then do not share its ports.
+# With a loopback of its own where it may have one: other runs on this machine then do not share its ports. Nothing can
+# be reached from there, so OpenSSL's defaults will do: a system's own settings may prefer curves that take ten times as long.
 alone() {
     if can_be_alone; then
-        unshare --net sh -c 'ip link set lo up && exec "$@"' alone "$@"
+        OPENSSL_CONF=/dev/null unshare --net sh -c 'ip link set lo up && exec "$@"' alone "$@"
     else
         "$@"
     fi
@@ -115,7 +116,7 @@ alone() {
 # Most files are the same with and without the places for faults: what one preset compiled serves the next.
 share_objects() {
     command -v ccache >/dev/null || return 0
-    export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_NOHASHDIR=1
+    export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_BASEDIR="$TOP"
     export CCACHE_DIR="${CCACHE_DIR:-$TOP/build/ccache}"
 }
 
@@ -125,24 +126,15 @@ share_bytecode() {
     export PYTHONPYCACHEPREFIX="$TOP/build/pycache"
 }
 
-# No other preset has what is compiled for a sanitizer: to see that, each file would be preprocessed once more.
+# No other preset has what is compiled for a sanitizer, so a cache would only cost time.
 build() {
     say "building: $1"
     (
-        case $1 in asan | tsan) export CCACHE_DEPEND=1 ;; esac
+        case $1 in asan | tsan) unset CMAKE_C_COMPILER_LAUNCHER ;; esac
         flock 9
         cmake --preset "$1" >"build/$1.configure.log" 2>&1 || { cat "build/$1.configure.log"; exit 1; }
         $NICE cmake --build --preset "$1" -- --quiet
     ) 9>"build/$1.lock"
-}
-
-# counterparts PYTHON: what the servers' tests need of other projects, and the released program out of git's history. They are fetched
-# and built before, where there is a network; the tests of what is missing are skipped.
-counterparts() {
-    "$1" tests/plugins/build.py
-    "$1" tests/clients/build.py
-    "$1" tests/lib/released.py
-    PYTHONPATH=tests "$1" -m lib.conda kubernetes terraform
 }
 
 # While packages are installed the processors have little to do: whoever has built Coffer before has what this needs.
@@ -150,7 +142,7 @@ begin_early() {
     share_objects
     command -v cmake >/dev/null || return
     cmake --preset test && cmake --build --preset test --target coffer -- --quiet
-    case " $* " in *" server "* | *" cluster "*) counterparts python3 ;; esac
+    case " $* " in *" server "* | *" cluster "*) sh tests/counterparts.sh ;; esac
 }
 
 # A whole cluster on virtual time: any seed that goes wrong is printed, and one command repeats it.
@@ -273,13 +265,13 @@ leave_quick_ones() {
 
 server() {
     build test || return 1
-    counterparts "$VENV/bin/python"
+    sh tests/counterparts.sh
     WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
 cluster() {
     build test || return 1
-    counterparts "$VENV/bin/python"
+    sh tests/counterparts.sh
     pytest test tests/cluster
 }
 
@@ -384,7 +376,7 @@ sanitized() {
     unit_tests "$1" || status=1
     COFFER_TEST_PATIENCE=6
     export COFFER_TEST_PATIENCE
-    pytest "$1" -m "$2" tests/server tests/cluster || status=1
+    WORKERS=$((CORES + 3)) pytest "$1" -m "$2" tests/server tests/cluster || status=1
     unset COFFER_TEST_PATIENCE
     return $status
 }

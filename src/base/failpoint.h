@@ -14,6 +14,12 @@
 
 #include <stdbool.h>
 
+#include "base/build_options.h"
+
+#ifdef COFFER_WITHOUT_FAILPOINTS /* for one target, whatever the option says */
+#undef COFFER_FAILPOINTS
+#endif
+
 #ifdef COFFER_FAILPOINTS
 bool failpoint(const char *name);
 #else

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/failpoint.h"
+
 uint8_t format_newest(void)
 {
 #ifdef COFFER_FAILPOINTS

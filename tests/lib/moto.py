@@ -15,7 +15,7 @@ from .process import Process, wait_for
 
 REGION = "us-east-1"
 OWN_USER = "coffer"  # whom Coffer itself acts as
-FREE_CALLS = 4
+FREE_CALLS = 6
 
 ALLOW_ALL = json.dumps({"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Action": ["iam:*", "sts:*"], "Resource": "*"}]})
@@ -36,6 +36,7 @@ class Moto:
         self.process = Process([sys.executable, "-m", "moto.server", "-H", host, "-p", self.port],
                                folder / "moto.log", {"INITIAL_NO_AUTH_ACTION_COUNT": str(FREE_CALLS)})
         wait_for("moto listens", self._listens, timeout=60)
+        self._unchecked_iam = self.client("iam", "free", "free")  # reused: making a client takes longer than the calls
         self._create_own_user()
 
     def _listens(self):
@@ -63,20 +64,16 @@ class Moto:
         """As many calls, signed or not, are free again: it takes none without a signature otherwise, as AWS does some."""
         requests.post(f"{self.url}/moto-api/reset-auth", data=str(calls), timeout=30).raise_for_status()
 
+    def _create_admin(self, name):
+        self._unchecked_iam.create_user(UserName=name)
+        self._unchecked_iam.put_user_policy(UserName=name, PolicyName="all", PolicyDocument=ALLOW_ALL)
+        key = self._unchecked_iam.create_access_key(UserName=name)["AccessKey"]
+        return key["AccessKeyId"], key["SecretAccessKey"]
+
     def _create_own_user(self):
-        iam = self.client("iam", "free", "free")
-        iam.create_user(UserName=OWN_USER)
-        iam.put_user_policy(UserName=OWN_USER, PolicyName="all", PolicyDocument=ALLOW_ALL)
-        key = iam.create_access_key(UserName=OWN_USER)["AccessKey"]
-        self.access_key, self.secret_key = key["AccessKeyId"], key["SecretAccessKey"]
-        # The last free call. The key for looking on is another one than Coffer's, which a test may rotate away.
-        own = iam.create_access_key(UserName=OWN_USER)["AccessKey"]
-        iam = self.client("iam", own["AccessKeyId"], own["SecretAccessKey"])
-        iam.create_user(UserName="observer")
-        iam.put_user_policy(UserName="observer", PolicyName="all", PolicyDocument=ALLOW_ALL)
-        seen = iam.create_access_key(UserName="observer")["AccessKey"]
-        iam.delete_access_key(UserName=OWN_USER, AccessKeyId=own["AccessKeyId"])
-        self.iam = self.client("iam", seen["AccessKeyId"], seen["SecretAccessKey"])
+        """The key for looking on is another one than Coffer's, which a test may rotate away."""
+        self.access_key, self.secret_key = self._create_admin(OWN_USER)
+        self.iam = self.client("iam", *self._create_admin("observer"))
 
     def client(self, service, access_key, secret_key, session_token=None):
         """A boto3 client that acts as whoever has that key."""

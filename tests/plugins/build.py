@@ -36,8 +36,9 @@ LOCAL = sorted(main.parent.name for main in HERE.glob("*/main.go"))
 EVERYDAY = ["vault-secrets-openldap", "vault-secrets-kv", "vault-auth-jwt", "vault-database-redis", "bao-auth-userpass",
             "bao-database-postgresql", *LOCAL]
 
-# The tests ask little of the plugins, so compile time counts for more than their speed.
-_FLAGS = ("-mod=readonly", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w")
+# The tests ask little of the plugins, so compile time counts for more than their speed. But each start makes a P-521 key
+# and a TLS handshake with it, which takes far longer without optimisation.
+_FLAGS = ("-mod=readonly", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false", "-gcflags=crypto/...=-dwarf=false", "-ldflags=-s -w")
 _NO_NETWORK = re.compile(r"dial tcp|no such host|i/o timeout|toolchain not available")
 
 

@@ -196,7 +196,7 @@ class Wanted:
 
 class WantedList:
     def __init__(self, path=FOLDER / "differences.yaml"):
-        self.entries = [Wanted(entry) for entry in yaml.safe_load(path.read_text()) or []]
+        self.entries = [Wanted(entry) for entry in yaml.load(path.read_text(), yaml.CSafeLoader) or []]
 
     def unwanted(self, scenario, step, differences):
         return [difference for difference in differences
