@@ -23,12 +23,12 @@ from lib.cluster import Cluster
 from lib.distance import far_apart
 from lib.node import Bao, Coffer
 from lib.process import wait_for
+from sections import publish
 
 BENCH = pathlib.Path(__file__).parent
-REPORT = settings.TOP / "docs" / "performance.md"
-BEGIN, END = "<!-- figures: begin -->", "<!-- figures: end -->"
 VALUE = "x" * 200
 KEYS = 1000
+HEADLINE_CONNECTIONS = 32
 HANDSHAKERS = 8  # enough to keep the cores busy: waking up costs CPU time, too
 
 # name: method, path, body, needs a token? What writes comes last: the servers go on with that for a while after the response.
@@ -265,9 +265,7 @@ def nodes(size):
 
 
 def report(ours, theirs, options):
-    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh', *sys.argv[1:]])}`: {os.cpu_count()} cores, "
-             f"{cpu_name()}; client and servers on the same cores; TLS; audit off, where nothing else is said; "
-             f"{options.seconds} s a figure; values of {len(VALUE)} bytes; a token with one policy. "
+    lines = [f"{options.seconds} s a figure. "
              f"The client itself needs {client_us(ours, options)} µs of CPU time for a request.", ""]
     for size in options.sizes:
         lines += [f"### {nodes(size)}", "", *table(ours[size]["work"], theirs[size]["work"])]
@@ -303,23 +301,25 @@ def cpu_name():
     return platform.machine()
 
 
-def write_report(lines, begin=BEGIN, end=END):
-    """In place of what stands between the two marks."""
-    text = REPORT.read_text()
-    before, rest = text.split(begin)
-    after = rest.split(end)[1]
-    REPORT.write_text(before + begin + "\n" + "\n".join(lines) + "\n" + end + after)
+def headline(ours, theirs):
+    """For the README."""
+    (reads, their_reads), (writes, their_writes) = ([figures[1]["work"][work, HEADLINE_CONNECTIONS]["rate"] for figures in (ours, theirs)]
+                                                    for work in ("kv v2 read", "kv v2 write"))
+    return [f"On {os.cpu_count()} cores, over {HEADLINE_CONNECTIONS} connections, one node answers {reads:,.0f} reads or {writes:,.0f} "
+            f"writes per second: {reads / their_reads:.1f} and {writes / their_writes:.1f} times as many as OpenBao",
+            f"on the same machine. An idle node takes {ours[1]['new']:.0f} MB of memory (OpenBao: {theirs[1]['new']:.0f}). "
+            "When the leader is killed, a write succeeds again after",
+            f"{statistics.median(ours[3]['failover']):.2f} s. See [all figures](docs/performance.md)."]
 
 
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=int, default=4, help="for each figure")
-    parser.add_argument("--connections", type=int, nargs="+", default=[1, 16, 128])
+    parser.add_argument("--seconds", type=int, default=3, help="for each figure")
+    parser.add_argument("--connections", type=int, nargs="+", default=[1, HEADLINE_CONNECTIONS, 128])
     parser.add_argument("--sizes", type=int, nargs="+", default=[1, 3], help="nodes")
     parser.add_argument("--work", nargs="+", default=list(WORKS), choices=list(WORKS))
     parser.add_argument("--failovers", type=int, default=5)
     parser.add_argument("--audit", action="store_true", help="measure with an audit file, too")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     return parser.parse_args()
 
 
@@ -332,11 +332,9 @@ def main():
                 place = pathlib.Path(folder) / f"{cls.kind}{size}"
                 place.mkdir()
                 figures[size] = measure(cls, size, options, place)
-    lines = report(ours, theirs, options)
-    say("\n" + "\n".join(lines))
-    if not options.no_report:
-        write_report(lines)
-        say(f"\nwritten to {REPORT.relative_to(settings.TOP)}")
+    publish("throughput", report(ours, theirs, options))
+    if not sys.argv[1:]:  # options may leave out what it needs
+        publish("headline", headline(ours, theirs))
 
 
 if __name__ == "__main__":

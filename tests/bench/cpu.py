@@ -1,30 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """The CPU time that three nodes need for each common request, without and with an audit device. Run it with `run.sh cpu`.
 
-Both clusters run all the time and take turns, row by row, so that a change of the machine's speed affects both alike. A run of all
-rows against OpenBao updates docs/performance.md and its picture."""
+Both clusters run all the time and take turns, row by row, so that a change of the machine's speed affects both alike."""
 import argparse
 import contextlib
 import os
 import pathlib
 import re
-import shlex
 import signal
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 
-from bench import REPORT, Bed, cpu_name, say, write_report
+from bench import Bed, say
 from burst import CONNECTIONS, Failed, Load, cpu_us, send
 from figure import draw
 from rows import ROWS, Site
+from sections import save
 
 from lib.node import Bao, Coffer
 
-BEGIN, END = "<!-- cpu: begin -->", "<!-- cpu: end -->"
-PICTURE = REPORT.with_suffix(".svg")
 WARM_UP_S = 0.2
 
 Figures = dict[str, list[list[float]]]  # by row: without and with an audit device, the µs of each cluster
@@ -111,25 +107,20 @@ def measure_all(sites: list[Site], options: argparse.Namespace) -> Figures:
     return figures
 
 
-def publish(figures: Figures, options: argparse.Namespace) -> None:
-    command = shlex.join(["sh", "tests/bench/run.sh", "cpu", *re.sub(r"--binary[ =]\S+", "", " ".join(sys.argv[1:])).split()])
-    write_report([f"![The CPU time of each request, beside OpenBao]({PICTURE.name})", "",
-                  (f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; three nodes; TLS; "
-                   f"{CONNECTIONS} connections; {options.seconds:g} s a figure. CPU time per request, in µs:"), "",
-                  *table_head("OpenBao"), *(table_row(*row) for row in figures.items())], BEGIN, END)
-    PICTURE.write_text(draw("OpenBao's CPU time divided by Coffer's; in brackets, Coffer's first", figures))
-    say(f"\nwritten to {REPORT.name} and {PICTURE.name}")
+def save_sections(figures: Figures, options: argparse.Namespace) -> None:
+    save("cpu", "\n".join([f"Three nodes; {CONNECTIONS} connections; {options.seconds:g} s a figure. CPU time per request, in µs:", "",
+                           *table_head("OpenBao"), *(table_row(*row) for row in figures.items())]))
+    save("picture", draw("OpenBao's CPU time divided by Coffer's; in brackets, Coffer's first", figures))
 
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, epilog="The rows: " + "; ".join(ROWS))
     parser.add_argument("--rows", nargs="+", default=[""], metavar="TEXT", help="only the rows whose name contains one of these")
-    parser.add_argument("--seconds", type=float, default=1, help="for each figure")
+    parser.add_argument("--seconds", type=float, default=2, help="for each figure")
     parser.add_argument("--binary", help="the Coffer program; without it, run.sh builds a release")
     parser.add_argument("--against", default="openbao", metavar="openbao|none|PROGRAM", help="PROGRAM: another build of Coffer")
     parser.add_argument("--revoked", type=int, default=1000, help="entries of the CRL that is downloaded")
     parser.add_argument("--perf", type=pathlib.Path, metavar="FOLDER", help="records a profile of Coffer for each figure")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md and its picture alone")
     options = parser.parse_args()
     options.rows = [name for name in ROWS if any(text in name for text in options.rows)]
     if not options.rows:
@@ -149,8 +140,8 @@ def main() -> None:
         figures = measure_all(sites, options)
     if len(figures) < len(options.rows):
         sys.exit("some responses were not successes")
-    if len(figures) == len(ROWS) and options.against == "openbao" and not options.no_report:
-        publish(figures, options)
+    if options.against == "openbao":
+        save_sections(figures, options)
 
 
 if __name__ == "__main__":

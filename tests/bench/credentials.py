@@ -12,14 +12,13 @@ import json
 import math
 import os
 import pathlib
-import shlex
-import sys
 import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
 
-from bench import cpu_name, say, write_report
+from bench import say
+from sections import publish
 
 from lib.certs import Authority
 from lib.client import Client, NoAnswer
@@ -27,7 +26,6 @@ from lib.databases import PASSWORD, Database, MariaDB, PostgreSQL
 from lib.node import Bao, Coffer, Node
 from lib.strict_iam import StrictIam
 
-BEGIN, END = "<!-- credentials: begin -->", "<!-- credentials: end -->"
 POLL_S = 0.05
 ANSWER_S = 120      # how long a client waits
 STALLED_S = 90      # a revocation that has made no progress for so long is given up
@@ -424,7 +422,6 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--clients", type=int, default=50, help="that ask for database users")
     parser.add_argument("--privileges", nargs="+", default=list(LOGINS), choices=list(LOGINS), help="of the server's database login")
     parser.add_argument("--only-coffer", action="store_true", help="without OpenBao")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone, as any other option does")
     return parser.parse_args()
 
 
@@ -432,17 +429,15 @@ def main() -> None:
     options = arguments()
     if options.binary:
         os.environ["COFFER_BIN"] = options.binary
-    command = shlex.join(["sh", "tests/bench/run.sh", "credentials", *sys.argv[1:]])
-    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; one node; TLS."]
+    lines = ["One node."]
     aims = {}
     for run, parts in ((run_iam, {"iam"}), (run_databases, DIALECTS)):
         if any(part in parts for part in options.parts):
             rows, its_aims = run(options)
             lines += ["", *rows]
             aims |= its_aims
-    say("\n" + "\n".join([*lines, "", *(f"- {'met' if is_met else '**missed**'}: {aim}" for aim, is_met in aims.items())]))
-    if not sys.argv[1:]:
-        write_report(lines, BEGIN, END)
+    publish("credentials", lines)
+    say("\n" + "\n".join(f"- {'met' if is_met else '**missed**'}: {aim}" for aim, is_met in aims.items()))
 
 
 if __name__ == "__main__":

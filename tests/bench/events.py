@@ -8,23 +8,21 @@ import collections
 import contextlib
 import dataclasses
 import json
-import os
 import pathlib
 import resource
 import select
 import socket
 import ssl
 import statistics
-import sys
 import tempfile
 import time
 import urllib.parse
 
-from bench import KEYS, VALUE, Bed, cpu_name, say, write_report
+from bench import KEYS, VALUE, Bed, say
+from sections import publish
 
 from lib.node import Coffer
 
-BEGIN, END = "<!-- events: begin -->", "<!-- events: end -->"
 READERS = 3  # of each secret
 WRITERS = 64  # connections
 DEAF = 10
@@ -202,7 +200,7 @@ def measure_subscribers(options: argparse.Namespace) -> list[str]:
         peak_mb = bed.memory_mb("VmHWM")
         for connection in (*deaf, *clients.connections.values()):
             connection.socket.close()
-    return [(f"The node has {without_mb:.0f} MB without subscribers, {idle_mb:.0f} MB with {options.sockets:,} idle ones, and "
+    return [(f"One node has {without_mb:.0f} MB without subscribers, {idle_mb:.0f} MB with {options.sockets:,} idle ones, and "
              f"{peak_mb:.0f} MB at its peak. Each write reaches {READERS} of them; {options.seconds} s a row."), "",
             "| subscribers | writes /s | events | p50 ms | p99 ms | worst ms | MB | CPU |", "|---|--:|--:|--:|--:|--:|--:|--:|", *rows]
 
@@ -234,18 +232,11 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=10, help="for each row")
     parser.add_argument("--against", metavar="BINARY", help="a build without events, to compare writes and logins with")
     parser.add_argument("--rounds", type=int, default=3, help=f"of that comparison, {ROUND_S} s for each build and request")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    command = " ".join(["sh tests/bench/run.sh events", *sys.argv[1:]]).replace(options.against or "BINARY", "BINARY")
-    lines = [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; one node.", "",
-             *measure_subscribers(options)]
-    say("\n".join(lines))
+    publish("events", measure_subscribers(options))
     if options.against:
-        lines += (cost := measure_cost(options))
-        say("\n".join(cost))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+        say("\n".join(measure_cost(options)))
 
 
 if __name__ == "__main__":

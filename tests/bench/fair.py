@@ -13,17 +13,16 @@ import math
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import time
 
-from bench import BENCH, WORKS, Bed, cpu_name, say, write_report
+from bench import BENCH, WORKS, Bed, say
+from sections import publish
 
 from lib.bulk import write_all
 from lib.node import Bao, Coffer
 from lib.process import wait_for
 
-BEGIN, END = "<!-- fair: begin -->", "<!-- fair: end -->"
 NAMES = 20_000
 SETTLE_S = 2  # from the start of a load until it is all there
 TIMES = 3     # what this project has set itself: at most so many times what it takes without the load
@@ -134,19 +133,20 @@ def show(load, figures):
     say(f"  {load:36} " + "  ".join(f"{work}: {beside[work]:.2f} → {under[work]:.2f} ms" for work in ASKED))
 
 
-def cell(beside, under):
-    return f"{beside:.2f} → " + (f"{under:.2f}" if math.isfinite(under) else "no response")
+def cell(ms):
+    return f"{ms:.2f}" if math.isfinite(ms) else "no response"
 
 
 def report(ours, theirs, options):
-    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh fair', *sys.argv[1:]])}`: {os.cpu_count()} cores, "
-             f"{cpu_name()}; one node; TLS; {options.seconds} s a figure."), "",
-             "| load by another client | asked for | Coffer ms | OpenBao ms |", "|---|---|--:|--:|"]
+    lines = [f"One node; {options.seconds} s a figure. Median latency, in ms:", "",
+             "| load by another client | request | Coffer, beside | Coffer, under | OpenBao, beside | OpenBao, under |",
+             "|---|---|--:|--:|--:|--:|"]
     for load in (QUIET, *options.load):
-        for work in ASKED:
-            cells = [cell(*(figures[load][n][work] for n in (0, 1))) if load != QUIET else f"{figures[load][0][work]:.2f}"
-                     for figures in (ours, theirs)]
-            lines.append(f"| {load} | {work} | {' | '.join(cells)} |")
+        for number, work in enumerate(ASKED):
+            cells = [cell(latencies[work]) for figures in (ours, theirs) for latencies in figures[load]]
+            if load == QUIET:
+                cells[1::2] = "", ""
+            lines.append(f"| {'' if number else load} | {work} | {' | '.join(cells)} |")
     return lines
 
 
@@ -164,10 +164,9 @@ def verdict(ours, theirs, options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=int, default=4, help="for each figure")
+    parser.add_argument("--seconds", type=int, default=2, help="for each figure")
     parser.add_argument("--load", nargs="+", default=list(LOADS), choices=list(LOADS))
-    parser.add_argument("--only-coffer", action="store_true", help="without OpenBao; writes no report")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
+    parser.add_argument("--only-coffer", action="store_true", help="without OpenBao")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="coffer-fair-") as folder:
         figures = []
@@ -177,10 +176,8 @@ def main():
             figures.append(measure(cls, options, place))
     if options.only_coffer:
         return
-    lines = report(*figures, options)
-    say("\n" + "\n".join([*lines, "", *verdict(*figures, options)]))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("fair", report(*figures, options))
+    say("\n" + "\n".join(verdict(*figures, options)))
 
 
 if __name__ == "__main__":

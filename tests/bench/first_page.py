@@ -6,14 +6,13 @@ import statistics
 import tempfile
 import time
 
-from bench import cpu_name, say, write_report
+from sections import publish
 
 from lib.browser import Browser
 from lib.certs import Authority
 from lib.node import Bao, Coffer, Node
 from lib.process import wait_for
 
-BEGIN, END = "<!-- first page: begin -->", "<!-- first page: end -->"
 # The frame in which the first field is painted has ended when the task after it runs.
 WATCH = """new MutationObserver((_, observer) => {
   if (!document.querySelector("form input")) return;
@@ -59,15 +58,11 @@ def measure(cls: type[Node], times: int) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--times", type=int, default=15)
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
-    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `sh tests/bench/run.sh first-page` on {cpu_name()}: headless Chromium, "
-              f"TLS on loopback, {options.times} visits with an empty cache."), "",
+    lines = [f"Headless Chromium; {options.times} visits with an empty cache.", "",
              "| | in a new tab: median / slowest | in an open tab: median / slowest | transferred |", "|---|--:|--:|--:|",
              f"| Coffer | {measure(Coffer, options.times)} |", f"| OpenBao | {measure(Bao, options.times)} |"]
-    say("\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("first-page", lines)
 
 
 if __name__ == "__main__":

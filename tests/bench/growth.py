@@ -9,17 +9,16 @@ import os
 import pathlib
 import statistics
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 
-from bench import VALUE, Bed, cpu_name, say, write_report
+from bench import VALUE, Bed, say
 from burst import Load, cpu_us, http, send
 from cpu import audit_device, profile
+from sections import save
 
 from lib.node import Coffer
 from lib.process import wait_for
 
-BEGIN, END = "<!-- growth: begin -->", "<!-- growth: end -->"
 GROUPS, MOUNTS = (100, 1000), (200, 2000)
 ADDED = 20  # mounts, in each round
 TEMPLATES = """path "kv/data/users/{{identity.entity.name}}" { capabilities = ["read"] }
@@ -122,17 +121,14 @@ def main() -> None:
     parser.add_argument("--requests", type=int, default=5000, help="of a member, in each round")
     parser.add_argument("--binary", help="the Coffer program; without it, run.sh builds a release")
     parser.add_argument("--perf", type=pathlib.Path, metavar="FOLDER", help="records a profile of the larger size for each row")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
-    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `sh tests/bench/run.sh growth`: {os.cpu_count()} cores, {cpu_name()}; "
-              "three nodes; TLS. CPU time per request, in µs:")]
+    lines = ["Three nodes. CPU time per request, in µs:"]
     with contextlib.ExitStack() as stack:
         beds = [start(stack, options.binary) for _ in range(2)]
         for line in itertools.chain(*(PARTS[part](beds, options) for part in options.parts)):
             say(line)
             lines.append(line)
-    if options.parts == list(PARTS) and not options.no_report:
-        write_report(lines, BEGIN, END)
+    save("growth", "\n".join(lines))
 
 
 if __name__ == "__main__":

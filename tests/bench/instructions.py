@@ -1,24 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """How many instructions a request costs the server, counted by valgrind. Run it with `run.sh instructions`.
 
-Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. They leave
-out the kernel, and what the node does without being asked; SHA-256 counts for more than it costs, since valgrind lacks
-the processor's instructions for it. --keep leaves valgrind's files, for callgrind_annotate."""
+Unlike times, the figures do not depend on the processor's speed, and show what a change of the code has done. Each is the median
+of several batches, which leaves out work that the node does now and then, such as writing the state file. The kernel is not
+counted. SHA-256 counts for more than it costs, since valgrind lacks the processor's instructions for it. --keep leaves valgrind's
+files, for callgrind_annotate."""
 import argparse
 import http.client
 import pathlib
 import re
 import shutil
 import ssl
+import statistics
 import subprocess
 import sys
 import tempfile
-import time
 
 from bench import ANEW, BENCH, Bed, WORKS, say
 from lib.node import Coffer
+from sections import publish
 
-WARM = 50  # requests before the first that counts, and keys that are asked for
+KEYS = 50
+WARM = 11 * KEYS  # requests before the first that counts: a write costs more once a secret has its ten versions
 
 
 class Counter:
@@ -32,15 +35,13 @@ class Counter:
         subprocess.run(["vgdb", f"--pid={self.process.pid}", *command.split()], check=True, capture_output=True)
 
     def count(self, name, work):
-        """(instructions, seconds) while work() ran."""
+        """Instructions while work() ran."""
         self._tell("zero")
-        began = time.monotonic()
         work()
-        seconds = time.monotonic() - began
         self._tell(f"dump {name}")
         self.dumps += 1
         text = (self.folder / f"callgrind.{self.dumps}").read_text()
-        return int(re.search(r"^(?:totals|summary): (\d+)", text, re.M).group(1)), seconds
+        return int(re.search(r"^(?:totals|summary): (\d+)", text, re.M).group(1))
 
 
 def asker(bed, work):
@@ -48,17 +49,26 @@ def asker(bed, work):
     method, path, body, with_token = WORKS[work][:4]
     leader = bed.cluster.wait_leader()
     context = ssl.create_default_context(cafile=str(bed.authority.ca_file))
-    context.set_ecdh_curve("X25519")  # a system may prefer slow curves
+    context.set_ecdh_curve("prime256v1")  # a system may prefer slow curves
     connection = http.client.HTTPSConnection(leader.host, leader.port, context=context)
     headers = {**({"X-Vault-Token": bed.token} if with_token else {}), **({"Connection": "close"} if work in ANEW else {})}
 
     def ask(n):
         for number in range(n):
-            connection.request(method, path.replace("%d", str(number % WARM)), bed.login if body is None else body or None, headers)
+            connection.request(method, path.replace("%d", str(number % KEYS)), bed.login if body is None else body or None, headers)
             answer = connection.getresponse()
             text = answer.read()
             assert answer.status == 200, text
     return ask
+
+
+def thousands(counter, bed, work, options):
+    ask = asker(bed, work)
+    ask(KEYS if work in ANEW else WARM)
+    counts = [counter.count(work.replace(" ", "-"), lambda: ask(options.requests)) / options.requests / 1000
+              for _ in range(options.batches)]
+    say(f"{work}: " + " ".join(f"{count:.1f}" for count in counts))
+    return statistics.median(counts)
 
 
 def measure(options, folder):
@@ -68,20 +78,17 @@ def measure(options, folder):
     bed = Bed(Coffer, 1, folder, options.audit, launcher=launcher, env={"LD_PRELOAD": str(small_maps)})
     try:
         counter = Counter(bed.cluster.nodes[0].process, folder)
-        counter.count("start", lambda: time.sleep(3))  # what the node still does after being filled is no idle work
-        idle, seconds = counter.count("idle", lambda: time.sleep(3))
-        for work in options.work:
-            ask = asker(bed, work)
-            ask(WARM)
-            count, took = counter.count(work.replace(" ", "-"), lambda ask=ask: ask(options.requests))
-            say(f"{work:14} {(count - idle * took / seconds) / options.requests / 1000:7.1f} thousand instructions a request")
+        rows = [f"| {work} | {thousands(counter, bed, work, options):,.1f} |" for work in options.work]
     finally:
         bed.stop()
+    publish("instructions", [f"One node; one connection at a time; the medians of {options.batches} batches of {options.requests} requests.",
+                             "", "| request | thousands of instructions |", "|---|--:|", *rows])
 
 
 def arguments():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--requests", type=int, default=500, help="of each kind")
+    parser.add_argument("--requests", type=int, default=100, help="in each batch")
+    parser.add_argument("--batches", type=int, default=15, help="of each kind of request")
     parser.add_argument("--work", nargs="+", default=list(WORKS), choices=list(WORKS))
     parser.add_argument("--audit", action="store_true", help="with an audit file")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER", help="where valgrind's files are to stay")

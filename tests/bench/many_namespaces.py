@@ -9,18 +9,17 @@ import itertools
 import pathlib
 import random
 import statistics
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 
-from bench import Bed, cpu_name, percentile, say, write_report
+from bench import Bed, percentile, say
+from sections import publish
 
 from lib.client import Client
 from lib.node import Coffer
 from lib.process import wait_for
 
-BEGIN, END = "<!-- namespaces: begin -->", "<!-- namespaces: end -->"
 WIDTH = 10  # namespaces in the root namespace, and in each of these; all others are below those
 READS, CREATED = 2000, 100
 REST_S = 45  # for what the nodes do with what was written
@@ -116,8 +115,7 @@ def report(few: dict, many: dict) -> list[str]:
     def memory(when: str, name: str) -> list[str]:
         return [row(f"private memory of {whom}{when}", lambda f, role=role: f"{f[name][role]:.0f} MB")
                 for role, whom in (("leader", "the leader"), ("standby", "a standby"))]
-    command = " ".join(["sh tests/bench/run.sh many-namespaces", *sys.argv[1:]])
-    return [f"Measured {time.strftime('%Y-%m-%d')} by `{command}` on {cpu_name()}; three nodes.", "",
+    return ["Three nodes.", "",
             f"| | {few['count']:,} namespaces | {many['count']:,} namespaces |", "|---|--:|--:|",
             asked("to create one more", "create"),
             asked("to read a secret of any of them", "read"),
@@ -135,7 +133,6 @@ def main() -> None:
     parser.add_argument("--few", type=int, default=10)
     parser.add_argument("--many", type=int, default=10_000)
     parser.add_argument("--failovers", type=int, default=10)
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="coffer-namespaces-") as folder:
         bed = Bed(Coffer, 3, pathlib.Path(folder), False)
@@ -147,10 +144,7 @@ def main() -> None:
                 figures.append(measure(bed, count, options.failovers))
         finally:
             bed.stop()
-    lines = report(*figures)
-    say("\n" + "\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("many-namespaces", report(*figures))
 
 
 if __name__ == "__main__":

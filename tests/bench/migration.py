@@ -16,6 +16,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from bench import say
+from sections import publish
 
 from lib.certs import Authority
 from lib.foreign import Snapshot, write_snapshot
@@ -95,14 +96,14 @@ def measure(node: Any, file: pathlib.Path, key: str) -> str:
     node.ready()
     memory, begun = Memory(node.process.pid), time.monotonic()
     try:
-        done = node.cli("operator", "import", "-unseal-key", key, file, token=node.keys.root_token)
+        done = node.cli("operator", "import", "-unseal-key", key, file, token=node.keys.root_token, timeout=3600)
         took = time.monotonic() - begun
     finally:
         most = memory.stop()
         node.kill()
     assert done.returncode == 0, done.stderr
     say(done.stdout)
-    return f"{took:.0f} s, {most:.0f} MB of memory"
+    return f"{took:.0f} s | {most:.0f} MB"
 
 
 def main() -> None:
@@ -115,8 +116,9 @@ def main() -> None:
         authority = Authority(folder)
         say(f"making a snapshot with {options.secrets:,} secrets and {options.tokens:,} tokens")
         file, key = make(folder, authority, options.secrets, options.tokens)
-        say(f"a snapshot of {file.stat().st_size / 1e6:.0f} MB is imported in "
-            + measure(Coffer(folder / "coffer", authority), file, key))
+        cost = measure(Coffer(folder / "coffer", authority), file, key)
+        publish("migration", ["| `kv` secrets | tokens | snapshot | time | private memory, at most |", "|--:|--:|--:|--:|--:|",
+                              f"| {options.secrets:,} | {options.tokens:,} | {file.stat().st_size / 1e6:.0f} MB | {cost} |"])
 
 
 if __name__ == "__main__":

@@ -16,7 +16,8 @@ import pathlib
 import statistics
 import tempfile
 
-from bench import KEYS, POLICY, VALUE, WORKS, Bed, cpu_name, say
+from bench import KEYS, POLICY, VALUE, WORKS, Bed
+from sections import publish
 
 from lib.client import Client
 from lib.node import Coffer
@@ -69,31 +70,30 @@ def run(server: Server, work: str, place: str, seconds: int, connections: int = 
     return figures
 
 
-def compare(work: str, unit: str, beside: str, pairs: list[list[float]]) -> None:
+def compare(work: str, figure: str, pairs: list[list[float]]) -> str:
     """Each pair is of one round: the figure in the root namespace, and that in the other."""
     top, deep = (statistics.median(column) for column in zip(*pairs, strict=True))
     more = [100 * (in_deep / in_top - 1) for in_top, in_deep in pairs]
     error = 2 * statistics.stdev(more) / len(pairs) ** 0.5
-    say(f"{work:12} {top:,.1f} {unit} for {beside}kv/ in the root namespace, {deep:,.1f} for kv/ in {DEEP}: "
-        f"{statistics.mean(more):+.1f} % (± {error:.1f}, twice the standard error)")
+    return f"| {work} | {figure} | {top:,.0f} | {deep:,.0f} | {statistics.mean(more):+.1f} % | ± {error:.1f} |"
 
 
-def measure_rate(server: Server, work: str, rounds: int, seconds: int) -> None:
+def measure_rate(server: Server, work: str, rounds: int, seconds: int) -> str:
     pairs = []
     for number in range(rounds):
         rates = {place: run(server, work, place, seconds, RATE_CONNECTIONS)["rate"] for place in ("", DEEP)[::(-1) ** number]}
         pairs.append([rates[""], rates[DEEP]])
-    compare(work, "requests a second", "", pairs)
+    return compare(work, "requests /s, three nodes", pairs)
 
 
-def measure_cpu(servers: list[Server], work: str, beside: str, rounds: int, seconds: int) -> None:
+def measure_cpu(servers: list[Server], work: str, beside: str, rounds: int, seconds: int) -> str:
     pairs = []
     with concurrent.futures.ThreadPoolExecutor(len(servers)) as threads:
         for number in range(rounds):
             parts = zip(servers[::(-1) ** number], (beside, DEEP), strict=True)
             runs = [threads.submit(run, server, work, place, seconds) for server, place in parts]
             pairs.append([one.result()["cpu"] for one in runs])
-    compare(work, "µs of CPU time", beside, pairs)
+    return compare(work, "µs of CPU time, one node" + (", URLs of equal length" if beside else ""), pairs)
 
 
 def warm_up(servers: list[Server], work: str) -> None:
@@ -105,22 +105,22 @@ def warm_up(servers: list[Server], work: str) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rounds", type=int, default=20)
+    parser.add_argument("--rounds", type=int, default=10)
     parser.add_argument("--seconds", type=int, default=2, help="of each round")
     options = parser.parse_args()
-    say(f"{cpu_name()}; {options.rounds} rounds of {options.seconds} s\nthree nodes, {RATE_CONNECTIONS} connections:")
+    lines = [f"{options.rounds} rounds of {options.seconds} s: the medians, the mean of the differences, and twice its standard error.", "",
+             "| request | figure | root namespace | three levels deep | difference | error |", "|---|---|--:|--:|--:|--:|"]
     with contextlib.ExitStack() as stack:
         cluster = start(stack, 3)
         for work in ASKED:
             warm_up([cluster], work)
-            measure_rate(cluster, work, options.rounds, options.seconds)
-    say(f"two single nodes on one core, {CONNECTIONS} connections each:")
+            lines.append(measure_rate(cluster, work, options.rounds, options.seconds))
     with contextlib.ExitStack() as stack:
         servers = [start(stack, 1, launcher=ON_ONE_CORE) for _ in range(2)]
         for work in ASKED:
             warm_up(servers, work)
-            for beside in ("", LONG):
-                measure_cpu(servers, work, beside, options.rounds, options.seconds)
+            lines += [measure_cpu(servers, work, beside, options.rounds, options.seconds) for beside in ("", LONG)]
+    publish("namespaces", lines)
 
 
 if __name__ == "__main__":

@@ -10,14 +10,14 @@ import statistics
 import tempfile
 import time
 
-from bench import VALUE, Bed, cpu_name, say, write_report
+from bench import VALUE, Bed
 from burst import CONNECTIONS, Load, http, send, wait_until_idle
+from sections import publish
 
 from lib.node import Bao, Coffer
 from lib.plugin_mounts import bao_directory, children, mount_kv2, register_at_bao
 from lib.plugin_programs import stanza
 
-BEGIN, END = "<!-- plugin: begin -->", "<!-- plugin: end -->"
 PLUGIN = "vault-secrets-kv"
 KEYS = 200
 WARM_UP_S = 0.3
@@ -64,7 +64,6 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=2, help="for each measurement")
     parser.add_argument("--rounds", type=int, default=3, help="measurements of which a figure is the median")
     parser.add_argument("--binary", help="the Coffer program; without it, run.sh builds a release")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     return parser.parse_args()
 
 
@@ -79,12 +78,10 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         sites = [start(stack, cls, options) for cls in (Coffer, Bao)]
         rows = [row_of(name, sites, options) for name in ("read", "write")]
-    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `sh tests/bench/run.sh plugin`: {os.cpu_count()} cores, {cpu_name()}; three nodes; TLS; "
-              f"{CONNECTIONS} connections; the medians of {options.rounds} rounds of {options.seconds:g} s. CPU time per request, in µs:"), "",
+    lines = [(f"Three nodes; {CONNECTIONS} connections; the medians of {options.rounds} rounds of {options.seconds:g} s. "
+              "CPU time per request, in µs:"), "",
              "| request | Coffer | its plugin | both | OpenBao | its plugins | both | ratio |", "|---|" + "--:|" * 7, *rows]
-    say("\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("plugin", lines)
 
 
 if __name__ == "__main__":

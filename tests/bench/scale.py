@@ -7,24 +7,21 @@ fewer by default; how many each had stands in the table. As many keys are writte
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import random
 import re
 import shutil
 import statistics
-import sys
 import tempfile
 import threading
 import time
 
-from bench import Bed, KEYS, REPORT, WORKS, percentile, say, write_report
-from lib import settings
+from bench import Bed, KEYS, WORKS, percentile, say
+from sections import publish
 from lib.client import NoAnswer
 from lib.node import Bao, Coffer
 from lib.process import wait_for
 
-BEGIN, END = "<!-- scale: begin -->", "<!-- scale: end -->"
 MAKE = "make tokens"
 PORTION = 20_000  # keys: each of wrk's requests is made before it begins
 MAKERS = 512  # clients that fill it: the more wait for one write to the disk, the sooner it is full
@@ -288,8 +285,7 @@ def report(ours, theirs):
     def rows(show, **kinds):
         return [f"| {name}, {what} | {show(figures[key])} |" for name, figures in both.items() for key, what in kinds.items()
                 if key in figures]
-    command = " ".join(["sh tests/bench/run.sh scale", *sys.argv[1:]])
-    return [f"Measured {time.strftime('%Y-%m-%d')} by `{command}`; three nodes on the same {os.cpu_count()} cores.",
+    return ["Three nodes.",
             *head("what", *both),
             row("leases", lambda f: f"{f['leases']:,}"),
             row("all nodes killed, to serving", lambda f: f"{f['start']:.2f} s"),
@@ -311,18 +307,9 @@ def arguments():
     parser.add_argument("--leases", type=int, default=1_000_000)
     parser.add_argument("--bao-leases", type=int, default=100_000, help="0: without OpenBao")
     parser.add_argument("--keys", type=int, help="for the lists; as many as leases")
-    parser.add_argument("--failovers", type=int, default=100)
-    parser.add_argument("--bao-failovers", type=int, default=10, help="each takes it a quarter of a minute")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
+    parser.add_argument("--failovers", type=int, default=10)
+    parser.add_argument("--bao-failovers", type=int, default=3, help="each takes it a quarter of a minute")
     return parser.parse_args()
-
-
-def publish(ours, theirs, options):
-    lines = report(ours, theirs)
-    say("\n" + "\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
-        say(f"\nwritten to {REPORT.relative_to(settings.TOP)}")
 
 
 def main():
@@ -333,13 +320,13 @@ def main():
             place.mkdir()
         ours, theirs = {}, {}
         measure(Coffer, options.leases, options.failovers, options, places[0], ours)
-        publish(ours, theirs, options)
+        publish("scale", report(ours, theirs))
         if options.bao_leases:
             try:
                 measure(Bao, options.bao_leases, options.bao_failovers, options, places[1], theirs)
             except AssertionError as problem:
                 say(f"  OpenBao's figures end here: {problem}")
-            publish(ours, theirs, options)
+            publish("scale", report(ours, theirs))
 
 
 if __name__ == "__main__":

@@ -2,15 +2,14 @@
 """What tokens that nobody gives back cost one node, beside OpenBao: its memory and its disk. Run it with `run.sh tokens`."""
 import argparse
 import pathlib
-import sys
 import tempfile
 import time
 
-from bench import Bed, say, write_report
+from bench import Bed, say
+from sections import publish
 from lib.node import Bao, Coffer
 from scale import disk_mb, make_leases
 
-BEGIN, END = "<!-- tokens: begin -->", "<!-- tokens: end -->"
 REST_S = 60  # for what is written anew, or given back, when it is quiet
 
 
@@ -30,7 +29,7 @@ def measure(cls, tokens, folder):
 def report(ours, theirs):
     def row(what, show):
         return f"| {what} | {show(ours)} | {show(theirs)} |"
-    return [f"Measured {time.strftime('%Y-%m-%d')} by `{' '.join(['sh tests/bench/run.sh tokens', *sys.argv[1:]])}`; one node.", "",
+    return ["One node.", "",
             "| what | Coffer | OpenBao |", "|---|--:|--:|",
             row("tokens", lambda f: f"{f['tokens']:,}"),
             row("private memory", lambda f: f"{f['own']:.0f} MB"),
@@ -41,7 +40,6 @@ def report(ours, theirs):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--tokens", type=int, default=120_000)
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
     options = parser.parse_args()
     figures = []
     with tempfile.TemporaryDirectory(prefix="coffer-tokens-") as folder:
@@ -49,10 +47,7 @@ def main():
             place = pathlib.Path(folder) / cls.kind
             place.mkdir()
             figures.append(measure(cls, options.tokens, place))
-    lines = report(*figures)
-    say("\n" + "\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("tokens", report(*figures))
 
 
 if __name__ == "__main__":

@@ -5,16 +5,15 @@ import argparse
 import contextlib
 import os
 import pathlib
-import sys
 import tempfile
 import time
 from collections.abc import Iterator
 
-from bench import VALUE, Bed, cpu_name, say, write_report
+from bench import VALUE, Bed, say
+from sections import publish
 
 from lib.node import Bao, Coffer, Node
 
-BEGIN, END = "<!-- writes: begin -->", "<!-- writes: end -->"
 WORK = "kv v2 write"
 KEYS = 20_000  # with few, the same pages would be written again and again
 REST_S = 20  # for what is written after the responses
@@ -71,10 +70,8 @@ def rate_and_times(found: dict[str, float]) -> str:
 
 
 def report(far: list[Figures], disk: list[Figures], options: argparse.Namespace) -> list[str]:
-    command = " ".join(["sh tests/bench/run.sh writes", *sys.argv[1:]])
     columns = "Coffer /s | Coffer p50 / p99 | OpenBao /s | OpenBao p50 / p99"
-    lines = [(f"Measured {time.strftime('%Y-%m-%d')} by `{command}`: {os.cpu_count()} cores, {cpu_name()}; three nodes; "
-              f"`kv` v2 writes of {len(VALUE)} bytes to {KEYS:,} secrets."), "",
+    lines = [f"Three nodes; `kv` v2 writes of {len(VALUE)} bytes to {KEYS:,} secrets.", "",
              f"With a delay between the nodes, {options.seconds} s a figure:", "",
              f"| round trip | connections | {columns} |", "|--:|--:|--:|--:|--:|--:|"]
     lines += [f"| {ms:g} ms | {n} | " + " | ".join(rate_and_times(one[ms, n]) for one in far) + " |" for ms, n in far[0]]
@@ -88,14 +85,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--round-trips", type=float, nargs="+", default=[1, 10], help="between the nodes, in ms")
     parser.add_argument("--seconds", type=int, default=4, help="for each figure with a delay")
-    parser.add_argument("--disk-seconds", type=int, default=60, help="for each figure of the disk")
-    parser.add_argument("--no-report", action="store_true", help="leave docs/performance.md alone")
+    parser.add_argument("--disk-seconds", type=int, default=30, help="for each figure of the disk")
     options = parser.parse_args()
     far = [measure_distances(cls, options) for cls in (Coffer, Bao)]
-    lines = report(far, [measure_disk(cls, options) for cls in (Coffer, Bao)], options)
-    say("\n" + "\n".join(lines))
-    if not options.no_report:
-        write_report(lines, BEGIN, END)
+    publish("writes", report(far, [measure_disk(cls, options) for cls in (Coffer, Bao)], options))
 
 
 if __name__ == "__main__":

@@ -140,7 +140,7 @@ disable_mlock = true
         session.verify = str(self.authority.ca_file)
         return hvac.Client(self.address, token, verify=str(self.authority.ca_file), session=session)
 
-    def cli(self, *args, token=None, stdin=None, env=None, binary=None):
+    def cli(self, *args, token=None, stdin=None, env=None, binary=None, timeout=120):
         """Runs the command line; returns CompletedProcess with text in stdout and stderr."""
         home = self.folder / "home"
         home.mkdir(exist_ok=True)
@@ -152,7 +152,7 @@ disable_mlock = true
             full["COFFER_FAILPOINTS"] = f"{settings.PLANTED}=error"
         full.update(env or {})
         return subprocess.run([binary or self.binary, *[str(arg) for arg in args]], input=stdin, env=full, text=True,
-                              capture_output=True, timeout=120 * settings.PATIENCE, check=False)
+                              capture_output=True, timeout=timeout * settings.PATIENCE, check=False)
 
     # ---- Initialising and unsealing ----
 

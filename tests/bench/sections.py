@@ -1,0 +1,18 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Where a benchmark's tables go: to the terminal, and in a run of all benchmarks to all.py, which puts them into the docs."""
+import os
+import pathlib
+
+FOLDER_VARIABLE = "BENCH_SECTIONS"
+
+
+def save(name: str, text: str) -> None:
+    """Does nothing if the benchmark runs by itself, so that the docs never mix the figures of several runs."""
+    if folder := os.environ.get(FOLDER_VARIABLE):
+        pathlib.Path(folder, name).write_text(text)
+
+
+def publish(name: str, lines: list[str]) -> None:
+    """The lines belong between <!-- NAME: begin --> and <!-- NAME: end -->."""
+    print("", *lines, sep="\n", flush=True)
+    save(name, "\n".join(lines))
