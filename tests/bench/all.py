@@ -52,7 +52,7 @@ def run(name: str, folder: pathlib.Path) -> None:
 def machine() -> str:
     bao = re.search(r"v([\d.]+)", subprocess.check_output([settings.bao_bin(), "version"], text=True))[1]
     system = platform.freedesktop_os_release()["PRETTY_NAME"]
-    return (f"All figures are from one run of `sh tests/bench/run.sh all` on {time.strftime('%Y-%m-%d')}, on an otherwise idle machine:\n"
+    return (f"The benchmark results are from one run of `sh tests/bench/run.sh all` on {time.strftime('%Y-%m-%d')}, on an otherwise idle machine:\n"
             f"{os.cpu_count()} cores of an {cpu_name()}, {system}, OpenSSL {ssl.OPENSSL_VERSION.split()[1]}. The peer is OpenBao {bao}.")
 
 
