@@ -65,6 +65,8 @@ static void on_settle(uv_prepare_t *settle)
         uv_update_time(&cluster->loop);
         uv_timer_start(&cluster->timer, cluster->timer.timer_cb, due > now ? due - now : 0, 0);
     }
+    if (cluster->status.role == CLUSTER_LEADER)
+        (void)failpoint("raft.leader_before_publish");
     cluster_publish(cluster);
     call_finish_settled(cluster);
     cluster_apply_note(cluster);

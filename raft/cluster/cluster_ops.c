@@ -61,6 +61,8 @@ static int op_log_reset(void *ctx, uint64_t first)
 
 static void op_send(void *ctx, uint64_t to, uint8_t type, const void *payload, size_t len)
 {
+    if (type == FRAME_LEFT)
+        cluster_publish_members(ctx);
     cluster_frame_send(ctx, to, type, payload, len);
 }
 

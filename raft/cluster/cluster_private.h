@@ -463,6 +463,8 @@ bool cluster_may_speak_as(struct cluster *cluster, const char *node_id, uint64_t
 void cluster_publish(struct cluster *cluster);
 /* Until when this node leads for certain, at once: before anything is sent that could end it. */
 void cluster_publish_lead(struct cluster *cluster);
+/* The members, before a former leader is told that it is removed: its client may ask this node for them next. */
+void cluster_publish_members(struct cluster *cluster);
 /* Before a term is written, which may take for ever: the leader of an earlier one, this node or another, is gone. */
 void cluster_publish_term(struct cluster *cluster, uint64_t term);
 

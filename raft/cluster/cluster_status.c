@@ -119,6 +119,15 @@ void cluster_publish_lead(struct cluster *cluster)
         atomic_store(&cluster->lead_until, driver_lead_until(cluster->driver));
 }
 
+void cluster_publish_members(struct cluster *cluster)
+{
+    struct driver_standing standing;
+    driver_standing(cluster->driver, &standing);
+    pthread_mutex_lock(&cluster->lock);
+    publish_members(cluster, &standing);
+    pthread_mutex_unlock(&cluster->lock);
+}
+
 void cluster_publish_term(struct cluster *cluster, uint64_t term)
 {
     struct cluster_status next = cluster->status;

@@ -22,6 +22,12 @@ if(COFFER_SANITIZE STREQUAL "thread")
 endif()
 coffer_unit_test(raft_leader SOURCES cluster_leader_test.c cluster_rig.c LINK coffer_raft)
 coffer_unit_test(raft_members SOURCES cluster_members_test.c cluster_rig.c LINK coffer_raft)
+# Once a leader has removed itself its successor no longer lists it, even if the successor's event loop is slow.
+if(COFFER_FAILPOINTS)
+    add_test(NAME raft_members_slow_loop COMMAND test_raft_members "a removed member*")
+    set_tests_properties(raft_members_slow_loop PROPERTIES TIMEOUT 300 LABELS unit
+        ENVIRONMENT "COFFER_FAILPOINTS=raft.leader_before_publish=sleep:20")
+endif()
 # The longest first, so that nothing waits for it at the end.
 set_tests_properties(raft_cluster raft_leader raft_members PROPERTIES COST 100)
 add_executable(log_bench EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/bench/log_bench.c)

@@ -25,9 +25,10 @@ static void a_removed_member_is_a_member_no_more(void **state)
     rig_must_put(leader, 1, 100);
     /* The leader itself: it hands over first. */
     assert_int_equal(cluster_remove_member(rig.nodes[leader].cluster, rig.nodes[leader].node_id, &err), OK);
-    rig_stop(leader);
-    int last = rig_leader();
+    int last = (leader + 2) % 3;
     assert_int_equal(cluster_members(rig.nodes[last].cluster, members, &index), 1);
+    rig_stop(leader);
+    assert_int_equal(rig_leader(), last);
     assert_int_equal(cluster_remove_member(rig.nodes[last].cluster, rig.nodes[last].node_id, &err), ERR_INVALID);
     rig_must_put(last, 2, 100);
 }
