@@ -85,6 +85,7 @@ summary() {
         tail -n 60 "$LOGS/$part.log"
         echo "---- all that failed in $part, at the first try or the second:"
         grep -E '^(FAILED|ERROR) |^[[:space:]]+[0-9]+ - ' "$LOGS/$part.log" | sort -u
+        grep -E -m 1 -A 30 "$BROKEN" "$LOGS/$part.log"
     done
     say "done"
     [ ! -s "$ALONE" ] || { echo "passed when repeated alone:" && sed 's/^/  /' "$ALONE"; }
