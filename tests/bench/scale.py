@@ -324,9 +324,8 @@ def main():
         if options.bao_leases:
             try:
                 measure(Bao, options.bao_leases, options.bao_failovers, options, places[1], theirs)
-            except AssertionError as problem:
-                say(f"  OpenBao's figures end here: {problem}")
-            publish("scale", report(ours, theirs))
+            finally:
+                publish("scale", report(ours, theirs))
 
 
 if __name__ == "__main__":
