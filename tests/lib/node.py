@@ -41,7 +41,7 @@ class Node:
         self.data_dir = data_dir or folder / "data"
         self.data_dir.mkdir(exist_ok=True)
         self.audit_file = folder / "audit.log"
-        self.port, self.cluster_port = settings.free_port(), settings.free_port()
+        self.port, self.cluster_port = settings.free_port_pair()
         # What peers are told; another port than the one listened on when a test puts a proxy between.
         self.cluster_addr_port = cluster_addr_port or self.cluster_port
         self.cert_file, self.key_file = authority.issue(name, host)

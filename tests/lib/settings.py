@@ -78,3 +78,11 @@ def free_port():
                 continue
         return port
     raise RuntimeError(f"no free port between {low} and {high}")
+
+
+def free_port_pair() -> tuple[int, int]:
+    """Two consecutive ports: by default, a server's cluster port is the one after its API port."""
+    port = free_port()
+    while (following := free_port()) != port + 1:
+        port = following
+    return port, following

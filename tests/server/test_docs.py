@@ -216,9 +216,7 @@ def adapted(text, request, place):
         text = text.replace("CODE=123456", "coffer secrets enable totp && coffer write totp/keys/phone url=\"$(jq -r .data.url key.json)\"\n"
                                            "CODE=$(coffer read -field=code totp/code/phone)")
     if "server -dev" in text:
-        port = settings.free_port()
-        while (cluster_port := settings.free_port()) != port + 1:  # a dev server listens on the next port too
-            port = cluster_port
+        port, _ = settings.free_port_pair()
         text = text.replace("server -dev ", f"server -dev -dev-listen-address=127.0.0.1:{port} ").replace(":8200", f":{port}")
         text = re.sub("(export VAULT_ADDR=.*\n)", r"\1until coffer status 2>&1 | grep -q active; do sleep 0.1; done\n", text)  # no reader is so quick
     return text
