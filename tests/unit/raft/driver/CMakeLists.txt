@@ -26,6 +26,7 @@ coffer_unit_test(raft_members SOURCES cluster_members_test.c cluster_rig.c LINK 
 if(COFFER_FAILPOINTS)
     add_test(NAME raft_members_slow_loop COMMAND test_raft_members "a removed member*")
     set_tests_properties(raft_members_slow_loop PROPERTIES TIMEOUT 300 LABELS unit
+        FAIL_REGULAR_EXPRESSION "Running 0 test" # cmocka succeeds if the filter matches nothing
         ENVIRONMENT "COFFER_FAILPOINTS=raft.leader_before_publish=sleep:20")
 endif()
 # The longest first, so that nothing waits for it at the end.
