@@ -67,7 +67,7 @@ static json_t *to_int(const json_t *value)
     if (json_is_integer(value))
         return json_incref((json_t *)value);
     if (json_is_real(value)) /* 5.0, as programs write it that know one kind of number */
-        return fabs(real) < 1e15 && real == trunc(real) ? json_integer((json_int_t)real) : NULL;
+        return fabs(real) < 1e15 && real == (double)(json_int_t)real ? json_integer((json_int_t)real) : NULL;
     if (json_is_boolean(value) || json_is_null(value))
         return json_integer(json_is_true(value));
     const char *text = json_string_value(value);
