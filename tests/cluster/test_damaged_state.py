@@ -288,9 +288,7 @@ def test_equal_states_raise_no_alarm_whatever_happens_to_them(nodes) -> None:
 
 @pytest.mark.long
 def test_a_node_of_a_released_version_takes_no_part_and_disturbs_no_repair(nodes) -> None:
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    cluster = nodes.cluster(1, binary=released.binary()).ready()
+    cluster = nodes.cluster(1, binary=released.binary(released.FIRST)).ready()
     old = cluster.nodes[0]
     write_secret(old)
     for name in ("node2", "node3"):

@@ -118,9 +118,7 @@ def test_a_standby_tells_nothing_that_the_leader_could_not_read_yet(nodes: Any, 
 
 
 def test_events_begin_when_the_last_node_is_upgraded_and_the_old_data_stays(nodes: Any) -> None:
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    cluster = with_kv(nodes.cluster(2, binary=released.binary(), config_extra=FORWARDING))
+    cluster = with_kv(nodes.cluster(2, binary=released.binary(released.FIRST), config_extra=FORWARDING))
     put(cluster, "old")
     new, old = cluster.nodes
 

@@ -240,9 +240,7 @@ def test_the_recovery_keys_unseal_only_between_turning_the_option_on_and_off(nod
 
 @pytest.fixture
 def old_binary() -> pathlib.Path:
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    return released.binary()
+    return released.binary(released.FIRST)
 
 
 def test_a_cluster_of_an_older_version_gets_a_second_seal_and_recovery_keys_that_unseal(nodes: Any, seals: Seals, old_binary: pathlib.Path) -> None:

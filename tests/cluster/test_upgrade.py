@@ -13,9 +13,7 @@ pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
 
 @pytest.fixture
 def old(nodes):
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    cluster = nodes.cluster(3, binary=released.binary()).ready()
+    cluster = nodes.cluster(3, binary=released.binary(released.FIRST)).ready()
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     cluster.root.write("sys/mounts/transit", type="transit").ok(204)
     cluster.root.write("transit/keys/k").ok()
@@ -63,7 +61,7 @@ def test_until_the_last_node_is_upgraded_each_can_go_back_with_its_log(old):
     old.root.write("kv/a", value=1).ok(204)
     assert list((first.data_dir / "raft/log").glob("*.log"))
     for node in (first, second):
-        run(old, node, released.binary())
+        run(old, node, released.binary(released.FIRST))
     old.root.write("kv/b", value=2).ok(204)
     old.wait_leader().kill()  # what the two have in their logs is all there is now
     assert [old.root.read(f"kv/{name}").ok(200).data["value"] for name in "ab"] == [1, 2]
@@ -75,12 +73,12 @@ def test_a_node_that_was_killed_goes_back_once_the_new_version_has_stopped_by_it
     node = old.standbys()[0]
     upgrade(old, node)
     node.kill()
-    node.binary = released.binary()
+    node.binary = released.binary(released.FIRST)
     node.launch()
     wait_for("it refuses", lambda: not node.process.is_running())
     assert re.search(r"raft/log/data.mdb is missing", node.log_file.read_text())
     upgrade(old, node)
-    run(old, node, released.binary())
+    run(old, node, released.binary(released.FIRST))
 
 
 def test_a_sealed_node_on_a_slow_disk_leaves_its_log_for_the_old_version(old) -> None:
@@ -94,7 +92,7 @@ def test_a_sealed_node_on_a_slow_disk_leaves_its_log_for_the_old_version(old) ->
     node.stop()
     faults.clear()
     assert "Ended at once" not in node.process.text()
-    run(old, node, released.binary())
+    run(old, node, released.binary(released.FIRST))
 
 
 def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_the_data(old):
@@ -107,7 +105,7 @@ def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_the
     assert removed.name not in [peer["node_id"] for peer in peers]
     stays = next(node for node in old.standbys() if node is not removed)
     stays.stop()
-    stays.binary = released.binary()
+    stays.binary = released.binary(released.FIRST)
     stays.launch()
     wait_for("it ends", lambda: not stays.process.is_running())
     assert re.search(r"form 5.*reads forms up to 1", stays.log_file.read_text())

@@ -103,7 +103,7 @@ class Client:
     def read(self, path, **query):
         return self.request("GET", path, query=query)
 
-    def write(self, path, **body):
+    def write(self, path, /, **body):
         return self.request("POST", path, body=body)
 
     def delete(self, path, **query):

@@ -7,10 +7,11 @@ import subprocess
 
 import pytest
 
-from . import settings
+from . import released, settings
 from .certs import Authority
 from .cluster import Cluster
 from .node import Bao, node_class
+from .production import CONFIG, LISTENER, Production
 
 _counter = itertools.count(1)
 
@@ -71,6 +72,12 @@ class _Nodes:
         self.made.append(made)
         return made
 
+    def released(self, release, **options):
+        """An active node that runs an earlier release, until its upgrade()."""
+        made = self.node(binary=released.binary(release), **options)
+        made.start()
+        return made.ready()
+
     def cluster(self, size=3, **options):
         # Registered before it starts: a start that fails must not leave processes behind.
         made = Cluster(self._new_folder(), self.authority, 0, **options)
@@ -78,6 +85,11 @@ class _Nodes:
         for number in range(1, size + 1):
             made.add_node(f"node{number}")
         return made
+
+    def production(self, config_extra="", listener_extra="", **options):
+        made = Production(self.cluster(3, config_extra=CONFIG + config_extra, listener_extra=LISTENER + listener_extra, **options))
+        self.made.insert(0, made)  # the load balancer stops first
+        return made.ready()
 
     def stop(self):
         problems = []
@@ -130,6 +142,18 @@ def server(shared_nodes):
 def shared_cluster(shared_nodes):
     """Three nodes for a whole module; leave them as you found them."""
     return shared_nodes.cluster(3).ready()
+
+
+@pytest.fixture
+def production(nodes):
+    """The set-up of lib/production.py, of this test's own."""
+    return nodes.production()
+
+
+@pytest.fixture(scope="module")
+def shared_production(shared_nodes):
+    """The same for a whole module; each test works at paths of its own."""
+    return shared_nodes.production()
 
 
 @pytest.fixture(scope="module")

@@ -121,6 +121,13 @@ disable_mlock = true
         self.stop()
         self.start()
 
+    def upgrade(self) -> None:
+        """Restarts a single node with the program under test, and waits until it is active."""
+        self.binary = self.default_binary()
+        self.restart()
+        self.unseal()
+        self.wait_active()
+
     # ---- Talking to it ----
 
     def client(self, token=None, timeout=60):

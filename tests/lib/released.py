@@ -1,34 +1,43 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The program of an earlier release, built out of git's history: for tests that begin with what it wrote.
+"""The programs of earlier releases, built from git's history, for tests that begin with what they wrote.
 
-    tests/lib/released.py          builds it; a test skips where that was not done
+    tests/lib/released.py          builds them all; a test is skipped if its release is not built
 """
 import pathlib
+import shutil
 import subprocess
+import tempfile
+import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines() if not line.startswith("#")]
-RELEASE = RELEASES[0]
+FIRST, NEWEST = RELEASES[0], RELEASES[-1]
 BUILT = TOP / "build/released"
 
 
-def binary() -> pathlib.Path:
-    """Where it is, or will be."""
-    return BUILT / RELEASE / "coffer"
+def binary(release: str) -> pathlib.Path:
+    assert release in RELEASES, f"{release} is not in tests/releases.txt"
+    program = BUILT / release / "coffer"
+    if not program.exists():
+        raise unittest.SkipTest("a released program is not built: tests/lib/released.py")
+    return program
 
 
-def build() -> None:
-    source = BUILT / f"{RELEASE}.source"
-    archive = subprocess.run(["git", "archive", RELEASE], cwd=TOP, capture_output=True, check=True).stdout
-    source.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
-    # Warnings of newer compilers would end it; and nobody waits for what it does.
-    subprocess.run(["cmake", "-S", source, "-B", binary().parent, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF",
-                    "-DCMAKE_C_FLAGS_DEBUG=-w", "-DCMAKE_C_COMPILER_LAUNCHER="], stdout=subprocess.DEVNULL, check=True)
-    subprocess.run(["cmake", "--build", binary().parent, "--target", "coffer", "--", "--quiet"], check=True)
+def build(release: str) -> None:
+    archive = subprocess.run(["git", "archive", release], cwd=TOP, capture_output=True, check=True).stdout
+    (BUILT / release).mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=BUILT) as source:
+        subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
+        # Without the warnings of newer compilers, and without optimization, which takes longer than it saves.
+        subprocess.run(["cmake", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF", "-DCOFFER_FAILPOINTS=ON",
+                        "-DCMAKE_C_FLAGS_DEBUG=-w", "-DCMAKE_C_STANDARD_LIBRARIES=-lm", "-DCMAKE_C_COMPILER_LAUNCHER="],
+                       cwd=source, stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(["cmake", "--build", "build", "--target", "coffer", "--", "--quiet"], cwd=source, check=True)
+        shutil.move(f"{source}/build/coffer", BUILT / release / "coffer")
 
 
 if __name__ == "__main__":
-    if not binary().exists():
-        build()
+    for name in reversed(RELEASES):
+        if not (BUILT / name / "coffer").exists():
+            build(name)

@@ -237,9 +237,7 @@ def test_a_key_is_dead_even_if_its_user_cannot_be_deleted_and_the_rest_follows(r
 
 
 def test_leases_of_the_released_version_are_revoked_keys_first(nodes: object, iam: StrictIam) -> None:
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    node = nodes.node(binary=released.binary())
+    node = nodes.node(binary=released.binary(released.FIRST))
     node.start()
     node.ready()
     mount(node.root, "aws", iam)

@@ -120,9 +120,7 @@ def test_each_of_many_codes_that_are_exchanged_at_once_is_good_once(server: Node
 
 
 def test_a_code_of_an_earlier_version_is_good_once_after_an_upgrade(nodes: Any) -> None:
-    if not released.binary().exists():
-        pytest.skip("the released program is not built: tests/lib/released.py")
-    node = nodes.node(binary=released.binary())
+    node = nodes.node(binary=released.binary(released.FIRST))
     node.start()
     node.ready()
     node.root.write("sys/auth/userpass", type="userpass").ok(204)
