@@ -203,10 +203,15 @@ int kv_version_erase(struct request *req, const struct kv_key *key, int64_t numb
     return mount_delete(req, version_path(req, key, number));
 }
 
-/* How many versions are kept: the key's own number, or else the mount's. */
+/*
+ * How many versions are kept: the key's own number, or else the mount's. OpenBao and some releases keep the larger of
+ * the two, so a key that had more than its own number before this write keeps that rule until the number is set again.
+ */
 static int64_t versions_max(const struct kv_key *key, const struct kv_limits *config)
 {
-    int64_t max = key->limits.max_versions > 0 ? key->limits.max_versions : config->max_versions;
+    int64_t own = key->limits.max_versions;
+    bool keeps_larger = !key->is_limit_strict && (int64_t)key->n_versions - 1 > own;
+    int64_t max = own == 0 || (keeps_larger && config->max_versions > own) ? config->max_versions : own;
     return max > 0 ? max : KV_VERSIONS_DEFAULT;
 }
 

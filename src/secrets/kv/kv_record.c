@@ -24,6 +24,7 @@ static const struct scalar {
     {"delete_after", offsetof(struct kv_key, limits.delete_after_s), false},
     {"cas_required", offsetof(struct kv_key, limits.cas_required), true},
     {"metadata_cas_required", offsetof(struct kv_key, limits.metadata_cas_required), true},
+    {"strict_limit", offsetof(struct kv_key, is_limit_strict), true},
 };
 
 #define N_SCALARS (sizeof scalars / sizeof scalars[0])

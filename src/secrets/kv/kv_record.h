@@ -41,6 +41,7 @@ struct kv_key {
     int64_t created_ns, updated_ns;
     int64_t metadata_version;
     struct kv_limits limits;
+    bool is_limit_strict; /* limits.max_versions was written by a version in which it always overrides the mount's */
     struct kv_version *versions; /* sorted by number */
     size_t n_versions, capacity;
 };
