@@ -356,6 +356,8 @@ int64_t request_clock_s(const struct request *req);
  * for it. It never becomes less.
  */
 uint8_t request_format(const struct request *req);
+/* Refuses a feature that an older member would ignore if it became the leader: ERR_INVALID, with the feature's name. */
+int request_require_format(struct request *req, uint8_t format, const char *feature) MUST_CHECK;
 
 /* ---- The reply. Without any, the answer is 204. ---- */
 

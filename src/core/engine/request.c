@@ -59,6 +59,13 @@ uint8_t request_format(const struct request *req)
     return cluster_format(req->core->cluster);
 }
 
+int request_require_format(struct request *req, uint8_t format, const char *feature)
+{
+    if (request_format(req) >= format)
+        return OK;
+    return fail(req, ERR_INVALID, "%s can be used once no node of the cluster runs an older version", feature);
+}
+
 int request_mac(const struct request *req, const char *purpose, const char *text, unsigned char ret_mac[32])
 {
     return barrier_mac(req->core->barrier, purpose, text, strlen(text), ret_mac);
