@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "aws/kept.h"
 #include "aws/keys_private.h"
+#include "aws/session_cache.h"
 #include "base/buf.h"
 #include "base/file.h"
 
@@ -104,14 +104,24 @@ static const struct place {
               {"container", aws_keys_of_container},
               {"instance", aws_keys_of_instance}};
 
+struct search {
+    const struct place *place;
+    struct arena *arena;
+};
+
+static int fetch(void *arg, struct aws_keys *ret, struct err *err)
+{
+    const struct search *search = arg;
+    return search->place->find(search->arena, ret, err);
+}
+
 static int find_in(const struct place *place, struct arena *arena, struct aws_keys *ret, struct err *err)
 {
-    if (aws_kept_take(arena, place->name, AWS_KEPT_RENEW_S, ret))
+    struct err why = {0};
+    int rc = aws_session_get(arena, place->name, fetch, &(struct search){place, arena}, ret, &why);
+    if (rc == OK || aws_session_cached(arena, place->name, SPARE_S, ret))
         return OK;
-    int rc = place->find(arena, ret, err);
-    if (rc == OK)
-        aws_kept_put(place->name, ret);
-    return rc == OK || aws_kept_take(arena, place->name, SPARE_S, ret) ? OK : rc;
+    return rc == ERR_NOTFOUND ? rc : err_set(err, rc, "%s", err_text(&why));
 }
 
 int aws_keys_find(struct arena *arena, struct aws_keys *ret, struct err *err)

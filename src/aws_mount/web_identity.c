@@ -3,13 +3,11 @@
  * web_identity.c — a mount without a key assumes its role_arn with an identity token of its own.
  * https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
  *
- * The session is kept in memory only (aws/kept.h), which a seal wipes.
+ * The session is kept in memory only (aws/session_cache.h), which a seal wipes.
  */
-#include <pthread.h>
 #include <string.h>
-#include <sys/queue.h>
 
-#include "aws/kept.h"
+#include "aws/session_cache.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
 #include "core/engine/request.h"
@@ -18,54 +16,8 @@
 #define TOKEN_TTL_S 3600
 #define USABLE_S    (REQUEST_MS_MAX / 1000) /* a session with this much left lasts for any request */
 
-/* ---- One call to STS for all requests that need the same session ---- */
-
-struct flight {
-    LIST_ENTRY(flight) link;
-    const char *name;
-    unsigned long number;
-};
-
-static LIST_HEAD(, flight) flights = LIST_HEAD_INITIALIZER(flights);
-static unsigned long n_flights;
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t landed = PTHREAD_COND_INITIALIZER;
-
-/* 0 if none of that name is under way. */
-static unsigned long number_of(const char *name)
-{
-    const struct flight *flight = LIST_FIRST(&flights);
-    while (flight != NULL && strcmp(flight->name, name) != 0)
-        flight = LIST_NEXT(flight, link);
-    return flight != NULL ? flight->number : 0;
-}
-
-/* True: the caller is to ask STS. False: another request has, and is done. That one's timeouts bound the wait. */
-static bool flight_begin(struct flight *flight)
-{
-    pthread_mutex_lock(&mutex);
-    unsigned long other = number_of(flight->name);
-    while (other != 0 && number_of(flight->name) == other)
-        pthread_cond_wait(&landed, &mutex);
-    if (other == 0) {
-        flight->number = ++n_flights;
-        LIST_INSERT_HEAD(&flights, flight, link);
-    }
-    pthread_mutex_unlock(&mutex);
-    return other == 0;
-}
-
-static void flight_end(struct flight *flight)
-{
-    pthread_mutex_lock(&mutex);
-    LIST_REMOVE(flight, link);
-    pthread_cond_broadcast(&landed);
-    pthread_mutex_unlock(&mutex);
-}
-
-/* ---- Asking STS ---- */
-
 struct session {
+    struct request *req;
     const char *name; /* in the cache */
     const json_t *config;
     const struct aws_account *account;
@@ -112,28 +64,29 @@ static int fetch(struct request *req, struct session *session)
         return rc;
     if (exchange(req, session, token, &err) != OK)
         return aws_fail(req, "assuming role_arn with the mount's identity token", &err);
-    aws_kept_put(session->name, &session->keys);
-    if ((rc = request_still_leading(req)) != OK)
-        aws_kept_clear(); /* the node may have been sealed just before */
+    return request_still_leading(req);
+}
+
+static int fetch_for_all(void *arg, struct aws_keys *ret, struct err *err)
+{
+    struct session *session = arg;
+    int rc = fetch(session->req, session);
+    *ret = session->keys;
+    *err = session->req->err;
     return rc;
 }
 
 static bool is_cached(struct request *req, struct session *session, int64_t left_s)
 {
-    return aws_kept_take(&req->arena, session->name, left_s, &session->keys);
+    return aws_session_cached(&req->arena, session->name, left_s, &session->keys);
 }
 
-/* If the request that was waited for has failed, the others try at once, not one after the other. */
 static int refresh(struct request *req, struct session *session)
 {
-    struct flight flight = {.name = session->name};
+    struct err err = {0};
     int rc = request_still_leading(req);
-    if (rc != OK)
-        return rc;
-    bool is_first = flight_begin(&flight);
-    rc = is_cached(req, session, AWS_KEPT_RENEW_S) ? OK : fetch(req, session);
-    if (is_first)
-        flight_end(&flight);
+    if (rc == OK && aws_session_get(&req->arena, session->name, fetch_for_all, session, &session->keys, &err) != OK)
+        return fail_with(req, &err);
     return rc;
 }
 
@@ -154,8 +107,9 @@ int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_
 {
     if (json_str(config, "role_arn", "")[0] == '\0')
         return OK;
-    struct session session = {.name = cache_name(req, config, account), .config = config, .account = account};
-    int rc = is_cached(req, &session, AWS_KEPT_RENEW_S) ? OK : refresh(req, &session);
+    struct session session = {
+        .req = req, .name = cache_name(req, config, account), .config = config, .account = account};
+    int rc = is_cached(req, &session, AWS_SESSION_RENEW_S) ? OK : refresh(req, &session);
     if (is_transient(rc) && is_cached(req, &session, USABLE_S)) {
         req->err = (struct err){0};
         rc = OK;

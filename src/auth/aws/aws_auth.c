@@ -2,7 +2,6 @@
 #include "auth/aws/aws_auth.h"
 
 #include "auth/aws/aws_auth_private.h"
-#include "aws/kept.h"
 
 static const struct route routes[] = {
     {"login", OP_UPDATE, aws_auth_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS, "Log in with an AWS identity.",
@@ -51,7 +50,6 @@ const struct engine aws_auth_engine = {
     .routes = routes,
     .revoke = aws_auth_revoke,
     .renew = aws_auth_renew,
-    .forget = aws_kept_clear,
     .import = &aws_auth_importer,
     .unsupported = unsupported,
 };

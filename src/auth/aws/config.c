@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
-#include "aws/kept.h"
 #include "aws/partition.h"
+#include "aws/session_cache.h"
 #include "aws_mount/aws_mount.h"
 #include "base/json.h"
 #include "core/engine/request.h"
@@ -171,6 +171,20 @@ static int ask_for_role(struct request *req, struct aws_client *client, const js
     return rc;
 }
 
+struct role_call {
+    struct request *req;
+    struct aws_client *client;
+    const json_t *record;
+};
+
+static int fetch_session(void *arg, struct aws_keys *ret, struct err *err)
+{
+    const struct role_call *call = arg;
+    int rc = ask_for_role(call->req, call->client, call->record, ret);
+    *err = call->req->err;
+    return rc;
+}
+
 /* What is kept is found again by who asks, whom, and for what: with another key in the configuration it is not. */
 static int take_on(struct request *req, struct aws_client *client, const json_t *config, const json_t *record)
 {
@@ -178,12 +192,9 @@ static int take_on(struct request *req, struct aws_client *client, const json_t 
                                   json_str(config, "sts_endpoint", ""), " ", json_str(record, "sts_role", ""), " ",
                                   json_str(record, "external_id", ""), NULL);
     struct aws_keys keys;
-    if (!aws_kept_take(&req->arena, name, AWS_KEPT_RENEW_S, &keys)) {
-        int rc = ask_for_role(req, client, record, &keys);
-        if (rc != OK)
-            return rc;
-        aws_kept_put(name, &keys);
-    }
+    struct err err = {0};
+    if (aws_session_get(&req->arena, name, fetch_session, &(struct role_call){req, client, record}, &keys, &err) != OK)
+        return fail_with(req, &err);
     aws_client_set_keys(client, keys.access_key, keys.secret_key, keys.token);
     return OK;
 }

@@ -3,107 +3,25 @@
  * service.c — what whoever signs tells of himself: the keys that tokens are checked by, and where people log in there.
  * It is kept for a while in this process: it is public, and another node asks for it itself.
  */
-#include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "auth/fetch.h"
 #include "auth/jwt/jwt_private.h"
-#include "base/clock.h"
 #include "base/json.h"
+#include "base/shared_fetch.h"
 #include "core/engine/request.h"
 #include "crypto/jwt.h"
 
-#define KEPT_MAX 1000
 #define KEYS_MAX 100
 #define FRESH_MS 900000 /* so long nobody asks again */
 #define PAUSE_MS 5000   /* not even when a signature does not fit: anybody can bring one */
-#define SOON_MS  1000 /* but so long one waits for what another is asking for, and asks again where nothing is known */
+#define RETRY_MS 1000   /* after a failure, while no keys are known */
 
-struct kept {
-    char *source; /* the mount, the address, and whom to believe that it is there */
-    json_t *told;
-    int64_t asked_ms;
-    bool is_awaited; /* somebody is asking for newer ones */
+struct lookup {
+    struct request *req;
+    const json_t *config;
+    bool is_unfit; /* see jwt_service_get() */
 };
-
-static struct kept kept[KEPT_MAX];
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-
-/* The row of a source, or else the one that was asked for the longest time ago. Under the lock. */
-static struct kept *row_of(const char *source)
-{
-    struct kept *oldest = &kept[0];
-    for (size_t i = 0; i < KEPT_MAX; i++) {
-        if (kept[i].source != NULL && strcmp(kept[i].source, source) == 0)
-            return &kept[i];
-        if (kept[i].asked_ms < oldest->asked_ms)
-            oldest = &kept[i];
-    }
-    return oldest;
-}
-
-/* Under the lock. Takes over what was told; NULL: nothing yet. */
-static void set_row(struct kept *row, const char *source, json_t *told)
-{
-    char *name = must_have(strdup(source));
-    free(row->source);
-    json_decref(row->told);
-    *row = (struct kept){.source = name, .told = told, .asked_ms = clock_steady_ms()};
-}
-
-/*
- * A new reference; NULL: nothing is known. ret_is_due: it was asked for longer ago than that, and the caller is the one
- * who asks anew: all others go by this until he has an answer, however long it takes.
- */
-static json_t *recall(const char *source, int64_t age_ms, bool *ret_is_due)
-{
-    pthread_mutex_lock(&lock);
-    struct kept *row = row_of(source);
-    bool is_new = row->source == NULL || strcmp(row->source, source) != 0;
-    if (is_new)
-        set_row(row, source, NULL);
-    *ret_is_due = is_new || clock_steady_ms() - row->asked_ms >= (row->told != NULL ? age_ms : SOON_MS);
-    if (*ret_is_due) {
-        row->asked_ms = clock_steady_ms();
-        row->is_awaited = true;
-    }
-    json_t *told = json_incref(row->told);
-    pthread_mutex_unlock(&lock);
-    return told;
-}
-
-static bool is_awaited(const char *source)
-{
-    pthread_mutex_lock(&lock);
-    const struct kept *row = row_of(source);
-    bool is = row->source != NULL && strcmp(row->source, source) == 0 && row->is_awaited;
-    pthread_mutex_unlock(&lock);
-    return is;
-}
-
-/* For whom this does not fit: what another is asking for, if it comes soon. */
-static json_t *recall_next(const char *source, json_t *told)
-{
-    for (int ms = 0; ms < SOON_MS && is_awaited(source); ms += 10)
-        usleep(10000);
-    json_decref(told);
-    pthread_mutex_lock(&lock);
-    const struct kept *row = row_of(source);
-    told = row->source != NULL && strcmp(row->source, source) == 0 ? json_incref(row->told) : NULL;
-    pthread_mutex_unlock(&lock);
-    return told;
-}
-
-static void keep(const char *source, json_t *told)
-{
-    pthread_mutex_lock(&lock);
-    set_row(row_of(source), source, json_incref(told));
-    pthread_mutex_unlock(&lock);
-}
-
-/* ---- Asking ---- */
 
 static int ask(struct request *req, const char *url, const char *ca_pem, json_t **ret_answer, struct err *err)
 {
@@ -159,8 +77,11 @@ static json_t *take(const json_t *discovered, const json_t *keys)
     return told;
 }
 
-static int ask_anew(struct request *req, const json_t *config, const char *source, json_t **ret_told, struct err *err)
+static int fetch_keys(void *arg, json_t **ret_told, struct err *err)
 {
+    const struct lookup *lookup = arg;
+    struct request *req = lookup->req;
+    const json_t *config = lookup->config;
     const char *issuer = json_str(config, "oidc_discovery_url", "");
     const char *ca_pem = json_str(config, issuer[0] != '\0' ? "oidc_discovery_ca_pem" : "jwks_ca_pem", "");
     json_t *discovered = NULL, *keys;
@@ -171,36 +92,43 @@ static int ask_anew(struct request *req, const json_t *config, const char *sourc
     if (rc != OK)
         return rc;
     *ret_told = take(discovered, keys);
-    keep(source, *ret_told);
     return OK;
+}
+
+static bool is_fresh(void *arg, const json_t *told, int64_t age_ms)
+{
+    const struct lookup *lookup = arg;
+    (void)told;
+    return age_ms < (lookup->is_unfit ? PAUSE_MS : FRESH_MS);
+}
+
+/* Bad signatures must not occupy the threads of valid logins for as long as the service is down. */
+static bool accepts_stale(void *arg, bool has_last_fetch_failed)
+{
+    const struct lookup *lookup = arg;
+    return !lookup->is_unfit || has_last_fetch_failed;
 }
 
 /* One service, as a configuration names it, or one of its jwks_pairs. */
 static int get_one(struct request *req, const json_t *config, bool is_unfit, json_t **ret_told, struct err *err)
 {
-    bool is_due;
     const char *source =
-        arena_join(&req->arena, req->mount->uuid, " ", json_str(config, "oidc_discovery_url", ""), " ",
+        arena_join(&req->arena, "jwks ", req->mount->uuid, " ", json_str(config, "oidc_discovery_url", ""), " ",
                    json_str(config, "jwks_url", ""), " ", json_str(config, "oidc_discovery_ca_pem", ""), " ",
                    json_str(config, "jwks_ca_pem", ""), NULL);
-    json_t *told = recall(source, is_unfit ? PAUSE_MS : FRESH_MS, &is_due);
-    if (!is_due && (is_unfit || told == NULL))
-        told = recall_next(source, told);
-    if (!is_due && told == NULL)
-        return err_set(err, ERR_UPSTREAM, "the service that publishes the keys did not respond a moment ago");
-    if (!is_due) {
-        *ret_told = told;
-        return OK;
-    }
-    int rc = ask_anew(req, config, source, ret_told, err);
-    if (rc != OK)
-        keep(source, told);
-    if (rc == ERR_UPSTREAM && told != NULL) { /* out of reach: what it said last holds, and nobody waits for it anew */
-        *ret_told = told;
-        return OK;
-    }
-    json_decref(told);
-    return rc;
+    struct lookup lookup = {req, config, is_unfit};
+    const struct shared_fetch fetch = {.key = source,
+                                       .fetch = fetch_keys,
+                                       .is_fresh = is_fresh,
+                                       .accepts_stale = accepts_stale,
+                                       .arg = &lookup,
+                                       .retry_ms = RETRY_MS};
+    int rc = shared_fetch_get(&fetch, ret_told, err);
+    json_t *last = rc == ERR_UPSTREAM ? shared_fetch_last(source) : NULL;
+    if (last == NULL)
+        return rc;
+    *ret_told = last; /* its keys stay valid while the service is down */
+    return OK;
 }
 
 /* One that is away does not keep out who has a token of another. */

@@ -13,6 +13,7 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "base/shared_fetch.h"
 #include "core/commit/commit.h"
 #include "core/engine/external.h"
 #include "core/node/cluster/autopilot.h"
@@ -280,6 +281,7 @@ void core_drop_caches(struct core *core)
     mount_cache_clear(core->mount_cache);
     namespace_cache_clear();
     policy_cache_clear();
+    shared_fetch_clear();
     key_cache_drop_all();
     target_disconnect("");
     keep_alive_close_all();

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "aws/kept.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
 #include "secrets/aws/aws_private.h"
@@ -88,7 +87,6 @@ const struct engine aws_engine = {
     .clean_up = aws_user_lease_clean_up,
     .renew = aws_renew,
     .extend = aws_user_lease_extend,
-    .forget = aws_kept_clear,
     .import = &aws_importer,
     .unsupported = unsupported,
 };

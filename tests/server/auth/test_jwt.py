@@ -135,6 +135,21 @@ def test_strangers_do_not_make_the_server_ask_for_keys_again_and_again(server, r
     assert len(issuer.asked) - asked <= 1 + (time.monotonic() - before) / 5
 
 
+def test_all_logins_with_a_new_key_wait_for_the_one_fetch_of_it(server, root, mount, issuer) -> None:
+    key = new_key()
+    issuer.answers["/keys"] = KeySet([new_key()]).as_dict(private=False)
+    root.write(f"{mount}/config", jwks_url=f"{issuer.url}/keys").ok(204)
+    make_role(root, mount)
+    issuer.answers["/keys"] = lambda request: time.sleep(3) or (200, KeySet([key]).as_dict(private=False))
+    time.sleep(5.1)  # the least time between two fetches
+    asked = len(issuer.asked)
+    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        for answer in pool.map(lambda _: login(server, mount, signed(key)), range(20)):
+            answer.ok(200)
+    assert len(issuer.asked) == asked + 1
+
+
+@pytest.mark.coffer_only
 def test_while_a_service_is_slow_to_tell_its_keys_one_login_waits_for_it(server, root, mount, issuer):
     key = new_key()
     issuer.answers["/keys"] = KeySet([key]).as_dict(private=False)

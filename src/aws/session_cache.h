@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * session_cache.h — temporary AWS credentials, fetched once for all threads that need them (base/shared_fetch.h).
+ */
+#ifndef COFFER_AWS_SESSION_CACHE_H
+#define COFFER_AWS_SESSION_CACHE_H
+
+#include "aws/keys.h"
+
+#define AWS_SESSION_RENEW_S 300 /* before they expire */
+
+typedef int aws_session_fetch_fn(void *arg, struct aws_keys *ret, struct err *err);
+
+/*
+ * The cached session, unless it is due for renewal or has no expiry time. name: everything that decides which session
+ * AWS gives. ret is the arena's.
+ */
+int aws_session_get(struct arena *arena, const char *name, aws_session_fetch_fn *fetch, void *arg, struct aws_keys *ret,
+                    struct err *err) MUST_CHECK;
+/* The cached session, if it is valid for more than left_s. Never waits. */
+bool aws_session_cached(struct arena *arena, const char *name, int64_t left_s, struct aws_keys *ret) MUST_CHECK;
+
+#endif

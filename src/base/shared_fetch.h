@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shared_fetch.h — a cache of values from other services, with one fetch for all threads that need the same value.
+ *
+ * The process has one such cache, of 2,048 values; the least recently used makes room. Threads: any that may block.
+ */
+#ifndef COFFER_BASE_SHARED_FETCH_H
+#define COFFER_BASE_SHARED_FETCH_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/err.h"
+
+struct shared_fetch {
+    const char *key; /* the kind of value, then everything that it depends on */
+    /* Sets a new reference. Its timeouts also bound the wait of the other threads. */
+    int (*fetch)(void *arg, json_t **ret_value, struct err *err);
+    /* age_ms: since the last fetch ended, even if that failed. Called under a lock. */
+    bool (*is_fresh)(void *arg, const json_t *value, int64_t age_ms);
+    /* Whether to take a stale value instead of waiting for another thread's fetch. NULL: never. Under the lock. */
+    bool (*accepts_stale)(void *arg, bool has_last_fetch_failed);
+    void *arg;
+    int64_t retry_ms; /* for so long after a failure, its error is returned without a new fetch */
+};
+
+/*
+ * ret_value: a new reference, not to be changed. Waiting threads get the result of the fetch, or its error. Only if the
+ * error concerns the fetching request alone, such as ERR_TIMEOUT, does one of them fetch again.
+ */
+int shared_fetch_get(const struct shared_fetch *fetch, json_t **ret_value, struct err *err) MUST_CHECK;
+/* The last value that was fetched, however old: a new reference, or NULL. */
+json_t *shared_fetch_last(const char *key);
+/* Forgets all values, including those that are being fetched. */
+void shared_fetch_clear(void);
+
+#endif
