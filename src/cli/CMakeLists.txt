@@ -14,5 +14,6 @@ coffer_layer(coffer_cli
             run/aws_cache.c run/aws_credentials.c run/child.c run/descendants.c run/environment.c run/files.c
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
             client/event_stream.c command/events.c run/watch.c
+            upgrade/check.c upgrade/detect.c upgrade/rules.c upgrade/scan.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

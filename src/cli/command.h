@@ -91,6 +91,7 @@ extern const struct command snapshot_commands[];
 extern const struct command ssh_commands[];
 extern const struct command token_commands[];
 extern const struct command transit_commands[];
+extern const struct command upgrade_commands[];
 extern const struct command whoami_commands[];
 
 /*

@@ -24,7 +24,8 @@ const struct command *const command_tables[] = {
     token_commands,     transit_commands,
     rekey_commands,     generate_root_commands,
     run_commands,       aws_credentials_commands,
-    whoami_commands,    NULL,
+    whoami_commands,    upgrade_commands,
+    NULL,
 };
 
 static const struct command *find_name(const char *name)

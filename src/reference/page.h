@@ -16,6 +16,7 @@ void page_put_cell(struct buf *page, const char *markdown);
 void reference_commands(struct buf *page, const struct cli_foreign *foreign);
 void reference_configuration(struct buf *page);
 void reference_metrics(struct buf *page);
+void reference_upgrades(struct buf *page);
 /* mount: "auth/aws/"; manual: the page that explains the engine, as seen from here. */
 void reference_api(struct buf *page, const struct engine *engine, const char *mount, const char *manual);
 

@@ -50,13 +50,15 @@ static void save(struct book *book, const char *name, struct buf *page)
 
 static void write_tables(struct book *book, const struct cli_foreign *foreign)
 {
-    struct buf commands = BUF_INIT, configuration = BUF_INIT, metrics = BUF_INIT;
+    struct buf commands = BUF_INIT, configuration = BUF_INIT, metrics = BUF_INIT, upgrades = BUF_INIT;
     reference_commands(&commands, foreign);
     save(book, "commands", &commands);
     reference_configuration(&configuration);
     save(book, "configuration", &configuration);
     reference_metrics(&metrics);
     save(book, "metrics", &metrics);
+    reference_upgrades(&upgrades);
+    save(book, "upgrades", &upgrades);
 }
 
 /* Its place where it is usually mounted, its page here, and the one that explains it. */
@@ -112,7 +114,8 @@ static const char beginning[] =
     "|---|---|\n"
     "| [Commands](commands.md) | every command of `coffer` with its options and an example |\n"
     "| [Configuration](configuration.md) | every setting of the server's configuration file |\n"
-    "| [Metrics](metrics.md) | every metric that a node reports |\n\n"
+    "| [Metrics](metrics.md) | every metric that a node reports |\n"
+    "| [Upgrades](upgrades.md) | every change since an earlier release, and what to do about it |\n\n"
     "## HTTP API\n\n"
     "All paths are below `/v1/`. Send the token in the header `X-Vault-Token`, and parameters as JSON in the body, or "
     "in the query of a `GET`, `LIST` or `SCAN`. Instead of `LIST` and `SCAN`, you can use `GET` with `?list=true` or "

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/upgrade/detect.h"
+
+#include <string.h>
+
+#include "config/hcl.h"
+
+#define ANY_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static bool is_set(const json_t *object, const char *name)
+{
+    const json_t *value = json_object_get(object, name);
+    return json_is_true(value) || json_string_length(value) + json_array_size(value) + json_object_size(value) > 0;
+}
+
+static bool contains_any(const char *text, const char *const *parts)
+{
+    while (*parts != NULL && strcasestr(text, *parts) == NULL)
+        parts++;
+    return *parts != NULL;
+}
+
+bool detect_namespaced(const struct upgrade_record *record)
+{
+    return record->namespace[0] != '\0';
+}
+
+/* ---- Policies ---- */
+
+typedef bool rule_test(const char *path, const json_t *rule);
+
+/* A policy that cannot be parsed is reported too. */
+static bool has_rule(const struct upgrade_record *record, rule_test *test)
+{
+    const char *text = json_str(record->data, "policy", "");
+    struct err err = {0};
+    struct hcl *hcl;
+    if (hcl_parse(text, strlen(text), &hcl, &err) != OK)
+        return true;
+    bool is_found = false;
+    for (size_t i = 0; !is_found && i < hcl_root(hcl)->n_items; i++) {
+        const struct hcl_item *item = &hcl_root(hcl)->items[i];
+        json_t *rule = hcl_item_json(&(struct hcl_item){.value = item->value, .body = item->body});
+        is_found = item->n_labels > 0 && test(item->labels[0], rule);
+        json_decref(rule);
+    }
+    hcl_free(hcl);
+    return is_found;
+}
+
+static bool denies(const json_t *rule)
+{
+    return json_list_has(json_list_at(rule, "capabilities"), "deny") ||
+           strcmp(json_str(rule, "policy", ""), "deny") == 0;
+}
+
+static bool is_templated_deny(const char *path, const json_t *rule)
+{
+    return strstr(path, "{{") != NULL && denies(rule);
+}
+
+/* IDs have no special characters, and the rule that every default policy has for the entity's name only reads. */
+static bool is_templated_grant(const char *path, const json_t *rule)
+{
+    const char *template = strstr(path, "{{");
+    return template != NULL && !denies(rule) && contains_any(template, ANY_OF(".name", "metadata.")) &&
+           strcmp(path, "identity/entity/name/{{identity.entity.name}}") != 0;
+}
+
+static bool limits_parameters(const char *path, const json_t *rule)
+{
+    (void)path;
+    return is_set(rule, "allowed_parameters") || is_set(rule, "denied_parameters");
+}
+
+bool detect_templated_deny(const struct upgrade_record *record)
+{
+    return has_rule(record, is_templated_deny);
+}
+
+bool detect_templated_grant(const struct upgrade_record *record)
+{
+    return has_rule(record, is_templated_grant);
+}
+
+bool detect_parameter_limits(const struct upgrade_record *record)
+{
+    return has_rule(record, limits_parameters);
+}
+
+/* ---- Logins ---- */
+
+bool detect_inherited_mfa(const struct upgrade_record *record)
+{
+    return record->has_child_namespaces && is_set(record->data, "auth_method_types");
+}
+
+bool detect_pod_token(const struct upgrade_record *record)
+{
+    return !is_set(record->data, "token_reviewer_jwt_set") && !is_set(record->data, "disable_local_ca_jwt");
+}
+
+bool detect_ignored_userfilter(const struct upgrade_record *record)
+{
+    const json_t *config = record->data;
+    return is_set(config, "userfilter") &&
+           strcmp(json_str(config, "userfilter", ""), "({{.UserAttr}}={{.Username}})") != 0 &&
+           (!is_set(config, "binddn") || is_set(config, "enable_samaccountname_login"));
+}
+
+/* ---- kv and pki ---- */
+
+bool detect_kv_mount_limit(const struct upgrade_record *record)
+{
+    return json_int(upgrade_related(record, "config"), "max_versions", 0) > 0;
+}
+
+bool detect_kv_smaller_limit(const struct upgrade_record *record)
+{
+    int64_t own = json_int(record->data, "max_versions", 0);
+    return own > 0 && own < json_int(upgrade_related(record, "config"), "max_versions", 0);
+}
+
+bool detect_reordered_subject(const struct upgrade_record *record)
+{
+    const json_t *role = record->data;
+    bool has_locality = is_set(role, "locality"), has_province = is_set(role, "province");
+    bool has_address = has_locality || has_province || is_set(role, "street_address") || is_set(role, "postal_code");
+    return !is_set(role, "subject_order") &&
+           ((has_locality && has_province) || (has_address && (is_set(role, "organization") || is_set(role, "ou"))));
+}
+
+/* ---- AWS ---- */
+
+bool detect_aws_engine_without_key(const struct upgrade_record *record)
+{
+    return !is_set(upgrade_related(record, "config/root"), "access_key");
+}
+
+bool detect_aws_auth_without_key(const struct upgrade_record *record)
+{
+    return !is_set(upgrade_related(record, "config/client"), "access_key");
+}
+
+bool detect_renamed_session(const struct upgrade_record *record)
+{
+    if (strstr(json_str(record->data, "credential_type", ""), "assumed_role") == NULL)
+        return false;
+    const char *template = json_str(upgrade_related(record, "config/root"), "username_template", "");
+    return *template == '\0' || strstr(template, ".Type") != NULL;
+}
+
+bool detect_iam_endpoint(const struct upgrade_record *record)
+{
+    return is_set(record->data, "iam_endpoint");
+}
+
+/* ---- Databases ---- */
+
+bool detect_expiration(const struct upgrade_record *record)
+{
+    const json_t *statements = json_list_at(record->data, "creation_statements");
+    for (size_t i = 0; i < json_array_size(statements); i++) {
+        const char *statement = json_string_value(json_array_get(statements, i));
+        if (statement != NULL && strstr(statement, "{{expiration}}") != NULL)
+            return true;
+    }
+    return false;
+}
+
+static const char *connection_url(const struct upgrade_record *record)
+{
+    return json_str(json_map_at(record->data, "connection_details"), "connection_url", "");
+}
+
+static bool is_postgresql(const struct upgrade_record *record)
+{
+    return strstr(json_str(record->data, "plugin_name", ""), "postgresql") != NULL;
+}
+
+/* The value of a libpq option and all that follows it, in a URL or in "name = 'value'" form; NULL if it is absent. */
+static const char *libpq_option(const char *url, const char *name)
+{
+    for (const char *at = strstr(url, name); at != NULL; at = strstr(at + 1, name)) {
+        const char *rest = at + strlen(name) + strspn(at + strlen(name), " ");
+        if ((at == url || strchr("?& \t\n", at[-1]) != NULL) && *rest == '=')
+            return rest + strspn(rest, "= '");
+    }
+    return NULL;
+}
+
+static bool has_any_option(const char *url, const char *const *names)
+{
+    while (*names != NULL && libpq_option(url, *names) == NULL)
+        names++;
+    return *names != NULL;
+}
+
+static bool value_is(const char *value, const char *text)
+{
+    return value != NULL && strcspn(value, "& '") == strlen(text) && strncmp(value, text, strlen(text)) == 0;
+}
+
+bool detect_connection_files(const struct upgrade_record *record)
+{
+    const char *url = connection_url(record), *ca = libpq_option(url, "sslrootcert");
+    return (ca != NULL && !value_is(ca, "system")) ||
+           has_any_option(url, ANY_OF("passfile", "sslcert", "sslkey", "sslcrl", "sslcrldir"));
+}
+
+/* The host and all that follows it; "" if there is none. */
+static const char *libpq_host(const char *url)
+{
+    const char *host = libpq_option(url, "host"), *scheme_end = strstr(url, "://");
+    if (host != NULL || scheme_end == NULL)
+        return host != NULL ? host : "";
+    const char *user_end = scheme_end + 3 + strcspn(scheme_end + 3, "@/");
+    return *user_end == '@' ? user_end + 1 : scheme_end + 3;
+}
+
+bool detect_connection_socket(const struct upgrade_record *record)
+{
+    const char *url = connection_url(record), *host = libpq_host(url);
+    if (!is_postgresql(record))
+        return strstr(url, "unix(") != NULL;
+    return libpq_option(url, "hostaddr") == NULL && (*host == '\0' || strchr("/@%:?&", *host) != NULL);
+}
+
+bool detect_connection_environment(const struct upgrade_record *record)
+{
+    const char *url = connection_url(record);
+    return has_any_option(url, ANY_OF("service", "krbsrvname", "gsslib", "gssdelegation")) ||
+           value_is(libpq_option(url, "gssencmode"), "require");
+}
+
+bool detect_refused_connection(const struct upgrade_record *record)
+{
+    const char *url = connection_url(record), *key = libpq_option(url, "sslkey"), *host = strstr(url, "tcp(");
+    if (!is_postgresql(record))
+        return host != NULL && strcspn(host, ";=/") < strcspn(host, ")");
+    return (key != NULL && key[strcspn(key, ":& ")] == ':') ||
+           has_any_option(url, ANY_OF("sslkeylogfile", "oauth_issuer", "oauth_client_id", "oauth_client_secret",
+                                      "oauth_scope", "scram_client_key", "scram_server_key"));
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* detect.h — whether a change affects a record. The rows in rules.c say which records each detector gets. */
+#ifndef COFFER_CLI_UPGRADE_DETECT_H
+#define COFFER_CLI_UPGRADE_DETECT_H
+
+#include "cli/upgrade/rules.h"
+
+upgrade_detector detect_namespaced;
+upgrade_detector detect_templated_deny;
+upgrade_detector detect_templated_grant;
+upgrade_detector detect_parameter_limits;
+upgrade_detector detect_inherited_mfa;
+upgrade_detector detect_pod_token;
+upgrade_detector detect_ignored_userfilter;
+upgrade_detector detect_kv_mount_limit;
+upgrade_detector detect_kv_smaller_limit;
+upgrade_detector detect_reordered_subject;
+upgrade_detector detect_aws_engine_without_key;
+upgrade_detector detect_aws_auth_without_key;
+upgrade_detector detect_renamed_session;
+upgrade_detector detect_iam_endpoint;
+upgrade_detector detect_expiration;
+upgrade_detector detect_connection_files;
+upgrade_detector detect_connection_socket;
+upgrade_detector detect_connection_environment;
+upgrade_detector detect_refused_connection;
+
+#endif

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/upgrade/scan.h"
+
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/options.h"
+
+#define PATH_LEN_MAX 8192 /* ends the recursion, whatever a server lists */
+
+struct upgrade_mount {
+    struct upgrade_scan *scan;
+    const char *path, *type;
+    struct upgrade_record entry;
+    json_t *related; /* path → data, or null */
+};
+
+/* ---- Reading ---- */
+
+static void add_unread(struct upgrade_scan *scan, const char *namespace, const char *path, const char *error)
+{
+    json_array_append_new(scan->unread, json_pack("{s:o, s:s, s:o}", "namespace", json_string_nocheck(namespace),
+                                                  "path", path, "error", json_string_nocheck(error)));
+}
+
+/* Why the last call failed, in one line. */
+static const char *last_error(struct cli *cli)
+{
+    json_t *reply = cli->status >= 400 ? json_read(buf_str(&cli->body), cli->body.len) : NULL;
+    if (reply == NULL)
+        return buf_str(&cli->failure);
+    const char *error = cli_text(json_array_get(json_list_at(cli_keep(cli, reply), "errors"), 0));
+    const char *bullet = strstr(error, "\t* ");
+    return cli_printf(cli, "%ld %s", cli->status, cli_trim(cli, bullet != NULL ? bullet + 3 : error, ""));
+}
+
+/* Lists a path that ends in a slash, and reads any other. NULL if nothing is there, or after an error. */
+static json_t *fetch(struct upgrade_scan *scan, const char *namespace, const char *path)
+{
+    struct cli *cli = scan->cli;
+    json_t *reply = NULL;
+    size_t len = strlen(path);
+    if (len + strlen(namespace) > PATH_LEN_MAX) {
+        add_unread(scan, namespace, path, "the path is too long");
+        return NULL;
+    }
+    json_object_set_new(cli->options, "namespace", json_string_nocheck(namespace));
+    if ((path[len - 1] == '/' ? api_list : api_read)(cli, path, NULL, &reply) != OK)
+        add_unread(scan, namespace, path, last_error(cli));
+    return json_map_at(reply, "data");
+}
+
+const json_t *upgrade_related(const struct upgrade_record *record, const char *path)
+{
+    struct upgrade_mount *mount = record->mount;
+    if (json_object_get(mount->related, path) == NULL) {
+        json_t *data = fetch(mount->scan, record->namespace, cli_printf(mount->scan->cli, "%s%s", mount->path, path));
+        json_object_set(mount->related, path, data != NULL ? data : json_null());
+    }
+    return json_map_at(mount->related, path);
+}
+
+/* ---- The records of a mount ---- */
+
+static bool has_word(const char *words, const char *word)
+{
+    for (size_t len; *words != '\0'; words += len + (words[len] == ' ')) {
+        len = strcspn(words, " ");
+        if (len == strlen(word) && strncmp(words, word, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool applies(const struct upgrade_rule *rule, const struct upgrade_mount *mount)
+{
+    return (rule->from & mount->scan->release) != 0 && rule->mount != NULL && has_word(rule->mount, mount->type) &&
+           (rule->affects_mount == NULL || rule->affects_mount(&mount->entry));
+}
+
+struct visit {
+    struct upgrade_mount *mount;
+    const char *rule_path; /* all rules with this path share the visit */
+    const char *path;      /* within the namespace */
+};
+
+static void apply_rules(const struct visit *visit, const json_t *data)
+{
+    json_t *affected = visit->mount->scan->affected;
+    struct upgrade_record record = visit->mount->entry;
+    record.data = data;
+    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++) {
+        if (!applies(rule, visit->mount) || strcmp(rule->path, visit->rule_path) != 0 ||
+            (rule->affects != NULL && !rule->affects(&record)))
+            continue;
+        if (json_object_get(affected, rule->id) == NULL)
+            json_object_set_new(affected, rule->id, json_array());
+        json_array_append_new(json_object_get(affected, rule->id),
+                              json_pack("{s:s, s:s}", "namespace", record.namespace, "path", visit->path));
+    }
+}
+
+static int visit_path(void *arg)
+{
+    const struct visit *visit = arg;
+    struct cli *cli = visit->mount->scan->cli;
+    const json_t *data = fetch(visit->mount->scan, visit->mount->entry.namespace, visit->path);
+    bool is_directory = visit->path[strlen(visit->path) - 1] == '/';
+    if (data != NULL && !is_directory)
+        apply_rules(visit, data);
+    const json_t *names = is_directory ? json_list_at(data, "keys") : NULL;
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = cli_text(json_array_get(names, i));
+        struct visit child = {visit->mount, visit->rule_path, cli_printf(cli, "%s%s", visit->path, name)};
+        if (*name != '\0')
+            cli_in_scratch_memory(cli, visit_path, &child);
+    }
+    return OK;
+}
+
+static int scan_mount(void *arg)
+{
+    struct upgrade_mount *mount = arg;
+    struct cli *cli = mount->scan->cli;
+    json_t *visited = cli_keep(cli, json_pack("[s]", ""));
+    mount->related = cli_keep(cli, json_object());
+    mount->entry.mount = mount;
+    apply_rules(&(struct visit){mount, "", mount->path}, mount->entry.data);
+    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++) {
+        if (!applies(rule, mount) || json_list_has(visited, rule->path))
+            continue;
+        json_array_append_new(visited, json_string(rule->path));
+        visit_path(&(struct visit){mount, rule->path, cli_printf(cli, "%s%s", mount->path, rule->path)});
+    }
+    return OK;
+}
+
+/* ---- Namespaces ---- */
+
+/* As the rules name it. */
+static const char *type_of(const json_t *entry)
+{
+    const char *type = json_str(entry, "type", "");
+    if (strncmp(type, "ns_", 3) == 0)
+        type += 3;
+    if (strcmp(type, "kv") == 0 && strcmp(json_str(json_map_at(entry, "options"), "version", ""), "2") == 0)
+        return "kv-v2";
+    return strcmp(type, "system") == 0 ? "sys" : type;
+}
+
+static void scan_mounts(struct upgrade_scan *scan, struct upgrade_record place, const char *table, const char *prefix)
+{
+    json_t *entries = fetch(scan, place.namespace, table), *entry;
+    const char *path;
+    if (entries == NULL && (scan->cli->status == 404 || scan->cli->status / 100 == 2))
+        add_unread(scan, place.namespace, table, "the server returned no mounts");
+    json_object_foreach(entries, path, entry)
+    {
+        place.data = entry;
+        struct upgrade_mount mount = {.scan = scan,
+                                      .path = cli_printf(scan->cli, "%s%s", prefix, path),
+                                      .type = cli_printf(scan->cli, "%s%s", prefix, type_of(entry)),
+                                      .entry = place};
+        cli_in_scratch_memory(scan->cli, scan_mount, &mount);
+    }
+}
+
+static void scan_namespace(struct upgrade_scan *scan, const char *namespace)
+{
+    const json_t *children = json_list_at(fetch(scan, namespace, "sys/namespaces/"), "keys");
+    const struct upgrade_record place = {.namespace = namespace, .has_child_namespaces = json_array_size(children) > 0};
+    scan_mounts(scan, place, "sys/mounts", "");
+    scan_mounts(scan, place, "sys/auth", "auth/");
+    for (size_t i = 0; i < json_array_size(children); i++) {
+        const char *child = cli_trim_path(scan->cli, cli_text(json_array_get(children, i)));
+        scan_namespace(scan, cli_printf(scan->cli, "%s%s/", namespace, child));
+    }
+}
+
+void upgrade_scan_run(struct upgrade_scan *scan)
+{
+    const char *given = option_text(scan->cli, "namespace");
+    const char *name = cli_trim_path(scan->cli, given != NULL ? given : "");
+    scan_namespace(scan, *name == '\0' || strcmp(name, "root") == 0 ? "" : cli_mount_path(scan->cli, name));
+}
