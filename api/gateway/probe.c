@@ -5,18 +5,17 @@
 #include <openssl/http.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "base/job.h"
 #include "base/log.h"
 #include "base/secret.h"
 
-#define CALLS            4 /* a load balancer spreads them */
-#define WAIT_S           1 /* until the listeners are up */
+#define CALLS            4    /* a load balancer spreads them */
+#define WAIT_MS          1000 /* until the listeners are up */
 #define TIMEOUT_S        2
 #define ANSWER_BYTES_MAX 65536
 #define HEADER           "x-coffer-probe"
@@ -25,19 +24,8 @@ struct probe {
     char api_addr[300];
     char word[37];
     atomic_int seen;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t stop;
-    bool is_stopping;
+    struct background_job job;
 };
-
-static bool is_over(struct probe *probe)
-{
-    pthread_mutex_lock(&probe->mutex);
-    bool is_stopping = probe->is_stopping;
-    pthread_mutex_unlock(&probe->mutex);
-    return is_stopping;
-}
 
 /* Nothing but the word is told, and nothing is believed: so whose certificate it is does not matter. */
 static BIO *begin_tls(BIO *bio, SSL_CTX *context)
@@ -82,34 +70,18 @@ static int call_all(struct probe *probe)
 {
     SSL_CTX *tls = must_have(SSL_CTX_new(TLS_client_method()));
     int answered = 0;
-    for (int i = 0; i < CALLS && !is_over(probe); i++)
+    for (int i = 0; i < CALLS && !probe->job.is_stopping; i++)
         answered += call_once(probe, tls);
     SSL_CTX_free(tls);
     return answered;
 }
 
-static bool waits_in_vain(struct probe *probe)
-{
-    struct timespec until;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += WAIT_S;
-    pthread_mutex_lock(&probe->mutex);
-    while (!probe->is_stopping && pthread_cond_timedwait(&probe->stop, &probe->mutex, &until) == 0)
-        ;
-    bool is_stopping = probe->is_stopping;
-    pthread_mutex_unlock(&probe->mutex);
-    return is_stopping;
-}
-
-static void *run(void *arg)
+static int64_t run(void *arg)
 {
     struct probe *probe = arg;
-    pthread_setname_np(pthread_self(), "probe");
-    if (waits_in_vain(probe))
-        return NULL;
     int answered = call_all(probe), seen = atomic_load(&probe->seen);
-    if (is_over(probe))
-        return NULL;
+    if (probe->job.is_stopping)
+        return JOB_DONE;
     if (answered == 0 && seen == 0)
         log_info("server", "api_addr %s cannot be reached from this node. Clients are redirected to it anyway",
                  probe->api_addr);
@@ -119,7 +91,7 @@ static void *run(void *arg)
                  "standbys redirect to it may not reach this node. On every node, set api_addr to an address of that "
                  "node alone",
                  probe->api_addr);
-    return NULL;
+    return JOB_DONE;
 }
 
 struct probe *probe_start(const char *api_addr)
@@ -127,10 +99,7 @@ struct probe *probe_start(const char *api_addr)
     struct probe *probe = must_have(calloc(1, sizeof *probe));
     snprintf(probe->api_addr, sizeof probe->api_addr, "%s", api_addr);
     random_uuid(probe->word);
-    pthread_mutex_init(&probe->mutex, NULL);
-    pthread_cond_init(&probe->stop, NULL);
-    if (pthread_create(&probe->thread, NULL, run, probe) != 0)
-        abort();
+    job_start(&probe->job, "probe", WAIT_MS, run, probe);
     return probe;
 }
 
@@ -145,12 +114,6 @@ void probe_stop(struct probe *probe)
 {
     if (probe == NULL)
         return;
-    pthread_mutex_lock(&probe->mutex);
-    probe->is_stopping = true;
-    pthread_cond_broadcast(&probe->stop);
-    pthread_mutex_unlock(&probe->mutex);
-    pthread_join(probe->thread, NULL);
-    pthread_mutex_destroy(&probe->mutex);
-    pthread_cond_destroy(&probe->stop);
+    job_stop(&probe->job);
     free(probe);
 }

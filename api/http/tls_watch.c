@@ -7,8 +7,8 @@
 
 #include "api/http/http.h"
 #include "base/buf.h"
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "config/config.h"
 
@@ -26,10 +26,7 @@ struct tls_watch {
     size_t index;
     struct digest loaded;   /* of the files in use */
     struct digest rejected; /* of the files that were last logged as unusable */
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
 };
 
 /* A file that cannot be read counts as empty; the reload then says what is wrong with it. */
@@ -72,26 +69,17 @@ static void reload_if_changed(struct tls_watch *watch)
     }
 }
 
-/* False if it is to stop. */
-static bool wait_interval(struct tls_watch *watch)
+static int64_t interval_ms(const struct tls_watch *watch)
 {
     int64_t wanted_s = watch->listener->tls_auto_reload_interval_s;
     int64_t interval_s = wanted_s <= 0 ? DEFAULT_INTERVAL_S : wanted_s < INTERVAL_MAX_S ? wanted_s : INTERVAL_MAX_S;
-    struct timespec until = cond_deadline(interval_s * 1000);
-    pthread_mutex_lock(&watch->mutex);
-    while (!watch->is_stopping && pthread_cond_timedwait(&watch->wake, &watch->mutex, &until) == 0)
-        ;
-    bool goes_on = !watch->is_stopping;
-    pthread_mutex_unlock(&watch->mutex);
-    return goes_on;
+    return interval_s * 1000;
 }
 
-static void *run(void *arg)
+static int64_t run(void *watch)
 {
-    pthread_setname_np(pthread_self(), "tls_watch");
-    while (wait_interval(arg))
-        reload_if_changed(arg);
-    return NULL;
+    reload_if_changed(watch);
+    return interval_ms(watch);
 }
 
 struct tls_watch *tls_watch_new(const struct config_listener *listener)
@@ -101,8 +89,6 @@ struct tls_watch *tls_watch_new(const struct config_listener *listener)
     struct tls_watch *watch = must_have(calloc(1, sizeof *watch));
     watch->listener = listener;
     watch->loaded = watch->rejected = digest_files(listener);
-    pthread_mutex_init(&watch->mutex, NULL);
-    cond_init(&watch->wake);
     return watch;
 }
 
@@ -112,21 +98,13 @@ void tls_watch_start(struct tls_watch *watch, struct http_server *server, size_t
         return;
     watch->server = server;
     watch->index = index;
-    if (pthread_create(&watch->thread, NULL, run, watch) != 0)
-        abort();
+    job_start(&watch->job, "tls_watch", interval_ms(watch), run, watch);
 }
 
 void tls_watch_free(struct tls_watch *watch)
 {
     if (watch == NULL)
         return;
-    pthread_mutex_lock(&watch->mutex);
-    watch->is_stopping = true;
-    pthread_cond_signal(&watch->wake);
-    pthread_mutex_unlock(&watch->mutex);
-    if (watch->server != NULL)
-        pthread_join(watch->thread, NULL);
-    pthread_cond_destroy(&watch->wake);
-    pthread_mutex_destroy(&watch->mutex);
+    job_stop(&watch->job);
     free(watch);
 }

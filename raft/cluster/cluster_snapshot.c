@@ -8,15 +8,15 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/message.h"
 
-#define PAUSE_MS        5000 /* doubled with each failure after the first */
-#define PAUSE_MAX_MS    300000
-#define PAUSE_DOUBLINGS 6
-#define COMPLAIN_MS     60000
-#define SILENT_MS       5000
+#define PAUSE_MS     5000 /* doubled with each failure after the first */
+#define PAUSE_MAX_MS 300000
+#define COMPLAIN_MS  60000
+#define SILENT_MS    5000
 
 /* ---- Whether to send ---- */
 
@@ -54,7 +54,7 @@ static void note_outcome(struct cluster_peer *peer, int rc)
     peer->failed_sends = rc == OK ? 0 : peer->failed_sends + 1;
     if (peer->failed_sends < 2)
         return;
-    uint64_t pause = peer->failed_sends > PAUSE_DOUBLINGS ? PAUSE_MAX_MS : PAUSE_MS << (peer->failed_sends - 1);
+    uint64_t pause = (uint64_t)backoff_ms(PAUSE_MS, PAUSE_MAX_MS, peer->failed_sends - 1);
     peer->send_at = cluster_now() + pause;
     log_warn("raft", "sending the state to %s has failed %u times. The next attempt is in %llu s", peer->node_id,
              peer->failed_sends, (unsigned long long)pause / 1000);

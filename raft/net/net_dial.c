@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/job.h"
 #include "raft/net/net_private.h"
 
 #include <netdb.h>
@@ -29,7 +30,7 @@ struct peer {
     size_t n_found;
     size_t n_tried;
     uint64_t dial_at;
-    unsigned backoff_ms;
+    int64_t backoff_ms;
     uint64_t complained_at; /* 0: not since it was up */
 };
 
@@ -40,12 +41,8 @@ static void try_next(struct peer *peer);
 /* Half of the delay is chance, so that nodes that lost each other do not meet in step. */
 static void dial_later(struct peer *peer)
 {
-    unsigned half = peer->backoff_ms / 2, chance;
-    random_bytes(&chance, sizeof chance);
-    peer->dial_at = uv_now(peer->net->loop) + half + chance % (half + 1);
-    peer->backoff_ms *= 2;
-    if (peer->backoff_ms > NET_REDIAL_MAX_MS)
-        peer->backoff_ms = NET_REDIAL_MAX_MS;
+    peer->dial_at = uv_now(peer->net->loop) + (uint64_t)backoff_jitter_ms(peer->backoff_ms / 2, peer->backoff_ms);
+    peer->backoff_ms = backoff_next_ms(NET_REDIAL_MIN_MS, NET_REDIAL_MAX_MS, peer->backoff_ms);
     net_arm(peer->net);
 }
 

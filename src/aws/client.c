@@ -6,6 +6,7 @@
 
 #include "aws/client_private.h"
 #include "aws/keys.h"
+#include "base/job.h"
 #include "http/curl.h"
 #include "base/secret.h"
 #include "http/keep_alive.h"
@@ -201,12 +202,8 @@ int aws_client_sleep(struct aws_client *client, int64_t ms)
 
 static int pause_before_retry(struct aws_client *client, int attempt)
 {
-    uint32_t random;
-    int64_t most = PAUSE_FIRST_MS << (attempt < 10 ? attempt : 10);
-    if (most > PAUSE_MS_MAX)
-        most = PAUSE_MS_MAX;
-    random_bytes(&random, sizeof random);
-    return aws_client_sleep(client, most / 4 + (int64_t)(random % (uint32_t)(most - most / 4 + 1)));
+    int64_t most = backoff_ms(PAUSE_FIRST_MS, PAUSE_MS_MAX, attempt);
+    return aws_client_sleep(client, backoff_jitter_ms(most / 4, most));
 }
 
 static bool is_worth_repeating(int rc, unsigned flags, const struct aws_answer *answer)

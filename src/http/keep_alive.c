@@ -6,14 +6,15 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
-#include <time.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "http/trust.h"
 
-#define CONNECTIONS_PER_CACHE 2L   /* an AWS client calls IAM and STS */
+#define CONNECTIONS_PER_CACHE 2L /* an AWS client calls IAM and STS */
+#define REAP_MS               1000
 #define LIFETIME_S            300L /* so that a busy connection follows changes of DNS and of SSL_CERT_DIR */
 
 struct cache {
@@ -104,27 +105,21 @@ static void close_unused(size_t n_max, int64_t idle_ms_max)
 }
 
 /* A thread that exists only while there are idle connections. */
-static void *reap(void *arg)
+static int64_t reap(void *arg)
 {
-    pthread_setname_np(pthread_self(), "keep-alive");
-    for (bool has_work = true; has_work;) {
-        nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
-        int64_t idle_ms_max = failpoint("keep_alive.short_idle") ? 0 : KEEP_ALIVE_IDLE_MS;
-        pthread_mutex_lock(&pool.mutex);
-        close_unused(KEEP_ALIVE_CACHES_MAX, idle_ms_max);
-        has_work = pool.has_reaper = pool.n_idle > 0;
-        pthread_mutex_unlock(&pool.mutex);
-    }
-    return arg;
+    (void)arg;
+    int64_t idle_ms_max = failpoint("keep_alive.short_idle") ? 0 : KEEP_ALIVE_IDLE_MS;
+    pthread_mutex_lock(&pool.mutex);
+    close_unused(KEEP_ALIVE_CACHES_MAX, idle_ms_max);
+    bool has_work = pool.has_reaper = pool.n_idle > 0;
+    pthread_mutex_unlock(&pool.mutex);
+    return has_work ? REAP_MS : JOB_DONE;
 }
 
 static bool start_reaper(void)
 {
-    pthread_t thread;
-    if (!pool.has_reaper && pthread_create(&thread, NULL, reap, NULL) == 0) {
-        pthread_detach(thread);
-        pool.has_reaper = true;
-    }
+    if (!pool.has_reaper)
+        pool.has_reaper = job_start_detached("keep-alive", REAP_MS, reap, NULL);
     return pool.has_reaper;
 }
 

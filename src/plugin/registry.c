@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -211,10 +212,7 @@ void registry_note_ready(struct process *process, bool multiplexes)
 /* None after a single failure, which may be one bad request. */
 static int64_t pause_after(int n_failures)
 {
-    int64_t pause_ms = n_failures > 1 ? PAUSE_FIRST_MS : 0;
-    for (int i = 2; i < n_failures && pause_ms < PAUSE_MAX_MS; i++)
-        pause_ms *= 2;
-    return pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
+    return n_failures > 1 ? backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, n_failures - 2) : 0;
 }
 
 static void note_failure(struct process *process)

@@ -7,13 +7,12 @@
  */
 #include "plugin_mount/rollback.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -28,12 +27,11 @@
 struct worker {
     struct core *core;
     uint64_t epoch;
-    pthread_t thread;
+    struct background_job job;
+    bool has_run;
     struct pool *pool;
     pthread_mutex_t mutex; /* guards what follows */
-    pthread_cond_t wake;
-    bool is_stopping;
-    json_t *busy; /* an object: the UUIDs of the mounts whose job has not ended */
+    json_t *busy;          /* an object: the UUIDs of the mounts whose job has not ended */
 };
 
 struct job {
@@ -128,25 +126,12 @@ static void run_round(struct worker *worker, bool is_first)
     json_decref(mounts);
 }
 
-/* False if the worker is to stop. */
-static bool await_round(struct worker *worker)
+static int64_t work(void *arg)
 {
-    struct timespec until = cond_deadline(failpoint("plugin.roll_back_often") ? 300 : ROUND_MS);
-    pthread_mutex_lock(&worker->mutex);
-    while (!worker->is_stopping && pthread_cond_timedwait(&worker->wake, &worker->mutex, &until) != ETIMEDOUT)
-        continue;
-    bool goes_on = !worker->is_stopping;
-    pthread_mutex_unlock(&worker->mutex);
-    return goes_on;
-}
-
-static void *work(void *arg)
-{
-    pthread_setname_np(pthread_self(), "rollback");
-    run_round(arg, true);
-    while (await_round(arg))
-        run_round(arg, false);
-    return NULL;
+    struct worker *worker = arg;
+    run_round(worker, !worker->has_run);
+    worker->has_run = true;
+    return failpoint("plugin.roll_back_often") ? 300 : ROUND_MS;
 }
 
 void rollback_start(struct core *core, uint64_t epoch)
@@ -157,24 +142,17 @@ void rollback_start(struct core *core, uint64_t epoch)
     *current =
         (struct worker){.core = core, .epoch = epoch, .pool = pool_new("rollback", THREADS), .busy = json_object()};
     pthread_mutex_init(&current->mutex, NULL);
-    cond_init(&current->wake);
-    if (pthread_create(&current->thread, NULL, work, current) != 0)
-        abort();
+    job_start(&current->job, "rollback", 0, work, current);
 }
 
 void rollback_stop(void)
 {
     if (current == NULL)
         return;
-    pthread_mutex_lock(&current->mutex);
-    current->is_stopping = true;
-    pthread_cond_signal(&current->wake);
-    pthread_mutex_unlock(&current->mutex);
-    pthread_join(current->thread, NULL);
+    job_stop(&current->job);
     pool_free(current->pool);
     json_decref(current->busy);
     pthread_mutex_destroy(&current->mutex);
-    pthread_cond_destroy(&current->wake);
     free(current);
     current = NULL;
 }

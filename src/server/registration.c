@@ -6,15 +6,14 @@
 #include "server/registration.h"
 
 #include <jansson.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/env.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "core/context/core.h"
 #include "http/pod.h"
@@ -28,10 +27,9 @@ struct registration {
     const char *prefix; /* of its labels */
     json_t *told;       /* the labels as the API has taken them; or NULL */
     bool has_failed;    /* and it was said */
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
+    enum core_standing tried;
+    int64_t pause_ms, retry_at_ms;
 };
 
 /* ---- Where ---- */
@@ -100,38 +98,22 @@ static bool tell(struct registration *registration, enum core_standing standing)
 
 /* ---- The thread ---- */
 
-/* False if it is to stop. */
-static bool wait_to_look(struct registration *registration)
-{
-    struct timespec until = cond_deadline(LOOK_MS);
-    pthread_mutex_lock(&registration->mutex);
-    while (!registration->is_stopping && pthread_cond_timedwait(&registration->wake, &registration->mutex, &until) == 0)
-        ;
-    bool goes_on = !registration->is_stopping;
-    pthread_mutex_unlock(&registration->mutex);
-    return goes_on;
-}
-
 /* A change does not wait for the pause after earlier failures: services find the active node by its label. */
-static void *work(void *arg)
+static int64_t work(void *arg)
 {
     struct registration *registration = arg;
-    enum core_standing tried = CORE_UNINITIALIZED;
-    int64_t pause_ms = 0, retry_at_ms = 0;
-    pthread_setname_np(pthread_self(), "registration");
-    do {
-        enum core_standing standing = core_standing(registration->core);
-        if (standing != tried)
-            pause_ms = retry_at_ms = 0;
-        if (clock_steady_ms() < retry_at_ms)
-            continue;
-        tried = standing;
-        pause_ms = tell(registration, standing) ? 0 : pause_ms == 0 ? LOOK_MS : 2 * pause_ms;
-        if (pause_ms > PAUSE_MAX_MS || (pause_ms > 0 && failpoint("bug.label_retried_late")))
-            pause_ms = PAUSE_MAX_MS;
-        retry_at_ms = clock_steady_ms() + pause_ms;
-    } while (wait_to_look(registration));
-    return NULL;
+    enum core_standing standing = core_standing(registration->core);
+    if (standing != registration->tried)
+        registration->pause_ms = registration->retry_at_ms = 0;
+    if (clock_steady_ms() < registration->retry_at_ms)
+        return LOOK_MS;
+    registration->tried = standing;
+    registration->pause_ms =
+        tell(registration, standing) ? 0 : backoff_next_ms(LOOK_MS, PAUSE_MAX_MS, registration->pause_ms);
+    if (registration->pause_ms > 0 && failpoint("bug.label_retried_late"))
+        registration->pause_ms = PAUSE_MAX_MS;
+    registration->retry_at_ms = clock_steady_ms() + registration->pause_ms;
+    return LOOK_MS;
 }
 
 struct registration *registration_start(struct core *core, const struct registration_options *options)
@@ -145,10 +127,7 @@ struct registration *registration_start(struct core *core, const struct registra
     /* What OpenBao's chart selects by, where that has set the variables. */
     bool is_bao = strncmp(env_name("K8S_POD_NAME", name, sizeof name), "BAO_", 4) == 0;
     registration->prefix = is_bao ? "openbao" : "vault";
-    pthread_mutex_init(&registration->mutex, NULL);
-    cond_init(&registration->wake);
-    if (pthread_create(&registration->thread, NULL, work, registration) != 0)
-        abort();
+    job_start(&registration->job, "registration", 0, work, registration);
     return registration;
 }
 
@@ -156,17 +135,11 @@ void registration_stop(struct registration *registration)
 {
     if (registration == NULL)
         return;
-    pthread_mutex_lock(&registration->mutex);
-    registration->is_stopping = true;
-    pthread_cond_signal(&registration->wake);
-    pthread_mutex_unlock(&registration->mutex);
-    pthread_join(registration->thread, NULL);
+    job_stop(&registration->job);
     enum core_standing standing = core_standing(registration->core);
     if (!registration->has_failed || !failpoint("bug.label_stays_at_stop"))
         (void)tell(registration, standing > CORE_SEALED ? CORE_SEALED : standing);
     json_decref(registration->told);
-    pthread_cond_destroy(&registration->wake);
-    pthread_mutex_destroy(&registration->mutex);
     free(registration->path);
     free(registration);
 }

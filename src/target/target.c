@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/job.h"
 #include "target/target_private.h"
 
-#define TICK_US   200000
+#define TICK_MS   200
 #define FORGET_MS 600000 /* an idle target keeps its pace and counters for this long */
 
 pthread_mutex_t target_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -23,9 +23,10 @@ static void target_free(struct target *target)
     free(target);
 }
 
-/* Returns whether any target is left. */
-static bool tick(void)
+/* Runs while there are targets. */
+static int64_t tick(void *arg)
 {
+    (void)arg;
     struct idle_connections expired = SLIST_HEAD_INITIALIZER(expired);
     pthread_mutex_lock(&target_mutex);
     int64_t now_ms = clock_steady_ms();
@@ -39,27 +40,17 @@ static bool tick(void)
     bool has_targets = !LIST_EMPTY(&target_all);
     pthread_mutex_unlock(&target_mutex);
     target_close_all(&expired);
-    return has_targets;
-}
-
-static void *keep_time(void *arg)
-{
-    pthread_setname_np(pthread_self(), "targets");
-    do
-        usleep(TICK_US);
-    while (tick());
-    return arg;
+    return has_targets ? TICK_MS : JOB_DONE;
 }
 
 static struct target *target_new(const char *key)
 {
     struct target *target = must_have(calloc(1, sizeof *target));
-    pthread_t thread;
     target->key = must_have(strdup(key));
     target_queue_init(&target->for_slots);
     target_queue_init(&target->for_calls);
     TAILQ_INIT(&target->parked);
-    if (LIST_EMPTY(&target_all) && (pthread_create(&thread, NULL, keep_time, NULL) != 0 || pthread_detach(thread) != 0))
+    if (LIST_EMPTY(&target_all) && !job_start_detached("targets", TICK_MS, tick, NULL))
         abort();
     LIST_INSERT_HEAD(&target_all, target, link);
     return target;

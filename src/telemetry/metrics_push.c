@@ -8,7 +8,6 @@
 #include "telemetry/metrics_push.h"
 
 #include <netdb.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -16,8 +15,8 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "telemetry/metrics_format.h"
@@ -44,10 +43,7 @@ struct metrics_push {
     struct target targets[DIALECTS];
     json_t *told; /* by name: how far counters and times were, [count, sum] */
     char host[256];
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
 };
 
 /* ---- Sending ---- */
@@ -246,21 +242,10 @@ static void tell(struct metrics_push *push)
 
 /* ---- The thread ---- */
 
-static void *work(void *arg)
+static int64_t work(void *push)
 {
-    struct metrics_push *push = arg;
-    pthread_setname_np(pthread_self(), "metrics");
-    pthread_mutex_lock(&push->mutex);
-    while (!push->is_stopping) {
-        pthread_mutex_unlock(&push->mutex);
-        tell(push);
-        pthread_mutex_lock(&push->mutex);
-        struct timespec until = cond_deadline(PERIOD_MS);
-        while (!push->is_stopping && pthread_cond_timedwait(&push->wake, &push->mutex, &until) == 0)
-            ;
-    }
-    pthread_mutex_unlock(&push->mutex);
-    return NULL;
+    tell(push);
+    return PERIOD_MS;
 }
 
 struct metrics_push *metrics_push_start(struct core *core, const struct metrics_push_options *options)
@@ -276,10 +261,7 @@ struct metrics_push *metrics_push_start(struct core *core, const struct metrics_
     push->told = json_object();
     if (gethostname(push->host, sizeof push->host - 1) != 0)
         push->options.disable_hostname = true;
-    pthread_mutex_init(&push->mutex, NULL);
-    cond_init(&push->wake);
-    if (pthread_create(&push->thread, NULL, work, push) != 0)
-        abort();
+    job_start(&push->job, "metrics", 0, work, push);
     return push;
 }
 
@@ -287,18 +269,12 @@ void metrics_push_stop(struct metrics_push *push)
 {
     if (push == NULL)
         return;
-    pthread_mutex_lock(&push->mutex);
-    push->is_stopping = true;
-    pthread_cond_signal(&push->wake);
-    pthread_mutex_unlock(&push->mutex);
-    pthread_join(push->thread, NULL);
+    job_stop(&push->job);
     for (int dialect = 0; dialect < DIALECTS; dialect++) {
         if (push->targets[dialect].fd >= 0)
             close(push->targets[dialect].fd);
         buf_close(&push->targets[dialect].packet);
     }
     json_decref(push->told);
-    pthread_cond_destroy(&push->wake);
-    pthread_mutex_destroy(&push->mutex);
     free(push);
 }

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 #include <sys/wait.h>
 
+#include "base/job.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
 #include "cli/run/child.h"
@@ -252,7 +253,7 @@ static int retry_or_give_up(struct run *run, bool is_refused)
     int64_t now = lease_now_ms();
     if (is_refused && now >= expiry->at_ms)
         return cli_refuse("coffer run: %s has expired and cannot be replaced; stopping the program", expiry->name);
-    expiry->pause_ms = MIN(MAX(2 * expiry->pause_ms, RETRY_MIN_MS), RETRY_MAX_MS);
+    expiry->pause_ms = backoff_next_ms(RETRY_MIN_MS, RETRY_MAX_MS, expiry->pause_ms);
     expiry->retry_ms = now < expiry->at_ms ? MIN(now + expiry->pause_ms, expiry->at_ms) : now + expiry->pause_ms;
     if (!is_refused)
         failover_next(&run->session.failover, run->cli);

@@ -260,6 +260,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     events_start(core->node->events);
     lifecycle_start(core);
     core->node->realm_keeper = realm_keeper_start(core);
+    tidy_timer_start(core);
     join_retry_start(core);
     seal_auto_start(core);
     *ret_core = core;
@@ -275,6 +276,7 @@ bool core_must_close_files(struct core *core)
 
 void core_end_work(struct core *core, int drain_ms)
 {
+    job_stop(&core->node->tidy_job);
     join_retry_stop(core);
     seal_auto_stop(core);
     events_stop(core->node->events);

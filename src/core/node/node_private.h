@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "base/job.h"
 #include "core/context/core_private.h"
 #include "core/node/node.h"
 #include "core/node/seal/ceremony.h"
@@ -52,17 +53,14 @@ struct node {
     unsigned char *held_key;    /* seal_migrate.c: of people who have unsealed; or NULL */
     json_t *old_stored;         /* what of the seal was stored when a former key had encrypted it; or NULL */
     struct joining *joining;
-    pthread_t retry_thread; /* join.c: asks the configured nodes */
-    bool retry_running;
-    atomic_bool retry_stopping;
-    pthread_t auto_thread; /* seal_auto.c: unseals */
-    bool auto_running;
-    atomic_bool auto_stopping;
+    struct background_job retry_job;                 /* join.c: asks the configured nodes */
+    struct background_job auto_job;                  /* seal_auto.c: unseals */
     struct seal_keeper *seal_keepers[SEALS_MAX + 1]; /* seal_keep.c: of each seal, and of the disabled one; or NULL */
     struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
     struct events *events; /* events/events.h */
+    struct background_job tidy_job;
 
     json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
 
@@ -100,6 +98,9 @@ void lifecycle_stop(struct core *core);
 void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status);
 /* cluster_options.on_replaced. */
 void lifecycle_on_state_replaced(void *ctx);
+
+/* tidy.c: starts tidy_job. */
+void tidy_timer_start(struct core *core);
 
 /* drain.c: waits until no request is in the pipeline, or ms have passed. */
 void core_await_requests(struct core *core, int ms);

@@ -149,7 +149,6 @@ def test_all_logins_with_a_new_key_wait_for_the_one_fetch_of_it(server, root, mo
     assert len(issuer.asked) == asked + 1
 
 
-@pytest.mark.coffer_only
 def test_while_a_service_is_slow_to_tell_its_keys_one_login_waits_for_it(server, root, mount, issuer):
     key = new_key()
     issuer.answers["/keys"] = KeySet([key]).as_dict(private=False)

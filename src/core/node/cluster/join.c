@@ -131,7 +131,7 @@ void core_set_joining(struct core *core, struct joining *joining)
 
 static bool is_ending(const struct core *core)
 {
-    return core_draining(core) == CORE_STOPS || atomic_load(&core->node->auto_stopping);
+    return core_draining(core) == CORE_STOPS || atomic_load(&core->node->auto_job.is_stopping);
 }
 
 /* ---- Whom to ask ---- */
@@ -142,7 +142,7 @@ typedef int node_attempt(struct core *core, const json_t *node, void *arg, struc
 static int may_search(void *arg)
 {
     const struct core *core = arg;
-    return is_ending(core) || atomic_load(&core->node->retry_stopping) ? ERR_UNAVAILABLE : OK;
+    return is_ending(core) || atomic_load(&core->node->retry_job.is_stopping) ? ERR_UNAVAILABLE : OK;
 }
 
 /* Until one succeeds; this node may be among them. Otherwise ERR_INVALID, with the reason of each. */
@@ -448,11 +448,10 @@ void join_proof(const unsigned char secret[32], const char *challenge, const cha
 
 /* ---- retry_join ---- */
 
-static void *retry_join(void *arg)
+static int64_t retry_join(void *arg)
 {
     struct core *core = arg;
-    pthread_setname_np(pthread_self(), "retry_join");
-    for (int round = 0; !atomic_load(&core->node->retry_stopping) && core_standing(core) == CORE_UNINITIALIZED;
+    for (int round = 0; !atomic_load(&core->node->retry_job.is_stopping) && core_standing(core) == CORE_UNINITIALIZED;
          round++) {
         json_t *target;
         size_t i;
@@ -461,14 +460,13 @@ static void *retry_join(void *arg)
             struct err err = {0};
             if (core_standing(core) != CORE_UNINITIALIZED ||
                 try_target(core, target, join_first, &(bool){true}, &err) == OK)
-                return NULL;
+                return JOB_DONE;
             if (round % 15 == 0)
                 log_info("core", "cannot join yet: %s. Retrying", err_text(&err));
         }
-        for (int ms = 0; ms < 2000 && !atomic_load(&core->node->retry_stopping); ms += 50)
-            usleep(50000);
+        job_sleep(&core->node->retry_job, 2000);
     }
-    return NULL;
+    return JOB_DONE;
 }
 
 void join_retry_start(struct core *core)
@@ -476,15 +474,12 @@ void join_retry_start(struct core *core)
     struct buf standing = BUF_INIT;
     if (put_awaited(core, &standing)) {
         log_info("core", "joining a cluster: %s", buf_str(&standing));
-        core->node->retry_running = pthread_create(&core->node->retry_thread, NULL, retry_join, core) == 0;
+        job_start(&core->node->retry_job, "retry_join", 0, retry_join, core);
     }
     buf_close(&standing);
 }
 
 void join_retry_stop(struct core *core)
 {
-    atomic_store(&core->node->retry_stopping, true);
-    if (core->node->retry_running)
-        pthread_join(core->node->retry_thread, NULL);
-    core->node->retry_running = false;
+    job_stop(&core->node->retry_job);
 }

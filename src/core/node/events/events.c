@@ -22,31 +22,18 @@ struct events *core_events(struct core *core)
 
 /* ---- From other threads ---- */
 
-static void wake_locked(struct events *events)
-{
-    events->is_woken = true;
-    pthread_cond_signal(&events->woken);
-}
-
-static void wake(struct events *events)
-{
-    pthread_mutex_lock(&events->mutex);
-    wake_locked(events);
-    pthread_mutex_unlock(&events->mutex);
-}
-
 static void on_applied(void *core)
 {
     struct events *events = core_events(core);
     if (atomic_load(&events->follows_log))
-        wake(events);
+        job_wake(&events->job);
 }
 
 bool events_take_note(struct events *events, const char *node_id, const void *note, size_t len)
 {
     bool is_taken = horizon_take_note(events->horizon, node_id, note, len);
     if (is_taken)
-        wake(events);
+        job_wake(&events->job);
     return is_taken;
 }
 
@@ -55,7 +42,7 @@ static void post_locked(struct subscription *sub)
     if (!sub->is_posted)
         STAILQ_INSERT_TAIL(&sub->events->inbox, sub, inbox_entry);
     sub->is_posted = true;
-    wake_locked(sub->events);
+    job_wake(&sub->events->job);
 }
 
 void events_post(struct subscription *sub)
@@ -71,7 +58,7 @@ void events_review(struct events *events)
     struct timespec until = cond_deadline(REVIEW_MS);
     pthread_mutex_lock(&events->mutex);
     uint64_t review = ++events->reviews_wanted;
-    wake_locked(events);
+    job_wake(&events->job);
     while (events->n_clients > 0 && events->reviews_done < review &&
            pthread_cond_timedwait(&events->reviewed, &events->mutex, &until) == 0)
         ;
@@ -168,34 +155,21 @@ static bool work(struct events *events, bool is_review)
     return atomic_load(&events->follows_log) && dispatch_round(events, is_review);
 }
 
-static void rest_locked(struct events *events)
-{
-    struct timespec until = cond_deadline(TICK_MS);
-    if (atomic_load(&events->follows_log))
-        pthread_cond_timedwait(&events->woken, &events->mutex, &until);
-    else
-        pthread_cond_wait(&events->woken, &events->mutex);
-}
-
-static void *run(void *arg)
+static int64_t run(void *arg)
 {
     struct events *events = arg;
-    pthread_setname_np(pthread_self(), "events");
     pthread_mutex_lock(&events->mutex);
-    while (!events->is_stopping) {
-        uint64_t review = events->reviews_wanted;
-        bool is_review = review != events->reviews_done;
-        events->is_woken = false;
-        pthread_mutex_unlock(&events->mutex);
-        bool has_more = work(events, is_review);
-        pthread_mutex_lock(&events->mutex);
-        events->reviews_done = review;
-        pthread_cond_broadcast(&events->reviewed);
-        if (!has_more && !events->is_woken)
-            rest_locked(events);
-    }
+    uint64_t review = events->reviews_wanted;
+    bool is_review = review != events->reviews_done;
     pthread_mutex_unlock(&events->mutex);
-    return NULL;
+    bool has_more = work(events, is_review);
+    pthread_mutex_lock(&events->mutex);
+    events->reviews_done = review;
+    pthread_cond_broadcast(&events->reviewed);
+    pthread_mutex_unlock(&events->mutex);
+    if (has_more)
+        return 0;
+    return atomic_load(&events->follows_log) ? TICK_MS : JOB_IDLE;
 }
 
 /* ---- Starting and stopping ---- */
@@ -207,7 +181,6 @@ struct events *events_new(struct core *core)
     events->horizon = horizon_new(core);
     events->index = event_index_new();
     pthread_mutex_init(&events->mutex, NULL);
-    cond_init(&events->woken);
     cond_init(&events->reviewed);
     STAILQ_INIT(&events->inbox);
     return events;
@@ -216,17 +189,12 @@ struct events *events_new(struct core *core)
 void events_start(struct events *events)
 {
     cluster_watch_applied(events->core->cluster, on_applied);
-    if (pthread_create(&events->thread, NULL, run, events) != 0)
-        abort();
+    job_start(&events->job, "events", 0, run, events);
 }
 
 void events_stop(struct events *events)
 {
-    pthread_mutex_lock(&events->mutex);
-    events->is_stopping = true;
-    wake_locked(events);
-    pthread_mutex_unlock(&events->mutex);
-    pthread_join(events->thread, NULL);
+    job_stop(&events->job);
 }
 
 /* A subscription that is not closed by now belongs to a front that could not stop, and stays in memory with it. */
@@ -237,7 +205,6 @@ void events_free(struct events *events)
     horizon_free(events->horizon);
     event_index_free(events->index);
     pthread_mutex_destroy(&events->mutex);
-    pthread_cond_destroy(&events->woken);
     pthread_cond_destroy(&events->reviewed);
     free(events);
 }

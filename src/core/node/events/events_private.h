@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "base/job.h"
 #include "base/metric.h"
 #include "core/node/events/event_id.h"
 #include "core/node/events/events.h"
@@ -88,14 +89,13 @@ struct subscription {
 struct events {
     struct core *core;
     struct horizon *horizon;
-    pthread_t thread;
+    struct background_job job;
     atomic_bool follows_log; /* the thread wants to be woken when more is applied */
     atomic_size_t queued_bytes;
     metric_counter sent, too_slow, lost;
 
     pthread_mutex_t mutex; /* guards what follows */
-    pthread_cond_t woken, reviewed;
-    bool is_woken, is_stopping;
+    pthread_cond_t reviewed;
     uint64_t reviews_wanted, reviews_done;
     STAILQ_HEAD(, subscription) inbox; /* those that are new, drained or closed */
     size_t n_clients;

@@ -12,13 +12,11 @@
  *
  * Each realm that is open has an order of its own, and its turn. Those that are sealed wait, and cost nothing.
  */
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/pool.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry.h"
@@ -47,10 +45,7 @@ static void hand_on(struct expiry *expiry, struct due_list *list)
 
 bool expiry_is_stopping(struct expiry *expiry)
 {
-    pthread_mutex_lock(&expiry->mutex);
-    bool stopping = expiry->is_stopping;
-    pthread_mutex_unlock(&expiry->mutex);
-    return stopping;
+    return expiry->job.is_stopping;
 }
 
 static int64_t ms_until(struct expiry *expiry, int64_t when_s)
@@ -141,33 +136,16 @@ static struct pause walk_all(struct expiry *expiry)
 
 /* ---- The thread ---- */
 
-static void wait_ms(struct expiry *expiry, int64_t ms, bool may_be_woken)
-{
-    struct timespec until = cond_deadline(ms);
-    while (!expiry->is_stopping && !(may_be_woken && expiry->is_woken)) {
-        if (pthread_cond_timedwait(&expiry->wake, &expiry->mutex, &until) == ETIMEDOUT)
-            return;
-    }
-}
-
-static void *work(void *arg)
+static int64_t work(void *arg)
 {
     struct expiry *expiry = arg;
-    pthread_setname_np(pthread_self(), "expiry");
     pthread_mutex_lock(&expiry->mutex);
-    while (!expiry->is_stopping) {
-        expiry_queues_tidy(expiry);
-        expiry_warn_if_due(expiry);
-        expiry->is_woken = false;
-        pthread_mutex_unlock(&expiry->mutex);
-        struct pause pause = walk_all(expiry);
-        pthread_mutex_lock(&expiry->mutex);
-        wait_ms(expiry, pause.rest_ms, false);
-        if (pause.wait_ms > pause.rest_ms)
-            wait_ms(expiry, pause.wait_ms - pause.rest_ms, true);
-    }
+    expiry_queues_tidy(expiry);
+    expiry_warn_if_due(expiry);
     pthread_mutex_unlock(&expiry->mutex);
-    return NULL;
+    struct pause pause = walk_all(expiry);
+    job_sleep(&expiry->job, pause.rest_ms);
+    return pause.wait_ms > pause.rest_ms ? pause.wait_ms - pause.rest_ms : 0;
 }
 
 struct expiry *expiry_start(struct core *core, uint64_t epoch)
@@ -179,9 +157,7 @@ struct expiry *expiry_start(struct core *core, uint64_t epoch)
     expiry->pool = pool_new("revoke", THREADS_MAX);
     expiry->clearing_pool = pool_new("clear", CLEARING_MAX);
     pthread_mutex_init(&expiry->mutex, NULL);
-    cond_init(&expiry->wake);
-    if (pthread_create(&expiry->thread, NULL, work, expiry) != 0)
-        abort();
+    job_start(&expiry->job, "expiry", 0, work, expiry);
     return expiry;
 }
 
@@ -189,29 +165,16 @@ void expiry_stop(struct expiry *expiry)
 {
     if (expiry == NULL)
         return;
-    pthread_mutex_lock(&expiry->mutex);
-    expiry->is_stopping = true;
-    pthread_cond_signal(&expiry->wake);
-    pthread_mutex_unlock(&expiry->mutex);
-    pthread_join(expiry->thread, NULL);
+    job_stop(&expiry->job);
     pool_free(expiry->pool);
     pool_free(expiry->clearing_pool);
     expiry_queues_close(expiry);
     json_decref(expiry->adopted);
     pthread_mutex_destroy(&expiry->mutex);
-    pthread_cond_destroy(&expiry->wake);
     free(expiry);
-}
-
-void expiry_wake_locked(struct expiry *expiry)
-{
-    expiry->is_woken = true;
-    pthread_cond_signal(&expiry->wake);
 }
 
 void expiry_wake(struct expiry *expiry)
 {
-    pthread_mutex_lock(&expiry->mutex);
-    expiry_wake_locked(expiry);
-    pthread_mutex_unlock(&expiry->mutex);
+    job_wake(&expiry->job);
 }

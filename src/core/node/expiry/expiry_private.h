@@ -6,6 +6,8 @@
 #define COFFER_CORE_EXPIRY_PRIVATE_H
 
 #include <jansson.h>
+
+#include "base/job.h"
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,10 +23,8 @@ struct expiry {
     uint64_t epoch;
     struct pool *pool;          /* of what waits for the outside */
     struct pool *clearing_pool; /* of the rest: tokens, directories */
-    pthread_t thread;
+    struct background_job job;
     pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping, is_woken;
     size_t n_walks;                    /* the thread's, as the next */
     json_t *adopted;                   /* expiry_adopt.c: the realms that it is done with */
     struct expiry_queue *targets;      /* expiry_queue.c */
@@ -33,10 +33,6 @@ struct expiry {
     int64_t warned_minute;             /* and has got this far; minutes since 1970 */
 };
 
-/* Ends the thread's sleep. Under the mutex. */
-void expiry_wake_locked(struct expiry *expiry);
-
-/* Takes the mutex. */
 bool expiry_is_stopping(struct expiry *expiry);
 
 /* ---- expiry_queue.c ---- */

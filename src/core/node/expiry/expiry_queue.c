@@ -162,7 +162,7 @@ static int in_flight_max(const struct expiry_queue *target)
 /* Takes the next job of a target, or retires this thread from it. Under the mutex. */
 static struct job *next_job(struct expiry_queue *target)
 {
-    if (n_waiting(target) == 0 || target->n_running > in_flight_max(target) || target->expiry->is_stopping)
+    if (n_waiting(target) == 0 || target->n_running > in_flight_max(target) || target->expiry->job.is_stopping)
         return NULL;
     struct job *job = lane_take(target->to_revoke.n_waiting > 0 ? &target->to_revoke : &target->to_clean);
     job->next = target->running;
@@ -214,7 +214,7 @@ static void run_target(void *arg)
         end_job(target, job, rc != OK, &progress);
         staff(target);
         if (lane_wants_more(&target->to_revoke) || lane_wants_more(&target->to_clean))
-            expiry_wake_locked(expiry);
+            job_wake(&expiry->job);
     }
     target->n_running--;
     pthread_mutex_unlock(&expiry->mutex);

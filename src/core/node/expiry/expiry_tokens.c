@@ -85,7 +85,7 @@ static void run_job(void *arg)
     pthread_mutex_lock(&expiry->mutex);
     expiry->ends_tokens = false;
     if (!job->has_failed && (job->more || expiry->has_more_tokens))
-        expiry_wake_locked(expiry);
+        job_wake(&expiry->job);
     pthread_mutex_unlock(&expiry->mutex);
     for (size_t i = 0; i < job->n; i++)
         due_close(&job->dues[i]);

@@ -17,8 +17,8 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -37,10 +37,7 @@ enum { NOTE_WHO_HAS = 1, NOTE_HERE = 2 };
 
 struct realm_keeper {
     struct core *core;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
     size_t next; /* among the missing realms: the first to ask for next time */
 };
 
@@ -170,32 +167,19 @@ static void ask(struct realm_keeper *keeper)
     buf_close(&note);
 }
 
-static void *keep(void *arg)
+static int64_t keep(void *arg)
 {
     struct realm_keeper *keeper = arg;
-    pthread_setname_np(pthread_self(), "realms");
-    pthread_mutex_lock(&keeper->mutex);
-    while (!keeper->is_stopping) {
-        struct timespec until = cond_deadline(LOOK_MS);
-        pthread_mutex_unlock(&keeper->mutex);
-        ask(keeper);
-        drop_again(keeper->core);
-        pthread_mutex_lock(&keeper->mutex);
-        if (!keeper->is_stopping)
-            pthread_cond_timedwait(&keeper->wake, &keeper->mutex, &until);
-    }
-    pthread_mutex_unlock(&keeper->mutex);
-    return NULL;
+    ask(keeper);
+    drop_again(keeper->core);
+    return LOOK_MS;
 }
 
 struct realm_keeper *realm_keeper_start(struct core *core)
 {
     struct realm_keeper *keeper = must_have(calloc(1, sizeof *keeper));
     keeper->core = core;
-    pthread_mutex_init(&keeper->mutex, NULL);
-    cond_init(&keeper->wake);
-    if (pthread_create(&keeper->thread, NULL, keep, keeper) != 0)
-        abort();
+    job_start(&keeper->job, "realms", 0, keep, keeper);
     return keeper;
 }
 
@@ -203,13 +187,7 @@ void realm_keeper_stop(struct realm_keeper *keeper)
 {
     if (keeper == NULL)
         return;
-    pthread_mutex_lock(&keeper->mutex);
-    keeper->is_stopping = true;
-    pthread_cond_signal(&keeper->wake);
-    pthread_mutex_unlock(&keeper->mutex);
-    pthread_join(keeper->thread, NULL);
-    pthread_mutex_destroy(&keeper->mutex);
-    pthread_cond_destroy(&keeper->wake);
+    job_stop(&keeper->job);
     free(keeper);
 }
 

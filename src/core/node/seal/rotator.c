@@ -5,22 +5,18 @@
  *
  * The same look brings audit devices and quotas in line with what is stored: a change that took effect only after its
  * request had given up waiting is noticed by nobody else. And it has the change to another seal tried again and the
- * nodes' authority replaced, each hour engines clear away what has ended, and each ten minutes is counted what there
- * is.
+ * nodes' authority replaced, and each ten minutes is counted what there is.
  */
-#include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/node/cluster/authority.h"
 #include "core/node/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/audit/audit.h"
-#include "core/records/mount/mount.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
 #include "core/node/seal/rotate.h"
@@ -30,17 +26,13 @@
 #include "storage/barrier/realm.h"
 
 #define LOOK_MS     60000
-#define TIDY_LOOKS  60 /* from one time to the next */
 #define COUNT_LOOKS 10
 #define RECORDS_MIN 16 /* fewer are not worth a record: writing that encrypts, too */
 
 struct rotator {
     struct core *core;
     uint64_t epoch;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
     int looks;
 };
 
@@ -116,32 +108,16 @@ static void look(struct rotator *rotator)
     follow_settings(rotator);
     seal_catch_up_again(core);
     authority_keep(core, rotator->epoch);
-    if (rotator->looks % COUNT_LOOKS == 1) /* not at once: a new leader has other things to do */
+    if (rotator->looks++ % COUNT_LOOKS == 1) /* not at once: a new leader has other things to do */
         pool_run(core->pool, usage_count, core);
-    if (++rotator->looks % TIDY_LOOKS == 0) {
-        pool_run(core->pool, mount_tidy_all, core);
-        pool_run(core->pool, namespace_finish_deletions, core);
-    }
     look_at_keyring(rotator, core->barrier, "");
     barrier_each_realm(core->barrier, look_at_realm, rotator);
 }
 
-static void *work(void *arg)
+static int64_t work(void *rotator)
 {
-    struct rotator *rotator = arg;
-    pthread_setname_np(pthread_self(), "rotator");
-    pthread_mutex_lock(&rotator->mutex);
-    while (!rotator->is_stopping) {
-        pthread_mutex_unlock(&rotator->mutex);
-        look(rotator);
-        int pause_ms = failpoint("rotator.look_often") ? 100 : LOOK_MS;
-        pthread_mutex_lock(&rotator->mutex);
-        struct timespec until = cond_deadline(pause_ms);
-        while (!rotator->is_stopping && pthread_cond_timedwait(&rotator->wake, &rotator->mutex, &until) != ETIMEDOUT)
-            ;
-    }
-    pthread_mutex_unlock(&rotator->mutex);
-    return NULL;
+    look(rotator);
+    return failpoint("rotator.look_often") ? 100 : LOOK_MS;
 }
 
 struct rotator *rotator_start(struct core *core, uint64_t epoch)
@@ -149,10 +125,7 @@ struct rotator *rotator_start(struct core *core, uint64_t epoch)
     struct rotator *rotator = must_have(calloc(1, sizeof *rotator));
     rotator->core = core;
     rotator->epoch = epoch;
-    pthread_mutex_init(&rotator->mutex, NULL);
-    cond_init(&rotator->wake);
-    if (pthread_create(&rotator->thread, NULL, work, rotator) != 0)
-        abort();
+    job_start(&rotator->job, "rotator", 0, work, rotator);
     return rotator;
 }
 
@@ -160,12 +133,6 @@ void rotator_stop(struct rotator *rotator)
 {
     if (rotator == NULL)
         return;
-    pthread_mutex_lock(&rotator->mutex);
-    rotator->is_stopping = true;
-    pthread_cond_signal(&rotator->wake);
-    pthread_mutex_unlock(&rotator->mutex);
-    pthread_join(rotator->thread, NULL);
-    pthread_mutex_destroy(&rotator->mutex);
-    pthread_cond_destroy(&rotator->wake);
+    job_stop(&rotator->job);
     free(rotator);
 }

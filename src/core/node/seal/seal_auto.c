@@ -8,7 +8,6 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/failpoint.h"
 #include "base/json.h"
@@ -135,7 +134,7 @@ static bool needs_people(struct core *core)
 }
 
 /* True once the node has been open, whoever opened it: it may have been sealed again since, and wants to stay so. */
-static bool try_to_open(struct core *core, int *pause_ms)
+static bool try_to_open(struct core *core, int64_t *pause_ms)
 {
     struct err err = {0};
     pthread_mutex_lock(&core->node->seal_mutex);
@@ -144,25 +143,19 @@ static bool try_to_open(struct core *core, int *pause_ms)
         is_open = seal_auto_open(core, &err) == OK;
         if (!is_open)
             log_warn("core", "cannot unseal yet: %s. Retrying", err_text(&err));
-        *pause_ms = *pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : *pause_ms * 2;
+        *pause_ms = backoff_next_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, *pause_ms);
     }
     pthread_mutex_unlock(&core->node->seal_mutex);
     return is_open;
 }
 
-static void try_until_open(struct core *core)
+static int64_t try_until_open(void *arg)
 {
-    int pause_ms = PAUSE_FIRST_MS;
-    while (!atomic_load(&core->node->auto_stopping) && !try_to_open(core, &pause_ms))
-        for (int ms = 0; ms < pause_ms && !atomic_load(&core->node->auto_stopping); ms += 50)
-            usleep(50000);
-}
-
-static void *unseal_by_itself(void *arg)
-{
-    pthread_setname_np(pthread_self(), "auto_unseal");
-    try_until_open(arg);
-    return NULL;
+    struct core *core = arg;
+    int64_t pause_ms = PAUSE_FIRST_MS;
+    while (!core->node->auto_job.is_stopping && !try_to_open(core, &pause_ms))
+        job_sleep(&core->node->auto_job, pause_ms);
+    return JOB_DONE;
 }
 
 void seal_auto_start(struct core *core)
@@ -174,18 +167,12 @@ void seal_auto_start(struct core *core)
     if (!seal_is_auto(core))
         return;
     core->node->seal_monitor = seal_monitor_start(core);
-    core->node->auto_running = pthread_create(&core->node->auto_thread, NULL, unseal_by_itself, core) == 0;
+    job_start(&core->node->auto_job, "auto_unseal", 0, try_until_open, core);
 }
 
 void seal_auto_stop(struct core *core)
 {
-    atomic_store(&core->node->auto_stopping, true);
-    pthread_mutex_lock(&core->node->seal_mutex);
-    bool was_running = core->node->auto_running;
-    core->node->auto_running = false;
-    pthread_mutex_unlock(&core->node->seal_mutex);
-    if (was_running)
-        pthread_join(core->node->auto_thread, NULL);
+    job_stop(&core->node->auto_job);
     for (size_t i = 0; i <= SEALS_MAX; i++) {
         seal_keeper_stop(core->node->seal_keepers[i]);
         core->node->seal_keepers[i] = NULL;

@@ -6,13 +6,11 @@
  * Every node does so from its start on, sealed or not, for its token may be its own; and of a seal that is being
  * replaced too, for that may open the cluster for long still.
  */
-#include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/cond.h"
 #include "base/duration.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "core/node/seal/seal_private.h"
 
@@ -23,10 +21,7 @@
 struct seal_keeper {
     const struct seal_type *seal;
     const json_t *settings;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool is_stopping;
+    struct background_job job;
     int64_t left_s;    /* what the last renewal gave */
     char problem[256]; /* what was said last, to say it once */
 };
@@ -71,22 +66,10 @@ static int64_t renew(struct seal_keeper *keeper)
     return pause_s < 1 ? 1 : pause_s > PAUSE_MAX_S ? PAUSE_MAX_S : pause_s;
 }
 
-static void *work(void *arg)
+static int64_t work(void *keeper)
 {
-    struct seal_keeper *keeper = arg;
-    int64_t pause_s;
-    pthread_setname_np(pthread_self(), "seal_keeper");
-    while ((pause_s = renew(keeper)) > 0) {
-        struct timespec until = cond_deadline(pause_s * 1000);
-        pthread_mutex_lock(&keeper->mutex);
-        while (!keeper->is_stopping && pthread_cond_timedwait(&keeper->wake, &keeper->mutex, &until) != ETIMEDOUT)
-            ;
-        bool is_stopping = keeper->is_stopping;
-        pthread_mutex_unlock(&keeper->mutex);
-        if (is_stopping)
-            break;
-    }
-    return NULL;
+    int64_t pause_s = renew(keeper);
+    return pause_s > 0 ? pause_s * 1000 : JOB_DONE;
 }
 
 struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t *settings)
@@ -96,10 +79,7 @@ struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t
     struct seal_keeper *keeper = must_have(calloc(1, sizeof *keeper));
     keeper->seal = seal;
     keeper->settings = settings;
-    pthread_mutex_init(&keeper->mutex, NULL);
-    cond_init(&keeper->wake);
-    if (pthread_create(&keeper->thread, NULL, work, keeper) != 0)
-        abort();
+    job_start(&keeper->job, "seal_keeper", 0, work, keeper);
     return keeper;
 }
 
@@ -107,12 +87,6 @@ void seal_keeper_stop(struct seal_keeper *keeper)
 {
     if (keeper == NULL)
         return;
-    pthread_mutex_lock(&keeper->mutex);
-    keeper->is_stopping = true;
-    pthread_cond_signal(&keeper->wake);
-    pthread_mutex_unlock(&keeper->mutex);
-    pthread_join(keeper->thread, NULL);
-    pthread_mutex_destroy(&keeper->mutex);
-    pthread_cond_destroy(&keeper->wake);
+    job_stop(&keeper->job);
     free(keeper);
 }

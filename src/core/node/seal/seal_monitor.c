@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -25,11 +25,11 @@
 
 struct seal_monitor {
     struct core *core;
-    pthread_t thread;
+    struct background_job job;
+    json_t *checked; /* the record at the last run */
+    int64_t due_ms;
     pthread_mutex_t mutex; /* guards what follows */
-    pthread_cond_t wake;
-    bool is_stopping;
-    json_t *results; /* by name: {"name", "type", "healthy", "checked_at"} */
+    json_t *results;       /* by name: {"name", "type", "healthy", "checked_at"} */
 };
 
 /* ---- Checking ---- */
@@ -73,18 +73,6 @@ static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, co
     return rc == OK;
 }
 
-/* False if it is to stop. */
-static bool wait_ms(struct seal_monitor *monitor, int64_t ms)
-{
-    struct timespec until = cond_deadline(ms);
-    pthread_mutex_lock(&monitor->mutex);
-    while (!monitor->is_stopping && pthread_cond_timedwait(&monitor->wake, &monitor->mutex, &until) == 0)
-        ;
-    bool goes_on = !monitor->is_stopping;
-    pthread_mutex_unlock(&monitor->mutex);
-    return goes_on;
-}
-
 /* Returns after how long to check again. */
 static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
 {
@@ -92,7 +80,7 @@ static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
                                   "\"coffer operator rekey -target=recovery\"";
     const struct seals seals = seals_configured(monitor->core);
     bool are_healthy = true;
-    for (size_t i = 0; i < seals.n && wait_ms(monitor, 0); i++)
+    for (size_t i = 0; i < seals.n && !monitor->job.is_stopping; i++)
         are_healthy = check_seal(monitor, &seals.all[i], config) && are_healthy;
     if (monitor->core->options.unseal_with_recovery_keys)
         note_result(monitor, RECOVERY_NAME, "shamir", seal_recovery_opens(monitor->core, config) ? NULL : no_copy);
@@ -101,23 +89,17 @@ static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
     return are_healthy ? HEALTHY_MS : UNHEALTHY_MS;
 }
 
-static void *run(void *arg)
+static int64_t run(void *arg)
 {
     struct seal_monitor *monitor = arg;
-    json_t *checked = NULL;
-    int64_t due_ms = 0;
-    pthread_setname_np(pthread_self(), "seal_monitor");
-    while (wait_ms(monitor, LOOK_MS)) {
-        json_t *config = core_check_initialized(monitor->core) ? seal_config(monitor->core) : NULL;
-        if (config != NULL && (clock_steady_ms() >= due_ms || !json_equal(config, checked))) {
-            int64_t pause_ms = check_all(monitor, config);
-            due_ms = clock_steady_ms() + pause_ms;
-        }
-        json_decref(checked);
-        checked = config;
+    json_t *config = core_check_initialized(monitor->core) ? seal_config(monitor->core) : NULL;
+    if (config != NULL && (clock_steady_ms() >= monitor->due_ms || !json_equal(config, monitor->checked))) {
+        int64_t pause_ms = check_all(monitor, config);
+        monitor->due_ms = clock_steady_ms() + pause_ms;
     }
-    json_decref(checked);
-    return NULL;
+    json_decref(monitor->checked);
+    monitor->checked = config;
+    return LOOK_MS;
 }
 
 /* ---- For others ---- */
@@ -144,9 +126,7 @@ struct seal_monitor *seal_monitor_start(struct core *core)
     monitor->core = core;
     monitor->results = json_object();
     pthread_mutex_init(&monitor->mutex, NULL);
-    cond_init(&monitor->wake);
-    if (pthread_create(&monitor->thread, NULL, run, monitor) != 0)
-        abort();
+    job_start(&monitor->job, "seal_monitor", LOOK_MS, run, monitor);
     return monitor;
 }
 
@@ -154,19 +134,15 @@ void seal_monitor_stop(struct seal_monitor *monitor)
 {
     if (monitor == NULL)
         return;
-    pthread_mutex_lock(&monitor->mutex);
-    monitor->is_stopping = true;
-    pthread_cond_signal(&monitor->wake);
-    pthread_mutex_unlock(&monitor->mutex);
-    pthread_join(monitor->thread, NULL);
+    job_stop(&monitor->job);
 }
 
 void seal_monitor_free(struct seal_monitor *monitor)
 {
     if (monitor == NULL)
         return;
+    json_decref(monitor->checked);
     json_decref(monitor->results);
-    pthread_cond_destroy(&monitor->wake);
     pthread_mutex_destroy(&monitor->mutex);
     free(monitor);
 }

@@ -3,15 +3,13 @@
  * snapshot_auto_work.c — the worker that takes snapshots by schedule, one after the other, and clears away what
  * restores have left.
  */
-#include <errno.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/node/node_private.h"
@@ -27,10 +25,7 @@
 struct snapshot_auto {
     struct core *core;
     uint64_t epoch;
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    atomic_bool is_stopping;
+    struct background_job job;
 };
 
 /* One configuration, and how it went. */
@@ -149,9 +144,9 @@ static void take(struct snapshot_auto *worker, struct turn *turn, const struct a
                            .config = turn->config,
                            .status = turn->status,
                            .file_name = file_name,
-                           .is_off = &worker->is_stopping};
+                           .is_off = &worker->job.is_stopping};
     int rc = save(&job, place, &err);
-    if (rc != OK && worker->is_stopping)
+    if (rc != OK && worker->job.is_stopping)
         return; /* whoever is active next tries it again */
     note_end(worker, turn, rc == OK, &err);
     if (request_run_internal(worker->core, worker->epoch, store_status, turn, &err) != OK)
@@ -190,28 +185,18 @@ static void look(struct snapshot_auto *worker)
         return;
     json_array_foreach(names, i, name)
     {
-        if (!worker->is_stopping)
+        if (!worker->job.is_stopping)
             take_if_due(worker, json_string_value(name));
     }
     json_decref(names);
 }
 
-static void *work(void *arg)
+static int64_t work(void *arg)
 {
     struct snapshot_auto *worker = arg;
-    pthread_setname_np(pthread_self(), "snapshots");
-    pthread_mutex_lock(&worker->mutex);
-    while (!worker->is_stopping) {
-        pthread_mutex_unlock(&worker->mutex);
-        snapshot_abandon_old(worker->core, worker->epoch);
-        look(worker);
-        pthread_mutex_lock(&worker->mutex);
-        struct timespec until = cond_deadline(LOOK_MS);
-        while (!worker->is_stopping && pthread_cond_timedwait(&worker->wake, &worker->mutex, &until) != ETIMEDOUT)
-            ;
-    }
-    pthread_mutex_unlock(&worker->mutex);
-    return NULL;
+    snapshot_abandon_old(worker->core, worker->epoch);
+    look(worker);
+    return LOOK_MS;
 }
 
 struct snapshot_auto *snapshot_auto_start(struct core *core, uint64_t epoch)
@@ -219,10 +204,7 @@ struct snapshot_auto *snapshot_auto_start(struct core *core, uint64_t epoch)
     struct snapshot_auto *worker = must_have(calloc(1, sizeof *worker));
     worker->core = core;
     worker->epoch = epoch;
-    pthread_mutex_init(&worker->mutex, NULL);
-    cond_init(&worker->wake);
-    if (pthread_create(&worker->thread, NULL, work, worker) != 0)
-        abort();
+    job_start(&worker->job, "snapshots", 0, work, worker);
     return worker;
 }
 
@@ -230,12 +212,6 @@ void snapshot_auto_stop(struct snapshot_auto *worker)
 {
     if (worker == NULL)
         return;
-    pthread_mutex_lock(&worker->mutex);
-    worker->is_stopping = true;
-    pthread_cond_signal(&worker->wake);
-    pthread_mutex_unlock(&worker->mutex);
-    pthread_join(worker->thread, NULL);
-    pthread_mutex_destroy(&worker->mutex);
-    pthread_cond_destroy(&worker->wake);
+    job_stop(&worker->job);
     free(worker);
 }

@@ -13,6 +13,7 @@
 
 #include "aws/partition.h"
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/engine/request.h"
@@ -159,10 +160,9 @@ static int put_parts(struct upload *upload, struct err *err)
         part.offset += (off_t)done;
         part.size = file->size - done < upload->part_size ? file->size - done : upload->part_size;
         rc = put_part(upload, number, &part, err);
-        for (int pause_ms = PAUSE_MS; rc != OK && !is_off(upload->job) && pause_ms < PAUSE_MS << (TRIES - 1);
-             pause_ms *= 2) {
+        for (int n = 0; rc != OK && !is_off(upload->job) && n < TRIES - 1; n++) {
             log_info("snapshot", "part %d of %s: %s. Retrying", number, upload->job->file_name, err_text(err));
-            rest(upload->job, pause_ms);
+            rest(upload->job, (int)backoff_ms(PAUSE_MS, INT32_MAX, n));
             *err = (struct err){0};
             rc = put_part(upload, number, &part, err);
         }

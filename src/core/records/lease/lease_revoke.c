@@ -25,6 +25,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/context/core.h"
@@ -226,12 +227,8 @@ static int begin_anew(struct request *req, struct lease *lease, int64_t in_s)
 /* Half of the pause is certain, half is chance, so that what failed together does not come again together. */
 static int64_t retry_in_s(int64_t attempts)
 {
-    uint32_t random;
-    int64_t ms = attempts > 10 ? RETRY_MS_MAX : (int64_t)RETRY_FIRST_MS << attempts;
-    if (ms > RETRY_MS_MAX)
-        ms = RETRY_MS_MAX;
-    random_bytes(&random, sizeof random);
-    return (ms / 2 + (int64_t)(random % (uint32_t)(ms / 2 + 1)) + 999) / 1000;
+    int64_t ms = backoff_ms(RETRY_FIRST_MS, RETRY_MS_MAX, attempts);
+    return (backoff_jitter_ms(ms / 2, ms) + 999) / 1000;
 }
 
 /* After as long a pause as the lease is old: what comes late stays for no longer than it took to come. */

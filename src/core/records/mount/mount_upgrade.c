@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/failpoint.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
@@ -168,7 +169,7 @@ static void finish_within(struct core *core, uint64_t epoch, const char *namespa
         job.at++;
         log_warn("core", "the data of a mount could not be converted: %s. Retrying", err_text(&err));
         pause_while_leading(core, epoch, pause_ms);
-        pause_ms = pause_ms < PAUSE_MS_MAX / 2 ? 2 * pause_ms : PAUSE_MS_MAX;
+        pause_ms = (int)backoff_next_ms(1000, PAUSE_MS_MAX, pause_ms);
     }
 }
 

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tidy.c — has the engines delete expired data once an hour. The timer belongs to the process and not to a term as
+ * leader, and its first period is short, so that neither elections nor restarts put the work off for ever.
+ */
+#include "base/failpoint.h"
+#include "base/pool.h"
+#include "core/node/namespace/namespace_admin.h"
+#include "core/node/node_private.h"
+#include "core/records/mount/mount.h"
+
+#define FIRST_MS    900000
+#define INTERVAL_MS 3600000
+#define STANDBY_MS  60000 /* how often a node whose turn has come checks whether it is active */
+
+static int64_t run(void *arg)
+{
+    struct core *core = arg;
+    int64_t speed = failpoint("rotator.look_often") ? 600 : 1;
+    if (core_epoch(core) == 0)
+        return STANDBY_MS / speed;
+    pool_run(core->pool, mount_tidy_all, core);
+    pool_run(core->pool, namespace_finish_deletions, core);
+    return INTERVAL_MS / speed;
+}
+
+void tidy_timer_start(struct core *core)
+{
+    job_start(&core->node->tidy_job, "tidy", failpoint("rotator.look_often") ? 6000 : FIRST_MS, run, core);
+}
