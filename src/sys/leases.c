@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease.h"
+#include "core/records/lease/lease_warnings.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/pipeline/subject.h"
@@ -14,6 +15,8 @@
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 #include "core/records/namespace/namespace_former.h"
+
+#define WARNING_HEADER_MAX 2000
 
 const struct field sys_lease_fields[] = {
     {"lease_id", FIELD_STRING, "The ID of the lease."},
@@ -128,6 +131,37 @@ int sys_leases_renew(struct request *req)
     return rc;
 }
 
+/* RFC 7240. */
+static bool prefers_body(struct request *req)
+{
+    json_t *values = req->header_values != NULL ? req->header_values(req, "prefer") : NULL;
+    bool prefers = false;
+    for (size_t i = 0; i < json_array_size(values); i++)
+        prefers |= strstr(json_string_value(json_array_get(values, i)), "return=representation") != NULL;
+    json_decref(values);
+    return prefers;
+}
+
+/* Passes rc on. Warnings in the body would turn the 204 that clients check for into 200, so a client has to ask. */
+static int with_warnings(struct request *req, const char *prefix, int rc)
+{
+    if (rc != OK)
+        return rc;
+    json_t *warnings =
+        lease_warnings(req, &(struct lease_warning_filter){.prefix = prefix, .since_ms = req->started_ms});
+    const char *header = NULL;
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        const char *text = json_string_value(json_array_get(warnings, i));
+        if (prefers_body(req))
+            reply_warn(req, "%s", text);
+        else
+            header = header != NULL ? arena_join(&req->arena, header, "; ", text, NULL) : text;
+    }
+    if (header != NULL)
+        reply_header(req, "X-Coffer-Warning", arena_printf(&req->arena, "%.*s", WARNING_HEADER_MAX, header));
+    return OK;
+}
+
 /* What was queued is answered by 202: nobody should think that it is done. */
 static int queued(struct request *req)
 {
@@ -145,22 +179,25 @@ static int expire_one(struct request *req, const char *id)
     return rc == OK ? queued(req) : rc;
 }
 
+static int revoke_one(struct request *req, const char *id)
+{
+    struct lease *lease;
+    int rc = lease_get(req, id, &lease);
+    if (rc == ERR_NOTFOUND || rc == ERR_INVALID)
+        return OK;
+    return rc == OK ? lease_revoke_in_turn(req, lease) : rc;
+}
+
 int sys_leases_revoke(struct request *req)
 {
     const char *id;
-    struct lease *lease;
     int rc = lease_id(req, &id);
     if (rc != OK)
         return rc;
     const struct token *token = token_of(req, id);
     if (token != NULL)
         return token_revoke(req, token);
-    if (!field_bool(req, "sync", true))
-        return expire_one(req, id);
-    rc = lease_get(req, id, &lease);
-    if (rc == ERR_NOTFOUND || rc == ERR_INVALID)
-        return OK;
-    return rc == OK ? lease_revoke_in_turn(req, lease) : rc;
+    return with_warnings(req, id, field_bool(req, "sync", true) ? revoke_one(req, id) : expire_one(req, id));
 }
 
 static const char *prefix_of(struct request *req)
@@ -191,13 +228,13 @@ int sys_leases_revoke_prefix(struct request *req)
 {
     size_t n;
     if (field_bool(req, "sync", true))
-        return revoke_below(req, false);
+        return with_warnings(req, capture(req, "prefix"), revoke_below(req, false));
     const char *prefix = namespace_current_name(req, capture(req, "prefix"));
     int rc = lease_expire_prefix(req, prefix, &n); /* a whole id is taken as one too */
-    return rc == OK ? queued(req) : rc;
+    return rc == OK ? with_warnings(req, prefix, queued(req)) : rc;
 }
 
 int sys_leases_revoke_force(struct request *req)
 {
-    return revoke_below(req, true);
+    return with_warnings(req, capture(req, "prefix"), revoke_below(req, true));
 }

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/records/lease/lease_list.h"
+#include "core/records/lease/lease_warnings.h"
 #include "core/records/policy/policy.h"
 #include "core/records/token/token.h"
 #include "sys/handlers.h"
@@ -150,6 +151,28 @@ static json_t *summary_of(const struct page *page)
                      page->req->token->num_uses != 0);
 }
 
+static bool may_see(void *arg, const char *id)
+{
+    const struct page *page = arg;
+    const char *dir = arena_strndup(&page->req->arena, id, (size_t)(strrchr(id, '/') + 1 - id));
+    return may_enter(arg, dir) && may_look_up(page, id);
+}
+
+/* Of the revocations since `since`; their leases may be gone. */
+static void add_warnings(struct page *page, const char *prefix, json_t *summary)
+{
+    int64_t now_s = request_time_s(page->req);
+    if (page->since_s < 0 || page->since_s > now_s)
+        return;
+    const struct lease_warning_filter filter = {.prefix = prefix,
+                                                .since_ms = clock_steady_ms() - (now_s - page->since_s + 1) * 1000,
+                                                .may_see = may_see,
+                                                .arg = page};
+    json_t *warnings = lease_warnings(page->req, &filter);
+    if (json_array_size(warnings) > 0)
+        json_object_set(summary, "revoke_warnings", warnings);
+}
+
 /* ---- The route ---- */
 
 static int check_request(struct request *req, struct page *page)
@@ -180,6 +203,8 @@ static int answer_page(struct request *req, struct page *page, bool is_summary)
         return rc;
     json_t *data = is_summary ? summary_of(page) : json_pack("{s:O}", "leases", page->leases);
     json_object_set_new(data, "next_cursor", json_string(cursor));
+    if (is_summary && *cursor == '\0')
+        add_warnings(page, listing.prefix, data);
     reply_data(req, data);
     return OK;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the server answered, whoever was asked.
-import {write} from "./api.js";
+import {revokeAt, write} from "./api.js";
 import {h} from "./dom.js";
 import {textOf} from "./json.js";
 import {button, copier, countdown, download, notice, table} from "./parts.js";
@@ -20,6 +20,8 @@ export function value(of) {
 export const values = object => table(["Name", "Value", ""], Object.entries(object).map(([name, of]) =>
   [name, value(of), of !== null && of !== "" && h("div", {className: "actions"}, copier(() => textOf(of)))]));
 
+export const REVOKING = "Applications that use them lose access. If some cannot be ended, such as AWS sessions, you are told how long they last.";
+
 /** A credential's time, running, and what can be done about it. */
 export function lease({lease_id: id, lease_duration: seconds, renewable}) {
   const time = h("span", null, countdown(seconds));
@@ -29,10 +31,10 @@ export function lease({lease_id: id, lease_duration: seconds, renewable}) {
       time.replaceChildren(countdown(renewed.lease_duration));
     }, {type: "button", needs: "update sys/leases/renew"}),
     button("Revoke now", async () => {
-      await write("sys/leases/revoke", {lease_id: id});
-      what.replaceChildren("The lease was revoked. These credentials no longer work.");
+      const warnings = await revokeAt("sys/leases/revoke", {lease_id: id});
+      what.replaceChildren(`The lease was revoked. ${warnings.length > 0 ? `Warning: ${warnings.join("; ")}` : "These credentials no longer work"}.`);
     }, {type: "button", kind: "danger", needs: "update sys/leases/revoke",
-      asks: [`Revoke these credentials of ${id.replace(/\/[^/]*$/, "")}?`, {about: "They stop working immediately.", verb: "Revoke"}]}));
+      asks: [`Revoke these credentials of ${id.replace(/\/[^/]*$/, "")}?`, {about: REVOKING, verb: "Revoke"}]}));
   return what;
 }
 

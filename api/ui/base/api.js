@@ -41,12 +41,13 @@ async function bodyOf(response) {
  * path: as on the command line, "secret/data/my app". within: the namespace; "" for what is the whole server's. wrap: for how
  * long the answer is kept for whoever gets the token that comes instead.
  */
-export async function ask(method, path, {query = {}, body, token = session.token, within = namespace(), wrap} = {}) {
+export async function ask(method, path, {query = {}, body, token = session.token, within = namespace(), wrap, prefer} = {}) {
   if (BAD_NAME.test(path)) throw new Error(`${path} is not a valid path: no part between slashes may be empty, "." or "..".`);
   const headers = {"X-Vault-Request": "true"};
   const asked = new URLSearchParams(query).toString();
   if (token) headers["X-Vault-Token"] = token;
   if (within) headers["X-Vault-Namespace"] = within;
+  if (prefer) headers.Prefer = prefer;
   if (wrap) headers["X-Vault-Wrap-TTL"] = wrap;
   if (body !== undefined)
     headers["Content-Type"] = body instanceof Blob ? "application/octet-stream" : method === "PATCH" ? "application/merge-patch+json" : "application/json";
@@ -77,6 +78,8 @@ async function endIfOver(token) {
 
 export const read = (path, query) => ask("GET", path, {query});
 export const write = (path, body = {}) => ask("POST", path, {body});
+/** Revokes leases. Gives the warnings about what could not be ended, which are announced, too. */
+export const revokeAt = async (path, body = {}) => (await ask("POST", path, {body, prefer: "return=representation"}))?.warnings ?? [];
 export const remove = path => ask("DELETE", path);
 
 const isUnknown = error => error instanceof Refused && [403, 404].includes(error.status);

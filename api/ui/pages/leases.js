@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is lent out: credentials and logins, by what they are for. All leases are loaded, so that the filter misses none.
-import {attempt, each, mounts, read, write} from "../base/api.js";
+import {REVOKING} from "../base/answer.js";
+import {attempt, each, mounts, read, revokeAt, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
 import {filtered, folderListing, longTable} from "../base/list.js";
 import {announce} from "../base/messages.js";
@@ -56,7 +57,7 @@ function purpose(prefix, role) {
   return role ? `Logins with the role ${role}` : steps.length > 3 ? `Logins of ${steps.at(-1)}` : "Logins";
 }
 
-const revoke = ({lease_id}) => write("sys/leases/revoke", {lease_id});
+const revoke = ({lease_id}) => revokeAt("sys/leases/revoke", {lease_id});
 
 async function revokeEach(leases) {
   const errors = (await each(leases, lease => revoke(lease).then(() => null, error => error))).filter(Boolean);
@@ -64,12 +65,12 @@ async function revokeEach(leases) {
   again();
 }
 
-const consequence = prefix => (isLogin(prefix) ? "Tokens and credentials that were created with them stop working, too." : "They stop working immediately.");
+const consequence = prefix => (isLogin(prefix) ? "Tokens and credentials that were created with them stop working, too." : REVOKING);
 
 /** All credentials of a role go in one request. Logins of several roles share a path, so they go one by one, as do those of a filter. */
 function revokeAll(leases, title, typed, {kind, named}) {
   const prefix = prefixOf(leases[0]), whole = !typed && !isLogin(prefix) && `sys/leases/revoke-prefix/${prefix.slice(0, -1)}`;
-  const work = async () => (whole && await may(`sudo ${whole}`) ? write(whole).then(again) : revokeEach(leases));
+  const work = async () => (whole && await may(`sudo ${whole}`) ? revokeAt(whole).then(again) : revokeEach(leases));
   const text = typed ? `Revoke these ${leases.length.toLocaleString("en")}` : "Revoke all";
   return button(text, work, {kind, ariaLabel: named ? `${text}: ${title}` : null, needs: ["update sys/leases/revoke", ...(whole ? [`sudo ${whole}`] : [])],
     asks: [`${title}: revoke ${counted(leases.length, "lease")}${typed && ` matching "${typed}"`}?`, {about: consequence(prefix), verb: "Revoke"}]});
@@ -103,8 +104,8 @@ function leaseRow(lease, title) {
   const holder = holderOf(lease), short = id.split("/").at(-1).slice(0, 16), time = h("span", null, timeOf(lease));
   const renew = async () => time.replaceChildren(countdown((await write("sys/leases/renew", {lease_id: id})).lease_duration));
   const end = async () => {
-    await revoke(lease);
-    time.replaceChildren(badge("revoked", "bad"));
+    const warnings = await revoke(lease);
+    time.replaceChildren(warnings.length > 0 ? badge("revoked, with a warning", "warn") : badge("revoked", "bad"));
     actions.replaceChildren();
   };
   const actions = h("div", {className: "actions"}, renewable && button("Renew", renew, {kind: "quiet", needs: "update sys/leases/renew"}),

@@ -30,11 +30,22 @@ static int lease_renew(struct cli *cli)
     return output_secret(cli, secret);
 }
 
+/* Prints what the server could not end. body is consumed. */
+static int send_revocation(struct cli *cli, const char *path, json_t *body, json_t **ret_secret)
+{
+    if (!option_flag(cli, "output-curl-string") && option_text(cli, "wrap-ttl") == NULL)
+        api_set_header(cli, "Prefer", "return=representation");
+    int rc = api_write(cli, path, body, ret_secret);
+    if (rc == OK)
+        output_warnings(*ret_secret);
+    return rc;
+}
+
 static int revoke_by_force(struct cli *cli, const char *prefix)
 {
     json_t *secret;
     fputs("Warning! Force-removing leases can cause Coffer to become out of sync with\nsecret engines!\n", stderr);
-    if (api_write(cli, cli_printf(cli, "sys/leases/revoke-force/%s", prefix), json_object(), &secret))
+    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-force/%s", prefix), json_object(), &secret))
         return cli_fail(cli, "Error force revoking leases with prefix %s", prefix);
     return cli_success(cli, "Success! Force revoked any leases with prefix: %s", prefix);
 }
@@ -51,9 +62,10 @@ static int revoke_prefix(struct cli *cli, const char *prefix, bool sync)
     json_t *body = json_pack("{s:b}", "sync", sync), *secret;
     int64_t asked_ms = clock_steady_ms();
     int code;
-    if (api_write(cli, cli_printf(cli, "sys/leases/revoke-prefix/%s", prefix), body, &secret))
+    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-prefix/%s", prefix), body, &secret))
         return cli_fail(cli, "Error revoking leases with prefix %s", prefix);
-    if (!sync && wants_progress(cli) && lease_watch_queued(cli, prefix, asked_ms, &code))
+    if (!sync && wants_progress(cli) &&
+        lease_watch_queued(cli, prefix, asked_ms, json_list_at(secret, "warnings"), &code))
         return code;
     if (!sync)
         return cli_success(cli, "All revocation operations queued successfully!");
@@ -94,7 +106,7 @@ static int lease_revoke(struct cli *cli)
         return revoke_by_force(cli, id);
     if (option_flag(cli, "prefix"))
         return revoke_prefix(cli, id, sync);
-    if (api_write(cli, "sys/leases/revoke", json_pack("{s:s, s:b}", "lease_id", id, "sync", sync), &secret))
+    if (send_revocation(cli, "sys/leases/revoke", json_pack("{s:s, s:b}", "lease_id", id, "sync", sync), &secret))
         return cli_fail(cli, "Error revoking lease %s", id);
     if (check_not_prefix(cli, id))
         return EXIT_REMOTE;

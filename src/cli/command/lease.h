@@ -26,6 +26,7 @@ int lease_watch(struct cli *cli);
  * Shows the progress of a revocation that was requested at asked_ms (steady clock), until it is complete. Returns
  * false, and has printed nothing, if there is nothing to show, or the server or the token does not allow it.
  */
-bool lease_watch_queued(struct cli *cli, const char *prefix, int64_t asked_ms, int *ret_code);
+bool lease_watch_queued(struct cli *cli, const char *prefix, int64_t asked_ms, const json_t *shown_warnings,
+                        int *ret_code);
 
 #endif

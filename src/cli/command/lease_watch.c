@@ -16,6 +16,7 @@
 #include "cli/client/failover.h"
 #include "cli/command/lease.h"
 #include "cli/options.h"
+#include "cli/output/output.h"
 #include "cli/output/progress.h"
 
 #define PAUSE_MS_MIN   250
@@ -39,6 +40,8 @@ struct watch {
     bool has_terminal, has_limited_uses;
     int64_t since_s; /* when the revocation began, by the server's clock; until that is known, relative to now */
     struct failover failover;
+    const json_t *shown_warnings; /* those of the response that queued the revocation; or NULL */
+    json_t *warnings;             /* the others */
 
     struct tally tally;
     int64_t total;
@@ -49,6 +52,18 @@ struct watch {
 };
 
 /* ---- Counting ---- */
+
+/* The server repeats them in each summary. */
+static void take_warnings(struct watch *watch, const json_t *warnings)
+{
+    if (warnings != NULL)
+        json_array_clear(watch->warnings);
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        json_t *warning = json_array_get(warnings, i);
+        if (json_is_string(warning) && !json_list_has(watch->shown_warnings, json_string_value(warning)))
+            json_array_append(watch->warnings, warning);
+    }
+}
 
 static void add_page(struct watch *watch, const json_t *page, struct tally *tally)
 {
@@ -61,6 +76,7 @@ static void add_page(struct watch *watch, const json_t *page, struct tally *tall
     tally->working += left - (json_int(page, "locked_out", 0) - json_int(counts, "verifying", 0));
     tally->failing += failing;
     tally->untouched += untouched;
+    take_warnings(watch, json_list_at(page, "revoke_warnings"));
     watch->since_s = json_int(page, "since", 0);
     watch->has_limited_uses = json_flag(page, "limited_uses", false);
     if (*json_str(page, "revoke_error", "") != '\0')
@@ -288,6 +304,8 @@ static int follow(struct watch *watch, const struct tally *first)
 static int run(struct watch *watch, int *ret_code)
 {
     struct tally first;
+    watch->warnings = json_array();
+    json_t *report = json_pack("{s:o}", "warnings", watch->warnings);
     interruption_notice = cli_printf(watch->cli, "\nInterrupted. %s", how_to_go_on(watch));
     void (*before)(int) = signal(SIGINT, on_interruption);
     int rc = count(watch, &first);
@@ -300,14 +318,18 @@ static int run(struct watch *watch, int *ret_code)
     if (rc == OK)
         *ret_code = follow(watch, &first);
     signal(SIGINT, before);
+    output_warnings(report);
+    json_decref(report);
     return rc;
 }
 
-bool lease_watch_queued(struct cli *cli, const char *prefix, int64_t asked_ms, int *ret_code)
+bool lease_watch_queued(struct cli *cli, const char *prefix, int64_t asked_ms, const json_t *shown_warnings,
+                        int *ret_code)
 {
     struct watch watch = {.cli = cli,
                           .prefix = prefix,
                           .has_revoked = true,
+                          .shown_warnings = shown_warnings,
                           .has_terminal = true,
                           .since_s = -(clock_steady_ms() - asked_ms) / 1000 - 2};
     return run(&watch, ret_code) == OK;

@@ -19,6 +19,8 @@
 struct core_hooks {
     void (*note_audit)(struct core *core, bool is_taken);
     void (*wake_expiry)(struct core *core);
+    /* A credential was issued at the target of this revocation queue, so failed revocations may work now. */
+    void (*note_target_up)(struct core *core, const char *queue);
 };
 
 struct core {

@@ -218,6 +218,11 @@ struct engine {
      */
     int (*clean_up)(struct request *req, const json_t *data);
     /*
+     * Calls lease_warn() for what revoke() will not be able to end, as far as data alone tells. This also reaches
+     * clients that do not wait for the revocation. It must not block or write.
+     */
+    void (*revoke_warnings)(struct request *req, const json_t *data);
+    /*
      * Whether a lease, or for auth methods a token, may live longer, and within what bounds. An auth method repeats the
      * checks of its login here. NULL: a lease may, a token may not.
      */

@@ -67,6 +67,20 @@ void lease_not_there(struct request *req);
 /* In revoke(): the credential no longer works, and the engine's clean_up() is to remove the rest. */
 void lease_needs_cleanup(struct request *req);
 /*
+ * In revoke(), clean_up() and revoke_warnings(): tells the client and the log what could not be ended or verified. The
+ * revocation still succeeds. " until <time>" is appended unless until_s is 0. Equal texts of many leases are shown
+ * once, with the latest time, so name a user only if the reader must act on it. In a handler, this is reply_warn().
+ */
+void lease_warn(struct request *req, int64_t until_s, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* In the same three: when the lease was to expire, and when its revocation became due. Cluster time. */
+int64_t lease_expiry_s(const struct request *req);
+int64_t lease_due_s(const struct request *req);
+/*
+ * In revoke(): the credential no longer works, but keep the lease and call revoke() again at this time. False if that
+ * is impossible, because the mount or namespace is being removed.
+ */
+bool lease_revoke_again(struct request *req, int64_t when_s) MUST_CHECK;
+/*
  * Before lease_activate(), for a target that can end a credential by itself: the time to tell it, in seconds since 1970
  * by the wall clock. That is a few seconds after the lease's end, however late the lease is activated.
  */

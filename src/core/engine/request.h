@@ -30,6 +30,7 @@ struct namespace;
 struct names;
 struct token;
 struct lease;
+struct revocation;
 struct target_caller;
 
 /*
@@ -192,6 +193,8 @@ struct request {
     int64_t comes_again_s; /* of a revocation: lease_come_again() */
     bool found_nothing;    /* likewise: lease_not_there() */
     bool needs_cleanup;    /* likewise: lease_needs_cleanup() */
+    /* While an engine works on a revocation; else NULL. */
+    struct revocation *revocation;
     struct login login;
     const struct key_owner *retired_keys; /* see mount_retire_keys() */
     json_t *auth_reply;                   /* the `auth` object of the envelope, */

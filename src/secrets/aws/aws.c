@@ -60,6 +60,12 @@ static int aws_revoke(struct request *req, const json_t *data)
     return OK; /* what STS gave out ends by itself, and not before */
 }
 
+static void aws_revoke_warnings(struct request *req, const json_t *data)
+{
+    if (strcmp(json_str(data, "type", ""), "sts") == 0 && lease_due_s(req) < lease_expiry_s(req))
+        lease_warn(req, lease_expiry_s(req), "the AWS session keeps working");
+}
+
 static int aws_renew(struct request *req, const json_t *data, struct renew_terms *renewal)
 {
     int64_t ttl = 0, max = 0;
@@ -85,6 +91,7 @@ const struct engine aws_engine = {
     .routes = aws_routes,
     .revoke = aws_revoke,
     .clean_up = aws_user_lease_clean_up,
+    .revoke_warnings = aws_revoke_warnings,
     .renew = aws_renew,
     .extend = aws_user_lease_extend,
     .import = &aws_importer,

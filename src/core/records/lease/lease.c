@@ -312,6 +312,7 @@ int lease_mark_revoking(struct request *req, struct lease *lease, int64_t when_s
     if (lease->state != LEASE_REVOKING)
         lease->due_s = when_s < now_s ? when_s : now_s;
     lease->state = LEASE_REVOKING;
+    lease_forecast_warnings(req, lease);
     return rc == OK ? lease_refile(req, lease, when_s) : rc;
 }
 

@@ -75,7 +75,7 @@ int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, stru
 /* What became of a lease that was revoked without an error; the worse, the further down. */
 enum lease_outcome {
     LEASE_GONE,
-    LEASE_MISSED,      /* it stays for a while: see lease_not_there() */
+    LEASE_MISSED,      /* it stays for a while: see lease_not_there() and lease_revoke_again() */
     LEASE_AT_WORK,     /* it stays for a while: its request may still be at work outside */
     LEASE_COMES_AGAIN, /* it counts anew: see lease_come_again() */
 };
@@ -86,6 +86,19 @@ int lease_say_at_work(struct err *err);
 
 /* Those that hang on a token, in the realm of `name`: "/lease/token/<hash>/". */
 const char *lease_token_dir(struct request *req, const char *name, const char *token_hash);
+
+/* ---- lease_warnings.c ---- */
+
+/* The lease that an engine is asked about: request.revocation. */
+struct revocation {
+    const char *id;
+    int64_t expires_s, due_s;
+    int64_t again_at_s; /* see lease_revoke_again(); or 0 */
+    bool is_forecast;   /* in revoke_warnings() */
+};
+
+/* Collects the engine's revoke_warnings() for a lease that is being revoked. */
+void lease_forecast_warnings(struct request *req, const struct lease *lease);
 
 /* ---- lease_event.c: each adds its event to the transaction, if the lease is one to tell of ---- */
 

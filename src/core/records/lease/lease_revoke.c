@@ -101,6 +101,7 @@ struct attempt {
     enum lease_outcome outcome;
     char mount_uuid[64];
     json_t *data;
+    struct revocation revocation;
 
     int rc; /* the engine's */
     struct err said;
@@ -136,10 +137,13 @@ static int mark(struct request *req, void *arg)
     snprintf(attempt->mount_uuid, sizeof attempt->mount_uuid, "%s", lease->mount_uuid);
     json_decref(attempt->data);
     attempt->data = json_incref(lease->data);
-    if (lease->state == LEASE_REVOKING)
-        return OK;
     int64_t now_s = lease_now_s(req);
-    return lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
+    if (lease->state == LEASE_REVOKING)
+        lease_forecast_warnings(req, lease); /* for a client that asks after it was queued */
+    else
+        rc = lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
+    attempt->revocation = (struct revocation){.id = attempt->id, .expires_s = lease->expires_s, .due_s = lease->due_s};
+    return rc;
 }
 
 /* The mount's records are being copied, and a new password would stay behind. */
@@ -148,8 +152,9 @@ static bool must_wait(const struct request *req, const struct attempt *attempt)
     return attempt->comes_round && req->mount->is_tainted && !req->mount->is_disabled;
 }
 
-static int begin_calls(struct request *req, const struct attempt *attempt)
+static int begin_calls(struct request *req, struct attempt *attempt)
 {
+    req->revocation = &attempt->revocation;
     if (attempt->force) /* who forces it believes that it will not work: the try is a short one */
         req->started_ms -= REQUEST_MS_MAX - FORCED_MS_MAX;
     return request_still_leading(req);
@@ -213,6 +218,27 @@ void lease_not_there(struct request *req)
     req->found_nothing = true;
 }
 
+int64_t lease_expiry_s(const struct request *req)
+{
+    assert(req->revocation != NULL);
+    return req->revocation->expires_s;
+}
+
+int64_t lease_due_s(const struct request *req)
+{
+    assert(req->revocation != NULL);
+    return req->revocation->due_s;
+}
+
+bool lease_revoke_again(struct request *req, int64_t when_s)
+{
+    assert(req->revocation != NULL);
+    if (req->mount->is_tainted || req->namespace->is_tainted)
+        return false;
+    req->revocation->again_at_s = when_s;
+    return true;
+}
+
 static int begin_anew(struct request *req, struct lease *lease, int64_t in_s)
 {
     int rc = lease_forget_failing(req, lease);
@@ -249,6 +275,15 @@ static int settle_revoked(struct request *req, struct attempt *attempt, struct l
     attempt->outcome = lease->deadline_s > now_s ? LEASE_AT_WORK : LEASE_MISSED;
     lease->error = "";
     return lease_mark_revoking(req, lease, again_at_s(lease, now_s, until_s));
+}
+
+static int settle_postponed(struct request *req, struct attempt *attempt, struct lease *lease)
+{
+    int rc = lease_forget_failing(req, lease);
+    attempt->outcome = LEASE_MISSED;
+    lease->attempts = 0;
+    lease->error = "";
+    return rc == OK ? lease_mark_revoking(req, lease, attempt->revocation.again_at_s) : rc;
 }
 
 /* It keeps its place in the order of expiry, and the worker that holds it needs no waking. */
@@ -294,6 +329,8 @@ static int settle(struct request *req, void *arg)
         /* Whoever told it to end meanwhile has changed what the engine had gone by. */
         return begin_anew(req, lease, lease->calls == attempt->calls ? attempt->again_s : 0);
     }
+    if (attempt->revocation.again_at_s != 0)
+        return settle_postponed(req, attempt, lease);
     return attempt->needs_cleanup ? settle_locked_out(req, lease) : settle_revoked(req, attempt, lease);
 }
 
@@ -380,7 +417,9 @@ int lease_revoke_one(struct core *core, uint64_t epoch, const char *id, bool for
     if (rc == OK && attempt.outcome == LEASE_COMES_AGAIN)
         return err_set(
             err, ERR_INVALID,
-            "the rotation was done now, and continues on schedule: this lease ends when its role is deleted");
+            "nothing was revoked: this lease only schedules rotations, and the credential changes only when one is "
+            "due. To replace it now, write to the mount's rotate-role or rotate-root path; this lease ends when its "
+            "role is deleted");
     if (rc == OK)
         *ret_outcome = attempt.outcome;
     return rc;

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lease_warnings.c — carries the warnings of engines to the clients that revoke.
+ *
+ * A lease is revoked by the client's request or by the expiry worker, whichever comes first, and is gone afterwards. So
+ * warnings go to a ring buffer in memory, from which a request takes those that were added while it ran.
+ */
+#include "core/records/lease/lease_warnings.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
+
+#define RING_SIZE 16384
+#define SHOWN_MAX 20
+
+struct warning {
+    char *id, *text;
+    int64_t until_s, added_ms;
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct warning ring[RING_SIZE];
+static size_t n_added;
+
+static void add(const char *id, const char *text, int64_t until_s)
+{
+    pthread_mutex_lock(&mutex);
+    struct warning *slot = &ring[n_added++ % RING_SIZE];
+    free(slot->id);
+    free(slot->text);
+    *slot = (struct warning){must_have(strdup(id)), must_have(strdup(text)), until_s, clock_steady_ms()};
+    pthread_mutex_unlock(&mutex);
+}
+
+static const char *with_time(struct request *req, const char *text, int64_t until_s)
+{
+    char time[40];
+    if (until_s == 0)
+        return text;
+    clock_format_rfc3339(clock_ns_of_s(until_s), time, sizeof time);
+    return arena_join(&req->arena, text, " until ", time, NULL);
+}
+
+/* It may quote a target, and goes into a header and to terminals. */
+static const char *printable(struct request *req, const char *text)
+{
+    char *copy = arena_strdup(&req->arena, text);
+    for (char *at = copy; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    return copy;
+}
+
+void lease_warn(struct request *req, int64_t until_s, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    const char *text = printable(req, arena_vprintf(&req->arena, fmt, args));
+    va_end(args);
+    if (req->revocation == NULL) {
+        reply_warn(req, "%s", with_time(req, text, until_s));
+        return;
+    }
+    add(req->revocation->id, text, until_s);
+    if (!req->revocation->is_forecast)
+        log_warn("lease", "revoking a lease of %s: %s", request_whole_path(req, req->mount->path),
+                 with_time(req, text, until_s));
+}
+
+void lease_forecast_warnings(struct request *req, const struct lease *lease)
+{
+    if (!namespace_has_name(req->namespace, lease->id)) /* its mount is not in this namespace's table */
+        return;
+    const struct mount *own = req->mount, *mount = lease_mount(req, lease->mount_uuid);
+    if (mount == NULL || mount->engine == NULL || mount->engine->revoke_warnings == NULL)
+        return;
+    struct revocation *outer = req->revocation;
+    struct revocation forecast = {
+        .id = lease->id, .expires_s = lease->expires_s, .due_s = lease->due_s, .is_forecast = true};
+    req->mount = mount;
+    req->revocation = &forecast;
+    mount->engine->revoke_warnings(req, lease->data);
+    req->revocation = outer;
+    req->mount = own;
+}
+
+static bool is_at_or_below(const char *id, const char *prefix)
+{
+    size_t len = strlen(prefix);
+    return len == 0 || (strncmp(id, prefix, len) == 0 && (id[len] == '\0' || id[len] == '/' || id[len - 1] == '/'));
+}
+
+/* Fills `latest` with text → the latest time; one text more than is shown, if there are more. */
+static void collect(const struct request *req, const struct lease_warning_filter *filter, json_t *latest)
+{
+    pthread_mutex_lock(&mutex);
+    for (size_t age = 1; age <= n_added && age <= RING_SIZE; age++) {
+        const struct warning *warning = &ring[(n_added - age) % RING_SIZE];
+        if (warning->added_ms < filter->since_ms)
+            break;
+        if (!is_at_or_below(warning->id, filter->prefix) || !namespace_has_name(req->namespace, warning->id))
+            continue;
+        int64_t known_s = json_int(latest, warning->text, -1);
+        bool is_news = known_s < 0 ? json_object_size(latest) <= SHOWN_MAX : warning->until_s > known_s;
+        if (is_news && (filter->may_see == NULL || filter->may_see(filter->arg, warning->id)))
+            json_object_set_new(latest, warning->text, json_integer(warning->until_s));
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
+json_t *lease_warnings(struct request *req, const struct lease_warning_filter *filter)
+{
+    json_t *latest = json_object(), *warnings = json_array(), *until;
+    const char *text;
+    collect(req, filter, latest);
+    json_object_foreach(latest, text, until)
+    {
+        bool is_shown = json_array_size(warnings) < SHOWN_MAX;
+        json_array_append_new(warnings, json_string(is_shown ? with_time(req, text, json_integer_value(until))
+                                                             : "the server's log has more warnings"));
+    }
+    json_decref(latest);
+    request_own(req, warnings);
+    return warnings;
+}

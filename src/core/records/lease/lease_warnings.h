@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lease_warnings.h — what recent revocations could not end or verify: see lease_warn(). */
+#ifndef COFFER_CORE_LEASE_WARNINGS_H
+#define COFFER_CORE_LEASE_WARNINGS_H
+
+#include "core/engine/request.h"
+
+struct lease_warning_filter {
+    const char *prefix;                         /* a lease ID, or a directory of leases */
+    int64_t since_ms;                           /* steady clock */
+    bool (*may_see)(void *arg, const char *id); /* called under a lock; NULL: all */
+    void *arg;
+};
+
+/* The warnings about such leases of the request's namespace: an array of strings, owned by the request. */
+json_t *lease_warnings(struct request *req, const struct lease_warning_filter *filter);
+
+#endif
