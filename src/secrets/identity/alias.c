@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
 #include "secrets/identity/identity_private.h"
 
@@ -107,7 +108,7 @@ static int create(struct request *req, const struct mount *mount, const char *na
 static int check_may_merge(struct request *req)
 {
     struct acl *acl;
-    static const char path[] = "identity/entity/merge";
+    const char *path = arena_join(&req->arena, req->namespace->path, "identity/entity/merge", NULL);
     int rc = policy_acl(req, req->token, path, &acl);
     if (rc != OK)
         return rc;

@@ -77,7 +77,8 @@ int set_members(struct request *req, const json_t *group, const json_t *ids)
 static int check_cycle(struct request *req, const json_t *group, const json_t *ids)
 {
     const char *group_id = json_str(group, "id", "");
-    json_t *member = json_pack("{s:[s]}", "groups", group_id), *self, *above;
+    /* A stand-in for a member; its ID tells the namespace. */
+    json_t *member = json_pack("{s:s, s:[s]}", "id", group_id, "groups", group_id), *self, *above;
     const json_t *id;
     size_t i;
     int rc = holder_groups(req, member, &self, &above);
