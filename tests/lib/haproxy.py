@@ -30,7 +30,7 @@ class HAProxy:
         for node in cluster.nodes:
             text, found = re.subn(rf"server {node.name} \S+", f"server {node.name} 127.0.0.1:{node.port}", text)
             assert found == 1, f"no server {node.name} in the configuration"
-        return text.replace("global\n", f"global\n    stats socket {self.socket}\n", 1)
+        return text.replace("global\n", f"global\n    stats socket {self.socket} level admin\n", 1)
 
     def _bundle(self):
         certificate, key = self.cluster.authority.issue("haproxy")
@@ -38,14 +38,21 @@ class HAProxy:
         bundle.write_text(certificate.read_text() + key.read_text())
         return bundle
 
+    def _command(self, line: str) -> str:
+        with socket.socket(socket.AF_UNIX) as control:
+            control.settimeout(5)
+            control.connect(str(self.socket))
+            control.sendall(f"{line}\n".encode())
+            return b"".join(iter(lambda: control.recv(65536), b"")).decode()
+
+    def avoid(self, node) -> None:
+        """Sends no new connections to this node."""
+        assert not self._command(f"set weight coffer/{node.name} 0").strip()
+
     def states(self):
         """{name of the server: whether HAProxy sends requests to it}"""
         try:
-            with socket.socket(socket.AF_UNIX) as control:
-                control.settimeout(5)
-                control.connect(str(self.socket))
-                control.sendall(b"show stat\n")
-                rows = b"".join(iter(lambda: control.recv(65536), b"")).decode().splitlines()
+            rows = self._command("show stat").splitlines()
         except OSError:
             assert self.process.is_running(), self.process.tail()
             return {}

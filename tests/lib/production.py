@@ -25,6 +25,12 @@ QUOTAS = {
 }
 
 
+def token_with_policy(operator: Client, name: str, policy: str, **options: object) -> str:
+    operator.write(f"sys/policies/acl/{name}", policy=policy).ok()
+    created = operator.write("auth/token/create-orphan", policies=[name], no_default_policy=True, **options)
+    return created.ok(200).auth["client_token"]
+
+
 class Production:
     """`root` is the operator, in the root namespace; `admin` administers NAMESPACE. Both go through the load balancer."""
 
@@ -54,10 +60,8 @@ class Production:
 
     def with_policy(self, policy: str, **token_options: object) -> Client:
         """A client in the namespace, whose token has only this policy."""
-        name, operator = f"production-{next(self._numbers)}", self.root.within(NAMESPACE)
-        operator.write(f"sys/policies/acl/{name}", policy=policy).ok()
-        created = operator.write("auth/token/create-orphan", policies=[name], no_default_policy=True, **token_options).ok(200)
-        return operator.within(NAMESPACE, created.auth["client_token"])
+        operator = self.root.within(NAMESPACE)
+        return operator.within(NAMESPACE, token_with_policy(operator, f"production-{next(self._numbers)}", policy, **token_options))
 
     def at_standby(self, client: Client) -> Client:
         """The same client, but each of its requests is certain to be forwarded."""

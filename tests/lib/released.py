@@ -4,6 +4,7 @@
 
     tests/lib/released.py          builds them all; a test is skipped if its release is not built
 """
+import os
 import pathlib
 import shutil
 import subprocess
@@ -13,6 +14,8 @@ import unittest
 TOP = pathlib.Path(__file__).resolve().parents[2]
 RELEASES = [line for line in (TOP / "tests/releases.txt").read_text().splitlines() if not line.startswith("#")]
 FIRST, NEWEST = RELEASES[0], RELEASES[-1]
+# Those that mixed clusters are tested with. The first is among them, since its log and its format differ most.
+MIXED = RELEASES if os.environ.get("COFFER_TEST_RELEASES") == "all" else [FIRST, NEWEST]
 BUILT = TOP / "build/released"
 
 
@@ -22,6 +25,11 @@ def binary(release: str) -> pathlib.Path:
     if not program.exists():
         raise unittest.SkipTest("a released program is not built: tests/lib/released.py")
     return program
+
+
+def is_in_history(release: str) -> bool:
+    """It is not in a shallow clone, or in an archive of the sources."""
+    return subprocess.run(["git", "cat-file", "-e", release], cwd=TOP, capture_output=True, check=False).returncode == 0
 
 
 def build(release: str) -> None:
@@ -39,5 +47,5 @@ def build(release: str) -> None:
 
 if __name__ == "__main__":
     for name in reversed(RELEASES):
-        if not (BUILT / name / "coffer").exists():
+        if not (BUILT / name / "coffer").exists() and is_in_history(name):
             build(name)

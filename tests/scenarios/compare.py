@@ -10,7 +10,7 @@ import yaml
 
 import pems
 from lib import settings
-from scenario import FOLDER
+from scenario import FOLDER, Mistake
 
 # What is masked: texts that are random, or tell the time or the place. Each must still look like what it is.
 MASKS = [
@@ -206,3 +206,34 @@ class WantedList:
         """Entries that say they are about this scenario, though nothing differs so any more."""
         return [entry for entry in self.entries
                 if entry.scenarios and scenario.name in entry.scenarios and scenario.name not in entry.used_by]
+
+
+# ---- Playing on two servers ----
+
+def _play_steps(scenario, players, wanted, judged):
+    """What went otherwise than it should, as text."""
+    for step in scenario.steps:
+        if step.word == "wait":
+            time.sleep(float(step.argument))
+        try:
+            coffer, bao = (player.play(step) for player in players)
+        except Mistake as mistake:
+            yield f"  {scenario.path.name}:{step.line}: {mistake}"
+            return
+        if coffer is None:
+            continue
+        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players)))
+        if (coffer, bao)[judged].status != step.status or found:
+            heading = f"  {scenario.path.name}:{step.line}: {step} => {step.status}, and Coffer answered {coffer.status}"
+            yield "\n".join([heading, *map(str, found)])
+
+
+def play_both(scenario, players, wanted, judged=0):
+    """The problems, as texts. judged: the player whose statuses must be those in the file. Closes the players."""
+    problems = list(_play_steps(scenario, players, wanted, judged))
+    if settings.SERVER == "coffer":
+        problems += [f"  no longer so, take it off the list of differences: {entry.why}"
+                     for entry in wanted.unused_in(scenario)]
+    for player in players:
+        player.close()
+    return problems

@@ -118,19 +118,24 @@ def all_scenarios():
 class Player:
     """Speaks to one server, and knows what its answers were called."""
 
-    def __init__(self, node):
+    def __init__(self, node, port=None, token=None):
+        """port: that of a load balancer in front of the node. token: stands in for the root token."""
         self.node = node
         self.variables = {"folder": str(node.folder)}
         self.token = self.namespace = None
         if node.keys:
-            self.variables.update(root=node.keys.root_token, key=node.keys.shares[0])
-            self.token = node.keys.root_token
+            self.token = token or node.keys.root_token
+            self.variables.update(root=self.token, key=node.keys.shares[0])
         # Paths go out as they are written, which no library for clients would do.
-        self.connection = http.client.HTTPSConnection(node.host, node.port, timeout=60 * settings.PATIENCE,
+        self.connection = http.client.HTTPSConnection(node.host, port or node.port, timeout=60 * settings.PATIENCE,
                                                       context=ssl.create_default_context(cafile=node.authority.ca_file))
 
     def close(self):
         self.connection.close()
+
+    def masks(self):
+        """The variables, as they appear in the answers of play()."""
+        return self.variables
 
     def fill(self, text, write=str):
         def value(match):

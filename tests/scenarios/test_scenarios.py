@@ -3,15 +3,12 @@
 
     COFFER_BIN=… pytest -c tests/pytest.ini tests/scenarios -k kv2
 """
-import time
-
 import pytest
 
-from compare import WantedList, compare
-from lib import settings
+from compare import WantedList, play_both
 from lib.node import Bao, node_class
 from lib.process import wait_for
-from scenario import Mistake, Player, all_scenarios
+from scenario import Player, all_scenarios
 
 SCENARIOS = all_scenarios()
 REQUESTS_AT_LEAST = 600
@@ -79,33 +76,9 @@ def pair(request, scenario):
         _clean(node)
 
 
-def _play_both(scenario, players, wanted):
-    """What went otherwise than it should, as text."""
-    for step in scenario.steps:
-        if step.word == "wait":
-            time.sleep(float(step.argument))
-        try:
-            coffer, bao = (player.play(step) for player in players)
-        except Mistake as mistake:
-            yield f"  {scenario.path.name}:{step.line}: {mistake}"
-            return
-        if coffer is None:
-            continue
-        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.variables for player in players)))
-        if coffer.status != step.status or found:
-            heading = f"  {scenario.path.name}:{step.line}: {step} => {step.status}, and Coffer answered {coffer.status}"
-            yield "\n".join([heading, *map(str, found)])
-
-
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario.name)
 def test_coffer_answers_as_openbao(scenario, pair):
-    wanted, players = WantedList(), [Player(node) for node in pair]
-    problems = list(_play_both(scenario, players, wanted))
-    if settings.SERVER == "coffer":
-        problems += [f"  no longer so, take it off the list of differences: {entry.why}"
-                     for entry in wanted.unused_in(scenario)]
-    for player in players:
-        player.close()
+    problems = play_both(scenario, [Player(node) for node in pair], WantedList())
     assert not problems, "\n" + "\n".join(problems)
 
 

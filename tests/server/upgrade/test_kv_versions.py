@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An upgrade destroys no version of a secret whose max_versions is below its mount's."""
 import pytest
+
 from lib.client import Client
 
 pytestmark = pytest.mark.coffer_only

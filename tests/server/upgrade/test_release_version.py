@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Operators can tell this program from every release."""
 import pytest
+
 from lib import released
 
 pytestmark = pytest.mark.coffer_only
