@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Builds Coffer and tests it, on Debian 12 or 13.
+# Builds Coffer and tests it, on Linux; "all" needs Debian 12 or 13.
 #
 #   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
@@ -8,8 +8,7 @@
 #   sh tests/run.sh unit server   some parts: lint tour unit chaos cluster released server asan tsan sim fuzz
 #
 # Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
-# end. Tests run side by side, and a machine that is too busy for some of them is not Coffer's mistake: what failed is tried
-# once more by itself, and named if it passes then. For one test by hand see CONTRIBUTING.md; the long runs (chaos, simulation,
+# end (tests/lib/verdict.sh has the rules). For one test by hand see CONTRIBUTING.md; the long runs (chaos, simulation,
 # fuzzing for hours) are commands of their own there.
 set -u
 cd "$(dirname "$0")/.."
@@ -28,72 +27,14 @@ ALL_PARTS="lint tour unit chaos cluster released server asan tsan sim fuzz"
 QUICK_PARTS="unit job sim"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
-LOGS=$TOP/build/logs # what each part said, and what its tests leave for a second try
-ALONE=$LOGS/alone    # the names of those that passed then
-# More than these are no chance, and what a program of ours says that is broken is none either.
-AGAIN_MAX=10
-BROKEN='Sanitizer:|runtime error:|Assertion .* failed|failed with exception|was ended by SIG'
+LOGS=$TOP/build/logs # the output of each part
 WRAP=
 NICE=
 MARKS=
 UNIT_MARKS=
 WORKERS=
-PASSED=0
-FAILED=0
-FAILED_PARTS=
-LEFT_OUT=
-STARTED=$(date +%s)
-
-say() {
-    printf '\n==== %4d s  %s\n' "$(($(date +%s) - STARTED))" "$*"
-}
-
-# step PART TITLE: runs the function PART whatever happened before, keeps what it says, and notes how it went.
-step() {
-    say "$2"
-    { "$1" 2>&1; echo $? >"$LOGS/status"; } | tee "$LOGS/$1.log"
-    if [ "$(cat "$LOGS/status")" -eq 0 ]; then
-        PASSED=$((PASSED + 1))
-    else
-        FAILED=$((FAILED + 1))
-        FAILED_PARTS="$FAILED_PARTS $1"
-        say "$2 FAILED"
-    fi
-}
-
-# leave_out PART WHAT-IT-NEEDS
-leave_out() {
-    say "$1 is LEFT OUT: it needs $2"
-    LEFT_OUT="$LEFT_OUT$1 is LEFT OUT: it needs $2
-"
-}
-
-# once_more NAMES SAID COMMAND …: NAMES is a file with a line for each test that failed, SAID has what they said.
-once_more() {
-    names=$(sed -n '/:/s/^[0-9]*[ :"]*\([^"]*\).*/\1/p' "$1" 2>/dev/null)
-    said=$2
-    shift 2
-    [ -n "$names" ] && [ "$(echo "$names" | wc -l)" -le "$AGAIN_MAX" ] && ! grep -Eq "$BROKEN" "$said" || return 1
-    say "once more, with nothing beside: $(echo "$names" | tr '\n' ' ')"
-    "$@" && echo "$names" >>"$ALONE"
-}
-
-# Who reads the output of a run that failed begins at its end.
-summary() {
-    for part in $FAILED_PARTS; do
-        printf '\n---- the end of %s (all of it: %s)\n' "$part" "$LOGS/$part.log"
-        tail -n 60 "$LOGS/$part.log"
-        echo "---- all that failed in $part, at the first try or the second:"
-        grep -E '^(FAILED|ERROR) |^[[:space:]]+[0-9]+ - ' "$LOGS/$part.log" | sort -u
-        grep -E -m 1 -A 30 "$BROKEN" "$LOGS/$part.log"
-    done
-    say "done"
-    [ ! -s "$ALONE" ] || { echo "passed when repeated alone:" && sed 's/^/  /' "$ALONE"; }
-    printf '%s' "$LEFT_OUT"
-    [ "$FAILED" -eq 0 ] || printf 'failed:%s\n' "$FAILED_PARTS"
-    printf 'parts: %d passed, %d failed\n' "$PASSED" "$FAILED"
-    [ "$FAILED" -eq 0 ]
-}
+# shellcheck source=tests/lib/verdict.sh
+. tests/lib/verdict.sh
 
 die() {
     printf 'run: %s\n' "$*" >&2
@@ -233,11 +174,7 @@ job() {
 unit_tests() {
     tested=build/$1
     shift
-    kept=$tested/Testing/Temporary
-    rm -f "$kept/LastTestsFailed.log"
-    alone $WRAP ctest --test-dir "$tested" --output-on-failure -j $((CORES + 2)) "$@" ||
-        once_more "$kept/LastTestsFailed.log" "$kept/LastTest.log" \
-            alone $WRAP ctest --test-dir "$tested" --output-on-failure --rerun-failed
+    judge_ctest "$tested" alone $WRAP ctest -j $((CORES + 2)) "$@"
 }
 
 unit() {
@@ -250,11 +187,7 @@ pytest() {
     COFFER_BIN=$TOP/build/$1/coffer
     export COFFER_BIN
     shift
-    kept=$LOGS/pytest
-    rm -rf "$kept"
-    set -- "$VENV/bin/python" -m pytest -c tests/pytest.ini -o "cache_dir=$kept" "$@"
-    alone $WRAP "$@" -n "${WORKERS:-$((CORES + 2))}" --dist worksteal --junitxml "$kept.xml" ||
-        once_more "$kept/v/cache/lastfailed" "$kept.xml" alone $WRAP "$@" --last-failed --last-failed-no-failures none
+    judge_pytest "${WORKERS:-$((CORES + 2))}" alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini "$@"
 }
 
 # What runs under both sanitizers has no need of a third time.
@@ -265,14 +198,12 @@ leave_quick_ones() {
 }
 
 server() {
-    build test || return 1
-    sh tests/counterparts.sh
+    build test && sh tests/counterparts.sh || return 1
     WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
 cluster() {
-    build test || return 1
-    sh tests/counterparts.sh
+    build test && sh tests/counterparts.sh || return 1
     pytest test tests/cluster
 }
 
@@ -323,7 +254,7 @@ released() {
 }
 
 released_if_recorded() {
-    if [ -d "$RECORDED" ]; then
+    if [ -n "$RECORDED" ]; then
         step released "answers as the released versions"
     else
         leave_out released "recordings of the releases, in the folder that RECORDED names"
@@ -351,14 +282,14 @@ chaos_once() {
         --seconds "$CHAOS_SECONDS" --longest 6 --seed "$CHAOS_SEED"
 }
 
-# A late answer may be the machine's fault, and gets a second try; nothing else does.
+# Late service is a wait that timed out, and gets a second try; nothing else does.
 chaos() {
     build test || return 1
     chaos_once
     status=$?
     [ $status -eq $CHAOS_LATE ] || return $status
     say "once more, with the same seed"
-    chaos_once && echo "chaos, seed $CHAOS_SEED: service came late" >>"$ALONE"
+    chaos_once && echo "chaos, seed $CHAOS_SEED: service came late" >>"$REPEATED"
 }
 
 chaos_if_possible() {
@@ -372,7 +303,7 @@ chaos_if_possible() {
 
 # sanitized PRESET MARKS: the unit tests, and the server's tests with these marks. WRAP comes before each command.
 sanitized() {
-    build "$1" || return 1
+    build "$1" && sh tests/counterparts.sh || return 1
     status=0
     unit_tests "$1" || status=1
     COFFER_TEST_PATIENCE=6
@@ -445,8 +376,6 @@ main() {
     [ $# -gt 0 ] || set -- $QUICK_PARTS
     [ "$*" != all ] || set -- $ALL_PARTS
     check_parts "$@"
-    mkdir -p "$LOGS"
-    : >"$ALONE"
     if needs_tools "$@"; then
         install_tools "$@"
     else

@@ -20,7 +20,9 @@ jobs:
       matrix:
         debian: [bookworm, trixie]
     runs-on: ubuntu-latest
-    container: debian:${{ matrix.debian }}
+    container:
+      image: debian:${{ matrix.debian }}
+      options: --privileged # some unit tests mount file systems
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v4
@@ -28,9 +30,13 @@ jobs:
 
   all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [bookworm, trixie] # only trixie has OpenSSL's FIPS module
     runs-on: ubuntu-latest
     container:
-      image: debian:bookworm
+      image: debian:${{ matrix.debian }}
       # The tests make network namespaces and mount file systems; an init process reaps the servers that they kill.
       options: --privileged --init
     timeout-minutes: 90
@@ -51,7 +57,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: sh tests/run.sh all
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: always()
         with:
-          name: logs
+          name: logs-${{ matrix.debian }}
           path: build/logs

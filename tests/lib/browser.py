@@ -13,7 +13,7 @@ from selenium.common.exceptions import (
     TimeoutException,
 )
 
-from .process import wait_for
+from .process import WaitTimeout, wait_for
 
 OPTIONS = ("--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--ignore-certificate-errors", "--disable-background-networking",
            # Less work for the CPU: no graphics card is emulated, nothing is animated, and no process is started in advance.
@@ -102,8 +102,8 @@ class Browser:
     def sees(self, text):
         try:
             wait_for(f"the page says {text!r}", lambda: self._poll(f"return {TEXT}?.includes(arguments[0])", text), timeout=10)
-        except AssertionError as error:
-            raise AssertionError(f"{error}, but:\n{self.text()[-1500:]}") from None
+        except WaitTimeout as error:
+            raise WaitTimeout(f"{error}, but:\n{self.text()[-1500:]}") from None
 
     def waits(self):
         """Until no page is loading and no button is at work."""

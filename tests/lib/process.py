@@ -18,6 +18,10 @@ class Crashed(AssertionError):
     """The program ended though nobody told it to, or reported a bug of its own."""
 
 
+class WaitTimeout(AssertionError):
+    """The one failure that a busy machine excuses, so that the test gets a second try (outcomes.py)."""
+
+
 def wait_for(what, condition, timeout=15.0, every=0.05):
     """Calls condition() until it returns something true, and returns that. A busy machine gets more time."""
     watch = Watch()
@@ -26,7 +30,7 @@ def wait_for(what, condition, timeout=15.0, every=0.05):
         if result:
             return result
         if watch.seconds() > timeout * settings.PATIENCE:
-            raise AssertionError(f"waited {timeout * settings.PATIENCE:.0f} s in vain: {what}")
+            raise WaitTimeout(f"waited {timeout * settings.PATIENCE:.0f} s in vain: {what}")
         time.sleep(every)
 
 

@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tells tests/lib/verdict.sh why tests did not pass. With --outcomes=FILE, it appends a line for each:
+
+    timeout TEST      a wait of the harness timed out
+    wrong TEST        any other failure
+    skip REASON
+"""
+import pathlib
+from collections.abc import Generator
+
+import pytest
+
+from .process import WaitTimeout
+
+
+def _is_timeout(error: BaseException | None) -> bool:
+    """Not if the wait was in the clean-up after another failure."""
+    return isinstance(error, WaitTimeout) and (error.__context__ is None or _is_timeout(error.__context__))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(call: pytest.CallInfo) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
+    report.timed_out = call.excinfo is not None and _is_timeout(call.excinfo.value)
+    return report
+
+
+class _Recorder:
+    def __init__(self, file: pathlib.Path) -> None:
+        self.file = file
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport | pytest.CollectReport) -> None:
+        if report.failed:
+            self._append("timeout" if getattr(report, "timed_out", False) else "wrong", report.nodeid)
+        elif report.skipped:
+            reason = "expected to fail" if hasattr(report, "wasxfail") else report.longrepr[2]
+            self._append("skip", reason.removeprefix("Skipped: "))
+
+    pytest_collectreport = pytest_runtest_logreport
+
+    def _append(self, outcome: str, text: str) -> None:
+        with self.file.open("a") as out:
+            print(outcome, *text.split(), file=out)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--outcomes", type=pathlib.Path, help="append the failures and skips to this file")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if config.option.outcomes and not hasattr(config, "workerinput"):  # xdist's workers report to their controller
+        config.pluginmanager.register(_Recorder(config.option.outcomes))

@@ -1,0 +1,97 @@
+# shellcheck shell=sh
+# SPDX-License-Identifier: Apache-2.0
+# Decides whether a run of tests/run.sh has passed. The caller sets TOP and LOGS.
+#
+# Any failure fails the run, with one exception: a test in which only a wait of the harness timed out is repeated once, alone.
+# Skips are counted by reason. If CI is set, a reason that is not in tests/skips.txt fails the run.
+REPEATED=$LOGS/repeated # the tests that passed at their second try
+SKIPS=$LOGS/skips       # the reason of each skip
+REPEATS_MAX=10          # more timeouts than these are not a busy machine's doing
+CRASHED='Sanitizer:|runtime error:|Assertion .* failed|failed with exception|was ended by SIG'
+PASSED=0
+FAILED_PARTS=
+STARTED=$(date +%s)
+mkdir -p "$LOGS"
+: >"$REPEATED"
+: >"$SKIPS"
+
+say() {
+    printf '\n==== %4d s  %s\n' "$(($(date +%s) - STARTED))" "$*"
+}
+
+# step PART TITLE: runs the function PART, keeps its output, and records its result.
+step() {
+    say "$2"
+    echo 1 >"$LOGS/status" # in case the function ends its shell
+    { "$1" 2>&1; echo $? >"$LOGS/status"; } | tee "$LOGS/$1.log"
+    if [ "$(cat "$LOGS/status")" -eq 0 ]; then
+        PASSED=$((PASSED + 1))
+    else
+        FAILED_PARTS="$FAILED_PARTS $1"
+        say "$2 FAILED"
+    fi
+}
+
+# leave_out PART WHAT-IT-NEEDS
+leave_out() {
+    say "$1 is LEFT OUT: it needs $2"
+    echo "the part $1 needs $2" >>"$SKIPS"
+}
+
+# judge_ctest BUILD-FOLDER COMMAND …
+judge_ctest() {
+    folder=$1
+    shift
+    "$@" --test-dir "$folder" --output-on-failure --no-tests=error
+    result=$?
+    sed -n 's/^\[  SKIPPED \] \([^ ]*\)$/the unit test \1/p' "$folder/Testing/Temporary/LastTest.log" | sort -u >>"$SKIPS"
+    return $result
+}
+
+record_pytest() {
+    : >"$LOGS/outcomes"
+    "$@" -o "cache_dir=$LOGS/pytest" "--outcomes=$LOGS/outcomes"
+    result=$?
+    sed -n 's/^skip //p' "$LOGS/outcomes" >>"$SKIPS"
+    return $result
+}
+
+# judge_pytest WORKERS COMMAND …
+judge_pytest() {
+    workers=$1
+    shift
+    rm -rf "$LOGS/pytest"
+    record_pytest "$@" -n "$workers" --dist worksteal && return 0
+    [ $? -eq 1 ] && ! grep -q '^wrong ' "$LOGS/outcomes" || return 1 # another status is a failure of pytest itself
+    late=$(sed -n 's/^timeout //p' "$LOGS/outcomes" | sort -u)
+    [ -n "$late" ] && [ "$(echo "$late" | wc -l)" -le "$REPEATS_MAX" ] || return 1
+    say "a wait timed out; once more, alone: $late"
+    record_pytest "$@" --last-failed --last-failed-no-failures none && echo "$late" >>"$REPEATED"
+}
+
+unlisted_skips() {
+    ! grep -v '^#' "$TOP/tests/skips.txt" | grep -Fvx -f - "$SKIPS"
+}
+
+# Repeats what failed, since people read the output from its end.
+show_failures() {
+    for part in $FAILED_PARTS; do
+        printf '\n---- the end of %s (all of it: %s)\n' "$part" "$LOGS/$part.log"
+        tail -n 60 "$LOGS/$part.log"
+        echo "---- all that failed in $part:"
+        grep -E '^(FAILED|ERROR) |^[[:space:]]+[0-9]+ - ' "$LOGS/$part.log" | sort -u
+        grep -E -m 1 -A 30 "$CRASHED" "$LOGS/$part.log"
+    done
+}
+
+# Its status is that of the run.
+summary() {
+    [ -z "${CI:-}" ] || step unlisted_skips "skips that are not in tests/skips.txt"
+    show_failures
+    say "done"
+    [ ! -s "$REPEATED" ] || { echo "passed alone, after a wait had timed out:" && sed 's/^/  /' "$REPEATED"; }
+    [ ! -s "$SKIPS" ] || { echo "skipped:" && sort "$SKIPS" | uniq -c; }
+    [ -z "$FAILED_PARTS" ] || printf 'failed:%s\n' "$FAILED_PARTS"
+    printf 'parts: %d passed, %d failed\n' "$PASSED" "$(echo "$FAILED_PARTS" | wc -w)"
+    [ -z "$FAILED_PARTS" ]
+}

@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A green run means that nothing went wrong: faults are planted under the functions that judge tests/run.sh."""
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+from lib import settings
+
+PYTEST = f"judge_pytest 1 {sys.executable} -m pytest -p lib.outcomes -p xdist test_planted.py"
+PLANTED = """
+import os, pathlib, pytest
+from lib import released
+from lib.process import Crashed, wait_for
+
+def crash():
+    raise Crashed("it did not stop within 20 s")
+
+def time_out():
+    wait_for("nothing", bool, timeout=0)
+
+def test_planted(request):
+    if not os.path.exists("tried"):
+        pathlib.Path("tried").touch()
+        {first_try}
+"""
+
+
+def run(folder: pathlib.Path, part: str, ci: str = "true") -> subprocess.CompletedProcess:
+    env = {**os.environ, "TOP": str(settings.TOP), "LOGS": str(folder / "logs"), "CI": ci,
+           "PYTHONPATH": str(settings.TOP / "tests"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_DEBUG_TEMPROOT": str(folder)}
+    script = f'. "$TOP/tests/lib/verdict.sh"; planted() {{ {part}; }}; step planted planted; summary'
+    return subprocess.run(["sh", "-uc", script], cwd=folder, env=env, capture_output=True, text=True, check=False)
+
+
+def run_pytest(folder: pathlib.Path, first_try: str, ci: str = "true") -> subprocess.CompletedProcess:
+    (folder / "test_planted.py").write_text(PLANTED.format(first_try=first_try))
+    return run(folder, PYTEST, ci)
+
+
+@pytest.mark.parametrize("first_try", [
+    "assert False, 'an acknowledged write was lost'",
+    "request.addfinalizer(crash); time_out()",
+    "try: assert False\n        finally: time_out()",
+    "os._exit(1)",
+], ids=["wrong result", "hung stop after a timeout", "timeout after a wrong result", "dead worker"])
+def test_a_test_that_fails_once_fails_the_run(tmp_path: pathlib.Path, first_try: str) -> None:
+    done = run_pytest(tmp_path, first_try, ci="")
+    assert (tmp_path / "tried").exists()
+    assert done.returncode == 1 and "failed: planted" in done.stdout
+
+
+def test_a_wait_that_timed_out_once_is_repeated_and_named(tmp_path: pathlib.Path) -> None:
+    done = run_pytest(tmp_path, "time_out()")
+    assert done.returncode == 0 and "after a wait had timed out:\n  test_planted.py::test_planted" in done.stdout
+
+
+@pytest.mark.parametrize(("ci", "status"), [("true", 1), ("", 0)])
+def test_a_missing_counterpart_is_counted_and_fails_the_run_in_ci(tmp_path: pathlib.Path, ci: str, status: int) -> None:
+    done = run_pytest(tmp_path, "released.BUILT = pathlib.Path(); released.binary(released.NEWEST)", ci)
+    assert done.returncode == status and "1 a released program is not built" in done.stdout
+
+
+def test_a_listed_skip_is_counted_and_passes_in_ci(tmp_path: pathlib.Path) -> None:
+    done = run_pytest(tmp_path, "pytest.skip('root may write everywhere')")
+    assert done.returncode == 0 and "1 root may write everywhere" in done.stdout
+
+
+@pytest.mark.parametrize(("program", "ending"), [
+    ("true", "parts: 2 passed, 0 failed"),
+    ("test -e tried || { touch tried && kill -ABRT $$; }", "failed: planted"),
+    ("echo '[  SKIPPED ] a_case'", "failed: unlisted_skips"),
+])
+def test_a_unit_test_that_aborts_once_or_skips_fails_the_run_in_ci(tmp_path: pathlib.Path, program: str, ending: str) -> None:
+    (tmp_path / "CTestTestfile.cmake").write_text(f'add_test(planted sh -c "{program}")')
+    done = run(tmp_path, "judge_ctest . ctest")
+    assert ending in done.stdout and (done.returncode == 0) == (program == "true")
