@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * files.h — checking and repairing the files of a node that is not running.
+ * files.h — checking and repairing the files of a node. Unless said otherwise, it is not running.
  */
 #ifndef COFFER_RAFT_FILES_H
 #define COFFER_RAFT_FILES_H
@@ -30,5 +30,10 @@ struct cluster_repair {
  */
 int cluster_files_repair(const char *raft_dir, const char *state_dir, bool is_forced, struct cluster_repair *ret,
                          struct err *err) MUST_CHECK;
+
+/* Whether the files that a running node has open are no longer those in its data directory. Any thread; cheap. */
+struct cluster;
+bool cluster_files_replaced(struct cluster *cluster);
+#define CLUSTER_FILES_REPLACED "files in the data directory were deleted or replaced while this node is running"
 
 #endif

@@ -260,7 +260,7 @@ static void work_install(struct cluster *cluster, struct apply_task *apply)
 {
     struct err err = {0};
     /* Then the log: a crash in between leaves one that is behind the state, which the driver finds at the start. */
-    if (store_import_finish(apply->import, &err) != OK)
+    if (cluster_repair_install(cluster, apply->import, &err) != OK)
         cluster_die("cannot install a snapshot: %s", err_text(&err));
     note_position(cluster);
     tell_replaced(cluster);
@@ -295,7 +295,7 @@ static int catch_up(struct cluster *cluster, uint64_t last, struct err *err)
 static void work_repair(struct cluster *cluster, struct apply_task *apply)
 {
     struct err err = {0};
-    if (store_import_finish(apply->import, &err) != OK || catch_up(cluster, apply->index, &err) != OK)
+    if (cluster_repair_install(cluster, apply->import, &err) != OK || catch_up(cluster, apply->index, &err) != OK)
         cluster_die("cannot repair the state: %s", err_text(&err));
     note_position(cluster);
     tell_replaced(cluster);

@@ -7,10 +7,11 @@
  * thread reads the slice. A committed index means the same state in every term, so equal states cannot give different
  * digests. A node that misses the index does not answer.
  *
- * A slice that differs is compared a second time before anything is done. Then a majority of the voters is right.
+ * A slice that differs is compared a second time before anything is done. Then a majority of the voters is right,
+ * if it is one without counting copies of each other (cluster_source.c).
  *
- * FRAME_DIGEST_ASK: round u64 ‖ index u64 ‖ first key 32 ‖ bytes u32.
- * FRAME_DIGEST: round u64 ‖ digest 32.
+ * FRAME_DIGEST_ASK: round u64 ‖ index u64 ‖ first key 32 ‖ bytes u32 ‖ the last unanimous round u64.
+ * FRAME_DIGEST: round u64 ‖ digest 32 ‖ source u64. Version 2.1.0 neither sends nor reads the last field of these two.
  * FRAME_DIGEST_DIFFERS: round u64 ‖ whether a majority has another digest u8; if not, there is no majority.
  */
 #include <stdio.h>
@@ -99,6 +100,32 @@ static const struct digest_answer *find_majority(const struct cluster *cluster, 
     return NULL;
 }
 
+/* Whether an answer only repeats another: that of its source, or of an earlier copy of the same source. */
+static bool is_duplicate(const struct digest_round *round, const struct digest_answer *answer)
+{
+    for (unsigned i = 0; answer->source != 0 && i < round->n_answers; i++) {
+        const struct digest_answer *other = &round->answers[i];
+        bool is_related = other->id == answer->source || (other < answer && other->source == answer->source);
+        if (is_related && agree(other, answer))
+            return true;
+    }
+    return false;
+}
+
+/* As count_voters(), without duplicates. */
+static unsigned count_independent(const struct cluster *cluster, const struct digest_answer *like)
+{
+    const struct raft_configuration *members = driver_configuration(cluster->driver);
+    const struct digest_round *round = &cluster->digest.round;
+    unsigned n = 0;
+    for (unsigned i = 0; i < members->n; i++) {
+        const struct digest_answer *answer = answer_of(round, members->servers[i].id);
+        n += members->servers[i].role == RAFT_VOTER && answer != NULL && agree(answer, like) &&
+             !is_duplicate(round, answer);
+    }
+    return n;
+}
+
 static void tell_verdict(struct cluster *cluster, uint64_t id, bool has_majority)
 {
     const struct digest_round *round = &cluster->digest.round;
@@ -118,15 +145,22 @@ static void tell_verdict(struct cluster *cluster, uint64_t id, bool has_majority
     buf_close(&frame);
 }
 
-static void complain_of_absent(struct cluster *cluster)
+static void complain(struct cluster *cluster, const char *why_undecided)
 {
+    const struct digest_round *round = &cluster->digest.round;
+    struct buf digests = BUF_INIT;
     if (cluster_now() < cluster->digest.complain_at)
         return;
     cluster->digest.complain_at = cluster_now() + COMPLAIN_MS;
-    log_error("raft",
-              "at entry %llu the states of the nodes differ. Which is right is decided when more voters take part: "
-              "start or upgrade them",
-              (unsigned long long)cluster->digest.round.index);
+    for (unsigned i = 0; i < round->n_answers; i++) {
+        const struct digest_answer *answer = &round->answers[i];
+        const char *node_id = answer->id == cluster->id ? cluster->node_id : cluster_node_of(cluster, answer->id);
+        struct reader digest = reader_of(answer->digest, sizeof answer->digest);
+        buf_printf(&digests, " %s=%08x", node_id != NULL ? node_id : "?", reader_u32(&digest));
+    }
+    log_error("raft", "at entry %llu the states of the nodes differ. %s. Digests:%s", (unsigned long long)round->index,
+              why_undecided, buf_str(&digests));
+    buf_close(&digests);
 }
 
 /* While a voter has not answered, it may yet make a majority. */
@@ -137,7 +171,13 @@ static void judge(struct cluster *cluster)
     const struct digest_answer *majority = find_majority(cluster, voters);
     const struct digest_answer *right = majority != NULL ? majority : answer_of(round, cluster->id);
     if (majority == NULL && (right == NULL || count_voters(cluster, NULL) < voters)) {
-        complain_of_absent(cluster);
+        complain(cluster, "Which is right is decided when more voters take part: start or upgrade them");
+        return;
+    }
+    if (majority != NULL && 2 * count_independent(cluster, majority) <= voters) {
+        complain(
+            cluster,
+            "Nodes of the majority have copied their state from each other, so none is repaired: see docs/damage.md");
         return;
     }
     for (unsigned i = 0; i < round->n_answers; i++)
@@ -158,11 +198,14 @@ static void end_round(struct cluster *cluster)
         judge(cluster);
     if (round->n_answers > 1 && !differs)
         atomic_fetch_add(&digest->comparisons, 1);
+    if (round->n_answers > 2 && round->n_answers == round->n_asked && !differs)
+        digest->unanimous = round->number;
     round->is_repeated = differs && !round->is_repeated;
     round->number = 0;
 }
 
-static void take_answer(struct cluster *cluster, uint64_t from, uint64_t number, const unsigned char *digest)
+static void take_answer(struct cluster *cluster, uint64_t from, uint64_t number, const unsigned char *digest,
+                        uint64_t source)
 {
     struct digest_round *round = &cluster->digest.round;
     if (number == 0 || number != round->number || answer_of(round, from) != NULL ||
@@ -170,6 +213,7 @@ static void take_answer(struct cluster *cluster, uint64_t from, uint64_t number,
         return;
     struct digest_answer *answer = &round->answers[round->n_answers++];
     answer->id = from;
+    answer->source = source;
     memcpy(answer->digest, digest, sizeof answer->digest);
     if (round->n_answers == round->n_asked)
         end_round(cluster);
@@ -180,7 +224,7 @@ void cluster_digest_answered(struct cluster *cluster, uint64_t from, struct read
     uint64_t number = reader_u64(reader);
     const unsigned char *digest = reader_bytes(reader, STORE_DIGEST_SIZE);
     if (!reader->failed)
-        take_answer(cluster, from, number, digest);
+        take_answer(cluster, from, number, digest, reader_u64(reader));
 }
 
 /* ---- Each node reads its slice ---- */
@@ -194,11 +238,13 @@ static void run_digested(struct cluster *cluster, struct task *task)
     if (cluster->driver != NULL && slice->round == digest->asked && !cluster_is_damaged(cluster)) {
         digest->answered = slice->round;
         digest->answered_index = slice->index;
+        memcpy(digest->from, slice->from, sizeof digest->from);
         memcpy(digest->next, slice->result.next, sizeof digest->next);
         buf_put_u64(&frame, slice->round);
         buf_put(&frame, slice->result.digest, sizeof slice->result.digest);
+        buf_put_u64(&frame, cluster_source_id(cluster));
         if (slice->leader == cluster->id)
-            take_answer(cluster, cluster->id, slice->round, slice->result.digest);
+            take_answer(cluster, cluster->id, slice->round, slice->result.digest, cluster_source_id(cluster));
         else
             cluster_frame_send(cluster, slice->leader, FRAME_DIGEST, frame.data, frame.len);
     }
@@ -223,8 +269,10 @@ void cluster_digest_tasks(struct cluster *cluster, struct task *tasks)
     }
 }
 
-static void read_slice(struct cluster *cluster, const struct slice_task *wanted)
+static void read_slice(struct cluster *cluster, const struct slice_task *wanted, uint64_t unanimous)
 {
+    if (unanimous != 0 && unanimous == cluster->digest.answered)
+        cluster_source_confirm(cluster, cluster->digest.from, cluster->digest.next);
     struct slice_task *slice = must_have(malloc(sizeof *slice));
     *slice = *wanted;
     cluster->digest.asked = slice->round;
@@ -244,7 +292,7 @@ void cluster_digest_asked(struct cluster *cluster, uint64_t from, struct reader 
         cluster_is_damaged(cluster))
         return;
     memcpy(slice.from, key, sizeof slice.from);
-    read_slice(cluster, &slice);
+    read_slice(cluster, &slice, reader_u64(reader));
 }
 
 /* ---- The leader asks ---- */
@@ -257,6 +305,7 @@ static unsigned ask_peers(struct cluster *cluster, const struct slice_task *slic
     buf_put_u64(&frame, slice->index);
     buf_put(&frame, slice->from, sizeof slice->from);
     buf_put_u32(&frame, slice->bytes);
+    buf_put_u64(&frame, cluster->digest.unanimous);
     for (unsigned i = 0; i < cluster->n_peers; i++) {
         if (!cluster_peer_has_sound_state(&cluster->peers[i]))
             continue;
@@ -282,7 +331,7 @@ static void begin_round(struct cluster *cluster, uint64_t index)
     if (round->n_asked == 1)
         return;
     round->number = slice.round;
-    read_slice(cluster, &slice);
+    read_slice(cluster, &slice, cluster->digest.unanimous);
 }
 
 void cluster_digest_tick(struct cluster *cluster)

@@ -20,8 +20,9 @@ static int advise(int rc, const char *advice, struct err *err)
 
 int cluster_advise_repair(int rc, struct err *err)
 {
-    const char *advice = "Empty the data directory and let this node join its cluster again. If it is the only node, "
-                         "see \"coffer operator repair-log -help\"";
+    const char *advice =
+        "Emptying the data directory loses what no other node has. If the rest of the cluster serves, do that and let "
+        "this node join its cluster again. If not, see \"coffer operator repair-log -help\"";
     return rc == ERR_CORRUPT ? advise(rc, advice, err) : rc;
 }
 
@@ -51,8 +52,9 @@ static int check_identity(const char *raft_dir, uint64_t id, const struct raft_c
         return advise(ERR_CORRUPT, "Put the file back, or delete node.crt too: the only member does not need them",
                       err);
     return advise(ERR_CORRUPT,
-                  "This node cannot reach the other members without it. Put the file back, or empty the data directory "
-                  "and let this node join its cluster again",
+                  "This node cannot reach the other members without it. Put the file back. Emptying the data directory "
+                  "loses what no other node has; if the rest of the cluster serves, you can do that and let this node "
+                  "join its cluster again",
                   err);
 }
 
@@ -142,8 +144,9 @@ static int find_own_id(struct store *store, bool is_forced, struct journal_vote 
         rc = err_set(err, ERR_CORRUPT, "the state is empty, so there is nothing to go on from");
     else if (!is_forced)
         rc = err_set(err, ERR_DENIED,
-                     "the cluster has other members, which rely on what this node has confirmed. Empty its data "
-                     "directory and let it join again. Use -force only if no other node has the data");
+                     "the cluster has other members, which rely on what this node has confirmed. If they serve, they "
+                     "have all data: empty this data directory and let it join again. -force can lose acknowledged "
+                     "writes, so use it only if no other node has the data");
     else if (configuration_find(&members, vote->id) == NULL)
         rc = err_set(err, ERR_CORRUPT,
                      "the vote is lost or belongs to no member, so it is not known which node this is");
@@ -159,7 +162,8 @@ static int salvage(struct journal *journal, struct store *store, struct err *err
     if (last < needed)
         return err_set(err, ERR_CORRUPT,
                        "the state was being written, and is complete only with the log up to entry %llu, which can be "
-                       "read only up to entry %llu. Restore a snapshot",
+                       "read only up to entry %llu. Restoring a snapshot loses the writes since then: try \"coffer "
+                       "operator salvage\" first",
                        (unsigned long long)needed, (unsigned long long)last);
     int rc = cluster_replay_to(journal, store, last, err);
     return rc == OK ? store_sync(store, err) : rc;

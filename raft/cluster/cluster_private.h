@@ -177,6 +177,7 @@ struct slice_task {
 
 struct digest_answer {
     uint64_t id;
+    uint64_t source; /* cluster_source_id() of that node */
     unsigned char digest[STORE_DIGEST_SIZE];
 };
 
@@ -194,10 +195,18 @@ struct cluster_digest {
     struct digest_round round; /* as the leader */
     uint64_t asked, answered;  /* the last rounds in which this node was, and has */
     uint64_t answered_index, complain_at;
+    uint64_t unanimous; /* as the leader: the last round in which at least three nodes answered, all alike */
+    unsigned char from[STORE_KEY_SIZE]; /* of the slice that was answered last; it ends before `next` */
     unsigned char next[STORE_KEY_SIZE];
     atomic_ullong comparisons;
     struct slice_task *waiting; /* the applier's: for its index */
     atomic_uint n_waiting;      /* that one, and those on their way to the applier */
+};
+
+/* cluster_source.c; the loop's */
+struct cluster_source {
+    char node_id[CLUSTER_NODE_ID_MAX];       /* "": the state is no copy, or is confirmed */
+    unsigned char confirmed[STORE_KEY_SIZE]; /* up to this key */
 };
 
 /* cluster_time.c */
@@ -255,10 +264,12 @@ struct cluster {
     struct task watch, move, scrub;
     struct cluster_repairing repair;
     struct cluster_digest digest;
+    struct cluster_source source;
     atomic_ullong scrubs;
-    atomic_ullong spare_bytes; /* cluster_disk_spare(), at the last look */
-    atomic_size_t n_unwritten; /* tasks of the writer: while it has none, the loop may write the journal */
-    atomic_bool is_log_slow;   /* the last write was */
+    atomic_bool are_files_replaced; /* as the scrubber last saw */
+    atomic_ullong spare_bytes;      /* cluster_disk_spare(), at the last look */
+    atomic_size_t n_unwritten;      /* tasks of the writer: while it has none, the loop may write the journal */
+    atomic_bool is_log_slow;        /* the last write was */
     struct cluster_moving moving;
     atomic_bool sync_wanted; /* the driver waits to hear what of the state is durable */
     struct cluster_note note;
@@ -404,6 +415,11 @@ int cluster_repair_await(struct cluster *cluster, struct err *err) MUST_CHECK;
 /* Takes the node out of service if the store has found damage. Cheap. */
 void cluster_repair_watch(struct cluster *cluster);
 void cluster_repair_differs(struct cluster *cluster, const char *why);
+/* A part of the state's file stays unreadable. Begins a repair if a peer can send its state. */
+void cluster_repair_unreadable(struct cluster *cluster);
+/* On the applier's thread: puts a peer's state in place, as store_import_finish() does. A state that differs is kept.
+ */
+int cluster_repair_install(struct cluster *cluster, struct store_import *import, struct err *err) MUST_CHECK;
 void cluster_repair_tick(struct cluster *cluster);
 void cluster_repair_heard(const struct cluster_peer *peer, bool was_damaged);
 void cluster_repair_asked(struct cluster *cluster, uint64_t from, struct reader *reader);
@@ -424,6 +440,16 @@ void cluster_digest_answered(struct cluster *cluster, uint64_t from, struct read
 void cluster_digest_differs(struct cluster *cluster, uint64_t from, struct reader *reader);
 /* The state was replaced: a verdict on the former one is void. */
 void cluster_digest_forget(struct cluster *cluster);
+
+/* ---- cluster_source.c ---- */
+/* On the applier's thread: records who has sent the state that is about to be installed. */
+void cluster_source_save(struct cluster *cluster);
+/* At the start, and after the state was replaced. */
+void cluster_source_load(struct cluster *cluster);
+/* The node of whose state this one is an unconfirmed copy; 0: none. */
+uint64_t cluster_source_id(struct cluster *cluster);
+/* A node other than the source has the same records from one key up to another (zeros: to the end). */
+void cluster_source_confirm(struct cluster *cluster, const unsigned char *from, const unsigned char *until);
 
 /* ---- cluster_slow.c ---- */
 /* Lets callers and peers know at once what the driver says of the disk. */

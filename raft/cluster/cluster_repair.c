@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -24,7 +25,9 @@
 #define LOOK_MS     20
 #define PATH_SIZE   4200
 
-#define ADVICE_ALONE "Restore a snapshot: see docs/damage.md"
+#define ADVICE_ALONE                                                                                                   \
+    "Keep the data directory: it has the writes since the last snapshot. \"coffer operator salvage\" saves its sound " \
+    "records: see docs/recovery.md"
 
 bool cluster_is_damaged(struct cluster *cluster)
 {
@@ -52,6 +55,32 @@ void cluster_repair_differs(struct cluster *cluster, const char *why)
     cluster_repair_watch(cluster);
     if (file_replace(path, why, strlen(why), 0600, &err) != OK)
         log_warn("raft", "%s", err_text(&err));
+}
+
+/* The majority may be wrong, and this the only right state. */
+static int keep_if_differs(struct cluster *cluster, struct err *err)
+{
+    char path[PATH_SIZE];
+    mark_path(cluster, path);
+    if (!file_exists(path))
+        return OK;
+    snprintf(path, sizeof path, "%s/replaced-%lld", store_dir(cluster->options.store), (long long)clock_wall_ms());
+    int rc = store_set_aside(cluster->options.store, path, err);
+    if (rc == OK)
+        log_warn("raft", "the state that differed is kept in %s. \"coffer operator salvage\" makes a snapshot of it",
+                 path);
+    return rc;
+}
+
+int cluster_repair_install(struct cluster *cluster, struct store_import *import, struct err *err)
+{
+    int rc = keep_if_differs(cluster, err);
+    if (rc != OK) {
+        store_import_abort(import);
+        return rc;
+    }
+    cluster_source_save(cluster);
+    return store_import_finish(import, err);
 }
 
 /* ---- Leaving service, and returning to it ---- */
@@ -100,6 +129,7 @@ static void run_replaced(struct cluster *cluster, struct task *task)
 {
     free(task);
     cluster_digest_forget(cluster);
+    cluster_source_load(cluster);
     if (cluster->driver == NULL || !cluster_is_damaged(cluster) || store_is_damaged(cluster->options.store))
         return;
     log_info("raft", "the state is repaired: this node is back in service");
@@ -154,6 +184,15 @@ static void ask(struct cluster *cluster)
     cluster_frame_send(cluster, source->id, FRAME_STATE_WANTED, frame.data, frame.len);
     buf_close(&frame);
     cluster->repair.ask_at = cluster_now() + ASK_MS;
+}
+
+/* Without a peer the node stays in service: its memory may have the last readable copy of these pages. */
+void cluster_repair_unreadable(struct cluster *cluster)
+{
+    if (cluster->driver == NULL || pick_source(cluster, 0) == NULL)
+        return;
+    store_set_damaged(cluster->options.store, "a part of the state's file cannot be read");
+    cluster_repair_watch(cluster);
 }
 
 static bool are_all_damaged(const struct cluster *cluster)
@@ -222,6 +261,7 @@ int cluster_repair_start(struct cluster *cluster, struct err *err)
     char path[PATH_SIZE], why[PATH_SIZE + 64];
     struct err damage = {0};
     mark_path(cluster, path);
+    cluster_source_load(cluster);
     snprintf(why, sizeof why, "the state differs from that of the other nodes (%s)", path);
     if (file_exists(path))
         store_set_damaged(cluster->options.store, why);

@@ -5,6 +5,7 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
+#include "raft/files.h"
 
 #define START_MS   5000
 #define STEP_PAGES 128          /* of the state, */
@@ -15,11 +16,16 @@
 #define PASS_MS    60000 /* a small file is not read more often */
 #define HURRY_MS   20    /* in place of all three, for tests */
 
+#define UNREADABLE_STEPS 60 /* in a row, until a read error counts as a bad sector */
+#define CORRUPT_STEPS    3  /* in a row, until an entry counts as damaged */
+
 struct scrubber {
     struct cluster *cluster;
     struct store_scrub state;
     uint64_t log_index;
-    uint64_t state_due, log_due; /* when the pass under way began, or the next one does */
+    unsigned read_errors;                  /* steps in a row that could not read the state */
+    unsigned state_failures, log_failures; /* steps in a row that failed while the rest of the disk worked */
+    uint64_t state_due, log_due;           /* when the pass under way began, or the next one does */
 };
 
 uint64_t cluster_scrubs(struct cluster *cluster)
@@ -37,6 +43,62 @@ static uint64_t max_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+/* ---- Files that were replaced while they are open ---- */
+
+bool cluster_files_replaced(struct cluster *cluster)
+{
+    return atomic_load(&cluster->are_files_replaced);
+}
+
+static bool check_files_in_place(struct cluster *cluster)
+{
+    bool are_replaced = journal_was_replaced(cluster->journal) || store_was_replaced(cluster->options.store);
+    bool were_replaced = atomic_exchange(&cluster->are_files_replaced, are_replaced);
+    if (are_replaced && !were_replaced)
+        log_error("raft", CLUSTER_FILES_REPLACED
+                  ", so it acknowledges no writes. A restart loses what the files now at that path lack. Move the "
+                  "original files back, or save a snapshot first: see docs/recovery.md");
+    else if (were_replaced && !are_replaced)
+        log_info("raft", "the files of the data directory are back in place");
+    return !are_replaced;
+}
+
+/* ---- Read errors ---- */
+
+/* Tells a bad sector from an outage of the whole disk, which no repair would mend, and which may hit all nodes. */
+static bool is_disk_readable(struct cluster *cluster)
+{
+    struct store_scrub first_pages = {0};
+    bool is_done;
+    return store_scrub(cluster->options.store, &first_pages, 1, &is_done, NULL) == OK;
+}
+
+static void run_unreadable(struct cluster *cluster, struct task *task)
+{
+    free(task);
+    cluster_repair_unreadable(cluster);
+}
+
+static void note_read_error(struct scrubber *scrubber, const struct err *err)
+{
+    if (scrubber->read_errors++ % UNREADABLE_STEPS == 0)
+        log_warn("raft", "%s. Retrying. If this lasts, save a snapshot and check the disk", err_text(err));
+    scrubber->state_failures = is_disk_readable(scrubber->cluster) ? scrubber->state_failures + 1 : 0;
+    if (scrubber->state_failures < UNREADABLE_STEPS)
+        return;
+    struct task *task = must_have(calloc(1, sizeof *task));
+    task->run = run_unreadable;
+    cluster_post(scrubber->cluster, task);
+    scrubber->state_failures = 0;
+}
+
+static void note_read_success(struct scrubber *scrubber)
+{
+    if (scrubber->read_errors > 0)
+        log_info("raft", "the state can be read again");
+    scrubber->read_errors = scrubber->state_failures = 0;
+}
+
 /* ---- A step of each. True: it has ended a pass. ---- */
 
 /* The loop sees to damage. */
@@ -47,7 +109,12 @@ static bool step_state(struct scrubber *scrubber)
     bool is_done = false;
     if (store_is_damaged(cluster->options.store) || failpoint("bug.no_scrub"))
         return false;
-    if (store_scrub(cluster->options.store, &scrubber->state, STEP_PAGES, &is_done, &err) != OK)
+    int rc = store_scrub(cluster->options.store, &scrubber->state, STEP_PAGES, &is_done, &err);
+    if (rc == OK)
+        note_read_success(scrubber);
+    else if (rc == ERR_IO)
+        note_read_error(scrubber, &err);
+    else
         log_debug("raft", "the scrubber makes no progress: %s", err_text(&err));
     atomic_fetch_add(&cluster->scrubs, is_done);
     return is_done;
@@ -77,7 +144,10 @@ static bool step_log(struct scrubber *scrubber)
     bool is_done;
     if (failpoint("bug.no_log_scrub"))
         return false;
-    if (journal_scrub(scrubber->cluster->journal, &scrubber->log_index, STEP_BYTES, &is_done) == ERR_CORRUPT)
+    int rc = journal_scrub(scrubber->cluster->journal, &scrubber->log_index, STEP_BYTES, &is_done);
+    bool has_failed = rc == ERR_CORRUPT || (rc == ERR_IO && is_disk_readable(scrubber->cluster));
+    scrubber->log_failures = has_failed ? scrubber->log_failures + 1 : 0;
+    if (scrubber->log_failures >= (rc == ERR_IO ? UNREADABLE_STEPS : CORRUPT_STEPS))
         report_entry(scrubber->cluster, scrubber->log_index++);
     if (is_done)
         scrubber->log_index = 0;
@@ -99,8 +169,10 @@ void cluster_scrub_watch(struct cluster *cluster, struct task *tasks)
     (void)tasks;
     while (worker_rest(&cluster->scrubber, (int)(rest < REST_MAX ? rest : REST_MAX))) {
         uint64_t began = cluster_now();
-        step_if_due(&scrubber, step_state, &scrubber.state_due);
-        step_if_due(&scrubber, step_log, &scrubber.log_due);
+        if (check_files_in_place(cluster)) {
+            step_if_due(&scrubber, step_state, &scrubber.state_due);
+            step_if_due(&scrubber, step_log, &scrubber.log_due);
+        }
         rest = max_u64(pace(STEP_MS), REST_TIMES * (cluster_now() - began));
     }
 }

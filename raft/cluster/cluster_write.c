@@ -6,6 +6,7 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
+#include "raft/files.h"
 
 #define GROUP_MAX     128
 #define RETRY_MS      200
@@ -107,12 +108,14 @@ static struct journal_op op_of(const struct write_task *write)
     return (struct journal_op){.kind = write->kind, .entries = write->entries, .n = write->n, .first = write->first};
 }
 
-/* OK or ERR_NOSPACE. */
+/* OK, ERR_NOSPACE, or ERR_UNAVAILABLE if a restart would not find what is written. */
 static int write_once(struct cluster *cluster, const struct journal_op *ops, size_t n, struct err *err)
 {
     int64_t began_us = clock_steady_us();
     if (failpoint("raft.before_append"))
         return err_set(err, ERR_NOSPACE, "a test pretends that there is no space left");
+    if (cluster_files_replaced(cluster) || journal_was_replaced(cluster->journal))
+        return err_set(err, ERR_UNAVAILABLE, CLUSTER_FILES_REPLACED);
     int rc = journal_write(cluster->journal, ops, n, err);
     atomic_store(&cluster->is_log_slow, clock_steady_us() - began_us > SLOW_US);
     if (rc == OK)
@@ -129,9 +132,11 @@ static bool write_group(struct cluster *cluster, const struct journal_op *ops, s
     bool was_stuck = false;
     while (write_once(cluster, ops, n, &err) != OK) {
         if (!was_stuck) {
-            log_error("raft", "%s. No writes are acknowledged until there is free disk space", err_text(&err));
+            log_error("raft", "%s. No writes are acknowledged until %s", err_text(&err),
+                      err.code == ERR_NOSPACE ? "there is free disk space" : "they are back");
             cluster_post_stuck(cluster, true, true);
-            cluster_disk_give_up(cluster);
+            if (err.code == ERR_NOSPACE)
+                cluster_disk_give_up(cluster);
         }
         was_stuck = true;
         if (!worker_rest(&cluster->writer, RETRY_MS))

@@ -77,9 +77,11 @@ bool journal_read_head(struct journal *journal, uint64_t index, struct entry_hea
 /*
  * Verifies about so many bytes of entries from `index` on, read from the disk and not from the page cache where the
  * file system allows that, and advances `index`. ret_is_done: there are no more. ERR_CORRUPT: the entry at `index` is
- * damaged, or the disk cannot read it. ERR_UNAVAILABLE says nothing about the log.
+ * damaged. ERR_IO: the disk cannot read it. ERR_UNAVAILABLE says nothing about the log.
  */
 int journal_scrub(struct journal *journal, uint64_t *index, size_t bytes, bool *ret_is_done) MUST_CHECK;
+/* Whether the open files are no longer the ones in the log's directory. Any thread. */
+bool journal_was_replaced(struct journal *journal);
 /*
  * Now and then: makes the next file before it is needed, if the disk has room, and deletes what is too much. Takes as
  * long as the disk does.

@@ -30,7 +30,9 @@ static int read_direct(const char *path, uint64_t offset, size_t len, struct buf
     int code = direct_read(fd, offset, ret->data + ret->len, len);
     close(fd);
     ret->len += code == 0 ? len : 0;
-    return code == 0 ? OK : code == DIRECT_READ_SHORT || direct_read_is_lost(code) ? ERR_CORRUPT : ERR_UNAVAILABLE;
+    if (direct_read_is_lost(code))
+        return ERR_IO;
+    return code == 0 ? OK : code == DIRECT_READ_SHORT ? ERR_CORRUPT : ERR_UNAVAILABLE;
 }
 
 /* Extends the window up to a position. */
@@ -103,4 +105,17 @@ int journal_scrub(struct journal *journal, uint64_t *index, size_t bytes, bool *
     buf_close(&scrub.window);
     EVP_MAC_CTX_free(scrub.sums);
     return rc;
+}
+
+/* The newest file is never deleted, so its descriptor outlasts the lock. */
+bool journal_was_replaced(struct journal *journal)
+{
+    struct segments *segments = &journal->segments;
+    char path[PATH_MAX];
+    pthread_mutex_lock(&segments->lock);
+    const struct segment newest =
+        segments->n > segments->n_spare ? segments->all[segments->n - 1] : (struct segment){.fd = -1};
+    pthread_mutex_unlock(&segments->lock);
+    segment_path(segments->dir, newest.number, "log", path);
+    return newest.fd >= 0 && file_was_replaced(newest.fd, path);
 }

@@ -21,6 +21,7 @@
 #include "core/node/closing.h"
 #include "core/context/core.h"
 #include "core/node/node.h"
+#include "core/node/seal/seal_reload.h"
 #include "plugin/host.h"
 #include "plugin_mount/plugin_mount.h"
 #include "server/self_init.h"
@@ -388,6 +389,16 @@ static void stop(struct server *server)
 
 /* ---- Running ---- */
 
+static void reload_seals(struct server *server, const struct config *fresh)
+{
+    struct err err = {0};
+    const struct core_options options = {.seals = fresh->seals,
+                                         .old_seal = fresh->old_seal,
+                                         .unseal_with_recovery_keys = fresh->unseal_with_recovery_keys};
+    if (seal_reload(server->core, &options, &err) != OK)
+        log_error("server", "%s. The seals stay as they are", err_text(&err));
+}
+
 static void reload(struct server *server)
 {
     struct err err = {0};
@@ -410,6 +421,7 @@ static void reload(struct server *server)
     else
         (void)log_restore(NULL); /* what sys/loggers has set ends here, too */
     core_set_audit(server->core, fresh->audit);
+    reload_seals(server, fresh);
     config_free(fresh);
 }
 

@@ -12,6 +12,7 @@
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/snapshot/quarantine.h"
+#include "raft/files.h"
 #include "sys/handlers.h"
 
 /* The status code that the query sets for a standing, or the usual one. ERR_INVALID for what is no number. */
@@ -60,7 +61,7 @@ static int status_code(struct request *req, enum core_standing standing, int *re
 static bool is_stalled(struct core *core, enum core_standing standing)
 {
     struct cluster_status status;
-    if (cluster_is_damaged(core_cluster(core)))
+    if (cluster_is_damaged(core_cluster(core)) || cluster_files_replaced(core_cluster(core)))
         return true;
     if (!cluster_is_slow(core_cluster(core)))
         return false;

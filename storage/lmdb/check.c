@@ -11,6 +11,8 @@
 #include "storage/lmdb/check_private.h"
 #include "storage/lmdb/direct_read.h"
 
+#define READ_RETRIES 60 /* one each second */
+
 int check_damaged(const struct check *check, uint64_t page, const char *what)
 {
     return err_set(check->err, ERR_CORRUPT, "%s is damaged: page %llu: %s", check->path, (unsigned long long)page,
@@ -20,6 +22,11 @@ int check_damaged(const struct check *check, uint64_t page, const char *what)
 int check_read(const struct check *check, uint64_t offset, void *ret, size_t size)
 {
     int code = (check->is_direct ? direct_read : buffered_read)(check->fd, offset, ret, size);
+    /* A partial check goes on while the node serves, and cannot be resumed after an error: so wait for the disk. */
+    for (int i = 0; check->is_partial && direct_read_is_lost(code) && i < READ_RETRIES; i++) {
+        sleep(1);
+        code = buffered_read(check->fd, offset, ret, size);
+    }
     if (code == 0)
         return OK;
     if (code == DIRECT_READ_SHORT)

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -49,4 +50,15 @@ int direct_read(int fd, uint64_t offset, void *ret, size_t size)
         memcpy(ret, blocks + skip, size);
     free(blocks);
     return code;
+}
+
+/* Asks for no timestamps: once they were read, the kernel updates the inode with the very next write. */
+bool file_was_replaced(int fd, const char *path)
+{
+    struct statx opened, named;
+    if (statx(AT_FDCWD, path, 0, STATX_INO, &named) != 0)
+        return errno == ENOENT || errno == ENOTDIR;
+    return statx(fd, "", AT_EMPTY_PATH, STATX_INO, &opened) == 0 &&
+           (opened.stx_ino != named.stx_ino || opened.stx_dev_major != named.stx_dev_major ||
+            opened.stx_dev_minor != named.stx_dev_minor);
 }

@@ -16,4 +16,7 @@ int buffered_read(int fd, uint64_t offset, void *ret, size_t size);
 /* Whether this errno means that the data is lost. */
 bool direct_read_is_lost(int code);
 
+/* Whether an open file was deleted, or its path now leads to another file. False if that cannot be found out. */
+bool file_was_replaced(int fd, const char *path);
+
 #endif

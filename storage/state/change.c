@@ -25,7 +25,7 @@ int change_check_key(struct change *change, unsigned table, const unsigned char 
 int change_check_own(struct store *store, struct err *err)
 {
     const struct store_view file = {.store = store, .env = atomic_load(&store->env)};
-    if (store_damage(store, err) != OK)
+    if (!atomic_load(&store->is_setting_aside) && store_damage(store, err) != OK)
         return ERR_CORRUPT;
     return lmdb_map_roots_intact(file.env->map) ? OK : damage_found(&file, "a root page has changed", err);
 }

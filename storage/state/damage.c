@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* damage.c — the store remembers the first damage that anybody finds (integrity.h). */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/file.h"
 #include "storage/lmdb/guard.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
@@ -57,4 +61,21 @@ int damage_found(const struct store_view *view, const char *what, struct err *er
 bool store_is_readable(struct store *store)
 {
     return !atomic_load(&store->is_unreadable);
+}
+
+int store_set_aside(struct store *store, const char *dir, struct err *err)
+{
+    char from[STORE_PATH_MAX + 16], to[2 * STORE_PATH_MAX];
+    snprintf(from, sizeof from, "%s/data.mdb", store->dir);
+    snprintf(to, sizeof to, "%s/data.mdb", dir);
+    atomic_store(&store->is_setting_aside, true);
+    int rc = store_is_readable(store) ? store_sync(store, err) : OK;
+    atomic_store(&store->is_setting_aside, false);
+    if (rc == OK || rc == ERR_CORRUPT) /* a file that is damaged as well is kept as it is */
+        rc = file_make_dir(dir, 0700, err);
+    if (rc == OK && link(from, to) != 0)
+        rc = err_set(err, ERR_IO, "cannot create %s: %m", to);
+    if (rc == OK)
+        rc = file_sync_dir(dir, err);
+    return rc == OK ? file_sync_dir(store->dir, err) : rc;
 }

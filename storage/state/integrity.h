@@ -18,6 +18,11 @@ bool store_is_damaged(struct store *store);
 int store_damage(struct store *store, struct err *err);
 /* For what only the caller can know, such as that the state differs from that of the other nodes. */
 void store_set_damaged(struct store *store, const char *why);
+/*
+ * Before an import replaces such a state: writes it all to its file, and links that into `dir`, which is created on the
+ * same file system. ERR_NOSPACE; ERR_IO.
+ */
+int store_set_aside(struct store *store, const char *dir, struct err *err) MUST_CHECK;
 
 /*
  * As store_open(). But if the file is damaged and its position and members are intact, the result is a damaged store at
@@ -37,16 +42,21 @@ int store_view_verify(struct store_view *view, const unsigned char key[STORE_KEY
 /* Where a pass over the file is. All zeros: at its start. */
 struct store_scrub {
     unsigned part;
+    unsigned bad_reads; /* of the pages at this place, in a row */
     unsigned char key[STORE_KEY_SIZE];
 };
 
 /*
  * Checks about so many more of the pages in use, read from the disk and not from the page cache where the file system
  * allows that. ret_is_done: the pass is over, and the next call begins another.
- * ERR_CORRUPT, also if the disk cannot read a page. Other errors say nothing about the file.
+ * ERR_CORRUPT: several calls in a row found damage at the same place. ERR_IO: the disk cannot read a page; that does
+ * not count as damage, and the next call tries again. Other errors say nothing about the file.
  */
 int store_scrub(struct store *store, struct store_scrub *scrub, size_t pages, bool *ret_is_done,
                 struct err *err) MUST_CHECK;
+
+/* Whether the open file is no longer the one in the store's directory. May wait for the disk. */
+bool store_was_replaced(struct store *store);
 
 /* ---- Comparing ---- */
 

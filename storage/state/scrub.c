@@ -8,14 +8,17 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/failpoint.h"
 #include "storage/barrier/crypto.h"
+#include "storage/lmdb/direct_read.h"
 #include "storage/lmdb/guard.h"
 #include "storage/lmdb/page.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
+
+#define READS_TO_CONFIRM 3 /* a cable or a controller can garble one read of a sound page */
 
 enum { PART_OWN, PART_TABLE_0, PART_TABLE_1, PARTS };
 
@@ -36,22 +39,15 @@ static int check_record(void *arg, const struct lmdb_record *record)
     return err_set(&step->found, ERR_CORRUPT, "%s is damaged: a record does not fit its checksum", step->path);
 }
 
-static bool is_same_file(int a, int b)
-{
-    struct stat first, second;
-    return fstat(a, &first) == 0 && fstat(b, &second) == 0 && first.st_dev == second.st_dev &&
-           first.st_ino == second.st_ino;
-}
-
 static int open_file(struct step *step, struct err *err)
 {
     const struct store_env *env = step->view->env;
     MDB_envinfo info;
     int fd = open(step->path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return err_set(err, ERR_IO, "cannot open %s: %s", step->path, strerror(errno));
+        return err_set(err, ERR_UNAVAILABLE, "cannot open %s: %s", step->path, strerror(errno));
     step->file.fd = fd;
-    if (!is_same_file(fd, env->witness_fd) || mdb_env_info(env->mdb, &info) != 0)
+    if (file_was_replaced(env->witness_fd, step->path) || mdb_env_info(env->mdb, &info) != 0)
         return err_set(err, ERR_BUSY, "%s was replaced", step->path);
     (void)fcntl(fd, F_SETFL, O_DIRECT); /* not every file system has it */
     step->file.page_size = step->view->trees[0].page_size;
@@ -91,6 +87,8 @@ static int check_table(struct store *store, struct step *step, struct store_scru
     struct lmdb_bound key = {.len = sizeof scrub->key};
     memcpy(key.key, scrub->key, sizeof scrub->key);
     int rc = begin(store, step, err);
+    if (rc == OK && failpoint("scrub.bad_sector"))
+        rc = err_set(&step->found, ERR_IO, "cannot read %s: a test pretends that a sector is bad", step->path);
     if (rc == OK)
         rc = lmdb_online_range(&step->file, name, &step->view->trees[scrub->part - PART_TABLE_0].database, pages, &key,
                                &step->found);
@@ -108,8 +106,10 @@ int store_scrub(struct store *store, struct store_scrub *scrub, size_t pages, bo
     snprintf(step.path, sizeof step.path, "%s/data.mdb", store->dir);
     int rc =
         scrub->part == PART_OWN ? check_own(store, &step, scrub, err) : check_table(store, &step, scrub, pages, err);
-    if (step.found.code == ERR_CORRUPT || step.found.code == ERR_IO)
-        rc = damage_note(store, step.view->env, &step.found, err);
+    if (rc == OK)
+        scrub->bad_reads = 0;
+    else if (step.found.code == ERR_CORRUPT)
+        rc = ++scrub->bad_reads < READS_TO_CONFIRM ? OK : damage_note(store, step.view->env, &step.found, err);
     else if (step.found.code != OK)
         err_set(err, rc, "%s", err_text(&step.found));
     if (step.file.fd >= 0)
@@ -119,4 +119,15 @@ int store_scrub(struct store *store, struct store_scrub *scrub, size_t pages, bo
     *ret_is_done = scrub->part == PARTS;
     scrub->part %= PARTS;
     return rc;
+}
+
+/* With the lock, since a compaction or an import gives the name to a new file before the store uses that. */
+bool store_was_replaced(struct store *store)
+{
+    char path[STORE_PATH_MAX + 16];
+    snprintf(path, sizeof path, "%s/data.mdb", store->dir);
+    pthread_mutex_lock(&store->disk_lock);
+    bool was_replaced = store_is_readable(store) && file_was_replaced(atomic_load(&store->env)->witness_fd, path);
+    pthread_mutex_unlock(&store->disk_lock);
+    return was_replaced;
 }

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A lost seal does not lose the cluster: any of several opens it, and so may the recovery keys."""
+import os
 import pathlib
+import signal
 from collections.abc import Iterator
 from typing import Any
 
@@ -234,6 +236,99 @@ def test_the_recovery_keys_unseal_only_between_turning_the_option_on_and_off(nod
         stays_sealed(node, BY_RECOVERY_KEYS + kms)
         give(node, node.keys.shares[:2])
         assert node.status()["sealed"] is not opens
+
+
+# ---- Configurations that differ, and reloading ----
+
+def cluster_with(nodes: Any, *configs: str) -> Any:
+    cluster = nodes.cluster(0)
+    first, *others = (cluster.add_node(f"node{n}", config_extra=config) for n, config in enumerate(configs, 1))
+    cluster.keys = initialise(first, 3, 2)
+    for node in others:
+        node.keys = cluster.keys
+        node.api("POST", "sys/storage/raft/join", leader_api_addr=first.address, leader_ca_cert=first.authority.ca_file.read_text()).ok(200)
+    cluster.wait_voters(len(configs))
+    return cluster
+
+
+def reload(node: Node, config: str, outcome: str = "the seals were reloaded") -> None:
+    before = node.process.text().count(outcome)
+    node.config_file.write_text(node.config_file.read_text().replace(node.config_extra, config))
+    node.config_extra = config
+    node.process.signal(signal.SIGHUP)
+    wait_for(outcome, lambda: node.process.text().count(outcome) > before)
+
+
+@pytest.mark.quick
+def test_a_leader_with_an_outdated_configuration_removes_neither_a_seal_nor_the_recovery_copy(nodes: Any, seals: Seals) -> None:
+    both = BY_RECOVERY_KEYS + seals.stanzas("kms", "east")
+    cluster = cluster_with(nodes, both, seals.stanzas("kms"))
+    current, outdated = cluster.nodes
+    cluster.hand_over(outdated)
+    says(outdated, 'would remove "east", "recovery keys", but node node1')
+    wait_health(outdated, {"kms": True, "east": False, "recovery keys": False})
+    wait_health(current, {"kms": True, "east": True, "recovery keys": True})
+
+    def refusal() -> str:
+        with pytest.raises(AssertionError, match="would remove") as refused:
+            rekey(outdated, cluster.keys.shares[:2], secret_shares=1, secret_threshold=1)
+        return str(refused.value)
+    wait_for("the other member's report is the reason", lambda: "Give all nodes the same seals" in refusal(), every=0.5)
+    seals.keep_only("east")
+    current.restart()
+    wait_for("the second seal unseals", lambda: not current.status()["sealed"])
+    seals.keep_only()
+    stays_sealed(current, both)
+    assert give(current, cluster.keys.shares[:2]).ok(200).json["sealed"] is False
+
+
+def test_a_seal_is_added_by_one_reload_and_removed_when_all_members_have_reloaded(nodes: Any, seals: Seals) -> None:
+    cluster = cluster_with(nodes, seals.stanzas("east"), seals.stanzas("east"))
+    leader, standby = cluster.wait_leader(), cluster.standbys()[0]
+    reload(leader, seals.stanzas("east", "kms"))
+    wait_health(leader, {"east": True, "kms": True})
+    reload(leader, seals.stanzas("kms"))
+    says(leader, 'would remove "east"')
+    reload(standby, seals.stanzas("kms"))
+    wait_health(standby, {"kms": True})
+    stays_sealed(standby, seals.stanzas("east"))
+
+
+def test_a_reload_with_a_seal_that_cannot_work_changes_nothing(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("east"))
+    seals.keep_only("east")
+    for config in (seals.stanzas("west"), 'seal "shamir" {}'):
+        reload(node, config, "The seals stay as they are")
+    wait_health(node, {"east": True})
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("new_seal", ["east", "kms"])
+def test_an_unsealed_cluster_whose_only_seal_is_lost_gets_a_new_one_by_a_rekey(nodes: Any, seals: Seals, new_seal: str) -> None:
+    cluster = cluster_with(nodes, seals.stanzas("east"), seals.stanzas("east"))
+    cluster.root.write("cubbyhole/a", x="1").ok(204)
+    cluster.root.write("sys/rotate/root").ok(204)
+    seals.files["east"].file.write_bytes(os.urandom(32))
+    for node in cluster.nodes if new_seal != "east" else ():
+        reload(node, seals.stanzas(new_seal))
+    rekey(cluster.wait_leader(), cluster.keys.shares[:2], secret_shares=1, secret_threshold=1)
+    cluster.wait_level()
+    for node in cluster.nodes:
+        node.restart()
+    assert cluster.wait_leader().root.read("cubbyhole/a").ok(200).data == {"x": "1"}
+
+
+def test_a_snapshot_from_before_a_change_of_seals_is_restored_for_the_present_seal(nodes: Any, seals: Seals) -> None:
+    node = with_secret(nodes, seals.stanzas("kms"))
+    snapshot = node.root.read("sys/storage/raft/snapshot").ok(200).raw
+    node.root.delete("kv/a").ok(204)
+    reconfigure(node, seals.stanzas("kms", "east"))
+    reconfigure(node, seals.stanzas("east"))
+    refusal = node.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot, headers=RAW)
+    node.root.request("POST", "sys/storage/raft/snapshot-force", raw=snapshot, headers=RAW).ok(204)
+    node.restart()
+    wait_secret(node)
+    refusal.refused(400, 'needs the former seal "awskms"')
 
 
 # ---- With an older version ----

@@ -11,7 +11,7 @@ coffer_layer(coffer_core_node SOURCES
     seal/ceremony.c seal/hsm.c seal/recipients.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c seal/rotate_root.c seal/rotator.c
     seal/seal.c seal/seal_auto.c seal/seal_awskms.c seal/seal_copies.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_monitor.c
     seal/seal_pkcs11.c seal/seal_recovery.c seal/seal_renew.c seal/seal_setting.c seal/seal_static.c seal/seal_take_over.c seal/seal_transit.c
-    seal/seal_plugin.c seal/seal_type.c seal/seal_wrap.c seal/shares.c
+    seal/seal_peers.c seal/seal_plugin.c seal/seal_reload.c seal/seal_type.c seal/seal_wrap.c seal/shares.c
     snapshot/beside.c snapshot/quarantine.c snapshot/quarantine_recovery.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_auto.c
     snapshot/snapshot_auto_work.c snapshot/snapshot_local.c snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c
     LINK coffer_core_pipeline coffer_aws coffer_http_client coffer_archive)

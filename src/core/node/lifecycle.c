@@ -290,6 +290,16 @@ void core_drop_caches(struct core *core)
             (*engine)->forget();
 }
 
+/* With key shares there is no seal to encrypt for instead, so whatever is written from now on might never be unsealed.
+ */
+static bool needs_missing_seal(struct core *core)
+{
+    json_t *config = seal_is_auto(core) ? NULL : seal_config(core);
+    bool is_missing = seal_is_missing(core, config);
+    json_decref(config);
+    return is_missing;
+}
+
 /*
  * The state was replaced. If the keyring in it does not open with this node's root key, it is another cluster's: the
  * node must be unsealed anew, with the keys of that state. Under the mutex, which is let go meanwhile.
@@ -300,7 +310,7 @@ static void check_keyring(struct core *core)
     core->node->is_activating = true;
     pthread_mutex_unlock(&core->node->mutex);
     int rc = txn_follow_keyring(core->store, core->barrier, NULL);
-    if (rc != OK && rc != ERR_SEALED) {
+    if (rc == OK ? needs_missing_seal(core) : rc != ERR_SEALED) {
         barrier_seal(core->barrier);
         cluster_set_sealed(core->cluster, true);
         log_warn("core", "sealed, because the state was replaced by one that is encrypted with other keys. Unseal this "

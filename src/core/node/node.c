@@ -28,6 +28,7 @@
 #include "core/records/quota/quota_storage.h"
 #include "core/node/namespace/realm_seal_private.h"
 #include "core/node/seal/seal.h"
+#include "core/node/seal/seal_peers.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/seal/shares.h"
 #include "core/node/snapshot/beside.h"
@@ -70,6 +71,7 @@ static struct core *core_new(const struct core_options *options)
     core->options = *options;
     json_incref(core->options.audit);
     core->node->lock_fd = -1;
+    core->node->seal_peers = seal_peers_new();
     if (core->options.default_lease_ttl_s == 0)
         core->options.default_lease_ttl_s = DEFAULT_TTL_S;
     if (core->options.max_lease_ttl_s == 0)
@@ -139,7 +141,8 @@ static int clear_unfinished_init(struct core *core, struct err *err)
 static void on_note(void *ctx, const char *node_id, const void *note, size_t len)
 {
     const struct core *core = ctx;
-    if (!events_take_note(core->node->events, node_id, note, len))
+    if (!events_take_note(core->node->events, node_id, note, len) &&
+        !seal_peers_take_note(core->node->seal_peers, node_id, note, len))
         realm_on_note(ctx, node_id, note, len);
 }
 
@@ -195,9 +198,12 @@ void core_close_files(struct core *core)
         store_close(core->store);
     mount_cache_free(core->mount_cache);
     seal_monitor_free(core->node->seal_monitor);
+    seal_peers_free(core->node->seal_peers);
+    json_decref(core->node->reloaded_seals);
     shares_free(core->node->unsealing);
     seal_migrate_hold(core, NULL);
     json_decref(core->node->old_stored);
+    json_decref(core->node->recovered_stored);
     json_decref(core->node->usage);
     json_decref(core->node->deletions);
     ceremony_forget(core, NULL);

@@ -19,15 +19,18 @@ struct shares;  /* shares.h */
 struct joining; /* join.c: whom to ask */
 
 struct node {
-    int lock_fd;                      /* of the data directory */
-    const struct seal_type *seal;     /* the first of the configured ones */
-    const struct seal_type *old_seal; /* the one that it replaces; or NULL */
+    int lock_fd;                          /* of the data directory */
+    const struct seal_type *_Atomic seal; /* the first of the configured ones */
+    const struct seal_type *old_seal;     /* the one that it replaces; or NULL */
+    const json_t *_Atomic seal_stanzas;   /* as core_options.seals, since the last reload */
+    json_t *reloaded_seals;               /* owns the stanzas of all reloads: other threads may still use former ones */
+    struct seal_peers *seal_peers;
     atomic_int_least64_t active_since_ns;
     atomic_int_least64_t led_recently_until_ms; /* steady clock; cluster/leadership.h */
     atomic_int draining;                        /* enum core_drain */
     atomic_int_least64_t hindered_until_ms;     /* steady clock; no audit device took an entry: 0: all is well */
     atomic_bool is_restoring;                   /* restore.c */
-    atomic_bool is_catching_up;                 /* seal_catch_up() */
+    atomic_uint catch_up_calls;                 /* seal_catch_up() */
     atomic_bool is_counting;                    /* usage_count() */
 
     /* The lifecycle thread (lifecycle.c) alone makes this node active and stops it being so. */
@@ -48,10 +51,11 @@ struct node {
     long (*count_connections)(void *ctx);
     void *count_connections_ctx;
 
-    pthread_mutex_t seal_mutex; /* one init, unseal, seal or join at a time; guards the four below */
+    pthread_mutex_t seal_mutex; /* one init, unseal, seal or join at a time; guards the five below */
     struct shares *unsealing;   /* what was given so far */
     unsigned char *held_key;    /* seal_migrate.c: of people who have unsealed; or NULL */
     json_t *old_stored;         /* what of the seal was stored when a former key had encrypted it; or NULL */
+    json_t *recovered_stored;   /* the same when the recovery keys alone unsealed this node; or NULL */
     struct joining *joining;
     struct background_job retry_job;                 /* join.c: asks the configured nodes */
     struct background_job auto_job;                  /* seal_auto.c: unseals */

@@ -100,7 +100,7 @@ int ceremony_seal(struct request *req, json_t **ret_seal)
     int rc = OK;
     if (json_int(seal, "threshold", 0) < 1)
         rc = fail(req, ERR_INVALID, "the cluster was initialized without recovery keys, so nobody can authorize this");
-    else if (seal_migrates(req->core, seal))
+    else if (seal_needs_people(req->core, seal))
         rc = fail(req, ERR_INVALID, "the cluster's seal is \"%s\", and the active node is configured for \"%s\"",
                   json_str(seal, "type", ""), req->core->node->seal->name);
     if (rc != OK) {

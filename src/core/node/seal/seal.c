@@ -65,6 +65,7 @@ int seal_configure(struct core *core, struct err *err)
 {
     const char *type = json_str(json_array_get(core->options.seals, 0), "type", "shamir");
     core->node->seal = seal_type_find(type);
+    core->node->seal_stanzas = core->options.seals;
     /* Its settings are not looked at: when it is not needed any more, its key may be gone. */
     core->node->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
     if (core->node->seal == NULL)
@@ -184,6 +185,8 @@ static int open_by_recovery_key(struct core *core, const json_t *config, const u
 {
     unsigned char *unseal_key = secret_alloc(BARRIER_KEY_SIZE);
     int rc = seal_recovery_decrypt(config, key, unseal_key, err);
+    json_decref(core->node->recovered_stored);
+    core->node->recovered_stored = json_incref(json_object_get(config, "stored"));
     if (rc == OK)
         rc = seal_open(core, unseal_key, err);
     if (rc == OK)

@@ -158,11 +158,18 @@ static int64_t try_until_open(void *arg)
     return JOB_DONE;
 }
 
-void seal_auto_start(struct core *core)
+void seal_auto_restart_keepers(struct core *core)
 {
     const struct seals seals = seals_configured(core);
-    for (size_t i = 0; i < seals.n; i++)
+    for (size_t i = 0; i < SEALS_MAX; i++) {
+        seal_keeper_stop(core->node->seal_keepers[i]);
         core->node->seal_keepers[i] = seal_keeper_start(seals.all[i].type, seals.all[i].settings);
+    }
+}
+
+void seal_auto_start(struct core *core)
+{
+    seal_auto_restart_keepers(core);
     core->node->seal_keepers[SEALS_MAX] = seal_keeper_start(core->node->old_seal, core->options.old_seal);
     if (!seal_is_auto(core))
         return;

@@ -7,11 +7,15 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core.h"
+#include "core/node/node_private.h"
 
 struct seals seals_configured(const struct core *core)
 {
-    const json_t *stanzas = core_options(core)->seals;
+    return seals_of(atomic_load(&core->node->seal_stanzas));
+}
+
+struct seals seals_of(const json_t *stanzas)
+{
     struct seals seals = {0};
     assert(json_array_size(stanzas) <= SEALS_MAX);
     for (size_t i = 0; i < json_array_size(stanzas); i++) {
@@ -91,6 +95,51 @@ bool seal_copies_match(const json_t *config, const struct seals *seals)
         if (named_copy(config, &seals->all[i]) == NULL)
             return false;
     return true;
+}
+
+/* ---- Sets of copies ---- */
+
+unsigned seal_copies_stored(const json_t *config)
+{
+    unsigned set = json_object_get(seal_copies_of(config), "recovery") != NULL ? 1u << SEAL_COPY_RECOVERY : 0;
+    for (unsigned i = 0; i < SEALS_MAX && copy_at(config, i) != NULL; i++)
+        set |= 1u << i;
+    return set;
+}
+
+unsigned seal_copies_configured(const struct core *core, const json_t *config, bool can_decrypt)
+{
+    const struct seals seals = seals_configured(core);
+    unsigned set = core->options.unseal_with_recovery_keys ? 1u << SEAL_COPY_RECOVERY : 0;
+    if (copy_at(config, 1) == NULL && can_decrypt)
+        set |= 1;
+    for (unsigned i = 0; i < SEALS_MAX; i++)
+        for (size_t j = 0; j < seals.n; j++)
+            if (named_copy(config, &seals.all[j]) == copy_at(config, i))
+                set |= 1u << i;
+    return set & seal_copies_stored(config);
+}
+
+const char *seal_copy_type(const json_t *config, unsigned bit)
+{
+    return bit == SEAL_COPY_RECOVERY ? "shamir" : json_str(copy_at(config, bit), "type", "");
+}
+
+const char *seal_copy_name(const json_t *config, unsigned bit)
+{
+    return bit == SEAL_COPY_RECOVERY ? SEAL_RECOVERY_NAME
+                                     : json_str(copy_at(config, bit), "name", seal_copy_type(config, bit));
+}
+
+void seal_copies_describe(const json_t *config, unsigned set, struct buf *ret)
+{
+    const char *separator = "";
+    for (unsigned bit = 0; bit <= SEAL_COPY_RECOVERY; bit++) {
+        if (set & 1u << bit) {
+            buf_printf(ret, "%s\"%.32s\"", separator, seal_copy_name(config, bit));
+            separator = ", ";
+        }
+    }
 }
 
 /* ---- One seal ---- */

@@ -16,17 +16,20 @@
 #include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
+#include "core/node/seal/seal_peers.h"
 #include "core/node/seal/seal_private.h"
 
-#define LOOK_MS       1000 /* at the record */
-#define HEALTHY_MS    600000
-#define UNHEALTHY_MS  60000
-#define RECOVERY_NAME "recovery keys" /* no seal's name has a space */
+#define LOOK_MS      1000 /* at the record */
+#define HEALTHY_MS   600000
+#define UNHEALTHY_MS 60000
 
 struct seal_monitor {
     struct core *core;
     struct background_job job;
-    json_t *checked; /* the record at the last run */
+    json_t *checked;       /* the record at the last run */
+    const json_t *stanzas; /* the configuration at the last run */
+    unsigned configured;   /* seal_copies_configured() of the two */
+    json_t *fresh;         /* the results of the check that is running */
     int64_t due_ms;
     pthread_mutex_t mutex; /* guards what follows */
     json_t *results;       /* by name: {"name", "type", "healthy", "checked_at"} */
@@ -43,6 +46,7 @@ static void note_result(struct seal_monitor *monitor, const char *name, const ch
         json_pack("{s:s, s:s, s:b, s:s}", "name", name, "type", type, "healthy", problem == NULL, "checked_at", now);
     pthread_mutex_lock(&monitor->mutex);
     bool was_healthy = json_flag(json_object_get(monitor->results, name), "healthy", true);
+    json_object_set(monitor->fresh, name, result);
     json_object_set_new(monitor->results, name, result);
     pthread_mutex_unlock(&monitor->mutex);
     if (was_healthy && problem != NULL)
@@ -73,30 +77,67 @@ static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, co
     return rc == OK;
 }
 
+/* A single copy has no name, and the results of the configured seals say all about it. */
+static void check_unconfigured(struct seal_monitor *monitor, const json_t *config)
+{
+    unsigned missing = seal_copies_stored(config) & ~seal_copies_configured(monitor->core, config, true);
+    for (unsigned bit = 0; bit <= SEAL_COPY_RECOVERY; bit++)
+        if (missing & 1u << bit)
+            note_result(monitor, seal_copy_name(config, bit), seal_copy_type(config, bit),
+                        "the cluster has it, but this node's configuration does not");
+}
+
+/* Forgets the seals that were removed. */
+static void keep_fresh_results(struct seal_monitor *monitor)
+{
+    pthread_mutex_lock(&monitor->mutex);
+    json_decref(monitor->results);
+    monitor->results = monitor->fresh;
+    pthread_mutex_unlock(&monitor->mutex);
+    monitor->fresh = NULL;
+}
+
 /* Returns after how long to check again. */
 static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
 {
     static const char no_copy[] = "the unseal key is not stored for them. If this lasts, rekey them: "
                                   "\"coffer operator rekey -target=recovery\"";
     const struct seals seals = seals_configured(monitor->core);
-    bool are_healthy = true;
+    size_t n_healthy = 0;
+    monitor->fresh = json_object();
     for (size_t i = 0; i < seals.n && !monitor->job.is_stopping; i++)
-        are_healthy = check_seal(monitor, &seals.all[i], config) && are_healthy;
+        n_healthy += check_seal(monitor, &seals.all[i], config);
     if (monitor->core->options.unseal_with_recovery_keys)
-        note_result(monitor, RECOVERY_NAME, "shamir", seal_recovery_opens(monitor->core, config) ? NULL : no_copy);
+        note_result(monitor, SEAL_RECOVERY_NAME, "shamir", seal_recovery_opens(monitor->core, config) ? NULL : no_copy);
+    check_unconfigured(monitor, config);
+    keep_fresh_results(monitor);
+    monitor->configured = seal_copies_configured(monitor->core, config, n_healthy > 0);
     if (failpoint("seal.check_often"))
         return 0;
-    return are_healthy ? HEALTHY_MS : UNHEALTHY_MS;
+    return n_healthy == seals.n ? HEALTHY_MS : UNHEALTHY_MS;
+}
+
+static void check_and_report(struct seal_monitor *monitor, const json_t *config)
+{
+    struct core *core = monitor->core;
+    const json_t *stanzas = atomic_load(&core->node->seal_stanzas);
+    bool is_new_record = !json_equal(config, monitor->checked);
+    if (is_new_record || stanzas != monitor->stanzas || clock_steady_ms() >= monitor->due_ms) {
+        int64_t pause_ms = check_all(monitor, config);
+        monitor->due_ms = clock_steady_ms() + pause_ms;
+        monitor->stanzas = stanzas;
+    }
+    seal_peers_report(core, config, monitor->configured);
+    if (seal_peers_agree_now(core, config))
+        seal_catch_up_again(core);
 }
 
 static int64_t run(void *arg)
 {
     struct seal_monitor *monitor = arg;
     json_t *config = core_check_initialized(monitor->core) ? seal_config(monitor->core) : NULL;
-    if (config != NULL && (clock_steady_ms() >= monitor->due_ms || !json_equal(config, monitor->checked))) {
-        int64_t pause_ms = check_all(monitor, config);
-        monitor->due_ms = clock_steady_ms() + pause_ms;
-    }
+    if (config != NULL)
+        check_and_report(monitor, config);
     json_decref(monitor->checked);
     monitor->checked = config;
     return LOOK_MS;

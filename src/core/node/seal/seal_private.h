@@ -96,7 +96,7 @@ int seal_put_join(struct request *req, json_t *record, const unsigned char unsea
 int seal_vouch(struct request *req, const json_t *config) MUST_CHECK;
 
 struct seal_renewal {
-    const unsigned char *old_key, *new_key; /* old_key: of the unseal key only */
+    const unsigned char *old_key, *new_key; /* old_key: of the unseal key only; NULL if it is lost */
     const unsigned char *recovery_key;      /* with an unseal key; NULL: it stays as it is */
     int shares, threshold;                  /* of the new one; 0: as they are */
     bool is_first;                          /* of a recovery key: there must be none yet */
@@ -112,7 +112,8 @@ int seal_replace_unseal_key(struct core *core, uint64_t epoch, struct seal_renew
 /* As seal_auto_decrypt(); if all seals are lost, from seal_recovery_unseal_key(), which counts as old. */
 int seal_present_unseal_key(struct core *core, uint64_t epoch, const json_t *config,
                             unsigned char ret_key[BARRIER_KEY_SIZE], bool *ret_is_old, struct err *err) MUST_CHECK;
-/* With an automatic seal: a new unseal key. Waits. */
+/* With an automatic seal: a new unseal key, even if no seal decrypts the present one. People must have approved. Waits.
+ */
 int seal_auto_rekey(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 
 /* ---- seal_auto.c ---- */
@@ -127,6 +128,9 @@ int seal_auto_decrypt(struct core *core, const json_t *config, unsigned char ret
 
 /* Gets the unseal key from the seal and opens the barrier with it, as seal_open() does. Under seal_mutex. */
 int seal_auto_open(struct core *core, struct err *err) MUST_CHECK;
+
+/* Starts renewing the tokens of the configured seals, and stops doing so for former ones. */
+void seal_auto_restart_keepers(struct core *core);
 
 /* ---- seal_recovery.c: unseal_with_recovery_keys. `config` is seal_config()'s ---- */
 

@@ -17,8 +17,10 @@
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
+#include "core/node/seal/seal_peers.h"
 #include "core/node/seal/seal_private.h"
 #include "core/records/request/request_run.h"
+#include "storage/barrier/realm.h"
 
 int seal_put_text(struct request *req, enum txn_clear record, json_t *value)
 {
@@ -79,12 +81,21 @@ int seal_accept_recovery(struct request *req)
     return rc;
 }
 
+/* The transaction has read the stored root key, so it conflicts with any rotation that this does not see. */
+static int get_root_key_in_use(struct request *req, unsigned char ret_key[BARRIER_KEY_SIZE])
+{
+    int rc = txn_follow_keyring(req->core->store, req->core->barrier, NULL);
+    return rc == OK ? barrier_root_key(req->core->barrier, ret_key) : rc;
+}
+
 static int rewrap_root_key(struct request *req, const unsigned char *old_key, const unsigned char *new_key)
 {
     struct buf wrapped = BUF_INIT;
     unsigned char *root_key = secret_alloc(BARRIER_KEY_SIZE);
     int rc = txn_get_clear(req->txn, TXN_CLEAR_ROOT_KEY, &wrapped);
-    if (rc == OK && seal_unwrap_root_key(old_key, &wrapped, root_key) != OK)
+    if (rc == OK && old_key == NULL)
+        rc = get_root_key_in_use(req, root_key);
+    else if (rc == OK && seal_unwrap_root_key(old_key, &wrapped, root_key) != OK)
         rc = fail(req, ERR_INVALID, "the unseal key has been changed in the meantime: start again");
     if (rc == OK) {
         buf_clear(&wrapped);
@@ -244,30 +255,75 @@ static bool copies_are_behind(struct core *core, uint64_t epoch, const json_t *c
 /*
  * The unseal key itself is made anew: whoever had the old key of the seal, and has seen what it encrypted, has nothing.
  */
-static int renew(struct core *core, uint64_t epoch, bool only_if_old, bool *ret_is_done, struct err *err)
+static int renew(struct core *core, uint64_t epoch, const unsigned char *old_key, struct err *err)
+{
+    unsigned char *new_key = secret_alloc(BARRIER_KEY_SIZE);
+    struct seal_renewal renewal = {.old_key = old_key, .new_key = new_key};
+    random_bytes(new_key, BARRIER_KEY_SIZE);
+    int rc = seal_replace_unseal_key(core, epoch, &renewal, err);
+    secret_free(new_key);
+    return rc;
+}
+
+/* What a new unseal key from this node would take away. Seals that decrypt nothing stand in for none of the copies. */
+static unsigned dropped_copies(const struct core *core, const json_t *config, bool can_decrypt)
+{
+    unsigned renewed = seal_copies_configured(core, config, can_decrypt);
+    return seal_copies_stored(config) & ~(can_decrypt ? renewed : renewed & 1u << SEAL_COPY_RECOVERY);
+}
+
+static void note_behind(struct core *core, const json_t *config, bool is_behind)
+{
+    pthread_mutex_lock(&core->node->seal_mutex);
+    seal_note_old(core, config, is_behind);
+    pthread_mutex_unlock(&core->node->seal_mutex);
+}
+
+/* With the recovery keys, which approves a new seal as a rekey does. */
+static bool was_unsealed_by_people(struct core *core, const json_t *config)
+{
+    pthread_mutex_lock(&core->node->seal_mutex);
+    bool was = json_equal(core->node->recovered_stored, json_object_get(config, "stored"));
+    pthread_mutex_unlock(&core->node->seal_mutex);
+    return was;
+}
+
+static int renew_if_behind(struct core *core, uint64_t epoch, bool *ret_is_behind, struct err *err)
 {
     bool is_old = false;
-    unsigned char *keys = secret_alloc(2 * BARRIER_KEY_SIZE), *new_key = keys + BARRIER_KEY_SIZE;
-    struct seal_renewal renewal = {.old_key = keys, .new_key = new_key};
-    random_bytes(new_key, BARRIER_KEY_SIZE);
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
     json_t *config = seal_config(core);
-    int rc = seal_present_unseal_key(core, epoch, config, keys, &is_old, err);
-    is_old = is_old || (rc == OK && copies_are_behind(core, epoch, config));
-    pthread_mutex_lock(&core->node->seal_mutex);
-    seal_note_old(core, config, rc != OK || is_old);
-    pthread_mutex_unlock(&core->node->seal_mutex);
-    *ret_is_done = rc == OK && (is_old || !only_if_old);
-    if (*ret_is_done)
-        rc = seal_replace_unseal_key(core, epoch, &renewal, err);
+    int rc = seal_auto_decrypt(core, config, key, &is_old, err);
+    bool can_decrypt = rc == OK, is_approved = !can_decrypt && was_unsealed_by_people(core, config);
+    if (!can_decrypt && seal_recovery_unseal_key(core, epoch, key) == OK)
+        rc = OK;
+    *ret_is_behind = !can_decrypt || is_old || copies_are_behind(core, epoch, config);
+    note_behind(core, config, *ret_is_behind);
+    if (rc == OK && *ret_is_behind && !is_approved)
+        rc = seal_peers_check_drop(core, config, dropped_copies(core, config, can_decrypt), true, err);
+    if (rc == OK && *ret_is_behind)
+        rc = renew(core, epoch, key, err);
     json_decref(config);
-    secret_free(keys);
+    secret_free(key);
     return rc;
 }
 
 int seal_auto_rekey(struct core *core, uint64_t epoch, struct err *err)
 {
-    bool is_done;
-    return renew(core, epoch, false, &is_done, err);
+    struct err why = {0};
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    json_t *config = seal_config(core);
+    bool can_decrypt = seal_auto_decrypt(core, config, key, NULL, &why) == OK;
+    /* A rescue waits neither for absent members, nor for the others to notice that their only seal is lost. */
+    int rc = seal_peers_check_drop(core, config, dropped_copies(core, config, true), can_decrypt, err);
+    if (rc == OK)
+        rc = renew(core, epoch, can_decrypt ? key : NULL, err);
+    if (rc == OK && !can_decrypt)
+        log_warn("seal", "the configured seals have a new unseal key. Older snapshots need the former seal: %s",
+                 err_text(&why));
+    json_decref(config);
+    secret_free(key);
+    return rc;
 }
 
 /* A cluster that was initialized before there was seal_vouch() has it from its next leader on. */
@@ -293,7 +349,7 @@ static void catch_up(struct core *core, uint64_t epoch)
         log_info("core", "recorded behind the barrier which recovery key belongs to the cluster");
     if (seal_migrate(core, epoch) || !seal_is_auto(core))
         return;
-    if (renew(core, epoch, true, &is_done, &err) != OK)
+    if (renew_if_behind(core, epoch, &is_done, &err) != OK)
         log_warn("core",
                  "the unseal key may still be encrypted with a former key of the seal: %s. Retrying in a minute",
                  err_text(&err));
@@ -303,10 +359,13 @@ static void catch_up(struct core *core, uint64_t epoch)
 
 void seal_catch_up(struct core *core, uint64_t epoch)
 {
-    if (atomic_exchange(&core->node->is_catching_up, true))
-        return;
-    catch_up(core, epoch);
-    atomic_store(&core->node->is_catching_up, false);
+    if (atomic_fetch_add(&core->node->catch_up_calls, 1) > 0)
+        return; /* the call that is running does it once more */
+    for (unsigned calls = 1; calls > 0; epoch = core_epoch(core)) {
+        if (epoch != 0)
+            catch_up(core, epoch);
+        calls = atomic_fetch_sub(&core->node->catch_up_calls, calls) - calls;
+    }
 }
 
 static void catch_up_if_behind(void *arg)

@@ -51,6 +51,7 @@ static struct core *core_for(const struct core *core, struct store *store)
     own->hooks = core->hooks;
     own->options = core->options;
     own->node->seal = core->node->seal;
+    own->node->seal_stanzas = core->node->seal_stanzas;
     own->node->old_seal = core->node->old_seal;
     own->barrier = core->barrier;
     own->cluster = core->cluster;

@@ -16,12 +16,16 @@
 #include "base/secret.h"
 #include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
+#include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/snapshot/restore.h"
 
 #define MAC_SIZE    32
 #define SEALED_WITH "snapshot"
+#define HASH_REFUSED                                                                                                   \
+    "could not verify hash file, possibly the snapshot is using a different set of unseal keys; use the "              \
+    "snapshot-force API to bypass this check"
 
 /* ---- What a snapshot says of itself ---- */
 
@@ -257,11 +261,23 @@ static int note_record(void *arg, const unsigned char *key, const void *value, s
     return OK;
 }
 
+/* Clients know the last part. */
 static int refuse_keys(struct err *err)
 {
     return err_set(err, ERR_INVALID,
-                   "could not verify hash file, possibly the snapshot is using a different set of unseal keys; use the "
-                   "snapshot-force API to bypass this check");
+                   "a forced restore replaces all data, and only the snapshot's own keys unseal it: " HASH_REFUSED);
+}
+
+static int refuse_seal(struct core *core, const json_t *config, struct err *err)
+{
+    struct buf names = BUF_INIT;
+    seal_copies_describe(config, seal_copies_stored(config), &names);
+    err_set(err, ERR_INVALID,
+            "the snapshot needs the former seal %s, whose key this node lacks. A forced restore replaces all data, and "
+            "leaves the cluster sealed %s: " HASH_REFUSED,
+            buf_str(&names), seal_is_auto(core) ? "if the root key was rotated since" : "until that seal is back");
+    buf_close(&names);
+    return ERR_INVALID;
 }
 
 static int check_sums(struct core *core, const struct snapshot_contents *contents, struct err *err)
@@ -285,12 +301,13 @@ static int check_seal(struct core *core, const struct buf *seal, struct err *err
     if (rc == OK && seal_opens_itself(config))
         rc = seal_auto_decrypt(core, config, key, NULL, &why);
     secret_free(key);
+    if (rc != OK) {
+        log_warn("snapshot", "a snapshot was refused, because its data could not be unsealed after the restore: %s",
+                 err_text(&why));
+        rc = refuse_seal(core, config, err);
+    }
     json_decref(config);
-    if (rc == OK)
-        return OK;
-    log_warn("snapshot", "a snapshot was refused, because its data could not be unsealed after the restore: %s",
-             err_text(&why));
-    return refuse_keys(err);
+    return rc;
 }
 
 static int check(struct core *core, const struct noted *noted, const struct snapshot_contents *contents, bool force,
