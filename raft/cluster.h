@@ -135,6 +135,11 @@ int cluster_trust(struct cluster *cluster, const char *ca, bool alone, bool *ret
  */
 int cluster_add_member(struct cluster *cluster, const char *csr, const char *node_id, const char *cluster_addr,
                        bool non_voter, struct err *err) MUST_CHECK;
+/* ERR_EXISTS, as from cluster_add_member(), while a member with this name and another key answers. Waits. */
+int cluster_check_name(struct cluster *cluster, const char *csr, const char *node_id, const char *cluster_addr,
+                       struct err *err) MUST_CHECK;
+/* If this member cannot be reached, it is tried at this address for a while. Both may be hostile. */
+void cluster_hint_address(struct cluster *cluster, const char *node_id, const char *cluster_addr);
 /* ERR_NOTFOUND; ERR_INVALID for the last voter; else as above. Removing the leader hands leadership over first. */
 int cluster_remove_member(struct cluster *cluster, const char *node_id, struct err *err) MUST_CHECK;
 /*
@@ -151,6 +156,7 @@ struct cluster_member {
     char key[CLUSTER_KEY_SIZE];      /* "" while it is not listed */
     char api_addr[CLUSTER_ADDR_MAX]; /* "" until it was heard */
     char version[32];                /* of the program; "" until it was heard */
+    uint8_t format;                  /* the newest that it reads (base/format.h); 0 until it was heard */
     bool voter;
     bool non_voter; /* and is not to become one */
     bool non_leader;

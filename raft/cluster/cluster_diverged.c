@@ -13,8 +13,8 @@
 
 #define PATH_SIZE 4200
 #define ADVICE                                                                                                         \
-    "Were nodes restored from copies of different ages? To keep the leader's history, empty this node's data "         \
-    "directory and let it join again. See docs/recovery.md"
+    "This node may have the only copy of acknowledged writes: keep its data directory. Were other nodes restored "     \
+    "from older copies? To choose a history, see \"Two histories\" in docs/recovery.md"
 
 static void mark_path(const struct cluster *cluster, char ret[PATH_SIZE])
 {

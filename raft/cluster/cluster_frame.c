@@ -56,6 +56,17 @@ void cluster_frame_send(struct cluster *cluster, uint64_t to, uint8_t type, cons
 
 /* ---- In ---- */
 
+bool cluster_frame_text(struct reader *reader, char *ret, size_t size)
+{
+    size_t len = 0;
+    const void *text = reader_block(reader, size - 1, &len);
+    if (text == NULL || memchr(text, '\0', len) != NULL)
+        return false;
+    memcpy(ret, text, len);
+    ret[len] = '\0';
+    return true;
+}
+
 /*
  * A node that was started just now, or stands for election, knows no leader yet, or an older one: who leads may send
  * all the same, and what is left out of a message makes the rest of it useless.
@@ -113,6 +124,8 @@ static void (*const receivers[])(struct cluster *cluster, uint64_t from, struct 
     [FRAME_DIGEST_ASK] = cluster_digest_asked,
     [FRAME_DIGEST] = cluster_digest_answered,
     [FRAME_DIGEST_DIFFERS] = cluster_digest_differs,
+    [FRAME_ADDRESS_WANTED] = cluster_address_asked,
+    [FRAME_ADDRESS] = cluster_address_answered,
 };
 
 void cluster_frame_take(struct cluster *cluster, const char *node_id, uint8_t type, const void *payload, size_t len)

@@ -3,11 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/identity/identity.h"
 #include "raft/driver/member.h"
 
 #define ADD_TIMEOUT_MS 10000
+#define COMPLAIN_MS    60000
 
 _Static_assert(CLUSTER_KEY_SIZE == IDENTITY_KEY_SIZE, "a key has the same name everywhere");
 
@@ -238,6 +240,46 @@ int cluster_check_reader(struct cluster *cluster, uint8_t format, struct err *er
         "the version of Coffer on that node is too old to read the data of this cluster: start a newer version there");
 }
 
+/* Whether a node with another key than the joiner's is connected under its name. */
+static bool has_namesake(struct cluster *cluster, const struct call *call)
+{
+    const char *key = cluster->net == NULL ? NULL : net_key_from(cluster->net, call->node_id);
+    return key != NULL && strcmp(key, call->key) != 0;
+}
+
+static int refuse_name(struct cluster *cluster, struct call *call, const char *member_addr)
+{
+    err_set(&call->err, ERR_EXISTS,
+            "the node_id \"%s\" belongs to a member that is running at %s. Give the new node a node_id of its own",
+            call->node_id, member_addr);
+    if (cluster_now() >= cluster->name_complain_at) {
+        cluster->name_complain_at = cluster_now() + COMPLAIN_MS;
+        log_warn("raft", "refused to let the node at %s join: %s", call->addr, err_text(&call->err));
+    }
+    return ERR_EXISTS;
+}
+
+static int check_name(struct cluster *cluster, struct call *call)
+{
+    const struct cluster_peer *peer = cluster_peer_by_node(cluster, call->node_id);
+    if (strcmp(call->node_id, cluster->node_id) == 0)
+        return refuse_name(cluster, call, cluster->cluster_addr);
+    if (peer != NULL && peer->is_member && cluster_now() < peer->heard + CLUSTER_SILENT_MS &&
+        has_namesake(cluster, call))
+        return refuse_name(cluster, call, peer->addr);
+    return OK;
+}
+
+void cluster_add_check_sender(struct cluster *cluster, struct cluster_peer *peer)
+{
+    struct call *call = peer->adding;
+    if (call == NULL || !has_namesake(cluster, call))
+        return;
+    peer->adding = NULL;
+    call_finish(call, refuse_name(cluster, call, peer->addr), 0);
+    cluster_peers_dial(cluster);
+}
+
 static void add_now(struct cluster *cluster, struct cluster_peer *peer)
 {
     struct call *call = peer->adding;
@@ -297,11 +339,12 @@ static int begin_add(struct cluster *cluster, struct call *call)
         return rc;
     if (strcmp(call->node_id, cluster->node_id) == 0)
         return err_set(&call->err, ERR_INVALID, "this node leads: it cannot be added");
+    rc = check_name(cluster, call);
+    if (rc != OK)
+        return rc;
     struct cluster_peer *peer = cluster_peer_make(cluster, call->node_id);
     if (peer == NULL || peer->adding != NULL)
         return err_set(&call->err, ERR_BUSY, "this member is being added already");
-    memcpy(peer->addr, call->addr, sizeof peer->addr);
-    peer->heard = cluster_now();
     peer->answered = false;
     call->deadline = cluster_now() + ADD_TIMEOUT_MS;
     peer->adding = call; /* answered when its next status comes */
@@ -317,17 +360,35 @@ static void run_add(struct cluster *cluster, struct task *task)
         call_finish(call, rc, 0);
 }
 
-int cluster_add_member(struct cluster *cluster, const char *csr, const char *node_id, const char *cluster_addr,
-                       bool non_voter, struct err *err)
+static int call_for_joiner(struct cluster *cluster, void (*run)(struct cluster *, struct task *), const char *csr,
+                           const char *node_id, const char *cluster_addr, bool non_voter, struct err *err)
 {
     char key[IDENTITY_KEY_SIZE];
     int rc = identity_request_key(csr, key, err);
     if (rc != OK)
         return rc;
-    struct call *call = call_new(cluster, run_add);
+    struct call *call = call_new(cluster, run);
     copy_text(call->key, sizeof call->key, key);
     copy_text(call->node_id, sizeof call->node_id, node_id);
     copy_text(call->addr, sizeof call->addr, cluster_addr);
     call->flag = non_voter;
     return call_wait(call, 2 * CLUSTER_WAIT_MS, err);
+}
+
+int cluster_add_member(struct cluster *cluster, const char *csr, const char *node_id, const char *cluster_addr,
+                       bool non_voter, struct err *err)
+{
+    return call_for_joiner(cluster, run_add, csr, node_id, cluster_addr, non_voter, err);
+}
+
+static void run_check_name(struct cluster *cluster, struct task *task)
+{
+    struct call *call = call_of(task);
+    call_finish(call, cluster->driver == NULL ? ERR_NOTLEADER : check_name(cluster, call), 0);
+}
+
+int cluster_check_name(struct cluster *cluster, const char *csr, const char *node_id, const char *cluster_addr,
+                       struct err *err)
+{
+    return call_for_joiner(cluster, run_check_name, csr, node_id, cluster_addr, false, err);
 }

@@ -4,7 +4,8 @@
  * node that joins and was not told who the members are. FRAME_STATUS: number u64 ‖ traits u8 ‖ ms that it is sealed, or
  * unsealed, u64 ‖ cluster address block ‖ API address block ‖ the program's version block ‖ its wall clock u64 ‖
  * cluster time as it knows it u64, both in nanoseconds; 0 if it does not ‖ the newest form that it reads u8
- * (base/format.h) ‖ with TRAIT_COMPARES, how large a state its disk could take u64.
+ * (base/format.h) ‖ with TRAIT_COMPARES, how large a state its disk could take u64 ‖ since version 2.2, the index u64
+ * and term u64 of its last committed entry.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +18,6 @@
 #include "raft/cluster/cluster_private.h"
 #include "raft/driver/member.h"
 
-#define SILENT_MS         (3 * CLUSTER_STATUS_MS)
 #define COMPLAIN_MS       60000
 #define COMPLAIN_AFTER_MS 10000
 
@@ -50,7 +50,8 @@ struct cluster_peer *cluster_peer_make(struct cluster *cluster, const char *node
 
 bool cluster_peer_has_sound_state(const struct cluster_peer *peer)
 {
-    return peer->is_member && peer->compares && !peer->traits.damaged && cluster_now() < peer->heard + SILENT_MS;
+    return peer->is_member && peer->compares && !peer->traits.damaged &&
+           cluster_now() < peer->heard + CLUSTER_SILENT_MS;
 }
 
 const char *cluster_node_of(struct cluster *cluster, uint64_t id)
@@ -73,9 +74,11 @@ void cluster_peers_dial(struct cluster *cluster)
 {
     struct net_peer peers[CLUSTER_PEERS_MAX];
     size_t n = 0;
-    for (unsigned i = 0; i < cluster->n_peers; i++)
-        if (cluster->peers[i].addr[0] != '\0')
-            peers[n++] = (struct net_peer){.node_id = cluster->peers[i].node_id, .addr = cluster->peers[i].addr};
+    for (unsigned i = 0; i < cluster->n_peers; i++) {
+        const char *addr = cluster_address_of(&cluster->peers[i]);
+        if (addr[0] != '\0')
+            peers[n++] = (struct net_peer){.node_id = cluster->peers[i].node_id, .addr = addr};
+    }
     if (cluster->net != NULL && !cluster->net_closing)
         net_set_peers(cluster->net, peers, n);
 }
@@ -158,6 +161,7 @@ static uint8_t own_traits(struct cluster *cluster)
 static void tell(struct cluster *cluster, const char *node_id)
 {
     struct buf frame = BUF_INIT;
+    struct position committed = cluster->driver == NULL ? (struct position){0} : driver_last_committed(cluster->driver);
     buf_put_u64(&frame, cluster->id);
     buf_put_u8(&frame, own_traits(cluster));
     buf_put_u64(&frame, cluster_now() - cluster->sealed_since);
@@ -168,6 +172,8 @@ static void tell(struct cluster *cluster, const char *node_id)
     buf_put_u64(&frame, atomic_load(&cluster->time.is_known) ? (uint64_t)cluster_time_ns(cluster) : 0);
     buf_put_u8(&frame, format_newest());
     buf_put_u64(&frame, atomic_load(&cluster->spare_bytes));
+    buf_put_u64(&frame, committed.index);
+    buf_put_u64(&frame, committed.term);
     if (cluster->net != NULL && !cluster->net_closing)
         net_send(cluster->net, node_id, FRAME_STATUS, frame.data, frame.len);
     buf_close(&frame);
@@ -177,17 +183,6 @@ void cluster_peers_tell(struct cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->n_peers; i++)
         tell(cluster, cluster->peers[i].node_id);
-}
-
-static bool get_text(struct reader *reader, char *ret, size_t size)
-{
-    size_t len = 0;
-    const void *text = reader_block(reader, size - 1, &len);
-    if (text == NULL || memchr(text, '\0', len) != NULL)
-        return false;
-    memcpy(ret, text, len);
-    ret[len] = '\0';
-    return true;
 }
 
 /* Where two nodes tell clients to go to the same place, half of the redirects end at the wrong one. */
@@ -210,6 +205,14 @@ static int64_t get_time(struct reader *reader)
     return (int64_t)ns;
 }
 
+static struct position get_committed(struct reader *reader)
+{
+    if (reader->end - reader->at < 16)
+        return (struct position){0};
+    uint64_t index = reader_u64(reader);
+    return (struct position){index, reader_u64(reader)};
+}
+
 /* What a status says, into `told`, which begins as what was known of the peer. */
 static int read_status(const void *payload, size_t len, struct cluster_peer *told)
 {
@@ -226,9 +229,9 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->compares = (traits & TRAIT_COMPARES) != 0;
     told->heard = cluster_now();
     told->sealed_since = sealed_for < told->heard ? told->heard - sealed_for : 1;
-    bool has_texts = get_text(&reader, told->addr, sizeof told->addr) &&
-                     get_text(&reader, told->api_addr, sizeof told->api_addr) &&
-                     get_text(&reader, told->version, sizeof told->version);
+    bool has_texts = cluster_frame_text(&reader, told->addr, sizeof told->addr) &&
+                     cluster_frame_text(&reader, told->api_addr, sizeof told->api_addr) &&
+                     cluster_frame_text(&reader, told->version, sizeof told->version);
     told->has_clock = true;
     told->clock_ns = get_time(&reader) - clock_boot_ns();
     int64_t time_ns = get_time(&reader);
@@ -236,6 +239,8 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->time_ns = time_ns - clock_boot_ns();
     told->traits.format = reader_u8(&reader);
     told->room = told->compares ? reader_u64(&reader) : UINT64_MAX;
+    told->committed = get_committed(&reader);
+    told->hint[0] = '\0';
     /* What follows was added by a version that is newer. */
     if (!has_texts || reader.failed || told->id == 0)
         return ERR_CORRUPT;
@@ -263,6 +268,7 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
     struct cluster_peer *peer = cluster_peer_make(cluster, node_id);
     if (peer == NULL)
         return;
+    cluster_add_check_sender(cluster, peer);
     struct cluster_peer before = *peer, told = *peer;
     if (read_status(payload, len, &told) != OK) {
         log_debug("raft", "a malformed status of %s is dropped", node_id);
@@ -276,10 +282,11 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
     cluster_time_heard(cluster, peer);
     cluster_slow_heard(peer, before.traits.slow);
     cluster_repair_heard(peer, before.traits.damaged);
-    if (strcmp(before.addr, told.addr) != 0)
+    if (strcmp(cluster_address_of(&before), cluster_address_of(&told)) != 0)
         cluster_peers_dial(cluster);
     if (is_news(&before, &told) || !atomic_load(&cluster->time.is_known))
         cluster->standing_changed = true;
+    driver_peer_committed(cluster->driver, told.id, told.committed);
     driver_peer_told(cluster->driver, told.id, &told.traits);
     cluster_add_heard(cluster, peer);
 }
@@ -333,6 +340,13 @@ static void on_frame(void *ctx, const char *node_id, uint8_t type, const void *p
         cluster_frame_take(cluster, node_id, type, payload, len);
 }
 
+/* By its status, or before the first by the list of members; or 0. */
+static uint64_t id_of(struct cluster *cluster, const struct cluster_peer *peer)
+{
+    const struct raft_server *listed = configuration_find_node(driver_configuration(cluster->driver), peer->node_id);
+    return peer->id != 0 || listed == NULL ? peer->id : listed->id;
+}
+
 static void on_link(void *ctx, const char *node_id, bool is_up, const char *api_addr)
 {
     struct cluster *cluster = ctx;
@@ -345,8 +359,9 @@ static void on_link(void *ctx, const char *node_id, bool is_up, const char *api_
     struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
     if (peer != NULL && is_up) /* whatever kept the state from reaching it may be over */
         peer->send_at = peer->failed_sends = 0;
-    if (peer != NULL && peer->id != 0)
-        (is_up ? driver_link_up : driver_link_down)(cluster->driver, peer->id);
+    uint64_t id = peer == NULL ? 0 : id_of(cluster, peer);
+    if (id != 0)
+        (is_up ? driver_link_up : driver_link_down)(cluster->driver, id);
 }
 
 int cluster_open_net(struct cluster *cluster, struct err *err)
@@ -455,4 +470,5 @@ void cluster_peers_tick(struct cluster *cluster)
     forget_strangers(cluster);
     cluster_peers_refresh(cluster);
     cluster_peers_tell(cluster);
+    cluster_address_tick(cluster);
 }

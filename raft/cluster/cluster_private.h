@@ -25,6 +25,7 @@
 
 #define CLUSTER_PEERS_MAX  (2 * CLUSTER_MEMBERS_MAX)
 #define CLUSTER_STATUS_MS  1000  /* each node tells its peers how it is so often at least */
+#define CLUSTER_SILENT_MS  3000  /* a peer without a status for so long is not there */
 #define CLUSTER_STRANGE_MS 30000 /* so long a peer that is no member is remembered */
 #define CLUSTER_WAIT_MS    15000 /* the longest that a call waits */
 
@@ -121,6 +122,9 @@ struct cluster_peer {
     unsigned failed_sends; /* of the state to it, in a row */
     uint64_t send_at;      /* the next attempt waits until then */
     uint64_t room_complain_at;
+    struct position committed;   /* by its last status */
+    char hint[CLUSTER_ADDR_MAX]; /* where others say that it is now (cluster_address.c); "" if nobody does */
+    uint64_t hint_until;
 };
 
 /* A long frame that is coming in. */
@@ -258,6 +262,7 @@ struct cluster {
     struct task *finished, **finished_end; /* requests that are answered once the standing is published */
     uint64_t members_seen;                 /* a digest of those whom the net was told of */
     uint64_t complained;                   /* when the log last said who calls and is no member */
+    uint64_t name_complain_at;             /* when the log may next say that a joiner has a member's name */
     uint64_t refused, refused_since;       /* when one was last refused, and since when that goes on */
     /* workers */
     struct worker writer, applier, watcher, mover, scrubber, digester;
@@ -386,6 +391,14 @@ int cluster_open_net(struct cluster *cluster, struct err *err);
 /* Closes what is open and opens it with the identity as it is now, then finishes the call. */
 void cluster_reopen_net(struct cluster *cluster, struct call *call);
 
+/* ---- cluster_address.c ---- */
+/* Where to dial it; "" if that is not known. */
+const char *cluster_address_of(const struct cluster_peer *peer);
+void cluster_address_tick(struct cluster *cluster);
+/* For FRAME_ADDRESS_WANTED and FRAME_ADDRESS. */
+void cluster_address_asked(struct cluster *cluster, uint64_t from, struct reader *reader);
+void cluster_address_answered(struct cluster *cluster, uint64_t from, struct reader *reader);
+
 /* ---- cluster_channel.c ---- */
 void cluster_channel_opened(void *ctx, struct channel *channel);
 
@@ -481,6 +494,8 @@ void cluster_take_note(struct cluster *cluster, const char *node_id, const void 
 /* ---- cluster_frame.c ---- */
 void cluster_frame_send(struct cluster *cluster, uint64_t to, uint8_t type, const void *payload, size_t len);
 void cluster_frame_take(struct cluster *cluster, const char *node_id, uint8_t type, const void *payload, size_t len);
+/* Reads a block that is a string of less than size bytes. */
+bool cluster_frame_text(struct reader *reader, char *ret, size_t size);
 /* Whether a node may send as this number: a member's is its own alone. */
 bool cluster_may_speak_as(struct cluster *cluster, const char *node_id, uint64_t id);
 
@@ -520,6 +535,8 @@ int cluster_recover(struct cluster *cluster, struct err *err) MUST_CHECK;
 
 /* ---- cluster_join.c ---- */
 void cluster_bootstrap_progress(struct cluster *cluster);
+/* Before a status is taken: if it comes from the member that a joiner is to replace, the join fails. */
+void cluster_add_check_sender(struct cluster *cluster, struct cluster_peer *peer);
 void cluster_add_heard(struct cluster *cluster, struct cluster_peer *peer);
 /* Those who answered, but had to wait for another change. */
 void cluster_add_progress(struct cluster *cluster);

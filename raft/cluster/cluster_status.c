@@ -46,6 +46,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
     if (ret->self) {
         copy_text(ret->api_addr, sizeof ret->api_addr, cluster->api_addr);
         copy_text(ret->version, sizeof ret->version, COFFER_VERSION);
+        ret->format = format_newest();
         ret->sealed = cluster->sealed;
         ret->sealed_for_ms = age_of(cluster->sealed_since);
         ret->non_leader = cluster->options.non_leader;
@@ -55,6 +56,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
     } else if (peer != NULL && peer->id == server->id) {
         copy_text(ret->api_addr, sizeof ret->api_addr, peer->api_addr);
         copy_text(ret->version, sizeof ret->version, peer->version);
+        ret->format = peer->traits.format;
         ret->sealed = peer->traits.sealed;
         ret->sealed_for_ms = age_of(peer->sealed_since);
         ret->non_leader = peer->traits.non_leader;

@@ -44,6 +44,11 @@ struct raft_server;
 struct member;
 struct driver;
 
+/* Of an entry in a log. */
+struct position {
+    uint64_t index, term;
+};
+
 /* What a frame between nodes is; net.h carries the byte. Those of cluster_*.c are not the driver's. */
 enum frame_type {
     FRAME_RAFT = 1, /* message.h */
@@ -69,7 +74,9 @@ enum frame_type {
     FRAME_DIGEST_ASK,    /* cluster_digest.c, as the next two */
     FRAME_DIGEST,
     FRAME_DIGEST_DIFFERS,
-    FRAME_COMMITTED, /* to a candidate: this entry is (driver_committed.c) */
+    FRAME_COMMITTED,      /* to a candidate: this entry is (driver_committed.c) */
+    FRAME_ADDRESS_WANTED, /* cluster_address.c, as the next */
+    FRAME_ADDRESS,
 };
 
 /* A finished request, named by the token that it was begun with. why: a sentence that goes with the code, or NULL. */
@@ -190,6 +197,9 @@ struct driver_traits {
     uint8_t format; /* the newest that it reads (base/format.h); 0 until it said */
 };
 void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_traits *traits);
+/* For a node's status, and from a peer's (driver_witness.c). Index 0: it is not known. */
+struct position driver_last_committed(const struct driver *driver);
+void driver_peer_committed(struct driver *driver, uint64_t id, struct position committed);
 /* The newest form of entries (base/format.h) that all members read, as far as they said. */
 uint8_t driver_format(struct driver *driver);
 void driver_set_sealed(struct driver *driver, bool is_sealed);

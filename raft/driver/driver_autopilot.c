@@ -12,6 +12,17 @@
 
 #define DAY_MS 86400000u
 
+#define LAST_CALL_TIMEOUTS 5 /* election timeouts */
+#define LOG_FIRST_MS       2000
+#define LOG_AGAIN_MS       60000
+
+/* A change that is due and cannot be made yet. */
+struct obstacle {
+    const char *change; /* NULL: there is none */
+    uint64_t member;
+    char waits_for[128];
+};
+
 void cluster_autopilot_default(struct cluster_autopilot *ret)
 {
     *ret = (struct cluster_autopilot){
@@ -85,18 +96,20 @@ static bool is_due(struct driver *driver, const struct raft_server *server)
            driver_is_ready(driver, server) && is_stable(driver, server->id);
 }
 
-static void promote(struct driver *driver)
+static void promote(struct driver *driver, struct obstacle *ret_obstacle)
 {
     const struct raft_configuration *members = &driver->raft.configuration;
-    char why[128] = "";
     for (unsigned i = 0; i < members->n; i++) {
         if (!is_due(driver, &members->servers[i]))
             continue;
         struct raft_configuration next;
         configuration_copy(members, &next);
         next.servers[i].role = RAFT_VOTER;
-        if (driver_propose(driver, &next, why, sizeof why))
+        struct obstacle obstacle = {"promotion", next.servers[i].id, "room in the log"};
+        if (driver_propose(driver, &next, obstacle.waits_for, sizeof obstacle.waits_for))
             log_info("raft", "member %s becomes a voter", next.servers[i].address);
+        else
+            *ret_obstacle = obstacle;
         raft_configuration_close(&next);
         return; /* one at a time */
     }
@@ -130,13 +143,36 @@ static bool is_dead(struct driver *driver, uint64_t id)
     return id != driver->raft.id && driver_now(driver) - since > driver->autopilot.dead_after_ms;
 }
 
-static void remove_dead(struct driver *driver)
+/* A member's silence may be this node's own, if it was suspended: then all get some more heartbeats to answer. */
+static bool has_listened(struct driver *driver)
+{
+    uint64_t now = driver_now(driver), timeout = driver->options.election_ms;
+    if (now > driver->listened_at + timeout)
+        driver->listening_since = now;
+    driver->listened_at = now;
+    return !KEEPS_RULE(driver, RULE_LAST_CALL) || now >= driver->listening_since + LAST_CALL_TIMEOUTS * timeout;
+}
+
+/* A removal is never left pending, because the member may be back by the time it can be made. */
+static bool may_remove(struct driver *driver, const struct raft_server *server, struct obstacle *ret_obstacle)
+{
+    struct obstacle obstacle = {"removal", server->id, "a new voter, because of min_quorum"};
+    bool is_spare =
+        server->role != RAFT_VOTER || configuration_voters(&driver->raft.configuration) > driver->autopilot.min_quorum;
+    if (is_spare && (!KEEPS_RULE(driver, RULE_LAST_CALL) ||
+                     driver_may_remove(driver, server->id, obstacle.waits_for, sizeof obstacle.waits_for)))
+        return true;
+    if (ret_obstacle->change == NULL)
+        *ret_obstacle = obstacle;
+    return false;
+}
+
+static void remove_dead(struct driver *driver, struct obstacle *ret_obstacle)
 {
     const struct raft_configuration *members = &driver->raft.configuration;
-    bool may_lose_voter = configuration_voters(members) > driver->autopilot.min_quorum;
     for (unsigned i = 0; i < members->n; i++) {
         const struct raft_server *server = &members->servers[i];
-        if (!is_dead(driver, server->id) || (server->role == RAFT_VOTER && !may_lose_voter))
+        if (!is_dead(driver, server->id) || !may_remove(driver, server, ret_obstacle))
             continue;
         log_warn("raft", "removing member %s: it has not been heard from for %llu s", server->address,
                  (unsigned long long)(driver->autopilot.dead_after_ms / 1000));
@@ -145,16 +181,35 @@ static void remove_dead(struct driver *driver)
     }
 }
 
+/* Only one that lasts: most are gone with the next heartbeat. */
+static void log_obstacle(struct driver *driver, const struct obstacle *obstacle)
+{
+    struct member member;
+    uint64_t now = driver_now(driver);
+    if (obstacle->change == NULL) {
+        driver->autopilot_log_at = 0;
+    } else if (driver->autopilot_log_at == 0) {
+        driver->autopilot_log_at = now + LOG_FIRST_MS;
+    } else if (now >= driver->autopilot_log_at) {
+        driver->autopilot_log_at = now + LOG_AGAIN_MS;
+        log_warn("raft", "the %s of member %s is waiting for %s", obstacle->change,
+                 driver_name_of(driver, obstacle->member, &member), obstacle->waits_for);
+    }
+}
+
 void driver_autopilot_tick(struct driver *driver)
 {
+    struct obstacle obstacle = {0};
     if (!driver_leads(driver))
         return;
     watch(driver);
+    bool may_judge = has_listened(driver);
     if (driver->change.stage != CHANGE_NONE)
         return;
     if (driver->options.affirm_members)
         affirm(driver);
-    promote(driver);
-    if (driver->autopilot.cleanup_dead_servers)
-        remove_dead(driver);
+    promote(driver, &obstacle);
+    if (driver->autopilot.cleanup_dead_servers && may_judge)
+        remove_dead(driver, &obstacle);
+    log_obstacle(driver, &obstacle);
 }

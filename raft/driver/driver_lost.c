@@ -119,8 +119,7 @@ static bool lacks(const struct driver *driver, struct position confirmed)
     return confirmed.index > tail_last(&driver->tail) || (term != 0 && confirmed.term != 0 && term != confirmed.term);
 }
 
-/* Raft's comparison of two logs, by their last entries. */
-static bool is_as_new(struct position last, struct position than)
+bool position_is_as_new(struct position last, struct position than)
 {
     return than.term == 0 || last.term == than.term ? last.index >= than.index : last.term > than.term;
 }
@@ -144,7 +143,7 @@ void driver_lost_asked(struct driver *driver, uint64_t from, const void *payload
                  "this node had confirmed entry %llu, which its log lacks. Was its disk restored from an older copy? "
                  "Until it has caught up, it votes only for nodes that have this entry",
                  (unsigned long long)confirmed.index);
-    if (!is_as_new(driver->lost, confirmed))
+    if (!position_is_as_new(driver->lost, confirmed))
         driver->lost = confirmed;
     vote_for_leader(driver, from);
     send_position(driver, from, FRAME_LOST, confirmed);
@@ -153,7 +152,8 @@ void driver_lost_asked(struct driver *driver, uint64_t from, const void *payload
 void driver_lost_watch(struct driver *driver)
 {
     uint64_t stored = driver->raft.last_stored;
-    if (driver->lost.index == 0 || !is_as_new((struct position){stored, driver_term_at(driver, stored)}, driver->lost))
+    if (driver->lost.index == 0 ||
+        !position_is_as_new((struct position){stored, driver_term_at(driver, stored)}, driver->lost))
         return;
     driver->lost = (struct position){0};
     log_info("raft", "this node has caught up with the entries that it had lost");
@@ -162,10 +162,10 @@ void driver_lost_watch(struct driver *driver)
 bool driver_lost_may_vote(struct driver *driver, const struct raft_request_vote *asked)
 {
     struct position last = {asked->last_log_index, asked->last_log_term};
-    if (is_as_new(last, driver->lost) || !KEEPS_RULE(driver, RULE_LOST_VOTE))
+    if (position_is_as_new(last, driver->lost) || !KEEPS_RULE(driver, RULE_LOST_VOTE))
         return true;
     driver_tell_refusal(driver, asked->candidate_id,
                         "it lacks entries that this node had confirmed and has lost. Start the former leader. If that "
-                        "is gone for good, restart this node to go on without them");
+                        "is gone for good, acknowledged writes are lost: restart this node to go on without them");
     return false;
 }

@@ -48,29 +48,38 @@ static bool is_aware(struct driver *driver, uint64_t id)
            (driver_is_online(driver, id) && driver_match(driver, id) >= driver->raft.configuration_committed_index);
 }
 
+static bool is_voter_now(const struct driver *driver, uint64_t id)
+{
+    const struct raft_server *server = configuration_find(&driver->raft.configuration, id);
+    return server != NULL && server->role == RAFT_VOTER;
+}
+
 /* R1b; NULL, or the voter that is in the way. */
 static const struct raft_server *who_is_missed(struct driver *driver, const struct raft_configuration *next)
 {
     const struct raft_server *missed = NULL;
     unsigned aware = 0, voters = configuration_voters(next);
-    bool grows = voters > configuration_voters(&driver->raft.configuration);
+    bool needs_all = !KEEPS_RULE(driver, RULE_REPLACE) && voters > configuration_voters(&driver->raft.configuration);
     for (unsigned i = 0; i < next->n; i++) {
-        if (next->servers[i].role != RAFT_VOTER)
+        const struct raft_server *server = &next->servers[i];
+        if (server->role != RAFT_VOTER)
             continue;
-        if (is_aware(driver, next->servers[i].id))
+        if (is_aware(driver, server->id))
             aware++;
+        else if (needs_all || !is_voter_now(driver, server->id))
+            return server;
         else
-            missed = &next->servers[i];
+            missed = server;
     }
-    return (grows ? aware == voters : aware > voters / 2) ? NULL : missed;
+    return aware > voters / 2 ? NULL : missed;
 }
 
 /*
  * R1a: one change at a time is safe only if a leader first commits an entry of its term; else two leaders in turn can
  * each leave behind a change of which the other knows nothing.
- * R1b: a server that does not know yet that it is a voter refuses its vote, which can leave no majority for ever. So
- * before a vote is given all who will vote must be there and know the members as last committed; before one is taken,
- * a majority of those who are left: a cluster of five that has lost two must be able to take them out one by one.
+ * R1b: a server that does not know yet that it is a member refuses its vote, which can leave no majority for ever. So
+ * the one that gets a vote must be there and know the members as last committed, and so must a majority of the future
+ * voters. Not all of them: a cluster must be able to replace and remove the dead.
  */
 static bool may_change(struct driver *driver, const struct raft_configuration *next, char *ret_why, size_t size)
 {
@@ -111,6 +120,15 @@ static void without(const struct raft_configuration *from, uint64_t id, struct r
     for (unsigned i = 0; i < from->n; i++)
         if (from->servers[i].id != id)
             (void)raft_configuration_add(ret, from->servers[i].id, from->servers[i].address, from->servers[i].role);
+}
+
+bool driver_may_remove(struct driver *driver, uint64_t id, char *ret_why, size_t size)
+{
+    struct raft_configuration next;
+    without(&driver->raft.configuration, id, &next);
+    bool may = may_change(driver, &next, ret_why, size);
+    raft_configuration_close(&next);
+    return may;
 }
 
 /* ---- One change ---- */

@@ -47,11 +47,9 @@
 #define RULE_DURABLE         262144u  /* the log is trimmed only as far as it was applied */
 #define RULE_BAD_ENTRY       524288u  /* the log is trimmed past a damaged entry */
 #define RULE_COMMITTED       1048576u /* a damaged node tells candidates what is committed */
-
-/* Of an entry in a log. */
-struct position {
-    uint64_t index, term;
-};
+#define RULE_REPLACE         2097152u /* a voter that is down does not hold up a promotion */
+#define RULE_WITNESS         4194304u /* no candidate is elected that lacks what a voter reports as committed */
+#define RULE_LAST_CALL       8388608u /* a member that seems dead gets time to answer before it is removed */
 
 struct peer {
     uint64_t id;
@@ -68,6 +66,9 @@ struct peer {
     uint64_t answered_for;     /* leader: the time of the last question that it answered in this term */
     uint64_t ahead_since;      /* leader: when it first said that it has entries of a later term; or 0 */
     struct position confirmed; /* leader: its match */
+    struct position committed; /* by its last status, */
+    uint64_t reported_at;      /* which came then; 0 for never */
+    bool is_linked;            /* this node's link to it is up */
     struct position lost;      /* leader: it had confirmed this, and has not got it back yet; index 0: nothing */
 };
 
@@ -166,6 +167,7 @@ struct driver {
     uint64_t told_index;
     uint64_t told_until; /* it is dropped then; 0 for that of the cluster that lets this node join */
     uint64_t wondered;   /* when others were last asked for theirs */
+    bool has_had_leader; /* since the start */
     unsigned short state_before;
     uint64_t term_before, leader_before;
     uint64_t commit_before; /* the commit index when the last step began */
@@ -202,8 +204,11 @@ struct driver {
     uint64_t handed_by;   /* leader: who handed over to it, or 0 */
     uint64_t handed_over; /* when a leader that should not lead last tried to hand over */
     struct cluster_autopilot autopilot;
-    uint64_t led_since;    /* leader: when its term began */
-    uint64_t waits_logged; /* when it was last logged what a change of the members waits for */
+    uint64_t led_since;        /* leader: when its term began */
+    uint64_t listening_since;  /* leader: it has run without a break since then, */
+    uint64_t listened_at;      /* until then */
+    uint64_t autopilot_log_at; /* leader: when to log what autopilot waits for; 0: it does not wait */
+    uint64_t waits_logged;     /* when it was last logged what a change of the members waits for */
     struct peer peers[DRIVER_PEERS_MAX];
     unsigned n_peers;
 };
@@ -283,6 +288,13 @@ void driver_lost_watch(struct driver *driver);
 /* False, and the log says why, for a candidate that lacks what this node has lost. */
 bool driver_lost_may_vote(struct driver *driver, const struct raft_request_vote *asked);
 
+/* Raft's comparison of two logs, by their last entries. */
+bool position_is_as_new(struct position last, struct position than);
+
+/* ---- driver_witness.c: false, and the log says why, if the message is to be dropped ---- */
+bool driver_witness_may_vote(struct driver *driver, const struct raft_request_vote *asked);
+bool driver_witness_may_count(struct driver *driver, const struct raft_request_vote_result *result);
+
 /* ---- driver_committed.c ---- */
 /* A damaged node has refused its vote; for FRAME_COMMITTED. */
 void driver_committed_tell(struct driver *driver, uint64_t candidate);
@@ -312,6 +324,8 @@ void driver_members_asked(struct driver *driver, uint64_t from);
 bool driver_is_ready(struct driver *driver, const struct raft_server *server);
 /* Proposes the members. False when it cannot be now; ret_why then says what it waits for. */
 bool driver_propose(struct driver *driver, const struct raft_configuration *next, char *ret_why, size_t size);
+/* Whether the removal of this member would be proposed at once. */
+bool driver_may_remove(struct driver *driver, uint64_t id, char *ret_why, size_t size);
 
 /* ---- driver_autopilot.c ---- */
 void driver_autopilot_tick(struct driver *driver);

@@ -187,9 +187,11 @@ static bool is_acceptable(struct driver *driver, uint64_t from, const struct raf
     case RAFT_REQUEST_VOTE:
         return message->request_vote.candidate_id == from && driver_ballot_may_vote(driver, from) &&
                driver_lost_may_vote(driver, &message->request_vote) &&
+               driver_witness_may_vote(driver, &message->request_vote) &&
                !driver_ballot_goes_first(driver, &message->request_vote);
     case RAFT_REQUEST_VOTE_RESULT:
-        return raft->state == RAFT_CANDIDATE; /* libraft reads a candidate's fields in any state */
+        /* libraft reads a candidate's fields in any state. */
+        return raft->state == RAFT_CANDIDATE && driver_witness_may_count(driver, &message->request_vote_result);
     case RAFT_INSTALL_SNAPSHOT:
         return false; /* comes by driver_snapshot_received() */
     case RAFT_TIMEOUT_NOW:

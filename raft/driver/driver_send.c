@@ -131,6 +131,7 @@ void driver_link_up(struct driver *driver, uint64_t peer)
 {
     struct raft *raft = &driver->raft;
     driver_peer(driver, peer)->sent_at = 0; /* what was under way went with the link before */
+    driver_peer(driver, peer)->is_linked = true;
     /* Draws this node's own timeout anew, which driver_link_down() has cut short. */
     if (raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == peer)
         raft_set_election_timeout(raft, driver->options.election_ms);

@@ -67,8 +67,10 @@ static void note_changes(struct driver *driver)
     bool role_changed = state != driver->state_before || driver->raft.current_term != driver->term_before;
     if (role_changed || leader != driver->leader_before)
         driver_tell_changes(driver, leader);
-    if (leader != 0)
+    if (leader != 0) {
         driver->timed_out = 0;
+        driver->has_had_leader = true;
+    }
     if (role_changed)
         driver_lead_changed(driver);
     if (role_changed || leader != driver->leader_before) {

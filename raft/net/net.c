@@ -265,6 +265,15 @@ const char *net_key_of(const struct net *net, const char *node_id)
     return link == NULL ? NULL : link->key;
 }
 
+const char *net_key_from(const struct net *net, const char *node_id)
+{
+    const struct link *link;
+    LIST_FOREACH(link, &net->links, entry)
+    if (link->accepted && link->state == LINK_UP && strcmp(link->node_id, node_id) == 0)
+        return link->key;
+    return NULL;
+}
+
 const char *net_own_key(const struct net *net)
 {
     return net->key;

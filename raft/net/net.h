@@ -103,6 +103,8 @@ bool net_link_up(const struct net *net, const char *node_id);
 void net_review(struct net *net);
 /* The key of the node that answers where the link to a peer goes; NULL while there is none. */
 const char *net_key_of(const struct net *net, const char *node_id);
+/* The key of the node whose frames come in under this name; NULL while there is none. */
+const char *net_key_from(const struct net *net, const char *node_id);
 /* This node's own. */
 const char *net_own_key(const struct net *net);
 

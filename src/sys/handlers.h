@@ -290,6 +290,7 @@ extern const struct field sys_quarantine_fields[];
 /* raft.c */
 int sys_raft_configuration(struct request *req);
 int sys_raft_join(struct request *req);
+int sys_raft_address(struct request *req);
 int sys_raft_challenge(struct request *req);
 int sys_raft_answer(struct request *req);
 int sys_raft_remove_peer(struct request *req);

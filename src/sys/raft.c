@@ -56,6 +56,7 @@ static json_t *describe_member(const struct cluster_member *member, uint64_t las
         clock_format_rfc3339((clock_wall_ms() - member->sealed_for_ms) / 1000 * 1000000000, since, sizeof since);
     json_object_set_new(server, "since", json_string(since));
     json_object_set_new(server, "non_leader", json_boolean(member->non_leader));
+    json_object_set_new(server, "format", json_integer(member->format));
     return server;
 }
 
@@ -85,6 +86,13 @@ int sys_raft_join(struct request *req)
     if (rc != OK)
         return fail(req, rc, "failed to join raft cluster: %s", err_text(&err));
     reply_data(req, json_pack("{s:b}", "joined", 1));
+    return OK;
+}
+
+int sys_raft_address(struct request *req)
+{
+    const struct core_options *options = core_options(req->core);
+    reply_data(req, json_pack("{s:s, s:s}", "node_id", options->node_id, "cluster_addr", options->cluster_addr));
     return OK;
 }
 

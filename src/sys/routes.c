@@ -150,6 +150,8 @@ static const struct route routes[] = {
      "Read the replication status; replication to other clusters is not supported.", NULL, NULL},
     {"ha-status", OP_READ, sys_ha_status, ROUTE_NAMESPACED | ROUTE_INJECT, "Read the status of each node.", NULL, NULL},
 
+    {"storage/raft/bootstrap/address", OP_READ, sys_raft_address, BARE,
+     "Read this node's ID and cluster address, as a member that looks for the others.", NULL, NULL},
     {"storage/raft/bootstrap/challenge", OP_UPDATE, sys_raft_challenge, ROUTE_UNAUTH | ROUTE_NO_AUDIT,
      "Request a challenge, as a joining node.", sys_raft_server_fields, NULL},
     {"storage/raft/bootstrap/answer", OP_UPDATE, sys_raft_answer, ROUTE_UNAUTH | ROUTE_BLOCKS,

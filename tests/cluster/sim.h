@@ -48,6 +48,9 @@ enum sim_bug {
     BUG_SERVES_DAMAGED,
     BUG_VOTES_DAMAGED,
     BUG_TRIMS_UNAPPLIED,
+    BUG_PROMOTION_NEEDS_ALL,
+    BUG_OLDER_DISKS_OUTVOTE,
+    BUG_REMOVES_AT_ONCE,
 };
 
 /* Faults; a run has a random choice of them. */
@@ -187,7 +190,7 @@ struct canon {
 
 struct sim_stats {
     uint64_t entries, acked, reads, served, elections, crashes, pauses, members, snapshots, transfers, messages, trims;
-    uint64_t restores, trials, flips, clones, copies;
+    uint64_t restores, trials, flips, clones, copies, replaced;
 };
 
 struct world {
@@ -261,6 +264,8 @@ void sim_disk_crash(struct node *node);
 void sim_disk_wipe(struct node *node);
 
 /* ---- sim_node.c ---- */
+/* Whether the run is one of version 2.1, because a test depends on what its seed did there. */
+bool sim_is_pinned(const struct world *world);
 void sim_node_start(struct node *node);
 void sim_node_crash(struct node *node);
 struct node *sim_node_by_id(struct world *world, uint64_t id);
@@ -363,6 +368,12 @@ void sim_restore_disk(struct node *node, const struct sim_disk_copy *copy);
 void sim_standby_goes_back(struct world *world, struct node *leader);
 void sim_leader_dies_after_loss(struct world *world, struct node *leader);
 void sim_two_histories(struct world *world, struct node *leader);
+void sim_majority_goes_back(struct world *world, struct node *leader);
+
+/* ---- sim_replace.c: trials ---- */
+/* Leaves a whole cluster, so that another trial can follow. */
+void sim_voter_is_replaced(struct world *world, struct node *leader);
+void sim_all_are_suspended(struct world *world, struct node *leader);
 
 /* ---- sim_clone.c ---- */
 /* Who gets what is sent to this node's identity; NULL for nobody. */

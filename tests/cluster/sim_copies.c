@@ -85,6 +85,29 @@ void sim_leader_dies_after_loss(struct world *world, struct node *leader)
     sim_trial_converge(world, "a standby lost entries and the leader died");
 }
 
+/* ---- All but one, which keeps running ---- */
+
+void sim_majority_goes_back(struct world *world, struct node *leader)
+{
+    struct sim_disk_copy copies[SIM_NODES_MAX] = {0};
+    const struct node *healthy = sim_random(world, 2) == 0 ? leader : sim_other_voter(world, leader);
+    for (unsigned i = 0; i < world->n; i++)
+        if (i != healthy->number)
+            copies[i] = sim_copy_disk(&world->nodes[i]);
+    write_a_while(world);
+    sim_trial_run(world, 200, false);
+    for (unsigned i = 0; i < world->n; i++)
+        if (i != healthy->number)
+            sim_restore_disk(&world->nodes[i], &copies[i]);
+    sim_trial_run(world, sim_random(world, 1500), false);
+    for (unsigned i = 0; i < world->n; i++)
+        if (i != healthy->number)
+            sim_node_start(&world->nodes[i]);
+    if (!sim_trial_serves_within(world, 10000))
+        sim_fail(world, "node %u, which alone has all writes, is not elected", healthy->number);
+    sim_trial_converge(world, "a majority came back with older disks");
+}
+
 /* ---- All of them ---- */
 
 static void elect_another(struct world *world)

@@ -41,6 +41,9 @@ static const struct {
     {"serves-damaged", BUG_SERVES_DAMAGED},
     {"votes-damaged", BUG_VOTES_DAMAGED},
     {"trims-unapplied", BUG_TRIMS_UNAPPLIED},
+    {"promotion-needs-all", BUG_PROMOTION_NEEDS_ALL},
+    {"older-disks-outvote", BUG_OLDER_DISKS_OUTVOTE},
+    {"removes-at-once", BUG_REMOVES_AT_ONCE},
 };
 
 struct settings {
@@ -98,13 +101,13 @@ static void summarize(const struct settings *settings, const unsigned long count
         "  %llu entries, %llu acknowledged, %llu reads, %llu times ready to serve, %llu elections, %llu crashes,\n"
         "  %llu pauses, %llu changes of members, %llu snapshots installed, %llu transfers, %llu trims, %llu messages,\n"
         "  %llu snapshots restored, %llu flipped bits, %llu older copies of disks, %llu clones,\n"
-        "  %llu trials with a fault that stays\n",
+        "  %llu dead voters replaced, %llu trials with a fault that stays\n",
         (unsigned long long)sum->entries, (unsigned long long)sum->acked, (unsigned long long)sum->reads,
         (unsigned long long)sum->served, (unsigned long long)sum->elections, (unsigned long long)sum->crashes,
         (unsigned long long)sum->pauses, (unsigned long long)sum->members, (unsigned long long)sum->snapshots,
         (unsigned long long)sum->transfers, (unsigned long long)sum->trims, (unsigned long long)sum->messages,
         (unsigned long long)sum->restores, (unsigned long long)sum->flips, (unsigned long long)sum->copies,
-        (unsigned long long)sum->clones, (unsigned long long)sum->trials);
+        (unsigned long long)sum->clones, (unsigned long long)sum->replaced, (unsigned long long)sum->trials);
 }
 
 int main(int argc, char **argv)

@@ -7,6 +7,11 @@
 #include "raft/driver/driver_private.h"
 #include "sim.h"
 
+struct status {
+    struct driver_traits traits;
+    struct position committed;
+};
+
 static void *copy_of(const void *data, size_t len)
 {
     void *copy = malloc(len + 1);
@@ -135,7 +140,9 @@ void sim_deliver(struct world *world, struct sim_event *event)
         struct sim_state *state = copy_of(&event->state, sizeof event->state);
         driver_snapshot_received(to->driver, from->id, event->payload, event->len, state);
     } else if (event->type == FRAME_STATUS) {
-        driver_peer_told(to->driver, from->id, event->payload);
+        const struct status *status = event->payload;
+        driver_peer_committed(to->driver, from->id, status->committed);
+        driver_peer_told(to->driver, from->id, &status->traits);
     } else {
         if (from->driver != NULL && sim_random(world, 30) == 0)
             driver_alive(to->driver, from->id, from->driver->raft.current_term); /* as if it came in parts */
@@ -152,8 +159,11 @@ void sim_tell_traits(struct world *world)
                                        .non_leader = node->non_leader,
                                        .damaged = node->is_damaged,
                                        .slow = node->driver != NULL && driver_is_slow(node->driver)};
-        for (unsigned b = 0; b < world->n && node->driver != NULL; b++)
+        if (node->driver == NULL || node->has_diverged)
+            continue;
+        struct status status = {traits, driver_last_committed(node->driver)};
+        for (unsigned b = 0; b < world->n; b++)
             if (a != b)
-                sim_send(node, world->nodes[b].id, FRAME_STATUS, &traits, sizeof traits);
+                sim_send(node, world->nodes[b].id, FRAME_STATUS, &status, sizeof status);
     }
 }

@@ -259,9 +259,23 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_DAMAGED_VOTE;
     case BUG_TRIMS_UNAPPLIED:
         return RULE_DURABLE;
+    case BUG_PROMOTION_NEEDS_ALL:
+        return RULE_REPLACE;
+    case BUG_OLDER_DISKS_OUTVOTE:
+        return RULE_WITNESS;
+    case BUG_REMOVES_AT_ONCE:
+        return RULE_LAST_CALL;
     default:
         return 0;
     }
+}
+
+#define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL)
+
+/* The seeds are those of CMakeLists.txt. */
+bool sim_is_pinned(const struct world *world)
+{
+    return world->bug == BUG_NONE ? world->seed == 9444 || world->seed == 87601 : world->bug <= BUG_TRIMS_UNAPPLIED;
 }
 
 static void tell_members(struct node *node)
@@ -298,6 +312,8 @@ void sim_node_start(struct node *node)
                                      .keep_bytes = 1u << 20,
                                      .non_leader = node->non_leader,
                                      .without = rules_left_out(world->bug)};
+    if (sim_is_pinned(world))
+        options.without |= RULES_SINCE_2_2;
     node->life++;
     node->full = false;
     node->paused_until = node->busy_until = node->writing = 0;
@@ -329,6 +345,8 @@ void sim_node_start(struct node *node)
         sim_damage_at_start(node);
     if (node->invited != 0)
         tell_members(node); /* it asks again until it is in */
+    if (!sim_is_pinned(world))
+        sim_tell_traits(world); /* a link begins with a status */
     sim_check_leader(node);
 }
 

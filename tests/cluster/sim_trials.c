@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Faults that stay while service is asked for. A run whose cluster has recovered ends with one of these trials, with
- * whatever members and logs the run has left.
+ * Faults that stay while service is asked for. A run whose cluster has recovered has a voter replaced, and ends with
+ * one of these trials, with whatever members and logs the run has left.
  */
 #include "raft/driver/driver_private.h"
 #include "sim.h"
 
-#define SETTLE_MS 11000 /* until no disk counts as slow any more, and nobody stands back */
+#define SETTLE_MS     11000 /* until no disk counts as slow any more, and nobody stands back */
+#define PINNED_TRIALS 14    /* the first so many of the table need no rule that a pinned run lacks */
 
 /* So long, with or without clients, or until a write is acknowledged if `until_acked`. Whether one was. */
 static bool run_for(struct world *world, uint64_t ms, bool has_clients, bool until_acked)
@@ -68,8 +69,8 @@ struct node *sim_other_voter(struct world *world, const struct node *leader)
     }
 }
 
-/* The leader, if the cluster can do without it: three voters or more, all there, and all may lead. */
-static struct node *dispensable_leader(struct world *world)
+/* The leader, if the cluster can do without it: three voters or more, all there, and if `at_once`, all may lead. */
+static struct node *dispensable_leader(struct world *world, bool at_once)
 {
     struct node *leader = sim_leader(world);
     const struct raft_configuration *members = leader == NULL ? NULL : driver_configuration(leader->driver);
@@ -77,7 +78,7 @@ static struct node *dispensable_leader(struct world *world)
         return NULL;
     for (unsigned i = 0; i < members->n; i++) {
         const struct node *node = sim_node_by_id(world, members->servers[i].id);
-        if (node == NULL || node->non_leader)
+        if (node == NULL || (at_once && node->non_leader))
             return NULL;
     }
     return leader;
@@ -150,17 +151,23 @@ static void leader_stands_still(struct world *world, struct node *leader)
 void sim_trial(struct world *world)
 {
     static void (*const trials[])(struct world *, struct node *) = {
-        leader_hangs,        election_on_slow_disks, all_equally_slow,
-        leader_stands_still, sim_standby_goes_back,  sim_leader_dies_after_loss,
-        sim_two_histories,   sim_two_histories,      sim_leader_is_damaged,
-        leader_crawls,       standby_hangs,          sim_entry_is_damaged,
-        sim_clone_runs,      sim_clone_runs};
+        leader_hangs,         election_on_slow_disks, all_equally_slow,
+        leader_stands_still,  sim_standby_goes_back,  sim_leader_dies_after_loss,
+        sim_two_histories,    sim_two_histories,      sim_leader_is_damaged,
+        leader_crawls,        standby_hangs,          sim_entry_is_damaged,
+        sim_clone_runs,       sim_clone_runs,         sim_majority_goes_back,
+        sim_all_are_suspended};
     world->faults = 0;
     rest(world, SETTLE_MS);
-    struct node *leader = dispensable_leader(world);
-    if (leader == NULL)
+    struct node *leader = dispensable_leader(world, false);
+    if (leader != NULL && !sim_is_pinned(world)) {
+        sim_voter_is_replaced(world, leader);
+        rest(world, 1000);
+    }
+    leader = dispensable_leader(world, true);
+    if (leader == NULL || world->failed)
         return;
-    unsigned trial = sim_random(world, sizeof trials / sizeof trials[0]);
+    unsigned trial = sim_random(world, sim_is_pinned(world) ? PINNED_TRIALS : sizeof trials / sizeof trials[0]);
     sim_trace(world, "trial %u begins", trial);
     world->stats.trials++;
     trials[trial](world, leader);

@@ -47,6 +47,24 @@ def test_a_standby_with_an_older_disk_is_found_out_and_catches_up(nodes) -> None
     assert "has caught up with the entries that it had lost" in standby.process.text()
 
 
+@pytest.mark.quick
+def test_two_nodes_with_older_disks_do_not_outvote_the_healthy_one(nodes) -> None:
+    cluster = nodes.cluster(2)
+    healthy = cluster.add_node("node3", storage_extra="non_leader = true")  # so that the others stand first
+    older = cluster.ready().nodes[:2]
+    write(cluster, "old", 1)
+    cluster.wait_level()
+    copies = [snapshot_volume(node) for node in older]
+    write(cluster, "rotated", 20)
+    cluster.wait_level()
+    for node, copy in zip(older, copies):
+        restore_volume(node, copy)
+    cluster.revive(*older)
+    leader = cluster.wait_leader(other_than=healthy)
+    assert leader.client(cluster.root_token).read("cubbyhole/password").ok(200).data == {"value": "rotated"}
+    assert healthy.process.is_running()
+
+
 @pytest.mark.parametrize("elections", [0, 1, 2], ids=["an earlier term", "the same term", "a later term"])
 def test_a_node_with_a_newer_copy_than_the_others_stops_and_overwrites_nothing(nodes, elections: int) -> None:
     cluster = nodes.cluster(3).ready()
@@ -66,6 +84,7 @@ def test_a_node_with_a_newer_copy_than_the_others_stops_and_overwrites_nothing(n
 
     newer.launch()
     assert newer.process.wait(5) == 1 and "have different histories" in newer.process.text()
+    assert "may have the only copy of acknowledged writes" in newer.process.text()
     newer.launch()
     assert newer.process.wait() == 1 and "raft/diverged" in newer.process.text()
     assert cluster.root.read("cubbyhole/password").ok(200).data == {"value": "rotated"}

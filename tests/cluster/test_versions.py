@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lib import settings
+from lib import released, settings
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -121,3 +121,16 @@ def test_a_namespace_gets_a_seal_of_its_own_once_all_nodes_know_such(nodes):
         make().refused(400, "once no node of the cluster runs an older version")
         exchange(cluster, node, {})
     wait_for("all have said so", lambda: make().status == 200)
+
+
+def test_each_member_shows_its_format_and_a_new_format_comes_with_a_new_version(nodes) -> None:
+    cluster = nodes.cluster(2, binary=released.binary(released.NEWEST))
+    current = cluster.add_node("node3", binary=settings.coffer_bin())
+    cluster.ready().hand_over(current)
+    formats = {name: member["format"] for name, member in cluster.members().items()}
+    versions = {node["hostname"]: tuple(map(int, re.findall(r"\d+", node["version"])[:2]))
+                for node in cluster.root.read("sys/ha-status").ok(200).data["nodes"]}
+    assert 0 < formats["node1"] <= formats["node3"] == NEWEST
+    assert formats["node3"] == formats["node1"] or versions["node3"] > versions["node1"], "raise the version: deploy/version.sh"
+    header, _, *rows = current.cli("operator", "raft", "list-peers", token=cluster.root_token).stdout.splitlines()
+    assert header.split()[-1] == "Format" and {row.split()[0]: int(row.split()[-1]) for row in rows} == formats

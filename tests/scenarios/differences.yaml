@@ -235,7 +235,7 @@
 # ---- Raft ----
 
 - why: Coffer tells more of each member, for whoever watches them.
-  at: [data.config.servers.*.behind, data.config.servers.*.last_contact_ms, data.config.servers.*.non_leader,
+  at: [data.config.servers.*.behind, data.config.servers.*.format, data.config.servers.*.last_contact_ms, data.config.servers.*.non_leader,
     data.config.servers.*.sealed, data.config.servers.*.since, nodes.*.clock_skew_ms, data.nodes.*.clock_skew_ms]
   request: [GET sys/storage/raft/configuration, GET sys/ha-status]
   bao: "(nothing)"

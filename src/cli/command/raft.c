@@ -81,25 +81,26 @@ static int raft_join(struct cli *cli)
     return output_table_or_value(cli, &table, reply);
 }
 
-/* Who lags, who is silent and who is sealed. */
+/* Who lags, who is silent, who is sealed, and which format each reads. */
 static void add_standing(struct cli *cli, struct table *table, const json_t *server)
 {
-    int64_t contact_ms = json_int(server, "last_contact_ms", -1);
+    int64_t contact_ms = json_int(server, "last_contact_ms", -1), format = json_int(server, "format", 0);
     table_cell(table, cli_printf(cli, "%lld", (long long)json_int(server, "behind", 0)));
     table_cell(table, contact_ms < 0 ? "" : cli_printf(cli, "%lld ms", (long long)contact_ms));
     table_cell(table, json_flag(server, "sealed", false) ? "true" : "false");
     table_cell(table, json_str(server, "since", ""));
+    table_cell(table, format == 0 ? "" : cli_printf(cli, "%lld", (long long)format));
 }
 
-/* Vault's four columns, and four more if the server tells: Vault and OpenBao do not. */
+/* Vault's four columns, and five more if the server tells: Vault and OpenBao do not. */
 static void put_peers(struct cli *cli, const json_t *servers, struct table *table)
 {
     bool tells = json_object_get(json_array_get(servers, 0), "behind");
     json_t *server;
     size_t i;
-    table_init(table, &cli->arena, tells ? 8 : 4);
+    table_init(table, &cli->arena, tells ? 9 : 4);
     if (tells)
-        table_header(table, "Node", "Address", "State", "Voter", "Behind", "Last Contact", "Sealed", "Since");
+        table_header(table, "Node", "Address", "State", "Voter", "Behind", "Last Contact", "Sealed", "Since", "Format");
     else
         table_header(table, "Node", "Address", "State", "Voter");
     json_array_foreach((json_t *)servers, i, server)

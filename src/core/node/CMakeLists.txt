@@ -2,6 +2,7 @@
 coffer_layer(coffer_core_node SOURCES
     data_dir.c lifecycle.c tidy.c metrics.c node.c usage.c version.c
     cluster/authority.c cluster/autopilot.c cluster/discover.c cluster/drain.c cluster/join.c cluster/join_ask.c cluster/join_leader.c
+    cluster/locate.c
     cluster/join_trust.c cluster/leadership.c
     events/deliver.c events/dispatch.c events/event_id.c events/event_json.c events/events.c events/grant.c events/horizon.c events/index.c
     events/event_protobuf.c events/filter.c events/filter_parse.c events/outbox.c events/rights.c events/subscription.c

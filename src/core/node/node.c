@@ -17,6 +17,7 @@
 #include "core/node/closing.h"
 #include "core/node/cluster/leadership.h"
 #include "core/node/events/events.h"
+#include "core/node/cluster/locate.h"
 #include "core/node/node_private.h"
 #include "core/node/data_dir.h"
 #include "core/pipeline/in_flight.h"
@@ -268,6 +269,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     core->node->realm_keeper = realm_keeper_start(core);
     tidy_timer_start(core);
     join_retry_start(core);
+    core->node->locator = locator_start(core);
     seal_auto_start(core);
     *ret_core = core;
     return OK;
@@ -284,6 +286,8 @@ void core_end_work(struct core *core, int drain_ms)
 {
     job_stop(&core->node->tidy_job);
     join_retry_stop(core);
+    locator_stop(core->node->locator);
+    core->node->locator = NULL;
     seal_auto_stop(core);
     events_stop(core->node->events);
     core_await_requests(core, drain_ms);

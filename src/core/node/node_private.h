@@ -60,7 +60,8 @@ struct node {
     struct background_job retry_job;                 /* join.c: asks the configured nodes */
     struct background_job auto_job;                  /* seal_auto.c: unseals */
     struct seal_keeper *seal_keepers[SEALS_MAX + 1]; /* seal_keep.c: of each seal, and of the disabled one; or NULL */
-    struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
+    struct locator *locator;
+    struct seal_monitor *seal_monitor; /* seal_monitor.c; NULL with key shares */
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
     struct events *events; /* events/events.h */

@@ -69,7 +69,7 @@ WANTED = [
     Wanted("Whom nobody knows is the client's mistake.", OTHER_SERVER, "operator raft (promote|demote) nobody", "stderr",
            ("new: operator",)),
     Wanted("Coffer tells who lags, who is silent and who is sealed.", OTHER_SERVER, "operator raft list-peers.*",
-           r"data\.config\.(index|servers\.0\.(behind|last_contact_ms|non_leader|sealed|since))", ("new: operator",)),
+           r"data\.config\.(index|servers\.0\.(behind|format|last_contact_ms|non_leader|sealed|since))", ("new: operator",)),
     Wanted("Places in each server's own log, and its version.", OTHER_SERVER, "operator raft autopilot state.*",
            r"words\.\d+|Servers\.node1\.(LastTerm|LastIndex|Version)", ("new: operator",)),
     Wanted("The same.", OTHER_CLIENT, "operator raft autopilot state.*", r"words\.9|Servers\.node1\.LastIndex"),

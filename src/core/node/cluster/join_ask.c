@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join_ask.c — the HTTP requests of a node that is not a member yet. */
+/* join_ask.c — the HTTP requests to the targets of a join. */
 #include <string.h>
 
 #include "base/json.h"
@@ -9,8 +9,10 @@
 #include "http/http.h"
 
 #define REDIRECTS_MAX 3
+#define JOIN_MS       30000
+#define ADDRESS_MS    3000
 
-static struct http *open_http(const json_t *params)
+static struct http *open_http(const json_t *params, int64_t timeout_ms)
 {
     const struct http_settings settings = {
         .ca_cert = json_str(params, "leader_ca_cert_file", NULL),
@@ -21,7 +23,7 @@ static struct http *open_http(const json_t *params)
         .client_key_pem = json_str(params, "leader_client_key", NULL),
         .server_name = json_str(params, "leader_tls_servername", NULL),
         .connect_ms = 5000,
-        .timeout_ms = 30000,
+        .timeout_ms = timeout_ms,
         .redirects_max = REDIRECTS_MAX, /* a standby sends us on to the leader */
         .body_max = BUF_TAKE_MAX,
     };
@@ -45,12 +47,13 @@ static int read_answer(long status, const struct buf *body, const char *url, jso
 }
 
 /* path: below /v1/sys/. A POST, or a GET if body is NULL. */
-static int exchange(const json_t *params, const char *path, const json_t *body, json_t **ret_answer, struct err *err)
+static int exchange(const json_t *params, const char *path, const json_t *body, int64_t timeout_ms, json_t **ret_answer,
+                    struct err *err)
 {
     static const char *const headers[] = {"Content-Type: application/json", NULL};
     struct buf url = BUF_INIT, text = BUF_INIT;
     struct http_reply reply = {0};
-    struct http *http = open_http(params);
+    struct http *http = open_http(params, timeout_ms);
     struct err why = {0};
     const char *node = json_str(params, "leader_api_addr", "");
     size_t len = strlen(node);
@@ -80,7 +83,7 @@ static int fail_unexpected(const json_t *params, struct err *err)
 int join_ask(const json_t *params, const char *path, const json_t *body, json_t **ret_data, struct err *err)
 {
     json_t *answer = NULL;
-    int rc = exchange(params, path, body, &answer, err);
+    int rc = exchange(params, path, body, JOIN_MS, &answer, err);
     json_t *data = json_map_at(answer, "data");
     if (rc == OK && data == NULL)
         rc = fail_unexpected(params, err);
@@ -93,7 +96,7 @@ int join_ask(const json_t *params, const char *path, const json_t *body, json_t 
 int join_ask_initialized(const json_t *params, bool *ret_is_initialized, struct err *err)
 {
     json_t *answer = NULL;
-    int rc = exchange(params, "seal-status", NULL, &answer, err);
+    int rc = exchange(params, "seal-status", NULL, JOIN_MS, &answer, err);
     const json_t *flag = json_object_get(answer, "initialized");
     if (rc == OK && !json_is_boolean(flag))
         rc = fail_unexpected(params, err);
@@ -101,4 +104,9 @@ int join_ask_initialized(const json_t *params, bool *ret_is_initialized, struct 
         *ret_is_initialized = json_is_true(flag);
     json_decref(answer);
     return rc;
+}
+
+int join_ask_address(const json_t *params, json_t **ret_answer, struct err *err)
+{
+    return exchange(params, "storage/raft/bootstrap/address", NULL, ADDRESS_MS, ret_answer, err);
 }

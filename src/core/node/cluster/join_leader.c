@@ -181,6 +181,15 @@ static int admit(struct request *req, const json_t *params, const json_t *join, 
     return OK;
 }
 
+/* 503, which a joiner retries for some seconds: the member's machine may have vanished a moment ago. */
+static int check_name(struct request *req, const json_t *params)
+{
+    struct err err = {0};
+    int rc = cluster_check_name(req->core->cluster, json_str(params, "csr", ""), json_str(params, "server_id", ""),
+                                json_str(params, "cluster_addr", ""), &err);
+    return rc == OK ? OK : fail(req, rc == ERR_EXISTS ? ERR_UNAVAILABLE : rc, "%s", err_text(&err));
+}
+
 static uint8_t format_of(const json_t *params)
 {
     json_int_t format = json_integer_value(json_object_get(params, "format"));
@@ -203,6 +212,8 @@ int join_answer(struct request *req, const json_t *params, json_t **ret_data)
     rc = check_proof(req, params, join);
     if (rc == OK && (rc = cluster_check_reader(req->core->cluster, format_of(params), &err)) != OK)
         rc = fail(req, rc, "%s", err_text(&err));
+    if (rc == OK)
+        rc = check_name(req, params);
     if (rc == OK)
         rc = admit(req, params, join, ret_data);
     json_decref(join);

@@ -18,6 +18,8 @@ void join_proof(const unsigned char secret[32], const char *challenge, const cha
  * a new reference. Errors, with the reason: ERR_UNAVAILABLE if that node answered 503, otherwise ERR_INVALID.
  */
 int join_ask(const json_t *params, const char *path, const json_t *body, json_t **ret_data, struct err *err) MUST_CHECK;
+/* Asks that node for its node_id and cluster_addr. ret_answer: a new reference, unchecked. Errors as above. */
+int join_ask_address(const json_t *params, json_t **ret_answer, struct err *err) MUST_CHECK;
 
 /* Sees to it that this node trusts the state's authority, as it stands in "core/join". Under seal_mutex. */
 struct core;

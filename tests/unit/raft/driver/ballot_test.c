@@ -158,6 +158,61 @@ static void who_is_no_member_does_not_lead_even_where_nobody_does(void **state)
     assert_int_equal(term_after_word_of(9, 5), 1);
 }
 
+static bool grants_after(uint64_t ms)
+{
+    rig_pass(&rig, ms);
+    rig_forget_sent(&rig);
+    ask();
+    const struct raft_message *answer = rig_last(&rig, 3, RAFT_REQUEST_VOTE_RESULT);
+    return answer != NULL && answer->request_vote_result.vote_granted;
+}
+
+static void start_unheard(void)
+{
+    rig_end(&rig);
+    rig = (struct driver_rig){.without_statuses = true};
+    rig_disk(&rig, rig_members(1, 1, 3, 4));
+    rig_begin(&rig);
+}
+
+static void a_new_start_waits_briefly_for_a_voter_that_is_down(void **state)
+{
+    (void)state;
+    start_unheard();
+    assert_false(grants_after(1100));
+    assert_true(grants_after(100));
+}
+
+static void a_new_start_waits_for_the_status_of_a_reachable_voter(void **state)
+{
+    (void)state;
+    start_unheard();
+    driver_link_up(rig.driver, 2);
+    assert_false(grants_after(4000));
+    driver_peer_committed(rig.driver, 2, (struct position){1, 1});
+    assert_true(grants_after(0));
+}
+
+static void a_failover_waits_for_no_status(void **state)
+{
+    (void)state;
+    start_unheard();
+    rig_append(&rig, 2, 1, 1, 1, 1, NULL, 0);
+    assert_true(grants_after(ELECTION_MS));
+}
+
+static void no_vote_is_given_or_counted_while_a_voter_has_committed_more(void **state)
+{
+    (void)state;
+    driver_peer_committed(rig.driver, 2, (struct position){5, 1});
+    assert_false(grants_after(1000));
+    grant_pre_vote();
+    assert_int_equal(rig.term, 1);
+    assert_true(grants_after(2000));
+    grant_pre_vote();
+    assert_int_equal(rig.term, 2);
+}
+
 #define TEST(sentence, fn)                                                                                             \
     {                                                                                                                  \
         sentence, fn, follow_2, tear_down, NULL                                                                        \
@@ -182,6 +237,12 @@ int main(void)
              a_link_that_is_back_gives_back_the_time_that_was_drawn),
         TEST("who is no member does not lead, even where nobody does",
              who_is_no_member_does_not_lead_even_where_nobody_does),
+        TEST("a new start waits briefly for a voter that is down", a_new_start_waits_briefly_for_a_voter_that_is_down),
+        TEST("a new start waits for the status of a reachable voter",
+             a_new_start_waits_for_the_status_of_a_reachable_voter),
+        TEST("a failover waits for no status", a_failover_waits_for_no_status),
+        TEST("no vote is given or counted while a voter has committed more",
+             no_vote_is_given_or_counted_while_a_voter_has_committed_more),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -210,7 +210,10 @@ int rig_begin_with(struct driver_rig *rig, const struct driver_disk *disk)
                                            .seed = 7,
                                            .keep_entries = 10,
                                            .keep_bytes = 1u << 20};
-    return driver_start(&options, &ops, rig, disk, &rig->driver, NULL);
+    int rc = driver_start(&options, &ops, rig, disk, &rig->driver, NULL);
+    for (uint64_t id = 2; rc == OK && !rig->without_statuses && id <= driver_configuration(rig->driver)->n; id++)
+        driver_peer_committed(rig->driver, id, (struct position){0});
+    return rc;
 }
 
 void rig_begin(struct driver_rig *rig)

@@ -32,6 +32,7 @@ struct rig_sent {
 
 struct driver_rig {
     struct driver *driver;
+    bool without_statuses; /* otherwise each peer sends one at the start */
     uint64_t now;
     uint64_t term, vote;
     struct entry *log[RIG_LOG_MAX]; /* by index */

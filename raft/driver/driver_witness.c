@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Keeps a majority with older copies of its disks from outvoting a node that still has the acknowledged writes.
+ *
+ * Each node reports its last committed entry in its status. While a voter does so, no candidate that lacks this entry
+ * gets or counts a vote. If no disk has lost anything, such a candidate cannot win anyway, so no election is delayed.
+ * After a start, a node first waits for the status of the voters that it can reach.
+ *
+ * Such a candidate still stands: a damaged node may depend on that (driver_committed.c).
+ */
+#include <stdio.h>
+
+#include "raft/driver/driver_private.h"
+
+#define CONNECT_TIMEOUTS 4    /* election timeouts after the start: a voter without a link by then is unreachable */
+#define STATUS_WAIT_MS   5000 /* for a reachable one, which may first have to notice that its old link is dead */
+#define STATUS_VALID_MS  3000
+
+struct position driver_last_committed(const struct driver *driver)
+{
+    uint64_t index = driver->raft.commit_index, term = driver_term_at(driver, index);
+    return (struct position){term == 0 ? 0 : index, term};
+}
+
+void driver_peer_committed(struct driver *driver, uint64_t id, struct position committed)
+{
+    struct peer *peer = driver_peer(driver, id);
+    peer->committed = committed;
+    peer->reported_at = driver_now(driver);
+}
+
+static bool is_awaited(const struct driver *driver, const struct peer *peer)
+{
+    uint64_t wait_ms = CONNECT_TIMEOUTS * (uint64_t)driver->options.election_ms;
+    if (peer->is_linked)
+        wait_ms += STATUS_WAIT_MS;
+    return !driver->has_had_leader && peer->reported_at == 0 && driver_now(driver) < driver->started + wait_ms;
+}
+
+static bool has_more(const struct driver *driver, const struct peer *peer, struct position last)
+{
+    return driver_now(driver) < peer->reported_at + STATUS_VALID_MS && !position_is_as_new(last, peer->committed);
+}
+
+static bool objects(struct driver *driver, const struct peer *voter, uint64_t candidate, struct position last)
+{
+    struct member member;
+    char why[256];
+    if (has_more(driver, voter, last))
+        snprintf(why, sizeof why,
+                 "it lacks acknowledged writes that %s has, up to entry %llu. If that node is never elected, see "
+                 "\"Copies of disks\" in docs/recovery.md",
+                 driver_name_of(driver, voter->id, &member), (unsigned long long)voter->committed.index);
+    else if (voter->id != candidate && is_awaited(driver, voter))
+        snprintf(why, sizeof why, "this node has just started, and has not heard from %s yet",
+                 driver_name_of(driver, voter->id, &member));
+    else
+        return false;
+    driver_tell_refusal(driver, candidate, why);
+    return true;
+}
+
+static bool may_be_elected(struct driver *driver, uint64_t candidate, struct position last)
+{
+    const struct raft_configuration *lists[2];
+    if (!KEEPS_RULE(driver, RULE_WITNESS))
+        return true;
+    driver_lists(driver, lists);
+    for (unsigned i = 0; i < lists[0]->n; i++) {
+        const struct raft_server *server = &lists[0]->servers[i];
+        if (server->role == RAFT_VOTER && server->id != driver->raft.id &&
+            objects(driver, driver_peer(driver, server->id), candidate, last))
+            return false;
+    }
+    return true;
+}
+
+bool driver_witness_may_vote(struct driver *driver, const struct raft_request_vote *asked)
+{
+    return may_be_elected(driver, asked->candidate_id, (struct position){asked->last_log_index, asked->last_log_term});
+}
+
+bool driver_witness_may_count(struct driver *driver, const struct raft_request_vote_result *result)
+{
+    uint64_t last = tail_last(&driver->tail);
+    return !result->vote_granted ||
+           may_be_elected(driver, driver->raft.id, (struct position){last, driver_term_at(driver, last)});
+}
