@@ -27,10 +27,13 @@ class HAProxy:
         text = re.sub(r"bind :8200", f"bind 127.0.0.1:{self.port}", text)
         text = text.replace("/etc/haproxy/coffer-ca.pem", str(cluster.authority.ca_file))
         text = text.replace("/etc/haproxy/coffer.pem", str(self._bundle()))
-        for node in cluster.nodes:
+        return self._with_servers(text).replace("global\n", f"global\n    stats socket {self.socket} level admin\n", 1)
+
+    def _with_servers(self, text: str) -> str:
+        for node in self.cluster.nodes:
             text, found = re.subn(rf"server {node.name} \S+", f"server {node.name} 127.0.0.1:{node.port}", text)
             assert found == 1, f"no server {node.name} in the configuration"
-        return text.replace("global\n", f"global\n    stats socket {self.socket} level admin\n", 1)
+        return text
 
     def _bundle(self):
         certificate, key = self.cluster.authority.issue("haproxy")
