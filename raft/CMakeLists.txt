@@ -11,7 +11,7 @@ coffer_layer(coffer_raft
             cluster/cluster_address.c cluster/cluster_change.c cluster/cluster_compact.c
             cluster/cluster_disk.c cluster/cluster_diverged.c cluster/cluster_frame.c cluster/cluster_join.c
             cluster/cluster_log.c cluster/cluster_move.c cluster/cluster_note.c cluster/cluster_ops.c cluster/cluster_peers.c cluster/cluster_recover.c cluster/recovered.c
-            cluster/cluster_digest.c cluster/cluster_files.c cluster/cluster_repair.c cluster/cluster_scrub.c cluster/cluster_source.c
+            cluster/cluster_digest.c cluster/cluster_files.c cluster/cluster_repair.c cluster/cluster_scrub.c cluster/cluster_source.c cluster/salvage.c
             cluster/cluster_replay.c cluster/cluster_slow.c cluster/cluster_snapshot.c cluster/cluster_status.c cluster/cluster_task.c cluster/cluster_time.c cluster/cluster_write.c
             driver/driver.c driver/driver_autopilot.c driver/driver_ballot.c driver/driver_known.c driver/driver_lead.c
             driver/driver_committed.c driver/driver_history.c driver/driver_lost.c driver/driver_members.c

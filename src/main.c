@@ -39,6 +39,7 @@ int main(int argc, char **argv)
         {"operator diagnose", "Check whether a server can start", diagnose_main, diagnose_usage},
         {"operator repair-log", "Let a stopped node start despite a damaged Raft log", repair_log_main,
          repair_log_usage},
+        {"operator salvage", "Make a snapshot out of damaged data directories", salvage_main, salvage_usage},
         {"operator validate-config", "Check a server's configuration", validate_config_main, validate_config_usage},
         {"policy fmt", "Format a policy file", policy_fmt_main, policy_fmt_usage},
         {0}};

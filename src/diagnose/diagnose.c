@@ -51,6 +51,17 @@ const char repair_log_usage[] =
     "                  it only if no other node has the data. Otherwise empty the data directory and join again.\n"
     "  -format=FORMAT  Output format: table or json. The default is table.\n";
 
+const char salvage_usage[] =
+    "Usage: coffer operator salvage -output=FILE [options] DIRECTORY...\n\n"
+    "  Writes the sound records of one or more data directories of a cluster to a snapshot, and reports what is\n"
+    "  missing. It needs no keys and only reads the directories. Their servers must be stopped.\n\n"
+    "      $ coffer operator salvage -output=salvaged.snap /mnt/node1 /mnt/node2 /mnt/node3\n\n"
+    "  Keep the directories, and restore the snapshot into a new cluster with -force. The exit code is 0 if the\n"
+    "  snapshot is complete, 1 if none was written, and 2 if something is missing or a directory was left out.\n\n"
+    "Options:\n"
+    "  -format=FORMAT  Output format: table or json. The default is table.\n"
+    "  -output=FILE    The snapshot to write. It must not exist.\n";
+
 struct options;
 
 /* A command. */
@@ -58,11 +69,15 @@ struct kind {
     const char *title, *usage;
     void (*run)(struct diagnosis *diagnosis, const struct options *options); /* NULL: it only reads the configuration */
     bool takes_force;
+    bool is_salvage; /* it takes directories and -output, and no configuration */
 };
 
 struct options {
     const char **configs;
     size_t n_configs;
+    const char **dirs;
+    size_t n_dirs;
+    const char *output;
     const char *skip;
     bool as_json, help, is_forced;
 };
@@ -82,6 +97,26 @@ static const char *option_value(const char *name, int argc, char **argv, int *re
     return text[len] == '\0' && argc > 1 ? argv[1] : NULL;
 }
 
+static bool take_salvage_option(struct options *options, int argc, char **argv, int *ret_used)
+{
+    if (argv[0][0] != '-') {
+        options->dirs[options->n_dirs++] = argv[0];
+        return true;
+    }
+    const char *value = option_value("output", argc, argv, ret_used);
+    if (value != NULL)
+        options->output = value;
+    return value != NULL;
+}
+
+static bool check_salvage_options(const struct options *options)
+{
+    bool is_complete = options->output != NULL && options->n_dirs > 0 && options->n_configs == 0;
+    if (!is_complete)
+        fputs("Must specify -output and at least one data directory, and no -config.\n", stderr);
+    return is_complete;
+}
+
 static bool take_option(const struct kind *kind, struct options *options, int argc, char **argv, int *ret_used)
 {
     const char *value;
@@ -90,6 +125,8 @@ static bool take_option(const struct kind *kind, struct options *options, int ar
         return options->help = true;
     if (kind->takes_force && (strcmp(argv[0], "-force") == 0 || strcmp(argv[0], "--force") == 0))
         return options->is_forced = true;
+    if (kind->is_salvage && take_salvage_option(options, argc, argv, ret_used))
+        return true;
     if (strcmp(argv[0], "-debug") == 0)
         return true; /* there is nothing that is held back */
     if ((value = option_value("config", argc, argv, ret_used)) != NULL) {
@@ -109,6 +146,7 @@ static bool take_option(const struct kind *kind, struct options *options, int ar
 static bool parse(const struct kind *kind, int argc, char **argv, struct options *ret)
 {
     ret->configs = must_have(calloc((size_t)argc + 1, sizeof *ret->configs));
+    ret->dirs = must_have(calloc((size_t)argc, sizeof *ret->dirs));
     for (int i = 1, used; i < argc; i += used) {
         if (!take_option(kind, ret, argc - i, argv + i, &used)) {
             fprintf(stderr,
@@ -118,6 +156,8 @@ static bool parse(const struct kind *kind, int argc, char **argv, struct options
             return false;
         }
     }
+    if (kind->is_salvage)
+        return ret->help || check_salvage_options(ret);
     if (ret->n_configs == 0 && env_get("CONFIG_PATH") != NULL)
         ret->configs[ret->n_configs++] = env_get("CONFIG_PATH");
     if (ret->n_configs == 0 && !ret->help)
@@ -215,6 +255,7 @@ static int run_main(const struct kind *kind, int argc, char **argv)
     struct options options = {0};
     if (!parse(kind, argc, argv, &options)) {
         free(options.configs);
+        free(options.dirs);
         return EXIT_USAGE;
     }
     int code = EXIT_OK;
@@ -222,7 +263,10 @@ static int run_main(const struct kind *kind, int argc, char **argv)
         fputs(kind->usage, stdout);
     } else {
         struct report *report = report_new(kind->title);
-        run(kind, report, &options);
+        if (kind->is_salvage)
+            salvage_directories(report, options.dirs, options.n_dirs, options.output);
+        else
+            run(kind, report, &options);
         if (options.as_json)
             report_print_json(report, stdout);
         else
@@ -231,23 +275,30 @@ static int run_main(const struct kind *kind, int argc, char **argv)
         report_free(report);
     }
     free(options.configs);
+    free(options.dirs);
     return code;
 }
 
 int diagnose_main(int argc, char **argv)
 {
-    static const struct kind kind = {"Coffer Diagnose", diagnose_usage, run_checks, false};
+    static const struct kind kind = {"Coffer Diagnose", diagnose_usage, run_checks, false, false};
     return run_main(&kind, argc, argv);
 }
 
 int validate_config_main(int argc, char **argv)
 {
-    static const struct kind kind = {"Validate Config", validate_config_usage, NULL, false};
+    static const struct kind kind = {"Validate Config", validate_config_usage, NULL, false, false};
     return run_main(&kind, argc, argv);
 }
 
 int repair_log_main(int argc, char **argv)
 {
-    static const struct kind kind = {"Repair Log", repair_log_usage, run_repair, true};
+    static const struct kind kind = {"Repair Log", repair_log_usage, run_repair, true, false};
+    return run_main(&kind, argc, argv);
+}
+
+int salvage_main(int argc, char **argv)
+{
+    static const struct kind kind = {"Salvage", salvage_usage, NULL, false, true};
     return run_main(&kind, argc, argv);
 }

@@ -16,6 +16,9 @@ int validate_config_main(int argc, char **argv);
 /* `coffer operator repair-log`: the one command here that changes something. */
 int repair_log_main(int argc, char **argv);
 
-extern const char diagnose_usage[], validate_config_usage[], repair_log_usage[];
+/* `coffer operator salvage`: takes directories instead of a configuration. */
+int salvage_main(int argc, char **argv);
+
+extern const char diagnose_usage[], validate_config_usage[], repair_log_usage[], salvage_usage[];
 
 #endif

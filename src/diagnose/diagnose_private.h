@@ -52,4 +52,7 @@ void diagnose_audit(struct diagnosis *diagnosis);
 
 void repair_log(struct diagnosis *diagnosis, bool is_forced);
 
+/* salvage.c: writes a snapshot to `path`. */
+void salvage_directories(struct report *report, const char *const *dirs, size_t n, const char *path);
+
 #endif

@@ -281,6 +281,10 @@ int sys_namespace_delete_sealed(struct request *req);
 extern const struct field sys_namespace_fields[], sys_namespace_lock_fields[], sys_namespace_unseal_fields[],
     sys_namespace_delete_fields[], sys_namespace_wipe_fields[];
 
+/* salvage.c */
+int sys_salvage_read(struct request *req);
+int sys_salvage_accept(struct request *req);
+
 /* quarantine.c */
 int sys_quarantine_read(struct request *req);
 int sys_quarantine_revoke(struct request *req);

@@ -36,7 +36,7 @@ int check_read(const struct check *check, uint64_t offset, void *ret, size_t siz
 }
 
 /* Notes that a run of pages is used (or free): each may be so once. */
-static int claim_pages(struct check *check, uint64_t first, uint64_t n)
+int check_claim_pages(struct check *check, uint64_t first, uint64_t n)
 {
     if (first < 2 || n > check->pages || first > check->pages - n)
         return check_damaged(check, first, "there is no such page");
@@ -95,7 +95,7 @@ static int read_overflow(struct tree *tree, uint64_t number, size_t len, const u
     if (head.number != number || head.flags != PAGE_OVERFLOW || n < (sizeof head + len - 1) / check->page_size + 1 ||
         number * check->page_size + sizeof head + len > check->file_size)
         return check_damaged(check, number, "the head of a large record");
-    rc = claim_pages(check, number, n);
+    rc = check_claim_pages(check, number, n);
     if (rc != OK)
         return rc;
     tree->found.overflows += n;
@@ -121,7 +121,7 @@ static int check_free_record(struct tree *tree, uint64_t page, struct bytes key,
         memcpy(&number, data.data + i * sizeof number, sizeof number);
         if (number >= last)
             return check_damaged(check, page, "the free list is out of order");
-        int rc = claim_pages(check, number, 1);
+        int rc = check_claim_pages(check, number, 1);
         if (rc != OK)
             return rc;
         last = number;
@@ -142,7 +142,7 @@ static int note_database(struct tree *tree, uint64_t page, struct bytes key, str
     return OK;
 }
 
-static int check_record(struct tree *tree, uint64_t page, const unsigned char *node)
+int tree_check_record(struct tree *tree, uint64_t page, const unsigned char *node)
 {
     struct check *check = tree->check;
     unsigned flags = node_head(node).flags;
@@ -173,7 +173,7 @@ static int check_records(struct tree *tree, uint64_t number, const unsigned char
     tree->found.leaves++;
     tree->found.entries += (uint64_t)n;
     for (int i = 0; i < n && rc == OK; i++)
-        rc = check_record(tree, number, page_node(page, i));
+        rc = tree_check_record(tree, number, page_node(page, i));
     return rc;
 }
 
@@ -215,7 +215,7 @@ void tree_child(const unsigned char *page, int i, struct bytes *low, struct byte
 /* Walks the page and what is below it. */
 static int check_page(struct tree *tree, uint64_t number, int level, struct bytes low, struct bytes high)
 {
-    int rc = claim_pages(tree->check, number, 1);
+    int rc = check_claim_pages(tree->check, number, 1);
     if (rc != OK)
         return rc;
     if (level == tree->claim->depth - 1)
@@ -264,7 +264,7 @@ int tree_compare_totals(const struct tree *tree)
 }
 
 /* A leaf that is the root is not worth waiting for. */
-static int check_tree(struct check *check, const char *name, const struct database *claim)
+int check_tree(struct check *check, const char *name, const struct database *claim)
 {
     struct tree tree = {.check = check, .name = name, .claim = claim};
     tree.is_for_later = check->is_partial && name != NULL && *name != '\0' && claim->depth > 1;

@@ -55,6 +55,10 @@ void check_close(struct check *check);
 void check_make_room(struct check *check);
 /* The free list and the unnamed database, which names the others. */
 int check_own_trees(struct check *check, const struct meta *meta) MUST_CHECK;
+/* One tree; name NULL: the free list. */
+int check_tree(struct check *check, const char *name, const struct database *claim) MUST_CHECK;
+/* ERR_CORRUPT if one of these pages is already known to be in use, or free. */
+int check_claim_pages(struct check *check, uint64_t first, uint64_t n) MUST_CHECK;
 int check_read(const struct check *check, uint64_t offset, void *ret, size_t size) MUST_CHECK;
 /* meta.c: the meta pages of the newest state and of the one before it; finds out the page size. */
 int check_metas(struct check *check, struct meta *ret_newest, struct meta *ret_previous) MUST_CHECK;
@@ -67,6 +71,8 @@ void tree_close(struct tree *tree);
 int tree_load_page(struct tree *tree, uint64_t number, int level, struct bytes low, struct bytes high) MUST_CHECK;
 /* The page, too, and its records. */
 int tree_check_leaf(struct tree *tree, uint64_t number, struct bytes low, struct bytes high) MUST_CHECK;
+/* One node of a leaf; shows its record to the visitor. */
+int tree_check_record(struct tree *tree, uint64_t page, const unsigned char *node) MUST_CHECK;
 /* The number of a branch's i-th child, and the bounds of its keys, where they are narrower than they were. */
 void tree_child(const unsigned char *page, int i, struct bytes *low, struct bytes *high, uint64_t *ret_number);
 int tree_compare(const struct tree *tree, struct bytes a, struct bytes b);

@@ -9,7 +9,6 @@
 #include "storage/txn/batch.h"
 #include "storage/snapshot/restore_private.h"
 
-#define LIVE_KEY    "live"
 #define RESTORE_KEY "restore"
 
 #define MARK        UINT32_MAX /* where a batch has its count */

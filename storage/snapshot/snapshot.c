@@ -144,10 +144,8 @@ static int export_record(void *arg, const MDB_val *key, const void *value, size_
     return rc == OK ? stream(export, value, len) : rc;
 }
 
-static int export_head(struct export *export, const struct store_view *view)
+static int export_head(struct export *export, const struct store_position *position, const struct buf *members)
 {
-    const struct store_position *position = &view->version->position;
-    const struct buf *members = &view->version->configuration;
     struct buf head = BUF_INIT;
     buf_put_u64(&head, position->index);
     buf_put_u64(&head, position->term);
@@ -202,20 +200,42 @@ static int export_end(struct export *export, uint64_t index)
     return rc;
 }
 
+static void export_close(struct export *export)
+{
+    EVP_MD_CTX_free(export->digest);
+    EVP_MAC_CTX_free(export->checksum);
+    buf_close(&export->payload);
+    buf_close(&export->chunk);
+}
+
 int store_export(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
                  struct err *err)
 {
     struct export export = {.checksum = checksum_new(), .digest = snapshot_digest_new(), .emit = emit, .arg = arg};
-    int rc = export_head(&export, view);
+    int rc = export_head(&export, &view->version->position, &view->version->configuration);
     if (rc == OK)
         rc = scan_state(view, NULL, export.checksum, export_record, &export, err);
     if (rc == OK)
         rc = export_restore(&export, view, err);
     if (rc == OK)
         rc = export_end(&export, store_view_index(view));
-    EVP_MD_CTX_free(export.digest);
-    EVP_MAC_CTX_free(export.checksum);
-    buf_close(&export.payload);
-    buf_close(&export.chunk);
+    export_close(&export);
+    return rc;
+}
+
+int snapshot_export_table(const struct memtable *records, const struct store_position *position,
+                          int (*emit)(void *arg, const void *chunk, size_t len), void *arg)
+{
+    static const unsigned char lowest[STORE_KEY_SIZE];
+    const struct buf no_members = BUF_INIT;
+    struct export export = {.checksum = checksum_new(), .digest = snapshot_digest_new(), .emit = emit, .arg = arg};
+    struct memtable_cursor at;
+    int rc = export_head(&export, position, &no_members);
+    for (memtable_seek(records, lowest, &at); rc == OK && at.record != NULL; memtable_next(&at))
+        if (!at.record->is_deleted)
+            rc = export_record(&export, &(MDB_val){STORE_KEY_SIZE, (void *)at.key}, at.record->value, at.record->len);
+    if (rc == OK)
+        rc = export_end(&export, position->index);
+    export_close(&export);
     return rc;
 }

@@ -12,8 +12,7 @@
  * programs that know nothing of moves refuse the file as one of a newer program. What it hides is in a record of its
  * own.
  */
-#define IS_MOVING  UINT8_MAX
-#define MOVING_KEY "moving" /* until u64 ‖ form u8 */
+#define IS_MOVING UINT8_MAX
 
 static MDB_val key_of(const char *name)
 {

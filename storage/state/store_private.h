@@ -100,6 +100,8 @@ int position_write(MDB_txn *txn, const struct store_env *env, EVP_MAC_CTX *check
                    const struct file_position *position, const struct buf *configuration) MUST_CHECK;
 #define POSITION_KEY      "position"
 #define CONFIGURATION_KEY "configuration"
+#define MOVING_KEY        "moving" /* until u64 ‖ form u8 */
+#define LIVE_KEY          "live"   /* u8: which table is the state */
 /* ret_position->format may say that more is said elsewhere: position_read() */
 bool position_parse(const void *value, size_t len, struct store_position *ret_position, uint64_t *ret_txnid) MUST_CHECK;
 /* ret_txnid and ret_configuration may be NULL. ERR_CORRUPT; ERR_IO. */
@@ -145,6 +147,7 @@ struct store {
     atomic_bool is_setting_aside; /* store_set_aside() writes although the store counts as damaged */
     atomic_ullong durable_index, restored_index;
     atomic_ullong needed_index; /* before that is applied the file holds no state of one index */
+    atomic_ullong complete_at;  /* losses.c */
     struct changed changed;
     _Atomic uint64_t intact_keys[INTACT_KEYS]; /* fingerprints: filed_check_key() */
     struct spare spares[THREAD_SLOTS];

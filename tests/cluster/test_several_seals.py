@@ -331,6 +331,22 @@ def test_a_snapshot_from_before_a_change_of_seals_is_restored_for_the_present_se
     refusal.refused(400, 'needs the former seal "awskms"')
 
 
+def test_a_cluster_with_key_shares_takes_no_writes_on_a_snapshot_that_needs_its_former_seal(nodes: Any, seals: Seals) -> None:
+    east = seals.files["east"]
+    node = with_secret(nodes, east.stanza())
+    snapshot = node.root.read("sys/storage/raft/snapshot").ok(200).raw
+    restart_with(node, east.stanza(disabled=True))
+    give(node, node.keys.shares[:2], migrate=True).ok(200)
+    says(node, "the seal was changed")
+    restart_with(node, "")
+    give(node, node.keys.shares[:2]).ok(200)
+    node.wait_active()
+    node.root.request("POST", "sys/storage/raft/snapshot-force", raw=snapshot, headers=RAW).ok(204)
+    assert (node.status()["sealed"], node.status()["missing_seal"]) == (True, "static")
+    restart_with(node, east.stanza())
+    wait_secret(node)
+
+
 # ---- With an older version ----
 
 @pytest.fixture

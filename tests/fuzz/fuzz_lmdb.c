@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "storage/lmdb/check.h"
+#include "storage/lmdb/salvage.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -20,6 +21,11 @@ static int touch(void *arg, const struct lmdb_record *record)
     return OK;
 }
 
+static void touch_key(void *arg, const void *key, size_t len)
+{
+    touch(arg, &(struct lmdb_record){.key = key, .key_len = len});
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char path[64];
@@ -30,6 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     (void)!lmdb_check(path, touch, (void *)&sum, &txnid, NULL);
+    (void)!lmdb_salvage(path, "records", &(struct lmdb_salvage){touch, touch_key, (void *)&sum}, &(bool){false}, NULL);
     close(fd);
     return 0;
 }

@@ -45,6 +45,7 @@ static const char *const sudo_paths[] = {
     "sys/seal",
     "sys/step-down",
     "sys/storage/raft/quarantine*",
+    "sys/storage/raft/salvage*",
     "sys/storage/raft/snapshot-auto/*",
     "sys/storage/raft/snapshot-import*",
     NULL,

@@ -328,6 +328,10 @@ const struct command operator_commands[] = {
      "Starts a new log for a node whose state is intact. Entries after the damage are lost.\n\n"
      "$ coffer operator repair-log -config=/etc/coffer/coffer.hcl\n",
      NULL, 0, 0, 0},
+    {"operator salvage", NULL, "Make a snapshot out of damaged data directories", "",
+     "Writes the sound records of stopped nodes to a snapshot, and reports what is missing.\n\n"
+     "$ coffer operator salvage -output=salvaged.snap /mnt/node1 /mnt/node2\n",
+     NULL, 0, 0, 0},
     {"operator validate-config", NULL, "Check a server's configuration", "",
      "Checks only the configuration, by reading it as the server would.\n\n"
      "$ coffer operator validate-config -config=/etc/coffer/coffer.hcl\n",

@@ -484,6 +484,22 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A running node checks its state, and reads about 512 KiB a second for that. A damaged record gets 500, "
                "where it could get 404. A member of a cluster then repairs itself; a single node exits.",
      .page = "damage.md"},
+    {.id = "seal-removal",
+     .from = UP_TO_A63F8F64,
+     .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "
+               "reloads the `seal` stanzas.",
+     .advice = "Change seals on all nodes, and after the upgrade.",
+     .page = "seals.md"},
+    {.id = "restore-former-seal",
+     .from = UP_TO_A63F8F64,
+     .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "
+               "configured seals. With key shares, the nodes seal themselves.",
+     .page = "seals.md#a-new-seal-for-an-unsealed-cluster"},
+    {.id = "replaced-files",
+     .from = UP_TO_A63F8F64,
+     .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
+               "and lost.",
+     .page = "recovery.md#files-replaced-under-a-running-node"},
     {.id = "import-restrictions",
      .from = UP_TO_A75B8110,
      .change = "`operator import` takes over namespaces with their own seal, given their keys. It refuses to drop such "

@@ -11,6 +11,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
+#include "core/records/policy/salvage_lock.h"
 #include "core/engine/external.h"
 #include "core/engine/field.h"
 #include "core/pipeline/request_private.h"
@@ -403,6 +404,8 @@ enum step_result step_authorize(struct request *req)
     int rc = is_bare(req) ? OK : find_create_or_update(req);
     if (rc == OK && !has_flag(req, ROUTE_UNAUTH) && req->operation != OP_HELP)
         rc = check_policies(req);
+    else if (rc == OK && req->mount != NULL && req->mount->engine != req->core->system_mount->engine)
+        rc = salvage_lock_check(req); /* not of sys/, where a root token can be generated */
     if (rc == ERR_BUSY && req->takes_time)
         return request_begin_long(req);
     bool is_about_mount = req->operation == OP_HELP && req->mount_relative != NULL && req->mount_relative[0] == '\0';

@@ -118,7 +118,7 @@ def test_there_is_a_manual_page_for_each_first_word(coffer, offered, tmp_path):
     assert coffer(f"-write-documents={tmp_path}").returncode == 0
     pages = sorted(path.name for path in tmp_path.glob("*.1"))
     wanted = [f"coffer-{word}.1" for word in offered("coffer ") if word != "version"]
-    local = ("operator-diagnose", "operator-repair-log", "operator-validate-config", "policy-fmt")
+    local = ("operator-diagnose", "operator-repair-log", "operator-salvage", "operator-validate-config", "policy-fmt")
     assert pages == sorted([*wanted, "coffer.1", *(f"coffer-{name}.1" for name in local)])
     raft = (tmp_path / "coffer-operator.1").read_text()
     assert ".SS operator raft list\\-peers" in raft and "$ coffer operator raft list\\-peers" in raft

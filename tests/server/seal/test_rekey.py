@@ -127,7 +127,7 @@ def test_mistakes_are_refused_in_words_that_clients_know(three):
 def test_a_wrong_share_starts_the_count_again_and_changes_nothing(three):
     nonce = begin(three, secret_shares=3, secret_threshold=2)
     give(three, three.keys.shares[:1], nonce)
-    wrong = base64.b64encode(bytes(range(33))).decode()
+    wrong = base64.b64encode(bytes(range(32)) + base64.b64decode(three.keys.shares[1])[-1:]).decode()  # not the first share's x
     three.root.write("sys/rekey/update", key=wrong, nonce=nonce).refused(400, "unseal key verification failed")
     assert status(three)["progress"] == 0
     done = give(three, three.keys.shares[:2], nonce)

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
@@ -19,6 +20,7 @@
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/snapshot_private.h"
+#include "storage/salvage/losses.h"
 #include "storage/snapshot/restore.h"
 
 #define MAC_SIZE    32
@@ -242,15 +244,18 @@ static int note_head(void *arg, const struct store_position *position, const voi
 
 struct noted {
     bool is_there[N_NEEDED];
+    bool has_losses;
     struct buf seal;
 };
 
 static int note_record(void *arg, const unsigned char *key, const void *value, size_t len, struct err *err)
 {
     struct noted *noted = arg;
+    unsigned char wanted[STORE_KEY_SIZE];
     (void)err;
+    txn_clear_key(TXN_CLEAR_LOSSES, wanted);
+    noted->has_losses |= memcmp(wanted, key, sizeof wanted) == 0;
     for (size_t i = 0; i < N_NEEDED; i++) {
-        unsigned char wanted[STORE_KEY_SIZE];
         txn_clear_key(needed[i], wanted);
         if (memcmp(wanted, key, sizeof wanted) != 0)
             continue;
@@ -317,6 +322,10 @@ static int check(struct core *core, const struct noted *noted, const struct snap
         if (!noted->is_there[i])
             return err_set(err, ERR_INVALID,
                            "the snapshot contains no keys: it does not come from an initialized cluster");
+    if (noted->has_losses && cluster_format(core->cluster) < FORMAT_2_2)
+        return err_set(
+            err, ERR_INVALID,
+            "the snapshot was salvaged and is incomplete, which older members would ignore: upgrade all nodes first");
     if (force)
         return OK;
     int rc = check_sums(core, contents, err);

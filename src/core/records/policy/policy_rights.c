@@ -14,6 +14,7 @@
 #include "core/engine/template.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_private.h"
+#include "core/records/policy/salvage_lock.h"
 #include "core/engine/request.h"
 #include "core/records/token/token.h"
 #include "storage/txn/basis.h"
@@ -299,7 +300,9 @@ static int acl_at_home(struct request *req, struct token *token, const char *pat
 int policy_acl(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {
     const struct namespace *was = namespace_visit(req, token->namespace);
-    int rc = acl_at_home(req, token, path, ret_acl);
+    int rc = salvage_lock_check(req);
+    if (rc == OK)
+        rc = acl_at_home(req, token, path, ret_acl);
     namespace_visit(req, was);
     return rc;
 }

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* salvage.h — reads what is left of a damaged LMDB file. Free pages are never read: they hold outdated records. */
+#ifndef COFFER_STORAGE_LMDB_SALVAGE_H
+#define COFFER_STORAGE_LMDB_SALVAGE_H
+
+#include "storage/lmdb/check.h"
+
+struct lmdb_salvage {
+    /* Gets the unnamed database's records, then the named one's in order. An error marks the record as damaged. */
+    int (*visit)(void *arg, const struct lmdb_record *record);
+    /* In place of a record whose key seems to be this one; with NULL, in place of any number of records. */
+    void (*skip)(void *arg, const void *key, size_t len);
+    void *arg;
+};
+
+/*
+ * database NULL: only the unnamed one. ret_is_certain: false if records may be outdated, or missing without a call of
+ * skip. Errors as lmdb_check(), for the meta pages and the unnamed database only.
+ */
+int lmdb_salvage(const char *path, const char *database, const struct lmdb_salvage *visitor, bool *ret_is_certain,
+                 struct err *err) MUST_CHECK;
+
+#endif
