@@ -88,18 +88,6 @@ static int set_password(struct database *database, const char *username, const c
     return rc;
 }
 
-static const json_t *renewal(struct request *req, const json_t *config, const json_t *statements, bool has_end)
-{
-    const struct sql_driver *sql = sql_driver_find(json_str(config, "plugin_name", ""));
-    if (!statements_are_blank(statements))
-        return statements;
-    if (sql == NULL || sql->renewal == NULL || !has_end)
-        return NULL;
-    json_t *usual = json_pack("[s]", sql->renewal);
-    request_own(req, usual);
-    return usual;
-}
-
 static int renew_user(struct database *database, const char *username, int64_t until_s, const json_t *statements,
                       struct err *err)
 {
@@ -152,7 +140,6 @@ const struct database_driver database_builtin = {
     .choose_name = choose_name,
     .create_user = create_user,
     .set_password = set_password,
-    .renewal = renewal,
     .renew_user = renew_user,
     .lock_out = lock_out,
     .drop_user = drop_user,

@@ -73,12 +73,10 @@ static int begin(struct request *req, const struct order *order)
                                       .event_type = "database/creds-create"};
     const struct new_user *user = &order->user;
     bool is_plugin = database_is_plugin(order->config);
-    bool expires = is_plugin || statements_have_expiration(json_list_at(user->role, "creation_statements"));
     int rc = lease_begin(req, &terms,
-                         json_pack("{s:s, s:s, s:s, s:s*, s:b, s:i, s:O}", "db_name", order->db_name, "role",
-                                   user->role_name, "username", user->name, "request", is_plugin ? req->id : NULL,
-                                   "expires", expires, "longest", 0, "revocation_statements",
-                                   json_object_get(user->role, "revocation_statements")));
+                         json_pack("{s:s, s:s, s:s, s:s*, s:O}", "db_name", order->db_name, "role", user->role_name,
+                                   "username", user->name, "request", is_plugin ? req->id : NULL,
+                                   "revocation_statements", json_object_get(user->role, "revocation_statements")));
     return rc == OK ? request_commit(req) : rc;
 }
 
@@ -95,8 +93,7 @@ static int make_user(struct request *req, struct database *database, struct orde
 {
     struct err err = {0};
     order->user.password = buf_str(&order->password);
-    order->user.expires_s = json_flag(lease_pending_data(req), "expires", false) ? lease_fix_end(req) : 0;
-    if (database->driver->create_user(database, &order->user, &err) == OK)
+    if (expiration_create_user(database, &order->user, &err) == OK)
         return OK;
     int rc = fail_with(req, &err);
     take_back_lease(req, order);

@@ -130,6 +130,24 @@ bool statements_are_blank(const json_t *statements);
 bool statements_contain(const json_t *statements, const char *text);
 /* Whether one of them has {{expiration}}. */
 bool statements_have_expiration(const json_t *statements);
+/*
+ * For recognizing common forms: all of them in one text, each after a semicolon, in lower case and without white space,
+ * and with {{name}} for {{username}}. Owned by the arena.
+ */
+const char *statements_normalize(const json_t *statements, struct arena *arena);
+
+/* ---- expiration.c ---- */
+
+/* The driver's create_user(), with an expiration that fits the request's pending lease. */
+int expiration_create_user(struct database *database, struct new_user *user, struct err *err) MUST_CHECK;
+
+struct user_renewal {
+    const json_t *config, *role, *data; /* data: the lease's */
+    int64_t until_s;
+};
+bool expiration_needs_database(struct request *req, const struct user_renewal *renewal);
+/* Moves the expiration if that is needed, and runs the role's renew_statements. */
+int expiration_renew_user(struct database *database, const struct user_renewal *renewal, struct err *err) MUST_CHECK;
 
 /* ---- conceal.c ---- */
 

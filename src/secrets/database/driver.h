@@ -71,11 +71,6 @@ struct database_driver {
     /* ERR_UPSTREAM: the database refused. Other codes: the outcome is unknown. */
     int (*set_password)(struct database *database, const char *username, const char *password, const json_t *statements,
                         struct err *err);
-    /*
-     * The statements for renew_user(), owned by the request; NULL if a renewal need not reach the database. has_end:
-     * the user was created with an expiration.
-     */
-    const json_t *(*renewal)(struct request *req, const json_t *config, const json_t *statements, bool has_end);
     int (*renew_user)(struct database *database, const char *username, int64_t until_s, const json_t *statements,
                       struct err *err);
     /* Makes the user useless. If something is left for drop_user(), it calls lease_needs_cleanup(). */

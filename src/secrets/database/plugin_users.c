@@ -134,15 +134,6 @@ static int set_password(struct database *database, const char *username, const c
     return rc;
 }
 
-/* Only the plugin knows whether its users have an end. */
-static const json_t *renewal(struct request *req, const json_t *config, const json_t *statements, bool has_end)
-{
-    (void)req;
-    (void)config;
-    (void)has_end;
-    return statements != NULL ? statements : json_null();
-}
-
 static int renew_user(struct database *database, const char *username, int64_t until_s, const json_t *statements,
                       struct err *err)
 {
@@ -165,7 +156,6 @@ const struct database_driver database_plugin = {
     .choose_name = choose_name,
     .create_user = create_user,
     .set_password = set_password,
-    .renewal = renewal,
     .renew_user = renew_user,
     .lock_out = drop_user,
     .drop_user = drop_user,

@@ -110,6 +110,25 @@ bool statements_have_expiration(const json_t *statements)
     return any_has(statements, sql_has_place, "expiration");
 }
 
+const char *statements_normalize(const json_t *statements, struct arena *arena)
+{
+    json_t *all = read_all(statements);
+    struct buf joined = BUF_INIT;
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        buf_puts(&joined, ";");
+        sql_fill(json_string_value(json_array_get(all, i)), (const struct sql_place[]){{"username", "{{name}}"}, {0}},
+                 put_quoted, &joined);
+    }
+    char *text = arena_strdup(arena, buf_str(&joined)), *end = text;
+    for (const char *at = text; *at != '\0'; at++)
+        if (!isspace((unsigned char)*at))
+            *end++ = (char)tolower((unsigned char)*at);
+    *end = '\0';
+    buf_close(&joined);
+    json_decref(all);
+    return text;
+}
+
 /* Without the end of it: several are put together, and an empty one is a mistake for some databases. */
 static void put_statement(struct buf *all, const char *text, const struct sql_place *places, sql_put *put)
 {

@@ -6,8 +6,7 @@
  *   "username"               "" until a plugin that chooses the name has told it
  *   "request"                with a plugin, until it has answered: the ID of the request; then ""
  *   "revocation_statements"  as the role had them
- *   "expires"                whether the database was told the lease's end; missing in leases of older versions
- *   "longest"                0, which makes an older version that leads during an upgrade move that end, too
+ *   "expires", "longest"     see expiration.c
  */
 #include "base/json.h"
 #include "core/engine/lease.h"
@@ -110,23 +109,14 @@ int database_renew(struct request *req, const json_t *data, struct renew_terms *
     return OK;
 }
 
-/* The role may be all that an older version's lease has to go by. An imported one has always had its end moved. */
-static bool has_end(const json_t *data, const json_t *role)
+static int run_renewal(struct request *req, const struct user_renewal *renewal)
 {
-    bool is_imported = json_object_get(data, "longest") == NULL;
-    return json_flag(data, "expires",
-                     is_imported || statements_have_expiration(json_list_at(role, "creation_statements")));
-}
-
-static int run_renewal(struct request *req, const json_t *data, const json_t *statements, int64_t until_s)
-{
-    const char *username = json_str(data, "username", "");
     struct database database = {0};
     struct err err = {0};
     int rc = request_waits_outside(req);
     if (rc == OK)
-        rc = open_for(req, data, &database);
-    if (rc == OK && database.driver->renew_user(&database, username, until_s, statements, &err) != OK)
+        rc = open_for(req, renewal->data, &database);
+    if (rc == OK && expiration_renew_user(&database, renewal, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "the user could not be renewed: %s", err_text(&err));
     database_close(&database);
     return rc;
@@ -140,7 +130,6 @@ int database_extend(struct request *req, const json_t *data, int64_t until_s)
         rc = database_config_get_former(req, json_str(data, "db_name", ""), &config);
     if (rc != OK)
         return rc;
-    const json_t *statements =
-        database_driver_of(config)->renewal(req, config, json_list_at(role, "renew_statements"), has_end(data, role));
-    return statements != NULL ? run_renewal(req, data, statements, until_s) : OK;
+    const struct user_renewal renewal = {config, role, data, until_s};
+    return expiration_needs_database(req, &renewal) ? run_renewal(req, &renewal) : OK;
 }
