@@ -15,6 +15,8 @@ BUILD = pathlib.Path(__file__).resolve().parents[2] / "build"
 SETS = {
     "actionlint": ("actionlint=1.7.12",),
     "kubernetes": ("kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"),
+    "mysql": ("mysql-server=9.6.0",),
+    "postgresql": ("postgresql=18.6",),
     "terraform": ("opentofu=1.11.5", "terraform-provider-vault=5.9.0"),
 }
 

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real databases for tests: PostgreSQL and MariaDB, each with an administrator whom Coffer may act as.
 
-They refuse to run as root, so they run as nobody then, in a folder of their own below /tmp. Besides Debian's PostgreSQL,
-some tests take a newer one if it is there:
-
-    micromamba create -y -p build/postgresql -c conda-forge postgresql
+They refuse to run as root, so they run as nobody then, in a folder of their own below /tmp. With COFFER_DATABASES=newest,
+KINDS has MySQL and the newest PostgreSQL, from conda-forge, instead of Debian's servers. tests/databases.sh sets that.
 """
 import os
 import pathlib
@@ -14,7 +12,7 @@ import shutil
 import subprocess
 import tempfile
 
-from . import settings
+from . import conda, settings
 from .process import Process, wait_for
 
 PASSWORD = "first-Password.1"
@@ -162,7 +160,11 @@ class PostgreSQL(Database):
 
 
 class NewerPostgreSQL(PostgreSQL):
-    _bin = str(settings.TOP / "build/postgresql/bin")
+    _bin = str(conda.BUILD / "postgresql/bin")
+
+    def make(self) -> None:
+        conda.install("postgresql")
+        super().make()
 
 
 class MariaDB(Database):
@@ -176,10 +178,13 @@ class MariaDB(Database):
     def url(self):
         return f"{{{{username}}}}:{{{{password}}}}@tcp(127.0.0.1:{self.port})/"
 
-    def make(self):
+    def write_first_statements(self) -> None:
         (self.folder / "first.sql").write_text(
             f"CREATE USER 'admin'@'%' IDENTIFIED BY '{PASSWORD}';\nGRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;\n")
         (self.folder / "first.sql").chmod(0o644)
+
+    def make(self):
+        self.write_first_statements()
         self.once(_program("mariadb-install-db", "/usr/bin"), "--no-defaults", f"--datadir={self.folder}/data",
                   "--skip-test-db", "--auth-root-authentication-method=normal")
 
@@ -204,6 +209,24 @@ class MariaDB(Database):
         return self.do("SELECT User FROM mysql.user WHERE User LIKE 'v-%'")
 
 
+class MySQL(MariaDB):
+    kind = "mysql"
+    least_rights = MariaDB.least_rights.replace("CONNECTION ADMIN", "CONNECTION_ADMIN")
+
+    def _mysqld(self) -> list[str]:
+        return [str(conda.install("mysql") / "bin/mysqld"), "--no-defaults", f"--datadir={self.folder}/data", "--skip-log-bin",
+                "--innodb-redo-log-capacity=8M", "--innodb-flush-method=nosync"]
+
+    def make(self) -> None:
+        self.write_first_statements()
+        self.once(*self._mysqld(), "--initialize-insecure", f"--init-file={self.folder}/first.sql")
+
+    def server(self) -> list[str]:
+        tls = [f"--ssl-{name}={file}" for name, file in zip(("ca", "cert", "key"), self.tls or ())]
+        return [*self._mysqld(), f"--port={self.port}", "--bind-address=127.0.0.1,127.0.0.2", f"--socket={self.folder}/socket",
+                "--skip-name-resolve", "--mysqlx=OFF", *(tls or ["--tls-version="])]
+
+
 class PgBouncer:
     """In front of a PostgreSQL server; it lets in who is let in there."""
 
@@ -221,5 +244,4 @@ class PgBouncer:
         self.process.kill()
 
 
-KINDS = [PostgreSQL, MariaDB]
-KINDS_AND_NEWER = KINDS + [NewerPostgreSQL] * pathlib.Path(NewerPostgreSQL._bin).is_dir()
+KINDS = [NewerPostgreSQL, MySQL] if os.environ.get("COFFER_DATABASES") == "newest" else [PostgreSQL, MariaDB]

@@ -9,7 +9,7 @@ from server.secrets.test_aws import EC2_ONLY
 
 from lib.aws_faults import FaultyAws
 from lib.client import Answer, Client
-from lib.databases import KINDS_AND_NEWER, PASSWORD, Database, MariaDB
+from lib.databases import KINDS, PASSWORD, Database, MariaDB
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node
 from lib.process import wait_for
@@ -69,7 +69,7 @@ class Sql:
 Target = Aws | Sql
 
 
-@pytest.fixture(scope="module", params=[Aws, *KINDS_AND_NEWER], ids=lambda kind: kind.__name__)
+@pytest.fixture(scope="module", params=[Aws, *KINDS], ids=lambda kind: kind.__name__)
 def database(request: pytest.FixtureRequest) -> Iterator[Database | None]:
     if request.param is Aws:
         yield None

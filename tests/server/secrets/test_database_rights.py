@@ -2,12 +2,12 @@
 """database/: what it does with the rights that its page names, and no others."""
 import pytest
 
-from lib.databases import KINDS_AND_NEWER, PASSWORD, MariaDB, on_the_page
+from lib.databases import KINDS, PASSWORD, MariaDB, on_the_page
 
 pytestmark = pytest.mark.coffer_only
 
 
-@pytest.fixture(scope="module", params=KINDS_AND_NEWER, ids=lambda kind: kind.__name__)
+@pytest.fixture(scope="module", params=KINDS, ids=lambda kind: kind.__name__)
 def database(request):
     made = request.param()
     made.do(made.shop)
