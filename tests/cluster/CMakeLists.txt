@@ -29,6 +29,7 @@ set(first_no-r1a 2070)
 set(first_no-r1b 680)
 set(first_no-r3 90)
 set(first_trims-unapplied 260)
+set(first_removes-at-once 190)
 foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise
         hears-removed restore-beside-log restore-no-pause restore-any-epoch
         slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared

@@ -16,6 +16,7 @@ import re
 import shutil
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 
 if __name__ == "__main__":
@@ -32,7 +33,6 @@ from lib.haproxy import HAProxy
 from lib.moto import Moto
 from lib.node import Coffer
 from lib.process import wait_for
-from lib.watch import Watch
 
 MANUAL = (settings.TOP / "docs/cluster.md").read_text().partition("### An Auto Scaling group in AWS")[2].partition("\n### ")[0]
 CONFIG, COMMAND = re.findall(r"```(?:hcl|sh)\n(.*?)```", MANUAL, re.DOTALL)
@@ -112,7 +112,7 @@ class Group:
     def replace(self, number: int) -> float:
         """In turn the leader and the oldest standby. Returns how long after the threshold the cluster was whole again."""
         victim = self.cluster.standbys()[0] if number % 2 else self.cluster.wait_leader()
-        watch = Watch()
+        began = time.monotonic()
         if number % 4 in (0, 3):
             victim.process.pause()  # as in a power failure, its connections fall silent and are not closed
         else:
@@ -123,7 +123,7 @@ class Group:
         victim.kill()
         shutil.rmtree(victim.data_dir)
         wait_for(f"{machine.name} has replaced {victim.name}", self.is_whole, timeout=self.threshold_s + 2 * WITHIN_S, every=0.5)
-        return watch.seconds() - self.threshold_s
+        return time.monotonic() - began - self.threshold_s
 
     def violations(self, load: Load) -> list[str]:
         """Requests that were under way at a destroyed machine may fail, but no answer may be wrong."""
