@@ -186,7 +186,7 @@ def test_nodes_that_are_all_damaged_stop_and_say_so(nodes) -> None:
 def test_a_leader_that_differs_from_the_majority_hands_over_and_is_repaired(nodes) -> None:
     cluster = with_secret(nodes)
     leader = cluster.wait_leader()
-    flip(state_file(leader), unnoticeably=True)
+    flip(state_file(leader), KEY + 100, unnoticeably=True)  # another key might not belong in its page
     with writing(cluster):
         says(leader, REPAIRED)
     assert "differs from that of a majority" in leader.process.text()

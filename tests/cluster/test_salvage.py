@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`coffer operator salvage`: the sound records of damaged data directories become a snapshot."""
 import pathlib
+import random
 import shutil
+import tarfile
 from typing import Any
 
 import pytest
@@ -101,7 +103,7 @@ def test_a_damaged_record_of_the_last_release_is_taken_from_its_log(nodes: Any, 
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("at", [IN_VALUE, 0], ids=["value", "key"])
+@pytest.mark.parametrize("at", [IN_VALUE, KEY - 1], ids=["value", "key"])
 def test_a_lost_deny_policy_gives_no_access_and_is_reported(nodes: Any, single: Node, snapshot: pathlib.Path, at: int) -> None:
     deny = 'path "kv/a" { capabilities = ["deny"] }'
     single.root.write("sys/mounts/kv", type="kv").ok(204)
@@ -173,3 +175,26 @@ def test_what_cannot_be_salvaged_is_refused_and_no_file_is_overwritten(nodes: An
     snapshot.write_text("backup")
     salvage(single, snapshot, single.data_dir, code=1)
     assert snapshot.read_text() == "backup"
+
+
+def state_in(snapshot: pathlib.Path) -> bytes:
+    with tarfile.open(snapshot) as archive:
+        return archive.extractfile("state.bin").read()
+
+
+def test_whatever_bit_flips_a_snapshot_is_called_complete_only_if_it_is(single: Node, snapshot: pathlib.Path) -> None:
+    write_secret(single)
+    for number in range(10):
+        single.root.write(f"kv/{number}", x="x" * 500 * number).ok(204)
+    forget_log(single)
+    single.stop()
+    salvage(single, snapshot, single.data_dir, code=0)
+    whole, sound, dice = state_in(snapshot), state_file(single).read_bytes(), random.Random(1)
+    for page in range(0, len(sound), PAGE):
+        for offset in (dice.randrange(24), dice.randrange(PAGE), PAGE - 1 - dice.randrange(90)):
+            damaged = bytearray(sound)
+            damaged[page + offset] ^= 1 << dice.randrange(8)
+            state_file(single).write_bytes(damaged)
+            snapshot.unlink(missing_ok=True)
+            code = single.cli("operator", "salvage", f"-output={snapshot}", str(single.data_dir)).returncode
+            assert code in (1, 2) or (code == 0 and state_in(snapshot) == whole), page + offset
