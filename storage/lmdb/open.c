@@ -63,6 +63,18 @@ static bool folder_make(const char *dir, const struct lmdb_wish *wish, struct fo
 
 /* ---- Opening ---- */
 
+int lmdb_require_version(struct err *err)
+{
+    int major, minor, patch;
+    mdb_version(&major, &minor, &patch);
+    if (major == 0 && minor == 9)
+        return OK;
+    return err_set(err, ERR_IO,
+                   "this system's LMDB is %d.%d.%d, but Coffer's files need LMDB 0.9. Install "
+                   "LMDB 0.9, or build Coffer again, which then links it in",
+                   major, minor, patch);
+}
+
 /* Memory of pages is zeroed before use (no MDB_NOMEMINIT), so that nothing of the process's heap gets into the file. */
 static int open_sized(const char *dir, const struct lmdb_wish *wish, uint64_t map_size, MDB_env **ret_mdb)
 {

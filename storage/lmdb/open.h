@@ -12,6 +12,8 @@
 #include <lmdb.h>
 #include <stdint.h>
 
+#include "base/err.h"
+
 struct lmdb_wish {
     uint64_t map_size; /* a power of two; where so much address space is not to be had, it is halved */
     unsigned readers;  /* 0: 126 */
@@ -19,6 +21,8 @@ struct lmdb_wish {
     unsigned flags;
 };
 
+/* ERR_IO unless the loaded library is LMDB 0.9. Others have another file format, and report sound files as damaged. */
+int lmdb_require_version(struct err *err) MUST_CHECK;
 /* Opens dir/data.mdb. Returns LMDB's code. */
 int lmdb_open(const char *dir, const struct lmdb_wish *wish, MDB_env **ret_mdb);
 /*

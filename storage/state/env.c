@@ -161,6 +161,8 @@ int store_peek(const char *dir, struct store_position *ret_position, struct buf 
     snprintf(path, sizeof path, "%s/data.mdb", dir);
     if (!file_exists(path))
         return err_set(err, ERR_NOTFOUND, "there is no %s", path);
+    if (lmdb_require_version(err) != OK)
+        return ERR_IO;
     int rc = mdb_env_create(&mdb) == 0 ? peek(mdb, dir, ret_position, ret_configuration) : ERR_IO;
     if (mdb != NULL)
         mdb_env_close(mdb);

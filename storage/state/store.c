@@ -198,6 +198,8 @@ static int open_store(const char *dir, bool even_damaged, struct store **ret_sto
 {
     if (strlen(dir) >= STORE_PATH_MAX)
         return err_set(err, ERR_INVALID, "the path %.64s… is too long", dir);
+    if (lmdb_require_version(err) != OK)
+        return ERR_IO;
     struct store *store = must_have(aligned_alloc(CACHE_LINE_SIZE, sizeof *store));
     memset(store, 0, sizeof *store);
     strcpy(store->dir, dir);
