@@ -10,12 +10,13 @@
 #   sh tests/packages.sh DIR systemd        the package under a real systemd, in Debian 13 (needs systemd-nspawn and Go)
 #   sh tests/packages.sh DIR image          the container image (needs Go)
 #
-# Needs root, debootstrap and unshare. The released package, which is upgraded, is built once and kept in build/bare, too.
+# Needs root, debootstrap and unshare. The upgrade starts from the newest release, or from the commit in RELEASED. Its package is
+# built once and kept in build/bare, too.
 set -eu
 cd "$(dirname "$0")/.."
 TOP=$PWD
 DIR=${COFFER_BARE_DIR:-$TOP/build/bare}
-RELEASED=$(grep -v -m 1 '^#' tests/releases.txt)
+RELEASED=${RELEASED:-$(grep -v '^#' tests/releases.txt | tail -n 1)}
 . tests/lib/roots.sh
 
 say() {

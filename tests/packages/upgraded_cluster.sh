@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh
-# A cluster of the released package, which did not configure nodes yet. It goes on while the new one is installed, and while its nodes
+# A cluster of the released package. It goes on while the new one is installed, and while its nodes
 # are started again, one after the other, the active one last.
 . /tests/packages/machines.sh
 
@@ -11,7 +11,7 @@ versions() { # that the nodes run
 dpkg-deb -x /coffer.deb /new
 export TOOLS=/new/usr/libexec/coffer
 start_cluster
-expect "versions before" "3 2.0.0" "$(versions)"
+expect "versions before" "3 $(dpkg-deb -f /released.deb Version)" "$(versions)"
 dpkg -i /coffer.deb >/tmp/dpkg.log 2>&1 || fail "dpkg: $(tail -n 5 /tmp/dpkg.log)"
 for number in 2 3 1; do
     [ $number -ne 1 ] || on 1 operator step-down >/dev/null
