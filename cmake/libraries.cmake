@@ -2,34 +2,18 @@
 # The libraries that Coffer stands on. One that is missing or of the wrong version ends the configuration with the reason.
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl libcrypto)
+pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET libssl>=3 libcrypto>=3)
 set(UV_MODULE libuv)
 if(COFFER_PORTABLE) # what is looked for from here on is an archive
     set(SHARED_SUFFIXES ${CMAKE_FIND_LIBRARY_SUFFIXES})
     set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
     set(UV_MODULE libuv-static)
 endif()
-pkg_check_modules(RAFT IMPORTED_TARGET raft)
-if(NOT RAFT_FOUND OR NOT RAFT_VERSION VERSION_GREATER_EQUAL 0.22 OR NOT RAFT_VERSION VERSION_LESS 0.23)
-    message(FATAL_ERROR "libraft 0.22 is needed (libraft-dev of Debian 13, or of bookworm-backports on Debian 12); found "
-        "'${RAFT_VERSION}'. 0.15 loses acknowledged writes, and later ones free event memory differently. "
-        "deploy/install-deps.sh installs the right one.")
-endif()
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET ${UV_MODULE})
-pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
-pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
-find_library(H2O_LIBRARY h2o-evloop)
-find_path(H2O_INCLUDE h2o.h)
-if(NOT H2O_LIBRARY OR NOT H2O_INCLUDE)
-    message(FATAL_ERROR "libh2o-evloop is needed; deploy/install-deps.sh installs it, or builds it where Debian has none")
-endif()
-add_library(h2o INTERFACE)
-target_include_directories(h2o SYSTEM INTERFACE ${H2O_INCLUDE})
-target_link_libraries(h2o INTERFACE ${H2O_LIBRARY} PkgConfig::OPENSSL Threads::Threads)
 if(COFFER_PORTABLE)
     pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
     target_link_libraries(PkgConfig::CURL INTERFACE PkgConfig::OPENSSL PkgConfig::ZLIB) # after it, as the linker wants them
@@ -46,7 +30,7 @@ find_header(CURL_INCLUDE curl/curl.h libcurl4-openssl-dev)
 find_header(CRYPT_INCLUDE crypt.h libcrypt-dev)
 find_header(RNP_INCLUDE rnp/rnp.h librnp-dev)
 find_header(PQ_INCLUDE libpq-fe.h libpq-dev PATH_SUFFIXES postgresql)
-find_header(MARIADB_INCLUDE mysql.h libmariadb-dev PATH_SUFFIXES mariadb)
+find_header(MARIADB_INCLUDE mysql.h libmariadb-dev PATH_SUFFIXES mariadb mysql)
 find_header(IDN2_INCLUDE idn2.h libidn2-dev)
 find_header(OATH_INCLUDE liboath/oath.h liboath-dev)
 find_header(QRENCODE_INCLUDE qrencode.h libqrencode-dev)
@@ -54,3 +38,43 @@ find_header(PNG_INCLUDE png.h libpng-dev)
 find_header(NGHTTP2_INCLUDE nghttp2/nghttp2.h libnghttp2-dev)
 find_header(LDAP_INCLUDE ldap.h libldap-dev)
 find_header(P11_INCLUDE p11-kit/pkcs11.h libp11-kit-dev PATH_SUFFIXES p11-kit-1)
+
+# ---- Libraries whose internals Coffer depends on (docs/threat-model.md#libraries) ----
+include(pinned)
+
+# system_or_pinned(name module versions): the target <name> is the system's library if its version matches the regular expression.
+# A build folder that has the pinned library keeps it, because its header would hide the system's.
+function(system_or_pinned name module versions)
+    if(NOT (COFFER_PINNED OR COFFER_PORTABLE OR COFFER_SANITIZE OR COFFER_FUZZ OR EXISTS ${PINNED}/include/${name}.h))
+        unset(SYSTEM_${name}_FOUND CACHE) # the system may have been upgraded
+        pkg_check_modules(SYSTEM_${name} QUIET IMPORTED_TARGET ${module})
+        if(SYSTEM_${name}_FOUND AND SYSTEM_${name}_VERSION MATCHES "^${versions}$")
+            add_library(${name} INTERFACE)
+            target_link_libraries(${name} INTERFACE PkgConfig::SYSTEM_${name})
+            return()
+        elseif(SYSTEM_${name}_FOUND)
+            message(STATUS "Refusing the system's ${module} ${SYSTEM_${name}_VERSION}: Coffer does not know its internals")
+        endif()
+    endif()
+    message(STATUS "Compiling ${name} from its pinned source")
+    add_pinned_library(${name})
+endfunction()
+
+# libraft's main branch has the version and soname of 0.22.1, but frees memory differently. So only Debian's package of that
+# release is accepted, and it is linked statically.
+function(find_raft)
+    execute_process(COMMAND dpkg-query --show libraft-dev OUTPUT_VARIABLE package ERROR_QUIET)
+    pkg_get_variable(prefix raft prefix)
+    set(versions none)
+    if(package MATCHES "\t0[.]22[.]1-" AND prefix STREQUAL "/usr")
+        set(versions "0[.]22[.]1")
+    endif()
+    set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
+    system_or_pinned(raft raft ${versions})
+endfunction()
+
+find_raft()
+system_or_pinned(jansson jansson "2[.]14([.][0-9]+)?")
+system_or_pinned(lmdb lmdb "0[.]9[.](2[4-9]|[3-9][0-9])")
+system_or_pinned(h2o libh2o-evloop "0[.]13[.]5") # the library of h2o 2.2.5
+target_link_libraries(h2o INTERFACE PkgConfig::OPENSSL Threads::Threads)

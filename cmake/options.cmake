@@ -4,6 +4,7 @@ option(COFFER_TESTS "Build the unit tests" ON)
 option(COFFER_FUZZ "Build the fuzz targets (clang)" OFF)
 option(COFFER_FAILPOINTS "Build in the places where tests inject faults" OFF)
 option(COFFER_PORTABLE "Link in all libraries but glibc and OpenSSL, for any distribution (deploy/release.sh)" OFF)
+option(COFFER_PINNED "Compile the libraries of deploy/sources.txt even if the system has them, as portable and sanitizer builds do" OFF)
 option(COFFER_WERROR "End at warnings, which a newer compiler or library may add" OFF)
 set(COFFER_SANITIZE "" CACHE STRING "address,undefined or thread")
 
@@ -16,7 +17,10 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>
-                    -fno-omit-frame-pointer -fstack-protector-strong)
+                    -fno-omit-frame-pointer)
+include(hardening)
+include(CheckPIESupported)
+check_pie_supported() # without it, CMake does not link with -pie
 if(COFFER_WERROR)
     add_compile_options(-Werror $<$<C_COMPILER_ID:GNU>:-Wno-error=maybe-uninitialized>) # gcc versions differ in what they cannot see
 endif()
@@ -40,8 +44,4 @@ if(COFFER_SANITIZE)
     add_compile_options(-fsanitize=${COFFER_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${COFFER_SANITIZE})
     add_compile_definitions(COFFER_SANITIZED)
-else()
-    add_compile_options($<$<NOT:$<CONFIG:Debug>>:-D_FORTIFY_SOURCE=2>)
 endif()
-add_link_options(-Wl,-z,relro,-z,now)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)

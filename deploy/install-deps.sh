@@ -1,7 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Installs what Coffer needs, on Debian 12 and 13. Can be run again: what is there is left alone, and then no network is used.
+# Installs what Coffer needs with apt. On a Linux without apt, it lists what is missing, and succeeds once that is there.
+# Can be run again: what is there is left alone, and then no network is used.
 #
+#   sh deploy/install-deps.sh tour    for deploy/quickstart.sh with a program that is built already
 #   sh deploy/install-deps.sh build   to build it and run it (the default)
 #   sh deploy/install-deps.sh demo    also what deploy/quickstart.sh and tests/run.sh use
 #   sh deploy/install-deps.sh test    also what "tests/run.sh all" and tests/bench/run.sh use
@@ -14,22 +16,27 @@
 set -eu
 umask 022 # what is installed is for all users, also when the caller keeps its own files private
 
-BUILD_PACKAGES="build-essential file cmake ninja-build pkg-config libuv1-dev libjansson-dev liblmdb-dev
-    libcurl4-openssl-dev libssl-dev libexpat1-dev zlib1g-dev libcrypt-dev libcmocka-dev libyaml-dev librnp-dev libpq-dev libmariadb-dev
-    libldap-dev libc-ares-dev liboath-dev libqrencode-dev libpng-dev libp11-kit-dev libidn2-dev libnghttp2-dev"
-DEMO_PACKAGES="ca-certificates openssl python3 python3-venv"
-TEST_PACKAGES="curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
+# Each requirement is DEBIAN-PACKAGE:KIND:NAME. is_met() looks for it in the same way on every system.
+BUILD_NEEDS="build-essential:program:cc cmake:cmake:3.25 ninja-build:program:ninja pkg-config:program:pkg-config file:program:file
+    patch:program:patch xz-utils:program:xz tar:program:tar libssl-dev:library:openssl libuv1-dev:library:libuv
+    libcurl4-openssl-dev:library:libcurl libexpat1-dev:library:expat zlib1g-dev:library:zlib libcrypt-dev:library:libcrypt
+    libcmocka-dev:library:cmocka libyaml-dev:library:yaml-0.1 librnp-dev:library:librnp libpq-dev:library:libpq
+    libmariadb-dev:library:libmariadb libldap-dev:library:ldap libc-ares-dev:library:libcares liboath-dev:library:liboath
+    libqrencode-dev:library:libqrencode libpng-dev:library:libpng libp11-kit-dev:library:p11-kit-1 libidn2-dev:library:libidn2
+    libnghttp2-dev:library:libnghttp2"
+TOUR_NEEDS="openssl:program:openssl python3-venv:python:ensurepip"
+# PACKAGE=VERSION-PREFIX. They only save time: what the system lacks, the build compiles from deploy/sources.txt.
+OPTIONAL_PACKAGES="libraft-dev=0.22.1- libh2o-evloop-dev=2.2.5 liblmdb-dev=0.9. libjansson-dev=2.14"
+GO_VERSION=1.21 # the first that downloads the toolchain that a module asks for
+TEST_PACKAGES="build-essential python3-venv
+    curl jq haproxy iproute2 wrk tcpdump procps git ccache clang clang-tidy lld libclang-rt-dev gnupg zsh fish postgresql
     mariadb-server pgbouncer redis-server slapd ldap-utils openssh-server openssh-client chromium-driver chromium-headless-shell softhsm2 btrfs-progs
     libjemalloc2 krb5-kdc krb5-admin-server krb5-user mariadb-plugin-gssapi-server mariadb-plugin-gssapi-client"
-PORTABLE_PACKAGES="ca-certificates dpkg-dev libwslay-dev busybox-static python3 debian-archive-keyring"
+PORTABLE_PACKAGES="build-essential ca-certificates dpkg-dev busybox-static python3 debian-archive-keyring"
 RELEASE_PACKAGES="git rpm minisign buildah"
 # What is linked in, for the other processor.
-ARM64_PACKAGES="gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libuv1-dev:arm64 libjansson-dev:arm64 liblmdb-dev:arm64 libssl-dev:arm64
-    libexpat1-dev:arm64 zlib1g-dev:arm64 libyaml-dev:arm64 libc-ares-dev:arm64 libwslay-dev:arm64"
-H2O_BUILD_PACKAGES="dpkg-dev libyaml-dev libwslay-dev zlib1g-dev"
-RAFT_LINE="0.22."     # others are refused at configure time: cmake/libraries.cmake says why
-H2O_VERSION="2.2.5"   # of Debian 12, the last Debian that has it
-H2O_STAMP=/usr/local/share/coffer/h2o-evloop-$H2O_VERSION
+ARM64_PACKAGES="gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libuv1-dev:arm64 libssl-dev:arm64
+    libexpat1-dev:arm64 zlib1g-dev:arm64 libyaml-dev:arm64 libc-ares-dev:arm64"
 SOURCES_DIR=/etc/apt/sources.list.d
 
 say() {
@@ -149,70 +156,86 @@ add_suite() {
     apt_update
 }
 
-# ---- libraft ----
+# ---- Requirements, on any Linux ----
 
-raft_is_right() {
-    case $(dpkg-query -W -f='${Version}' "libraft-dev$1" 2>/dev/null) in "$RAFT_LINE"*) return 0 ;; esac
-    return 1
+has_apt() {
+    command -v apt-get >/dev/null && is_installed apt
 }
 
-# The versions of libraft-dev that apt knows of, of the line that is wanted.
-raft_candidate() {
-    apt-cache madison libraft-dev 2>/dev/null | awk -v line="$RAFT_LINE" 'index($3, line) == 1 { print $3; exit }'
+# is_at_least VERSION COMMAND …: judges the first version that the command prints.
+is_at_least() {
+    least=$1
+    shift
+    printf '%s\n' "$least" "$("$@" 2>/dev/null | grep -Eo '[0-9]+\.[0-9.]+' | head -n 1)" | sort -CV
 }
 
-# install_raft [:arm64]
-install_raft() {
-    ! raft_is_right "${1:-}" || return 0
+is_met() {
+    case $1 in
+    *:program:*) command -v "${1##*:}" ;;
+    *:library:*) pkg-config --exists "${1##*:}" ;;
+    *:python:*) python3 -c "import ${1##*:}" ;;
+    *:cmake:*) is_at_least "${1##*:}" cmake --version ;;
+    esac >/dev/null 2>&1
+}
+
+unmet() {
+    for need in $NEEDS; do
+        is_met "$need" || echo "$need"
+    done
+}
+
+check_requirements() {
+    [ -n "$(unmet)" ] || return 0
+    say "these are missing (libraries with their headers, as pkg-config names them):" >&2
+    unmet | awk -F: '{ printf "  %-24s in Debian: %s\n", $2 " " $3, $1 }' >&2
+    die "install them, then run this again"
+}
+
+# ---- Installing what this system offers ----
+
+# PACKAGE=VERSION for each that apt can install. One call, because each takes seconds in a container.
+candidates() {
+    printf '%s\n' "$@" | cut -d= -f1 | LC_ALL=C xargs apt-cache policy |
+        awk '/^[^ ]/ { sub(/:$/, ""); name = $0 } $1 == "Candidate:" && $2 != "(none)" { print name "=" $2 }'
+}
+
+# install_offered PACKAGE[=VERSION-PREFIX] …
+install_offered() {
     need_root
     apt_update
-    if [ -z "$(raft_candidate)" ] && [ "$CODENAME" = bookworm ]; then
-        add_suite coffer-backports deb bookworm-backports
-    fi
-    version=$(raft_candidate)
-    [ -n "$version" ] || die "libraft-dev ${RAFT_LINE}x is not offered by this system's mirrors; Coffer needs that line"
-    say "installing libraft-dev $version"
-    quietly as_root apt-get -q -y --no-install-recommends install "libraft-dev${1:-}=$version" "libraft0${1:-}=$version"
-}
-
-# ---- h2o: a package of Debian 12; on 13 it is built from Debian 12's source package ----
-
-install_h2o() {
-    [ ! -e "$H2O_STAMP" ] || return 0
-    if is_installed libh2o-evloop-dev || [ "$CODENAME" = bookworm ]; then
-        apt_install libh2o-evloop-dev
-        return 0
-    fi
-    need_root
+    available=$(candidates "$@") offered=''
+    for package in "$@"; do
+        case $package in *=*) prefix=$package ;; *) prefix=$package= ;; esac
+        if echo "$available" | grep -q "^$prefix"; then
+            offered="$offered ${package%=*}"
+        else
+            say "skipping ${package%=*}: this system offers no suitable version"
+        fi
+    done
     # shellcheck disable=SC2086
-    apt_install $H2O_BUILD_PACKAGES
-    [ -e "$SOURCES_DIR/coffer-h2o.sources" ] || add_suite coffer-h2o deb-src bookworm
-    dir=$(mktemp -d)
-    say "building libh2o-evloop $H2O_VERSION from Debian 12's source package (about 20 seconds)"
-    quietly build_h2o "$dir"
-    quietly install_h2o_files "$dir"
-    rm -rf "$dir"
+    apt_install $offered
 }
 
-build_h2o() {
-    cd "$1"
-    # apt checks the archive's signature and, by it, every file of the source.
-    apt-get -q source "h2o/bookworm"
-    mv h2o-"$H2O_VERSION"*/ src
-    # The flags let code of 2018 through today's cmake and gcc; they change nothing of what it does.
-    cmake -S src -B build -DBUILD_SHARED_LIBS=ON -DWITH_MRUBY=off -DWITH_BUNDLED_SSL=off \
-        -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_POLICY_VERSION_MINIMUM=3.5 \
-        -DCMAKE_C_FLAGS="-Wno-incompatible-pointer-types -Wno-int-conversion -Wno-implicit-function-declaration"
-    cmake --build build --target libh2o-evloop -j "$(nproc)"
+missing_packages() {
+    # shellcheck disable=SC2046,SC2086
+    missing_of $(unmet | cut -d: -f1) $PACKAGES
 }
 
-install_h2o_files() {
-    as_root mkdir -p /usr/local/lib /usr/local/include "${H2O_STAMP%/*}"
-    as_root cp -P "$1"/build/libh2o-evloop.so* /usr/local/lib/
-    as_root cp -R "$1"/src/include/h2o.h "$1"/src/include/h2o /usr/local/include/
-    as_root ldconfig
-    as_root touch "$H2O_STAMP"
+install_go() {
+    ! is_at_least $GO_VERSION go version || return 0
+    need_root
+    apt_update
+    if [ "$CODENAME" = bookworm ]; then
+        apt-cache madison golang-go | grep -q bookworm-backports || add_suite coffer-backports deb bookworm-backports
+        set -- -t bookworm-backports
+    fi
+    say "installing Go"
+    quietly as_root apt-get -q -y --no-install-recommends "$@" install golang-go
+    hash -r
+    is_at_least $GO_VERSION go version || die "Go $GO_VERSION or later is needed, and $(command -v go) is older"
 }
+
+# ---- Releases ----
 
 # has_security Packages|Sources
 has_security() {
@@ -238,42 +261,54 @@ install_arm64() {
     fi
     # shellcheck disable=SC2086
     apt_install $ARM64_PACKAGES
-    install_raft :arm64
+}
+
+# Sets the requirements of a mode, and the other packages that apt is to install for it.
+choose() {
+    NEEDS=$BUILD_NEEDS PACKAGES=''
+    has_apt || NEEDS="$NEEDS curl:program:curl" # for deploy/fetch-source.sh
+    case $1 in
+    tour) NEEDS=$TOUR_NEEDS OPTIONAL_PACKAGES='' ;;
+    build) ;;
+    demo) NEEDS="$NEEDS $TOUR_NEEDS" ;;
+    test)
+        NEEDS="$NEEDS $TOUR_NEEDS" PACKAGES=$TEST_PACKAGES
+        [ "$CODENAME" != trixie ] || PACKAGES="$PACKAGES openssl-provider-fips"
+        ;;
+    portable) PACKAGES=$PORTABLE_PACKAGES OPTIONAL_PACKAGES='' ;;
+    release) PACKAGES="$PORTABLE_PACKAGES $RELEASE_PACKAGES" OPTIONAL_PACKAGES='' ;;
+    *) die "usage: install-deps.sh [tour|build|demo|test|portable|release] [--list]" ;;
+    esac
+}
+
+install_with_apt() {
+    missing=$(missing_packages)
+    # shellcheck disable=SC2086
+    [ -z "$missing" ] || install_offered ca-certificates $missing $OPTIONAL_PACKAGES
+    case $1 in
+    test) install_go ;;
+    release) install_arm64 ;;
+    esac
 }
 
 main() {
     mode=${1:-build}
-    [ -r /etc/os-release ] || die "this is not Debian"
+    [ "$(uname -s)" = Linux ] || die "Coffer needs Linux"
     # shellcheck source=/dev/null
-    . /etc/os-release
+    [ ! -r /etc/os-release ] || . /etc/os-release
     CODENAME=${VERSION_CODENAME:-}
-    case $CODENAME in
-    bookworm | trixie) ;;
-    *) die "Debian 12 or 13 is needed; this is ${PRETTY_NAME:-unknown}" ;;
-    esac
-    case $mode in
-    build) packages=$BUILD_PACKAGES ;;
-    demo) packages="$BUILD_PACKAGES $DEMO_PACKAGES" ;;
-    test)
-        packages="$BUILD_PACKAGES $DEMO_PACKAGES $TEST_PACKAGES"
-        [ "$CODENAME" = bookworm ] || packages="$packages openssl-provider-fips"
-        command -v go >/dev/null || packages="$packages golang-go" # for the chaos suite's checker and tests/clients
-        ;;
-    portable) packages="$BUILD_PACKAGES $PORTABLE_PACKAGES" ;;
-    release) packages="$BUILD_PACKAGES $PORTABLE_PACKAGES $RELEASE_PACKAGES" ;;
-    *) die "usage: install-deps.sh [build|demo|test|portable|release] [--list]" ;;
-    esac
-    # shellcheck disable=SC2086
-    [ "${2:-}" != --list ] || { missing_of $packages libraft-dev; exit; }
+    choose "$mode"
+    [ "${2:-}" != --list ] || { missing_packages; exit; }
     LOG=$(mktemp)
     case $mode in portable | release) prepare_portable ;; esac
-    # shellcheck disable=SC2086
-    apt_install $packages
-    install_raft
-    install_h2o
-    [ "$mode" != release ] || install_arm64
+    if has_apt; then
+        install_with_apt "$mode"
+    elif [ "$mode" = test ]; then
+        say "not checked: the tests also use Go $GO_VERSION or later, and what Debian calls $PACKAGES"
+    fi
     rm -f "$LOG"
-    say "everything for '$mode' is there"
+    check_requirements
+    say "ready for '$mode'"
 }
 
 main "$@"

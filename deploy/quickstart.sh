@@ -113,7 +113,8 @@ quietly() {
 
 prepare() {
     chapter "Getting ready"
-    sh deploy/install-deps.sh demo || fail "something could not be installed" "See above; then run this again."
+    if [ -n "${COFFER_BIN:-}" ]; then needs=tour; else needs=demo; fi
+    sh deploy/install-deps.sh $needs || fail "something that it needs is missing" "See above; then run this again."
     if [ -z "${COFFER_BIN:-}" ]; then
         quietly "configuring the build" cmake --preset release -DCOFFER_TESTS=OFF
         quietly "building Coffer (a minute or two the first time)" cmake --build --preset release --target coffer

@@ -20,4 +20,4 @@ coffer_layer(coffer_raft
             driver/driver_witness.c driver/fifo.c driver/member.c driver/message.c driver/tail.c journal/journal.c
             journal/journal_lmdb.c journal/journal_lmdb_check.c journal/journal_scan.c journal/journal_scrub.c
             journal/journal_vote.c journal/record.c journal/segment.c journal/segments.c
-    LINK coffer_storage coffer_raft_net PkgConfig::RAFT PkgConfig::LMDB PkgConfig::UV PkgConfig::OPENSSL)
+    LINK coffer_storage coffer_raft_net raft lmdb PkgConfig::UV PkgConfig::OPENSSL)

@@ -14,4 +14,4 @@ coffer_layer(coffer_storage
             state/scan.c state/store.c state/memtable.c state/version.c state/view.c
             txn/basis.c txn/entry.c txn/idmap.c txn/kept.c txn/leaves.c txn/names.c txn/path.c txn/path_keys.c txn/txn.c txn/txn_clear.c txn/txn_seal.c
             txn/txn_event.c txn/txn_tree.c txn/txn_write.c txn/window.c
-    LINK coffer_base PkgConfig::LMDB)
+    LINK coffer_base lmdb)

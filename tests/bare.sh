@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs the README's two commands in bare Debian systems: nothing but the base system is in them.
 #
-#   sh tests/bare.sh                        both commands in Debian 12 and in Debian 13; in 13 the tests run without root
+#   sh tests/bare.sh                        both commands in bookworm (Debian 12), trixie (13; the tests run without root) and other
 #   sh tests/bare.sh trixie 'COMMAND'       one command in one of them
+#
+# "other" is Debian 13 under another name, and without packages of the libraries in deploy/sources.txt.
 #
 # Needs root, debootstrap and unshare. What is tested is the last commit, not the work tree. The systems lie in
 # $COFFER_BARE_DIR (default: build/bare) and are made anew each time; only debootstrap's result is kept beside them.
@@ -27,10 +29,17 @@ try_without_root() {
     try "$1" "rm -rf build && useradd -m developer && chown -R developer . && setpriv --reuid developer --regid developer --clear-groups env HOME=/home/developer sh tests/run.sh"
 }
 
+make_other() {
+    make_root trixie other
+    printf '%s\n' 'PRETTY_NAME="Other Linux 1"' ID=other VERSION_ID=1 VERSION_CODENAME=first >"$DIR/other/usr/lib/os-release"
+    printf '%s\n' 'Package: libraft* libh2o* liblmdb-dev libjansson-dev' 'Pin: version *' 'Pin-Priority: -1' \
+        >"$DIR/other/etc/apt/preferences.d/missing"
+}
+
 main() {
     use_roots
-    for release in ${1:-bookworm trixie}; do
-        make_root "$release"
+    for release in ${1:-bookworm trixie other}; do
+        if [ "$release" = other ]; then make_other; else make_root "$release"; fi
         mkdir -p "$DIR/$release/coffer"
         git archive HEAD | tar -C "$DIR/$release/coffer" -xf -
         if [ $# -ge 2 ]; then

@@ -38,6 +38,16 @@ check() {
     [ -z "$others" ] || die "it needs $others"
 }
 
+# The archives come from the link command, so that none is forgotten. Coffer's own have the flags of the pinned ones, and some
+# are too small to call a fortified function.
+check_hardening() {
+    archives=$(ninja -C "$DIR" -t commands -s coffer | tr ' ' '\n' | grep '\.a$' | grep -v /libcoffer_ | sort -u)
+    [ -n "$archives" ] || die "the link command names no archive"
+    # shellcheck disable=SC2086
+    (cd "$DIR" && sh "$TOP/deploy/release/check-hardening.sh" coffer $archives)
+}
+
 compile
 check
+check_hardening
 python3 "$TOP/deploy/release/parts.py" notices "$DIR" >"$DIR/THIRD-PARTY-NOTICES"

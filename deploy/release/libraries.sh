@@ -1,11 +1,13 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# The two libraries that Debian 12 has no archives of that suit a portable program, built from its source packages.
+# libcurl, of which Debian 12 has no archive that suits a portable program, built from its newest source package. The libraries of
+# deploy/sources.txt are compiled with Coffer; here they are only checked for updates.
 #
-#   sh deploy/release/libraries.sh DIR [CMAKE-OPTION …]      installs them below DIR/installed
+#   sh deploy/release/libraries.sh DIR [CMAKE-OPTION …]      installs it below DIR/installed
 #
 # deploy/install-deps.sh release has to run before.
 set -eu
+TOP=$(realpath "$(dirname "$0")/../..")
 DIR=$1
 shift
 INSTALLED=$DIR/installed
@@ -29,28 +31,24 @@ source_of() {
         die "the source of $1 cannot be had: $(tail -n 3 "$DIR/$1.log")"
 }
 
-# configure NAME OPTION …: neither the folder nor asserts' file names show where it was built.
-configure() {
-    name=$1
-    shift
-    cmake -S "$DIR/$name" -B "$DIR/$name.build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS_RELEASE=-O2 -DBUILD_SHARED_LIBS=OFF \
-        -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_INSTALL_PREFIX="$INSTALLED" -DCMAKE_INSTALL_LIBDIR=lib \
-        -DCMAKE_C_FLAGS="-ffile-prefix-map=$DIR=. $FLAGS" "$@"
+# A pin must not hold back a security update.
+check_pins() {
+    sed -n 's/^\([a-z0-9]*\) .*_\(.*\)\.debian\.tar.*/\1 \2/p' "$TOP/deploy/sources.txt" | while read -r package pinned; do
+        offered=$(newest_of "$package")
+        dpkg --compare-versions "$offered" le "$pinned" || die "Debian has $package $offered: update deploy/sources.txt"
+    done
 }
 
-# It writes the prefix into the program, which nothing reads there.
-h2o() {
-    FLAGS=
-    configure h2o -DCMAKE_INSTALL_PREFIX=/usr/local -DWITH_MRUBY=off -DWITH_BUNDLED_SSL=off "$@"
-    cmake --build "$DIR/h2o.build" --target libh2o-evloop
-    cp "$DIR/h2o.build/libh2o-evloop.a" "$INSTALLED/lib/"
-    cp -R "$DIR/h2o/include/h2o.h" "$DIR/h2o/include/h2o" "$INSTALLED/include/"
+# configure OPTION …: neither the folder nor asserts' file names show where it was built.
+configure() {
+    cmake -S "$DIR/curl" -B "$DIR/curl.build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS_RELEASE=-O2 -DBUILD_SHARED_LIBS=OFF \
+        -DCMAKE_PROJECT_INCLUDE="$TOP/cmake/hardening.cmake" -DCMAKE_INSTALL_PREFIX="$INSTALLED" -DCMAKE_INSTALL_LIBDIR=lib \
+        -DCMAKE_C_FLAGS="-ffile-prefix-map=$DIR=. -DOPENSSL_NO_ENGINE" "$@"
 }
 
 # HTTP alone. Engines are gone from newer builds of OpenSSL, which then lack what curl would ask for.
 curl() {
-    FLAGS=-DOPENSSL_NO_ENGINE
-    configure curl -DBUILD_CURL_EXE=OFF -DBUILD_TESTING=OFF -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_USE_LIBSSH2=OFF \
+    configure -DBUILD_CURL_EXE=OFF -DBUILD_TESTING=OFF -DHTTP_ONLY=ON -DCURL_USE_OPENSSL=ON -DCURL_USE_LIBSSH2=OFF \
         -DUSE_LIBIDN2=OFF -DCURL_USE_LIBPSL=OFF -DCURL_BROTLI=OFF -DCURL_ZSTD=OFF \
         -DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs "$@"
     cmake --build "$DIR/curl.build"
@@ -62,7 +60,6 @@ curl() {
 
 rm -rf "$DIR"
 mkdir -p "$INSTALLED/lib" "$INSTALLED/include"
-for library in h2o curl; do
-    source_of "$library"
-    "$library" "$@" >>"$DIR/$library.log" 2>&1 || die "$library cannot be built: $(tail -n 20 "$DIR/$library.log")"
-done
+check_pins
+source_of curl
+curl "$@" >>"$DIR/curl.log" 2>&1 || die "curl cannot be built: $(tail -n 20 "$DIR/curl.log")"

@@ -22,6 +22,7 @@ LICENCES = {
     "c-ares": "MIT", "curl": "curl", "expat": "MIT", "h2o": "MIT", "jansson": "MIT", "libuv1": "MIT", "libyaml": "MIT",
     "lmdb": "OLDAP-2.8", "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "zlib": "Zlib",
 }
+FROM_DEBIAN_13 = {"lmdb", "raft"}  # see deploy/sources.txt
 COMMON_LICENCES = pathlib.Path("/usr/share/common-licenses")
 
 
@@ -34,7 +35,8 @@ class Part:
 
     @property
     def purl(self) -> str:
-        return f"pkg:deb/debian/{self.name}@{self.version.replace('+', '%2B')}?arch=source&distro=debian-12"
+        release = 13 if self.name in FROM_DEBIAN_13 else 12
+        return f"pkg:deb/debian/{self.name}@{self.version.replace('+', '%2B')}?arch=source&distro=debian-{release}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -64,9 +66,10 @@ def built(debian: pathlib.Path) -> Part:
 
 
 def parts_of(build: pathlib.Path) -> list[Part]:
-    """The archives that CMake found in the system, and what libraries.sh compiled. The archives of glibc are empty."""
+    """The archives that CMake found in the system, and what was compiled from source. The archives of glibc are empty."""
     archives = re.findall(r"=(/usr/\S+\.a)$", (build / "CMakeCache.txt").read_text(), re.MULTILINE)
-    parts = {packaged(archive) for archive in archives} | {built(debian) for debian in build.glob("libraries/*/debian")}
+    sources = [*build.glob("libraries/*/debian"), *build.glob("pinned/src/*/debian")]
+    parts = {packaged(archive) for archive in archives} | {built(debian) for debian in sources}
     linked = sorted(part for part in parts if part.name != "glibc")
     if unknown := [part.name for part in linked if part.name not in LICENCES]:
         sys.exit(f"parts: check that the licence of {', '.join(unknown)} allows static linking, and add it to LICENCES")
@@ -78,7 +81,7 @@ def notices(parts: list[Part]) -> str:
     texts = {f"{part.name} {part.version}": part.copyright.read_text() for part in parts}
     named = set(re.findall(rf"{COMMON_LICENCES}/([\w.-]*\w)", "".join(texts.values()))) | {"GPL-3", "LGPL-3"}
     texts |= {str(COMMON_LICENCES / name): (COMMON_LICENCES / name).read_text() for name in sorted(named)}
-    head = "Coffer contains the following libraries, from Debian 12. Debian's source packages have their sources.\n"
+    head = "Coffer contains the following libraries, from Debian. Debian's source packages have their sources.\n"
     return head + "".join(f"\n{'=' * 79}\n{title}\n{'=' * 79}\n\n{text}" for title, text in texts.items())
 
 

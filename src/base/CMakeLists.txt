@@ -5,7 +5,7 @@ coffer_layer(coffer_base
             protobuf.c protobuf_write.c secret.c semver.c template.c
             template_func.c template_pattern.c text.c thread_slot.c turns.c url.c utf8.c
             regex_compile.c regex_search.c shared_fetch.c job.c
-    LINK PkgConfig::JANSSON PkgConfig::OPENSSL Threads::Threads ${CMAKE_DL_LIBS})
+    LINK jansson PkgConfig::OPENSSL Threads::Threads ${CMAKE_DL_LIBS})
 if(COFFER_SANITIZE STREQUAL "thread")
     target_sources(coffer_base PRIVATE openssl_names.c)
     target_link_options(coffer_base INTERFACE LINKER:--undefined=openssl_names_enter)

@@ -15,7 +15,7 @@ add_executable(coffer_sim sim_main.c sim_run.c sim_world.c sim_disk.c sim_check.
 target_compile_definitions(coffer_sim PRIVATE COFFER_PLANTED_BUGS)
 # Failpoints, and format.c's pretended format, would search the environment for every message.
 target_compile_definitions(coffer_sim PRIVATE COFFER_WITHOUT_FAILPOINTS)
-target_link_libraries(coffer_sim PRIVATE coffer_base PkgConfig::RAFT)
+target_link_libraries(coffer_sim PRIVATE coffer_base raft)
 
 # One thread on its own memory: a sanitizer would only make it slow. It can be built by name.
 if(COFFER_SANITIZE)

@@ -32,6 +32,15 @@ def is_in_history(release: str) -> bool:
     return subprocess.run(["git", "cat-file", "-e", release], cwd=TOP, capture_output=True, check=False).returncode == 0
 
 
+def libraries() -> pathlib.Path:
+    """A prefix with the libraries that this system has no suitable package of. Releases before 2.2.0 cannot compile them."""
+    folder = TOP / "build/released-libraries"
+    subprocess.run(["cmake", "-S", TOP, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF"],
+                   stdout=subprocess.DEVNULL, check=True)
+    subprocess.run(["cmake", "--build", folder, "--target", "pinned", "--", "--quiet"], check=True)
+    return folder / "pinned"
+
+
 def build(release: str) -> None:
     archive = subprocess.run(["git", "archive", release], cwd=TOP, capture_output=True, check=True).stdout
     (BUILT / release).mkdir(parents=True, exist_ok=True)
@@ -39,7 +48,8 @@ def build(release: str) -> None:
         subprocess.run(["tar", "-x", "-C", source], input=archive, check=True)
         # Without the warnings of newer compilers, and without optimization, which takes longer than it saves.
         subprocess.run(["cmake", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", "-DCOFFER_TESTS=OFF", "-DCOFFER_FAILPOINTS=ON",
-                        "-DCMAKE_C_FLAGS_DEBUG=-w", "-DCMAKE_C_STANDARD_LIBRARIES=-lm", "-DCMAKE_C_COMPILER_LAUNCHER="],
+                        "-DCMAKE_C_FLAGS_DEBUG=-w", "-DCMAKE_C_STANDARD_LIBRARIES=-lm", "-DCMAKE_C_COMPILER_LAUNCHER=",
+                        f"-DCMAKE_PREFIX_PATH={libraries()}"],
                        cwd=source, stdout=subprocess.DEVNULL, check=True)
         subprocess.run(["cmake", "--build", "build", "--target", "coffer", "--", "--quiet"], cwd=source, check=True)
         shutil.move(f"{source}/build/coffer", BUILT / release / "coffer")
