@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "secrets/aws/aws_private.h"
@@ -151,6 +152,15 @@ static int take_policy_document(struct request *req, json_t *role)
     return OK;
 }
 
+/* An older leader would not limit a session by its groups, nor move a user's expiry at a renewal. */
+static int check_members_know(struct request *req, const json_t *role)
+{
+    const json_t *types = json_list_at(role, "credential_types");
+    if (json_array_size(json_list_at(role, "iam_groups")) > 0 && !json_list_has(types, "iam_user"))
+        return request_require_format(req, FORMAT_EVENTS, "iam_groups for a session");
+    return json_flag(role, "expires_in_aws", false) ? request_require_format(req, FORMAT_EVENTS, "expires_in_aws") : OK;
+}
+
 int aws_role_write(struct request *req)
 {
     const char *path = record_path(req, &role_records, capture(req, "name"));
@@ -171,6 +181,8 @@ int aws_role_write(struct request *req)
     }
     optional_fields_into(req, (const char *const[]){"expires_in_aws", NULL}, role);
     rc = take_policy_document(req, role);
+    if (rc == OK)
+        rc = check_members_know(req, role);
     if (rc != OK)
         return rc;
     if (aws_role_check(role, &err) != OK)

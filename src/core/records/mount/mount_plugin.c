@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core.h"
@@ -47,6 +48,8 @@ int mount_choose_plugin(struct request *req, enum engine_kind kind, const char *
         *ret_plugin = NULL;
         return OK;
     }
+    if (rc == OK)
+        rc = request_require_format(req, FORMAT_EVENTS, "a plugin");
     if (rc != OK)
         return as_invalid(req, rc);
     bool follows_stanza = entry.is_declared && asked[0] == '\0'; /* so editing the stanza upgrades the mount */

@@ -62,6 +62,8 @@ static int read_capabilities(struct rule *rule, json_t *value, struct err *err)
         if (k == N(capability_names))
             return err_set(err, ERR_INVALID, "invalid capability \"%.64s\"", name != NULL ? name : "");
         rule->capabilities |= capability_names[k].capabilities;
+        if (strcmp(name, "subscribe") == 0 || strcmp(name, "recover") == 0)
+            rule->new_keyword = capability_names[k].name;
     }
     return OK;
 }
@@ -180,6 +182,7 @@ static bool read_count(const json_t *value, int64_t *ret_count)
 
 static int read_page_limit(struct rule *rule, json_t *value, struct err *err)
 {
+    rule->new_keyword = "pagination_limit";
     return read_count(value, &rule->limits.page_limit)
                ? OK
                : err_set(err, ERR_INVALID, "pagination_limit must be a number that is not negative");
@@ -188,6 +191,7 @@ static int read_page_limit(struct rule *rule, json_t *value, struct err *err)
 /* Seconds since 1970, or RFC 3339. */
 static int read_expiration(struct rule *rule, json_t *value, struct err *err)
 {
+    rule->new_keyword = "expiration";
     int64_t seconds, ns = -1;
     if (json_is_string(value) && json_string_length(value) == 0)
         return OK;
@@ -205,6 +209,7 @@ static int read_expiration(struct rule *rule, json_t *value, struct err *err)
 /* Earlier versions stored policies with any value here, and those must still parse: what is no pattern fits no type. */
 static int read_event_types(struct rule *rule, json_t *value, struct err *err)
 {
+    rule->new_keyword = "subscribe_event_types";
     (void)err;
     if (rule->limits.event_types == NULL)
         rule->limits.event_types = json_array();

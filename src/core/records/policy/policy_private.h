@@ -41,7 +41,8 @@ struct rule {
     struct rule_pattern pattern;
     unsigned capabilities; /* CAP_DENY alone, if it is there */
     struct rule_limits limits;
-    int64_t expires_ns; /* 0: never */
+    int64_t expires_ns;      /* 0: never */
+    const char *new_keyword; /* one that a member before FORMAT_EVENTS cannot parse, or NULL */
 };
 
 struct policy {
@@ -159,6 +160,11 @@ struct acl {
     size_t n_templates;
     struct acl_closure *closures; /* of the templates that could not be filled */
     size_t n_closures;
+    /*
+     * The same policies, but with the rules whose values have refused characters; NULL if there are none. A request
+     * must be allowed by both, so such a rule can restrict but never grant.
+     */
+    struct acl *ceiling;
 };
 
 /* The union of the rules that have not expired by now. */

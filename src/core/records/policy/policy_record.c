@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_private.h"
@@ -117,6 +118,15 @@ int policy_read(struct request *req, const char *name, struct policy_record *ret
     return rc;
 }
 
+/* An older leader would refuse every request of the tokens that have the policy. */
+static int check_keywords(struct request *req, const struct policy *policy)
+{
+    for (size_t i = 0; i < policy->n_rules; i++)
+        if (policy->rules[i].new_keyword != NULL)
+            return request_require_format(req, FORMAT_EVENTS, policy->rules[i].new_keyword);
+    return OK;
+}
+
 static int check(struct request *req, const struct policy_record *record)
 {
     struct err err = {0};
@@ -131,8 +141,9 @@ static int check(struct request *req, const struct policy_record *record)
         return fail(req, ERR_INVALID, "a policy is at most %u bytes long", POLICY_TEXT_MAX);
     if (policy_parse(record->name, record->text, strlen(record->text), &policy, &err) != OK)
         return fail(req, ERR_INVALID, "failed to parse policy: %s", err_text(&err));
+    int rc = check_keywords(req, policy);
     policy_unref(policy);
-    return OK;
+    return rc;
 }
 
 /* there: what is replaced, of version 0 when there is nothing. */
