@@ -3,24 +3,30 @@
 #include <string.h>
 
 #include "aws_mount/aws_mount.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/mount_token.h"
 #include "core/engine/root_rotation.h"
+#include "core/engine/settings.h"
 
 static bool has(const json_t *config, const char *name)
 {
     return json_str(config, name, "")[0] != '\0';
 }
 
-/* With half a key, the mount would silently act as the server's machine instead. */
+/* With half a key, the mount acts as the server's machine. A key may be written in two requests, with a warning. */
 static int take_key(struct request *req, json_t *config)
 {
     if (!field_given(req, "access_key") && !field_given(req, "secret_key"))
         return OK;
     if (!has(config, "access_key") && !field_given(req, "secret_key"))
         json_object_set_new(config, "secret_key", json_string(""));
-    if (has(config, "access_key") != has(config, "secret_key"))
+    if (has(config, "access_key") == has(config, "secret_key"))
+        return OK;
+    const char *missing = has(config, "access_key") ? "secret_key" : "access_key";
+    if (field_given(req, missing))
         return fail(req, ERR_INVALID, "access_key and secret_key must be given together");
+    settings_warn(req, "the key is not used until %s is written too", missing);
     return OK;
 }
 
@@ -37,7 +43,7 @@ static int check_role(struct request *req, const json_t *config)
         return fail(req, ERR_INVALID, "missing required 'role_arn' when 'identity_token_audience' is set");
     if (strncmp(arn, "arn:", 4) != 0 || strstr(arn, ":role/") == NULL)
         return fail(req, ERR_INVALID, "role_arn is not an ARN of a role");
-    return OK;
+    return request_require_format(req, FORMAT_EVENTS, "identity_token_audience");
 }
 
 static int take_role(struct request *req, json_t *config)
@@ -56,6 +62,8 @@ int aws_mount_take_credentials(struct request *req, json_t *config)
     int rc = take_key(req, config);
     if (rc == OK)
         rc = take_role(req, config);
-    const char *obstacle = has(config, "access_key") ? NULL : "the configuration has no access_key";
+    const char *obstacle = !has(config, "access_key")   ? "the configuration has no access_key"
+                           : !has(config, "secret_key") ? "the configuration has no secret_key"
+                                                        : NULL;
     return rc == OK ? root_rotation_configure(req, AWS_ROOT, obstacle) : rc;
 }

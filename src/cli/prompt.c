@@ -118,11 +118,11 @@ bool prompt_yes(const char *question)
     return is_yes;
 }
 
-/* A command in the background, or with an output redirected, is taken to be part of a script. */
+/* A typed command leads the foreground process group; one in a script is in its shell's group. */
 static bool is_attended(struct cli *cli)
 {
     return prompt_is_possible(cli) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
-           tcgetpgrp(STDIN_FILENO) == getpgrp() && getenv("CI") == NULL;
+           tcgetpgrp(STDIN_FILENO) == getpid() && getenv("CI") == NULL;
 }
 
 int prompt_confirm(struct cli *cli, const char *consequence, ...)

@@ -193,6 +193,11 @@ static int read_stanza(const struct place *at, const char *name, json_t *stanza,
                     name);
         return OK;
     }
+    if (json_object_get(stanza, "sha256") == NULL && json_object_get(stanza, "sha256sum") == NULL) {
+        config_warn(at->file, at->line,
+                    "the plugin \"%.64s\" is ignored: it needs one \"sha256\", the checksum of its file", name);
+        return OK;
+    }
     if (declare(at->declared, at->type, name, stanza, &why) != OK)
         return config_fail(err, at->file, at->line, "plugin \"%.64s\": %s", name, err_text(&why));
     return OK;

@@ -203,7 +203,8 @@ int config_check_plugin_seals(const struct config *config, struct err *err)
 /* A stanza as config->seals holds it. */
 static json_t *describe(const char *type, json_t *settings)
 {
-    return json_pack("{s:s, s:s, s:O}", "name", json_str(settings, "name", type), "type", type, "settings", settings);
+    const char *name = json_str(settings, "name", type);
+    return json_pack("{s:s, s:s, s:O}", "name", is_name(name) ? name : type, "type", type, "settings", settings);
 }
 
 /* 0 if it is not a number from 1 to 999; a seal without one comes last. */
@@ -220,18 +221,27 @@ static bool is_shamir(const json_t *seal)
     return strcmp(json_str(seal, "type", ""), "shamir") == 0;
 }
 
-static int check_addition(const json_t *others, const json_t *seal, struct err *err)
+/* They matter only among several seals. */
+static int check_name_and_priority(const json_t *seal, struct err *err)
 {
-    const char *name = json_str(seal, "name", "");
-    if (!is_name(name))
+    const char *name = json_str(json_object_get(seal, "settings"), "name", NULL);
+    if (name != NULL && !is_name(name))
         return err_set(err, ERR_INVALID, "a seal's \"name\" has 1 to %d letters, digits, \"-\" and \"_\"",
                        NAME_LEN_MAX);
     if (priority_of(seal) == 0)
         return err_set(err, ERR_INVALID, "\"priority\" must be a number from 1 to 999");
+    return OK;
+}
+
+static int check_addition(const json_t *others, const json_t *seal, struct err *err)
+{
+    const char *name = json_str(seal, "name", "");
     if (json_array_size(others) == CONFIG_SEALS_MAX)
         return err_set(err, ERR_INVALID, "more than %d seals", CONFIG_SEALS_MAX);
     for (size_t i = 0; i < json_array_size(others); i++) {
         const json_t *other = json_array_get(others, i);
+        if (check_name_and_priority(seal, err) != OK || check_name_and_priority(other, err) != OK)
+            return ERR_INVALID;
         if (is_shamir(seal) || is_shamir(other))
             return err_set(err, ERR_INVALID, "there is already a seal; " HOW_TO_CHANGE);
         if (strcmp(json_str(other, "name", ""), name) == 0)
@@ -308,6 +318,8 @@ int config_read_seal(const char *file, const struct hcl_item *item, struct confi
         json_object_set_new(settings, CONFIG_SEAL_PLUGIN, json_string(type));
     if (rc == OK && (is_old ? set_old_seal : add_seal)(config, seal->type, settings, &why) != OK)
         rc = config_fail(err, file, item->line, "%s", err_text(&why));
+    if (rc == OK && !is_old && check_name_and_priority(json_array_get(config->seals, 0), &why) != OK)
+        config_warn(file, item->line, "%s; it is ignored for a single seal", err_text(&why));
     json_decref(settings);
     return rc;
 }

@@ -376,3 +376,9 @@ int http_receive(struct http *http, void *data, size_t size, size_t *ret_len, st
     CURLcode rc = curl_easy_recv(http->curl, data, size, ret_len);
     return *ret_len > 0 || rc == CURLE_AGAIN ? OK : err_set(err, ERR_UPSTREAM, "the connection was lost");
 }
+
+const char *http_last_header(struct http *http, const char *name)
+{
+    struct curl_header *header;
+    return curl_easy_header(http->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : NULL;
+}

@@ -44,6 +44,8 @@ struct http *http_new(const struct http_settings *settings);
 void http_free(struct http *http);
 /* From now on. */
 void http_set_timeout(struct http *http, int64_t timeout_ms);
+/* A header of the last response, valid until the next call; NULL if it is absent. */
+const char *http_last_header(struct http *http, const char *name);
 
 /* Bodies that lie in files. */
 struct http_files {

@@ -30,10 +30,12 @@ int sys_cors_write(struct request *req)
     int rc = cors_settings(req, &stored);
     if (rc != OK)
         return rc;
+    const char *omitted = field_given(req, "allowed_origins") ? settings_omitted(req, stored, NULL) : "";
     settings_keep(req, stored);
     json_decref(stored);
-    return cors_enable(req, field_json(req, "allowed_origins"), field_json(req, "allowed_headers"),
-                       field_bool(req, "allow_credentials", false));
+    rc = cors_enable(req, field_json(req, "allowed_origins"), field_json(req, "allowed_headers"),
+                     field_bool(req, "allow_credentials", false));
+    return settings_warn_kept(req, rc, omitted);
 }
 
 int sys_cors_delete(struct request *req)

@@ -11,6 +11,7 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "core/engine/event_outcome.h"
+#include "core/engine/field.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/records/token/token.h"
@@ -306,8 +307,24 @@ int sys_capabilities(struct request *req)
     return rc == OK ? answer_for(req, token) : rc;
 }
 
+/* Whether a parameter is unset, or names the namespace that the request is in. */
+static bool is_own_namespace(struct request *req, const json_t *value)
+{
+    if (value == NULL || json_is_false(field_to_bool(value)) || (json_is_array(value) && json_array_size(value) == 0))
+        return true;
+    const char *name = json_string_value(value), *own = request_whole_path(req, "");
+    if (name == NULL)
+        return false;
+    name += name[0] == '/';
+    if (name[0] != '\0' && name[strlen(name) - 1] != '/')
+        name = arena_join(&req->arena, name, "/", NULL);
+    return strcmp(strcmp(name, "root/") == 0 ? "" : name, own) == 0;
+}
+
 int sys_capabilities_self(struct request *req)
 {
+    if (!is_own_namespace(req, json_object_get(request_data(req), "namespace")))
+        return fail(req, ERR_INVALID, "namespace is not supported: send the request to that namespace");
     return answer_for(req, req->token);
 }
 

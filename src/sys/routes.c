@@ -472,7 +472,6 @@ static const struct unsupported unsupported[] = {
     {"quotas/rate-limit/*", PARAMETERS("group_by", "secondary_rate"), "requests are counted by address", "ip"},
     {"policies/password/*", PARAMETERS("entropy_source"), "the operating system is the only source", "platform"},
     {"plugins/catalog/*", PARAMETERS("runtime"), "plugins do not run in containers", NULL},
-    {"capabilities-self", PARAMETERS("namespace"), "send the request to that namespace", NULL},
     {"audit/*", PARAMETERS("options.filter", "options.exclude", "options.fallback"), "every device gets every entry",
      NULL},
     {0},

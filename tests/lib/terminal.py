@@ -17,13 +17,13 @@ from .process import wait_for
 
 class Terminal:
     def __init__(self, node: Node, *words: str, token: str | None = None, columns: int = 120,
-                 env: dict[str, str] | None = None) -> None:
+                 env: dict[str, str] | None = None, launcher: tuple[str, ...] = ()) -> None:
         self.fd, inner = pty.openpty()
         fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
         env = {**{name: value for name, value in os.environ.items() if name != "CI" and not name.startswith(("VAULT_", "BAO_", "COFFER_"))},
                "HOME": str(node.folder), "TERM": "xterm", "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file),
                "VAULT_TOKEN": token or node.keys.root_token, **(env or {})}
-        self.process = subprocess.Popen(["env", "--default-signal=INT", "setsid", "--ctty", settings.coffer_bin(), *words],
+        self.process = subprocess.Popen(["env", "--default-signal=INT", "setsid", "--ctty", *launcher, settings.coffer_bin(), *words],
                                         stdin=inner, stdout=inner, stderr=inner, env=env)
         os.close(inner)
         self.output = b""

@@ -46,19 +46,24 @@ static bool is_set(const struct request *req, const char *name)
     return json_string_length(field_json(req, name)) > 0 || json_array_size(field_json(req, name)) > 0;
 }
 
+static bool has_source(const struct request *req)
+{
+    for (size_t i = 0; i < N_SOURCES; i++)
+        if (is_set(req, sources[i][0]))
+            return true;
+    return false;
+}
+
 /* A new source of keys takes the place of the stored one. */
 static void drop_other_sources(const struct request *req, json_t *stored)
 {
-    bool has_source = false;
-    for (size_t i = 0; i < N_SOURCES; i++)
-        has_source |= is_set(req, sources[i][0]);
-    for (size_t i = 0; has_source && i < N_SOURCES; i++)
+    for (size_t i = 0; has_source(req) && i < N_SOURCES; i++)
         for (const char *const *name = sources[i]; !is_set(req, sources[i][0]) && *name != NULL; name++)
             json_object_del(stored, *name);
 }
 
 /* The client's secret is never sent to another provider: whoever changes the address may not know it. */
-static int keep_stored(struct request *req, json_t *stored)
+static int keep_stored(struct request *req, json_t *stored, const char **ret_omitted)
 {
     drop_other_sources(req, stored);
     if (field_given(req, "oidc_client_id") && !is_set(req, "oidc_client_id"))
@@ -70,6 +75,9 @@ static int keep_stored(struct request *req, json_t *stored)
         return fail(req, ERR_INVALID,
                     "both 'oidc_client_id' and 'oidc_client_secret' must be set for OIDC: the stored secret is not "
                     "sent to another 'oidc_discovery_url'");
+    json_t *defaults = json_pack("{s:b}", "namespace_in_state", true);
+    request_own(req, defaults);
+    *ret_omitted = has_source(req) ? settings_omitted(req, stored, defaults) : "";
     settings_keep(req, stored);
     return OK;
 }
@@ -235,9 +243,10 @@ int jwt_config_load(struct request *req, const json_t **ret_config)
 int jwt_config_write(struct request *req)
 {
     json_t *before = NULL;
+    const char *omitted = "";
     int rc = load(req, &before);
     if (rc == OK)
-        rc = keep_stored(req, before);
+        rc = keep_stored(req, before, &omitted);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     json_t *config = take_parts(req);
@@ -254,7 +263,7 @@ int jwt_config_write(struct request *req)
         rc = check_algorithms(req, config);
     if (rc == OK && json_str(config, "oidc_client_id", "")[0] != '\0')
         json_object_set_new(config, "state_key", carried_key());
-    return rc == OK ? mount_put(req, "config", config) : rc;
+    return rc == OK ? settings_warn_kept(req, mount_put(req, "config", config), omitted) : rc;
 }
 
 int jwt_config_read(struct request *req)

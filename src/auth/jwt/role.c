@@ -129,16 +129,51 @@ static int check_bounds(struct request *req, const json_t *role)
     return OK;
 }
 
-/* Tokens that do not have the claims of their login can be renewed only while the role requires what it did. */
+/* Whether a bound, which is a value or a list of alternatives, existed before and has lost none of them. */
+static bool keeps_alternatives(const json_t *now, const json_t *before)
+{
+    json_t *offered = claim_list(now), *needed = claim_list(before);
+    bool keeps = json_array_size(needed) > 0;
+    for (size_t i = 0; keeps && i < json_array_size(needed); i++) {
+        keeps = false;
+        for (size_t k = 0; !keeps && k < json_array_size(offered); k++)
+            keeps = json_equal(json_array_get(needed, i), json_array_get(offered, k));
+    }
+    json_decref(offered);
+    json_decref(needed);
+    return keeps;
+}
+
+static bool uses_globs(const json_t *role)
+{
+    return strcmp(json_str(role, "bound_claims_type", ""), "glob") == 0;
+}
+
+static bool is_narrower(const json_t *role, const json_t *before)
+{
+    static const char *const bounds[] = {"bound_audiences", "bound_subject"};
+    const char *name;
+    json_t *now;
+    for (size_t i = 0; i < sizeof bounds / sizeof bounds[0]; i++) {
+        now = json_object_get(role, bounds[i]);
+        if (json_array_size(now) + json_string_length(now) > 0 &&
+            !keeps_alternatives(now, json_object_get(before, bounds[i])))
+            return true;
+    }
+    json_object_foreach(json_map_at(role, "bound_claims"), name, now)
+    {
+        if ((uses_globs(before) && !uses_globs(role)) ||
+            !keeps_alternatives(now, json_object_get(json_map_at(before, "bound_claims"), name)))
+            return true;
+    }
+    return false;
+}
+
+/* Tokens that do not have the claims of their login can be renewed only while the role admits all that it did. */
 static void note_rebinding(json_t *role, const json_t *before)
 {
-    static const char *const bounds[] = {"bound_audiences", "bound_subject", "bound_claims", "bound_claims_type"};
-    for (size_t i = 0; i < sizeof bounds / sizeof bounds[0] && json_object_size(before) > 0; i++) {
-        const json_t *now = json_object_get(role, bounds[i]);
-        bool requires_any = json_array_size(now) + json_object_size(now) + json_string_length(now) > 0;
-        if (requires_any && !json_equal(now, json_object_get(before, bounds[i])))
-            json_object_set_new(role, ROLE_REBOUND, json_true());
-    }
+    if (json_object_size(before) > 0 && is_narrower(role, before))
+        json_object_set_new(role, ROLE_REBOUND, json_true());
 }
 
 /* ---- Requests ---- */

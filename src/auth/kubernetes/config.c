@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config.c — which cluster it is, and how its API is asked. */
 #include <string.h>
+#include <unistd.h>
 
 #include "auth/fetch.h"
 #include "auth/kubernetes/kubernetes_private.h"
@@ -41,6 +42,16 @@ static int check_authority(struct request *req, const char *pem)
     return OK;
 }
 
+/* The cluster is not asked for the reviewer's rights: it need not be reachable when the configuration is written. */
+static void warn_of_renewals(struct request *req)
+{
+    bool has_reviewer = field_trimmed(req, "token_reviewer_jwt")[0] != '\0' ||
+                        (!field_bool(req, "disable_local_ca_jwt", false) && access(POD_FILES "token", F_OK) == 0);
+    settings_warn(req,
+                  "once the JWT of a login has expired, its token is renewed only %s may get serviceaccounts and pods",
+                  has_reviewer ? "if the reviewer" : "with a token_reviewer_jwt that");
+}
+
 static int store(struct request *req)
 {
     json_t *pems = field_json(req, "pem_keys");
@@ -70,7 +81,11 @@ static int store(struct request *req)
 int kubernetes_config_write(struct request *req)
 {
     int rc = field_given(req, "kubernetes_host") ? OK : settings_keep_record(req, "config");
-    return rc == OK ? store(req) : rc;
+    if (rc == OK)
+        rc = store(req);
+    if (rc == OK)
+        warn_of_renewals(req);
+    return rc;
 }
 
 /* ERR_NOTFOUND without a sentence. */

@@ -78,6 +78,10 @@ static int hash_password(struct request *req, json_t *user, const char *password
     int rc = prepare_hashing(req);
     if (rc != OK)
         return rc;
+    /* A new salt would stop the renewal of the user's tokens. */
+    const char *stored = json_str(user, "hash", NULL);
+    if (stored != NULL && strlen(password) <= BCRYPT_PASSWORD_MAX && bcrypt_fits(password, stored))
+        return OK;
     rc = bcrypt_hash(password, hash);
     if (rc == ERR_INVALID)
         return fail(req, ERR_INTERNAL, "1 error occurred:\n\t* bcrypt: password length exceeds 72 bytes\n\n");

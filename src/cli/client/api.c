@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/env.h"
+#include "cli/output/output.h"
 #include "http/websocket.h"
 #include "base/secret.h"
 #include "cli/client/needed_policy.h"
@@ -216,6 +217,14 @@ static bool is_refusal(long status, const char *path)
     return status >= 400 && !(status == 429 && strcmp(path, "sys/health") == 0);
 }
 
+/* A response without a body has its warning in a header. */
+static void print_warning(struct cli *cli)
+{
+    const char *text = http_last_header(cli->http, "X-Coffer-Warning");
+    if (text != NULL)
+        output_warnings(cli_keep(cli, json_pack("{s:[o*]}", "warnings", json_string(text))));
+}
+
 static int send_request(struct cli *cli, struct request *request, const char *path, struct err *err)
 {
     int rc = exchange_until_done(cli, request, err);
@@ -230,6 +239,8 @@ static int send_request(struct cli *cli, struct request *request, const char *pa
         request_explain_refusal(cli, request, &cli->failure);
         return ERR_UPSTREAM;
     }
+    if (request->body != NULL)
+        print_warning(cli);
     return OK;
 }
 

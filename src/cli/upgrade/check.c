@@ -98,7 +98,7 @@ static void print_paths(struct cli *cli, const json_t *places, bool has_errors)
     table_init(&table, &cli->arena, has_errors ? 2 : 1);
     for (size_t i = 0; i < json_array_size(places); i++) {
         const json_t *place = json_array_get(places, i);
-        table_row(&table, cli_printf(cli, "  - %s%s", json_str(place, "namespace", ""), json_str(place, "path", "")),
+        table_row(&table, cli_printf(cli, "- %s%s", json_str(place, "namespace", ""), json_str(place, "path", "")),
                   json_str(place, "error", ""));
     }
     if (json_array_size(places) > 0)

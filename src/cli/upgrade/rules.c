@@ -363,6 +363,9 @@ const struct upgrade_rule upgrade_rules[] = {
      .mount = "pki",
      .path = "roles/",
      .affects = detect_reordered_subject},
+    {.id = "pki-csr-key-usage",
+     .from = UP_TO_A75B8110,
+     .change = "`key_usage` was ignored when generating an intermediate's CSR, and is now requested in it."},
     {.id = "pki-issuer-ref",
      .from = UP_TO_A75B8110,
      .change = "`root/sign-intermediate`, `root/sign-self-issued` and `sign-verbatim` answer 400 if `issuer_ref` names "
@@ -400,6 +403,12 @@ const struct upgrade_rule upgrade_rules[] = {
                "the write has `bound_service_account_namespaces`.",
      .advice = "To reset a setting, send it empty or with its default.",
      .page = "settings.md"},
+    {.id = "settings-accepted",
+     .from = FROM_A63F8F64,
+     .change = "These no longer get 400: `key_usage` for an intermediate's CSR, `padding_scheme=OAEP`, `pkcs1v15` with "
+               "a key other than RSA, the request's own `namespace` in `sys/capabilities-self`, and a key written to "
+               "`auth/aws/config/client` in two requests. A single seal's invalid `name` or `priority`, and a `plugin` "
+               "block without a checksum, are ignored with a warning."},
     {.id = "settings-refused",
      .from = UP_TO_A75B8110,
      .change = "Parameters that restrict or redirect, and that Coffer does not implement, get 400. They were ignored "
@@ -434,7 +443,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = UP_TO_A75B8110,
      .change = "Until the last node is upgraded, these get 400: `iam_groups` for AWS sessions, `expires_in_aws`, "
                "`identity_token_audience`, automatic root rotation, `case_sensitive_alias=true`, "
-               "`sys/rotate/batch-tokens`, mounts of plugins, and policy rules with `expiration`, `pagination_limit`, "
+               "`sys/rotate/batch-tokens`, plugins, and policy rules with `expiration`, `pagination_limit`, "
                "`subscribe`, `subscribe_event_types` or `recover`. Event subscriptions get 503. An older active node "
                "ignores the case of aliases on new mounts too.",
      .advice = "Use them after the upgrade."},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/settings.h"
 
+#include "base/log.h"
 #include "core/engine/request.h"
 
 void settings_keep(struct request *req, const json_t *stored)
@@ -21,4 +22,54 @@ int settings_keep_record(struct request *req, const char *path)
     settings_keep(req, stored);
     json_decref(stored);
     return OK;
+}
+
+/* Replaces an earlier warning: headers stay when a handler runs again after a conflict. */
+static void set_warning_header(struct request *req, const char *text)
+{
+    static const char name[] = "X-Coffer-Warning";
+    for (size_t i = 0; i < req->n_headers; i++) {
+        if (req->headers[i].name == name) {
+            req->headers[i].value = text;
+            return;
+        }
+    }
+    reply_header(req, name, text);
+}
+
+void settings_warn(struct request *req, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    const char *text = arena_vprintf(&req->arena, fmt, args);
+    va_end(args);
+    set_warning_header(req, text);
+    log_warn("core", "%s: %s", request_whole_path(req, req->path), text);
+}
+
+static bool is_set(const json_t *value)
+{
+    return json_is_true(value) || json_integer_value(value) != 0 ||
+           json_string_length(value) + json_array_size(value) + json_object_size(value) > 0;
+}
+
+const char *settings_omitted(struct request *req, const json_t *stored, const json_t *defaults)
+{
+    const char *names = "";
+    for (const struct field *field = req->route->fields; field->name != NULL; field++) {
+        const json_t *value = json_object_get(stored, field->name), *usual = json_object_get(defaults, field->name);
+        if (value != NULL && !field_given(req, field->name) &&
+            (is_set(usual) ? !json_equal(value, usual) : is_set(value)))
+            names = arena_join(&req->arena, names, *names != '\0' ? ", " : "", field->name, NULL);
+    }
+    return names;
+}
+
+int settings_warn_kept(struct request *req, int rc, const char *omitted)
+{
+    if (rc == OK && *omitted != '\0')
+        settings_warn(req,
+                      "these settings were not in the request and keep their values: %s. To reset one, send it empty",
+                      omitted);
+    return rc;
 }

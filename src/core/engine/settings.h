@@ -19,4 +19,18 @@ void settings_keep(struct request *req, const json_t *stored);
 /* The same from a record in the mount's storage, if it exists. */
 int settings_keep_record(struct request *req, const char *path) MUST_CHECK;
 
+/*
+ * The warning of a write that answers 204, which clients test for. It goes to the server's log and into the header
+ * X-Coffer-Warning, which the command line prints. The text must contain nothing that a client has sent.
+ */
+void settings_warn(struct request *req, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/*
+ * For a write that looks like a whole definition, which some releases took as a replacement: the names of the settings
+ * that it leaves out and that are not at their default, which is empty unless `defaults` (may be NULL) has another.
+ * Call it before settings_keep().
+ */
+const char *settings_omitted(struct request *req, const json_t *stored, const json_t *defaults);
+/* Warns of those, if there are any and the write has succeeded. Returns rc. */
+int settings_warn_kept(struct request *req, int rc, const char *omitted) MUST_CHECK;
+
 #endif

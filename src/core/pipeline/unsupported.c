@@ -19,6 +19,17 @@ static const json_t *value_of(const struct request *req, const char *name)
     return field_given(req, name) ? NULL : json_object_get(req->data, name);
 }
 
+/* accepted: one value, or several with commas between them. */
+static bool is_accepted(const char *text, const char *accepted)
+{
+    for (size_t len; *accepted != '\0'; accepted += len + (accepted[len] == ',')) {
+        len = strcspn(accepted, ",");
+        if (len == strlen(text) && strncasecmp(accepted, text, len) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Terraform and the Go clients send every field, set or not. */
 static bool is_default(const json_t *value, const char *accepted)
 {
@@ -27,7 +38,7 @@ static bool is_default(const json_t *value, const char *accepted)
     json_decref(flag);
     if (json_is_array(value))
         return json_array_size(value) == 0;
-    return is_off || (accepted != NULL && json_is_string(value) && strcmp(json_string_value(value), accepted) == 0);
+    return is_off || (accepted != NULL && json_is_string(value) && is_accepted(json_string_value(value), accepted));
 }
 
 static bool is_set(const json_t *value, const char *accepted)

@@ -156,6 +156,14 @@ static int warn_of_change(struct request *req, const char *stored_key, const cha
                                                                              : OK;
 }
 
+/* No setting is required, so any write may be meant as the whole configuration. */
+static const char *omitted_settings(struct request *req, const json_t *config)
+{
+    json_t *defaults = json_read(usual, sizeof usual - 1);
+    request_own(req, defaults);
+    return settings_omitted(req, config, defaults);
+}
+
 int aws_config_root_write(struct request *req)
 {
     json_t *config;
@@ -174,7 +182,8 @@ int aws_config_root_write(struct request *req)
         rc = warn_of_change(req, stored_key, stored_role);
     if (rc == OK)
         rc = aws_mount_take_credentials(req, config);
-    return rc == OK ? mount_put(req, "config/root", config) : rc;
+    return rc == OK ? settings_warn_kept(req, mount_put(req, "config/root", config), omitted_settings(req, config))
+                    : rc;
 }
 
 /* ---- config/lease ---- */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 
 /* What a request for an authority may ask is anything; but for what an authority is not for. */
@@ -214,6 +215,9 @@ int pki_intermediate_generate(struct request *req)
     struct making making;
     json_t *data = json_object();
     int rc = begin(req, &making);
+    const char *unknown = unknown_usage(making.role, "key_usage");
+    if (unknown != NULL)
+        reply_warn(req, "key_usage: there is no \"%.64s\": the CSR will not have it", unknown);
     if (rc == OK)
         rc = certificate_request(req, &making.order, making.key, &making.csr);
     if (rc == OK) {

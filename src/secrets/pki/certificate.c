@@ -81,9 +81,12 @@ static bool put_subject(const struct order *order, X509_NAME *name)
                  {"locality", NID_localityName},    {"street_address", NID_streetAddress},
                  {"postal_code", NID_postalCode},   {"organization", NID_organizationName},
                  {"ou", NID_organizationalUnitName}};
-    bool is_put = true;
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        is_put = is_put && add_parts(name, parts[i].nid, json_list_at(order->role, parts[i].field), true);
+    static const size_t legacy[] = {0, 5, 6, 2, 1, 3, 4}; /* C, O, OU, L, ST, street, postalCode */
+    bool is_legacy = strcmp(json_str(order->role, "subject_order", ""), "legacy") == 0, is_put = true;
+    for (size_t i = 0; is_put && i < sizeof parts / sizeof parts[0]; i++) {
+        size_t at = is_legacy ? legacy[i] : i;
+        is_put = add_parts(name, parts[at].nid, json_list_at(order->role, parts[at].field), true);
+    }
     return is_put && add_part(name, NID_commonName, order->common_name, true) &&
            add_part(name, NID_serialNumber, order->serial_number, true) &&
            add_parts(name, NID_userId, order->user_ids, false);

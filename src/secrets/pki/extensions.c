@@ -313,6 +313,18 @@ bool extensions_put_issuer(const struct ca *ca, const json_t *urls, X509 *certif
     return put_own_id(NULL, certificate) && put_issuer(ca, urls, certificate);
 }
 
+static bool request_usage(const json_t *list, STACK_OF(X509_EXTENSION) * *extensions)
+{
+    ASN1_BIT_STRING *usage = must_have(ASN1_BIT_STRING_new());
+    bool is_put = true;
+    for (int i = 0; is_put && i < (int)(sizeof usage_bits / sizeof usage_bits[0]); i++)
+        is_put = !has(list, usage_bits[i]) || ASN1_BIT_STRING_set_bit(usage, i, 1) == 1;
+    if (is_put && ASN1_STRING_length(usage) > 0)
+        is_put = X509V3_add1_i2d(extensions, NID_key_usage, usage, 1, X509V3_ADD_DEFAULT) == 1;
+    ASN1_BIT_STRING_free(usage);
+    return is_put;
+}
+
 bool extensions_put_in_csr(const struct order *order, bool says_ca, X509_REQ *csr)
 {
     STACK_OF(X509_EXTENSION) *extensions = NULL;
@@ -322,6 +334,7 @@ bool extensions_put_in_csr(const struct order *order, bool says_ca, X509_REQ *cs
         (sk_GENERAL_NAME_num(names) == 0 ||
          X509V3_add1_i2d(&extensions, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1) &&
         (!says_ca || X509V3_add1_i2d(&extensions, NID_basic_constraints, &constraints, 1, X509V3_ADD_DEFAULT) == 1) &&
+        request_usage(json_list_at(order->role, "key_usage"), &extensions) &&
         (extensions == NULL || X509_REQ_add_extensions(csr, extensions) == 1);
     GENERAL_NAMES_free(names);
     sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);

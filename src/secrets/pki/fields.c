@@ -109,6 +109,9 @@ const struct field pki_role_fields[] = {
     SIGNATURE,
     USAGES,
     SUBJECT,
+    {"subject_order", FIELD_STRING,
+     "Order of the subject: standard (default: C, ST, L, street, postalCode, O, OU, CN) or legacy (C, O, OU, L, ST, "
+     "street, postalCode, CN). A write without it keeps it."},
     {"use_csr_common_name", FIELD_BOOL, "Use the common name from the CSR; default true."},
     {"use_csr_sans", FIELD_BOOL, "Use the SANs from the CSR; default true."},
     {"require_cn", FIELD_BOOL, "Require a common name; default true."},
@@ -194,6 +197,7 @@ const struct field pki_csr_fields[] = {
     ITS_KEY,
     SIGNATURE,
     SUBJECT,
+    {"key_usage", FIELD_LIST, "Key usages to request in the CSR, such as CertSign and CRLSign; default: none."},
     {"add_basic_constraints", FIELD_BOOL, "Include the CA basic constraints in the CSR, which some CAs require."},
     {0}};
 const struct field pki_intermediate_fields[] = {

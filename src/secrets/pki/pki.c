@@ -198,7 +198,6 @@ static const struct unsupported unsupported[] = {
     {"*generate/*", UNSUPPORTED_EXTERNAL_KEYS},
     {"root/rotate/*", UNSUPPORTED_EXTERNAL_KEYS},
     {"intermediate/cross-sign", UNSUPPORTED_EXTERNAL_KEYS},
-    {"*intermediate/*", PARAMETERS("key_usage"), "give it to the CA that signs the CSR", NULL},
     {"roles/:name", PARAMETERS("serial_number_source"), "restrict them with allowed_serial_numbers", "json-csr"},
     {"issuer/:issuer_ref", PARAMETERS("enable_time_checks"), "an expired issuer is reported in a warning", NULL},
     {"*sign-self-issued", PARAMETERS("require_matching_certificate_algorithms"), "the algorithms are not compared",

@@ -2,10 +2,11 @@
 /* role.c — what may stand in the certificates of somebody. A role is stored as it is shown. */
 #include <string.h>
 
+#include "base/format.h"
 #include "core/engine/record.h"
 #include "secrets/pki/pki_private.h"
 
-/* What a role is that says nothing; its members are all that there are. */
+/* What a role is that says nothing; its members are all that there are, but for subject_order. */
 static const char usual[] =
     "{\"issuer_ref\": \"default\", \"ttl\": 0, \"max_ttl\": 0, \"generate_lease\": false, \"no_store\": false,"
     "\"allow_localhost\": true, \"allowed_domains\": [], \"allowed_domains_template\": false,"
@@ -68,11 +69,35 @@ json_t *pki_role_of_request(struct request *req)
 
 /* ---- Requests ---- */
 
+/* Clients of Vault do not know this setting, so it survives a write that replaces the role. */
+static int keep_subject_order(struct request *req, json_t *role)
+{
+    json_t *stored;
+    int rc = pki_role_load(req, capture(req, "name"), &stored);
+    if (rc == OK && json_object_get(stored, "subject_order") != NULL)
+        json_object_set(role, "subject_order", json_object_get(stored, "subject_order"));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int take_subject_order(struct request *req, json_t *role)
+{
+    const char *order = field_str(req, "subject_order", NULL);
+    if (order == NULL)
+        return keep_subject_order(req, role);
+    bool is_legacy = strcmp(order, "legacy") == 0;
+    if (!is_legacy && order[0] != '\0' && strcmp(order, "standard") != 0)
+        return fail(req, ERR_INVALID, "subject_order must be standard or legacy");
+    json_object_set_new(role, "subject_order", json_string(order));
+    return is_legacy ? request_require_format(req, FORMAT_2_2, "subject_order") : OK;
+}
+
 static int save(struct request *req, json_t *role)
 {
     json_t *issuer;
     fields_into(req, role);
     int rc = pki_role_check(req, role);
+    if (rc == OK)
+        rc = take_subject_order(req, role);
     if (rc == OK)
         rc = record_save(req, &role_records, capture(req, "name"), role);
     if (rc == OK && item_find(req, &issuer_items, json_str(role, "issuer_ref", ""), &issuer) != OK) {

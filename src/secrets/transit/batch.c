@@ -278,6 +278,23 @@ static int bring_versions(struct request *req, json_t *key, const json_t *items)
     return OK;
 }
 
+static int refuse_pkcs1(struct request *req, const json_t *parameters)
+{
+    static const char *const names[] = {"padding_scheme", "encrypt_padding_scheme", "decrypt_padding_scheme"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strcasecmp(json_str(parameters, names[i], ""), "pkcs1v15") == 0)
+            return fail(req, ERR_INVALID, "%s is not supported: RSA keys use OAEP", names[i]);
+    return OK;
+}
+
+static int check_rsa_padding(struct request *req, const json_t *items)
+{
+    int rc = refuse_pkcs1(req, request_data(req));
+    for (size_t i = 0; rc == OK && i < json_array_size(items); i++)
+        rc = refuse_pkcs1(req, json_array_get(items, i));
+    return rc;
+}
+
 int batch_run(struct request *req, json_t *key, const json_t *items, item_fn *fn, const void *arg, bool counts)
 {
     size_t n = json_array_size(items);
@@ -286,6 +303,8 @@ int batch_run(struct request *req, json_t *key, const json_t *items, item_fn *fn
                       .fn = fn,
                       .arg = arg};
     int rc = n * cost_of(key) > MANY ? request_takes_time(req) : OK;
+    if (rc == OK && run.batch.type->kind == KEY_RSA)
+        rc = check_rsa_padding(req, items);
     if (rc == OK)
         rc = bring_versions(req, key, items);
     if (rc == OK)

@@ -73,10 +73,10 @@ def test_half_a_key_is_refused_and_the_stored_one_stays(root: Client, aws: Mount
     assert root.read(f"{aws.path}/config/root").data["access_key"] == aws.moto.access_key
 
 
-def test_the_auth_method_stores_no_half_key(root: Client, unique: str) -> None:
+def test_the_auth_method_refuses_an_empty_half_of_a_key(root: Client, unique: str) -> None:
     path = f"auth/{unique}/config/client"
     root.write(f"sys/auth/{unique}", type="aws").ok(204)
-    root.write(path, access_key="AKIAX").refused(400, "must be given together")
+    root.write(path, access_key="AKIAX", secret_key="").refused(400, "must be given together")
     root.write(path, access_key="AKIAX", secret_key="s").ok(204)
     root.write(path, secret_key="").refused(400, "must be given together")
     root.write(path, max_retries=1).ok(204)

@@ -229,14 +229,17 @@ struct acl *acl_filled(const struct acl *acl, const char *const *filled, const b
     full->is_root = acl->is_root;
     struct acl_source *sources = arena_alloc(&full->arena, (acl->n_templates + 1) * sizeof *sources);
     size_t n = 0;
+    bool has_refused = false;
     for (size_t i = 0; i < acl->n_templates; i++) {
-        bool is_usable = filled[i] != NULL && (is_refused == NULL || !is_refused[i]);
-        if (is_usable && fill_rule(full, &acl->awaiting[i], filled[i], &sources[n]))
+        const char *usable = is_refused == NULL || !is_refused[i] ? filled[i] : NULL;
+        has_refused |= usable != filled[i];
+        if (usable != NULL && fill_rule(full, &acl->awaiting[i], usable, &sources[n]))
             n++;
         else
-            close_paths(full, acl, i, filled[i]);
+            close_paths(full, acl, i, usable);
     }
     merge_all(full, sources, n);
+    full->ceiling = has_refused ? acl_filled(acl, filled, NULL) : NULL;
     return full;
 }
 
@@ -282,6 +285,7 @@ void acl_unref(struct acl *acl)
         drop_limits(&acl->rules[i].limits);
     for (size_t i = 0; i < acl->n_policies; i++)
         policy_unref(acl->policies[i]);
+    acl_unref(acl->ceiling);
     arena_close(&acl->arena);
     free(acl);
 }

@@ -16,7 +16,10 @@ unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list)
     if (acl->n_closures > 0 && closure_find(acl, path, as_list) != NULL)
         return CAP_DENY;
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, as_list);
-    return rule != NULL && rule->capabilities != 0 ? rule->capabilities : CAP_DENY;
+    unsigned capabilities = rule != NULL ? rule->capabilities : 0;
+    if (acl->ceiling != NULL)
+        capabilities &= acl_capabilities(acl->ceiling, path, as_list);
+    return capabilities != 0 ? capabilities : CAP_DENY;
 }
 
 /* Whether some path that begins with the prefix could fit the pattern. */
@@ -49,12 +52,16 @@ static json_t *event_types_of(const struct acl *acl, const char *path)
 {
     if (acl->n_closures > 0 && closure_find(acl, path, false) != NULL)
         return NULL;
+    if (acl->ceiling != NULL && event_types_of(acl->ceiling, path) == NULL)
+        return NULL;
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
     return rule != NULL && (rule->capabilities & CAP_SUBSCRIBE) != 0 ? rule->limits.event_types : NULL;
 }
 
 bool acl_allows_event(const struct acl *acl, const char *path, const char *type)
 {
+    if (acl->ceiling != NULL && !acl_allows_event(acl->ceiling, path, type))
+        return false;
     return acl->is_root || glob_list_fits(event_types_of(acl, path), type);
 }
 
@@ -123,6 +130,21 @@ static const char *granter(const struct acl_rule *rule, unsigned capability)
     return NULL;
 }
 
+/* What both allow. A list can have only one filter, so two different ones deny it. */
+static struct acl_verdict intersect(struct acl_verdict verdict, struct acl_verdict ceiling)
+{
+    verdict.sudo = ceiling.sudo = verdict.sudo && ceiling.sudo;
+    if (!verdict.allowed || !ceiling.allowed)
+        return verdict.allowed ? ceiling : verdict;
+    if (verdict.names_filter == NULL)
+        verdict.names_filter = ceiling.names_filter;
+    else if (ceiling.names_filter != NULL && strcmp(verdict.names_filter, ceiling.names_filter) != 0)
+        return (struct acl_verdict){0};
+    if (ceiling.page_limit > 0 && (verdict.page_limit == 0 || ceiling.page_limit < verdict.page_limit))
+        verdict.page_limit = ceiling.page_limit;
+    return verdict;
+}
+
 struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *request)
 {
     enum operation operation = request->operation;
@@ -147,7 +169,7 @@ struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *r
         verdict.names_filter = json_string_value(rule->limits.names_filter);
         verdict.page_limit = rule->limits.page_limit;
     }
-    return verdict;
+    return acl->ceiling != NULL ? intersect(verdict, acl_decide(acl->ceiling, request)) : verdict;
 }
 
 struct acl_verdict acl_check_wrapped(const struct acl *acl, enum operation operation, const char *path,

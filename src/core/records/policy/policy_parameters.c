@@ -54,6 +54,7 @@ static bool keeps_to_lists(const struct rule_limits *limits, const char *name, c
     return json_array_size(allowed) == 0 || value_is_allowed(allowed, field, value);
 }
 
+/* A name's own entry goes first, so a rule can deny one name and allow the other. Denied values hold for both. */
 static bool keeps_to_synonym(const struct rule_limits *limits, const struct field *fields, const char *name,
                              const struct synonym *synonym, const json_t *value)
 {
@@ -62,7 +63,14 @@ static bool keeps_to_synonym(const struct rule_limits *limits, const struct fiel
                                                              : NULL;
     if (other == NULL || field_find(fields, other) == NULL)
         return true;
-    return keeps_to_lists(limits, other, field_find(fields, synonym->current), value);
+    const struct field *field = field_find(fields, synonym->current);
+    const json_t *denied = listed_for(limits->denied, other);
+    if (listed_for(limits->allowed, name) == NULL && listed_for(limits->denied, name) == NULL)
+        return keeps_to_lists(limits, other, field, value);
+    if (json_array_size(denied) > 0 && value_is_denied(denied, field, value))
+        return false;
+    const json_t *allowed = listed_for(limits->allowed, name) == NULL ? listed_for(limits->allowed, other) : NULL;
+    return json_array_size(allowed) == 0 || value_is_allowed(allowed, field, value);
 }
 
 static bool values_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *object)

@@ -50,7 +50,8 @@ static size_t size_of_policy(const void *value)
 
 static size_t size_of_acl(const void *value)
 {
-    return arena_size(&((const struct acl *)value)->arena);
+    const struct acl *acl = value;
+    return arena_size(&acl->arena) + (acl->ceiling != NULL ? size_of_acl(acl->ceiling) : 0);
 }
 
 static struct cache_slot policy_slots[SLOTS], acl_slots[SLOTS];
