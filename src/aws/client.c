@@ -30,6 +30,8 @@ struct aws_client {
     bool is_unsigned;
     int (*may_go)(void *arg);
     void *arg;
+    aws_key_refresh *refresh; /* or NULL */
+    const void *key_source;
     struct buf answer;
     struct target_caller *caller; /* NULL: its calls are not scheduled */
     struct target_slot *slot;
@@ -79,6 +81,13 @@ void aws_client_set_keys(struct aws_client *client, const char *access_key, cons
     buf_clear(&client->access_key);
     buf_puts(&client->access_key, access_key);
     client->is_temporary = token[0] != '\0';
+    client->refresh = NULL;
+}
+
+void aws_client_on_unknown_key(struct aws_client *client, aws_key_refresh *refresh, const void *source)
+{
+    client->refresh = refresh;
+    client->key_source = source;
 }
 
 const char *aws_client_access_key(struct aws_client *client)
@@ -274,6 +283,12 @@ static int send_with_retries(struct aws_client *client, enum aws_service service
     return rc == ERR_UPSTREAM_BUSY && ret->is_throttled ? ERR_UNAVAILABLE : rc;
 }
 
+static bool has_newer_key(struct aws_client *client, const struct aws_answer *answer)
+{
+    bool is_unknown = aws_answer_is(answer, "InvalidClientTokenId") || aws_answer_is(answer, "AuthFailure");
+    return is_unknown && client->refresh != NULL && client->refresh(client, client->arg, client->key_source);
+}
+
 int aws_call(struct aws_client *client, enum aws_service service, const char *action, const struct aws_params *params,
              unsigned flags, struct aws_answer *ret, struct err *err)
 {
@@ -286,6 +301,8 @@ int aws_call(struct aws_client *client, enum aws_service service, const char *ac
         buf_put(&body, params->form.data, params->form.len);
     int rc = aws_client_enter(client, service, err);
     if (rc == OK)
+        rc = send_with_retries(client, service, &body, flags, ret, err);
+    while (rc == ERR_INVALID && has_newer_key(client, ret))
         rc = send_with_retries(client, service, &body, flags, ret, err);
     if (client->may_go(client->arg) != OK && ret->xml == NULL) {
         rc = client->may_go(client->arg);

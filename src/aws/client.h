@@ -59,6 +59,12 @@ void aws_client_schedule(struct aws_client *client, struct target_caller *caller
 int aws_client_enter(struct aws_client *client, enum aws_service service, struct err *err) MUST_CHECK;
 /* Uses other keys from now on (copied); the connection stays. token: of temporary ones; or "". */
 void aws_client_set_keys(struct aws_client *client, const char *access_key, const char *secret_key, const char *token);
+/*
+ * When AWS does not know the client's key, refresh is called with may_go's argument and with source. If it sets other
+ * keys and returns true, the call is repeated. aws_client_set_keys() ends this.
+ */
+typedef bool aws_key_refresh(struct aws_client *client, void *arg, const void *source);
+void aws_client_on_unknown_key(struct aws_client *client, aws_key_refresh *refresh, const void *source);
 
 /* The id of the key that calls are signed with, or ""; until others are set. */
 const char *aws_client_access_key(struct aws_client *client);

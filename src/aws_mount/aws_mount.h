@@ -49,6 +49,14 @@ int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_
 
 /* ---- rotate.c ---- */
 
+/*
+ * Lets a client go on with the mount's new key if a rotation deletes the one in config. The argument of its may_go
+ * must be the request.
+ */
+void aws_root_follow(struct aws_client *client, const json_t *config, const struct aws_root *root);
+/* Gives the client a new key, and waits until IAM accepts it. needs_rights: AccessDenied is an error too. */
+int aws_try_new_key(struct request *req, struct aws_client *client, const char *id, const char *secret,
+                    bool needs_rights) MUST_CHECK;
 /* The handler of config/rotate-root. */
 int aws_root_rotate(struct request *req, const struct aws_root *root) MUST_CHECK;
 /* For revoke(): whether the lease is that of a rotation, or the timer of automatic ones. */

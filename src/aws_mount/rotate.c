@@ -18,6 +18,7 @@
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
+#include "core/engine/rotation.h"
 
 #define USABLE_MS_MAX   30000 /* by when IAM must know a new key */
 #define USABLE_MS_STEP  500
@@ -28,6 +29,49 @@
 struct new_key {
     const char *id, *secret; /* owned by the request's arena */
 };
+
+struct change {
+    const struct aws_root *root;
+    struct aws_client *client;
+    const char *user, *old;
+    json_t *known; /* the IDs of the user's keys at the start */
+    struct new_key key;
+    bool is_staged, may_exist;
+};
+
+/* ---- Requests that a rotation overtakes ---- */
+
+struct follower {
+    const struct aws_root *root;
+    struct aws_client *client;
+};
+
+static int take_current_key(struct request *req, void *arg)
+{
+    const struct follower *follower = arg;
+    json_t *config;
+    int rc = follower->root->load(req, &config);
+    if (rc != OK)
+        return rc;
+    const char *id = json_str(config, "access_key", "");
+    if (id[0] == '\0' || strcmp(id, aws_client_access_key(follower->client)) == 0 ||
+        json_str(config, "role_arn", "")[0] != '\0')
+        return ERR_NOTFOUND;
+    aws_client_set_keys(follower->client, id, json_str(config, "secret_key", ""), "");
+    aws_root_follow(follower->client, config, follower->root);
+    return OK;
+}
+
+static bool refresh_key(struct aws_client *client, void *req, const void *root)
+{
+    return request_run_separately(req, OP_READ, take_current_key, &(struct follower){root, client}, NULL) == OK;
+}
+
+void aws_root_follow(struct aws_client *client, const json_t *config, const struct aws_root *root)
+{
+    if (strcmp(aws_client_access_key(client), json_str(config, "access_key", "")) == 0)
+        aws_client_on_unknown_key(client, refresh_key, root);
+}
 
 /* ---- What a rotation begins with ---- */
 
@@ -76,28 +120,35 @@ static int check_alone(struct request *req)
                                   : rc;
 }
 
-/* The intent: all that clean_up() needs, whoever calls it. "begun" is compared with times of AWS's clock. */
-static int begin(struct request *req, struct aws_client *client, const json_t *config, const char **ret_user)
+static int look_up(struct request *req, struct change *change)
 {
-    const struct lease_terms terms = {.is_own = true};
     struct err err = {0};
-    json_t *known;
     int rc = check_alone(req);
     if (rc != OK)
         return rc;
-    rc = find_own_user(req, client, ret_user, &err);
+    rc = find_own_user(req, change->client, &change->user, &err);
     if (rc == OK)
-        rc = list_known(client, *ret_user, &known, &err);
-    if (rc != OK)
-        return aws_fail(req, "looking up our own IAM user", &err);
-    rc = lease_begin(req, &terms,
-                     json_pack("{s:s, s:s, s:s, s:o, s:I}", "type", "rotate_root", "user", *ret_user, "old",
-                               json_str(config, "access_key", ""), "known", known, "begun",
-                               (json_int_t)(clock_wall_ns() / 1000000000)));
-    return rc == OK ? request_commit(req) : rc;
+        rc = list_known(change->client, change->user, &change->known, &err);
+    return rc == OK ? OK : aws_fail(req, "looking up our own IAM user", &err);
 }
 
-/* ---- The rotation ---- */
+/* ---- The steps of core/engine/rotation.h ---- */
+
+/* The intent: all that clean_up() needs, whoever calls it. "begun" is compared with times of AWS's clock. */
+static int stage(struct request *req, void *arg)
+{
+    const struct change *change = arg;
+    json_t *config;
+    int rc = change->root->load(req, &config);
+    if (rc != OK)
+        return rc;
+    if (strcmp(json_str(config, "access_key", ""), change->old) != 0)
+        return ERR_CONFLICT;
+    return lease_begin(req, &(struct lease_terms){.is_own = true},
+                       json_pack("{s:s, s:s, s:s, s:O, s:I}", "type", "rotate_root", "user", change->user, "old",
+                                 change->old, "known", change->known, "begun",
+                                 (json_int_t)(clock_wall_ns() / 1000000000)));
+}
 
 /* ret_may_exist: no usable response came. Which key such a call made can be told only later, by clean_up(). */
 static int create_key(struct request *req, struct aws_client *client, const char *user, struct new_key *ret,
@@ -124,6 +175,14 @@ static int create_key(struct request *req, struct aws_client *client, const char
     return aws_fail(req, "creating the new access key", &err);
 }
 
+static int apply(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    change->is_staged = true;
+    (void)failpoint("aws.before_root_key");
+    return create_key(req, change->client, change->user, &change->key, &change->may_exist);
+}
+
 /* Who has revoked the lease meanwhile has deleted the new key with it, or is about to. */
 static int check_intent(struct request *req)
 {
@@ -135,25 +194,28 @@ static int check_intent(struct request *req)
 }
 
 /* The configuration and the lease must still be as they were read: the commit fails if they are not. */
-static int store_key(struct request *req, const struct aws_root *root, const char *old, const struct new_key *key)
+static int activate(struct request *req, void *arg)
 {
+    const struct change *change = arg;
+    const struct aws_root *root = change->root;
     json_t *config;
     int rc = check_intent(req);
     if (rc == OK)
         rc = root->load(req, &config);
-    if (rc == OK && strcmp(json_str(config, "access_key", ""), old) != 0)
+    if (rc == OK && strcmp(json_str(config, "access_key", ""), change->old) != 0)
         rc = fail(req, ERR_INVALID, "%s was changed while its key was being rotated", root->path);
     if (rc != OK)
         return rc;
-    json_object_set_new(config, "access_key", json_string(key->id));
-    json_object_set_new(config, "secret_key", json_string(key->secret));
+    json_object_set_new(config, "access_key", json_string(change->key.id));
+    json_object_set_new(config, "secret_key", json_string(change->key.secret));
     rc = mount_put(req, root->path, config);
     if (rc == OK)
         rc = event_if_ok(req, root_rotation_done(req, AWS_ROOT), "aws/root-rotate", "config/rotate-root", NULL);
-    return rc == OK ? request_commit(req) : rc;
+    return rc;
 }
 
-/* IAM takes some seconds to know a new key everywhere. id: of the key that the call is about, or NULL. */
+/* IAM takes some seconds to know a new key everywhere. id: of the key that the call is about, or NULL. ERR_DENIED: it
+ * knows the key, which lacks the permission. */
 static int call_with_new_key(struct aws_client *client, const char *action, const char *user, const char *id,
                              struct err *err)
 {
@@ -162,6 +224,8 @@ static int call_with_new_key(struct aws_client *client, const char *action, cons
         struct aws_answer answer;
         int rc = aws_call_user(client, action, user, "AccessKeyId", id, &answer, err);
         bool unknown = aws_answer_is(&answer, "InvalidClientTokenId");
+        if (aws_answer_is(&answer, "AccessDenied"))
+            rc = ERR_DENIED;
         aws_answer_close(&answer);
         if (!unknown || clock_steady_ms() >= until_ms)
             return rc;
@@ -170,15 +234,25 @@ static int call_with_new_key(struct aws_client *client, const char *action, cons
     }
 }
 
-/* Before it is stored, or the mount's requests would fail until IAM knows it. */
-static int try_key(struct request *req, struct aws_client *client, const struct new_key *key)
+int aws_try_new_key(struct request *req, struct aws_client *client, const char *id, const char *secret,
+                    bool needs_rights)
 {
     struct err err = {0};
-    aws_client_set_keys(client, key->id, key->secret, "");
-    return call_with_new_key(client, "GetUser", NULL, NULL, &err) == OK
-               ? OK
-               : aws_fail(req, "trying the new access key", &err);
+    aws_client_set_keys(client, id, secret, "");
+    int rc = call_with_new_key(client, "GetUser", NULL, NULL, &err);
+    return rc == OK || (rc == ERR_DENIED && !needs_rights) ? OK : aws_fail(req, "trying the new access key", &err);
 }
+
+static int try_new(struct request *req, void *arg)
+{
+    const struct change *change = arg;
+    int rc = aws_try_new_key(req, change->client, change->key.id, change->key.secret, true);
+    if (rc == OK)
+        (void)failpoint("aws.after_create_key");
+    return rc;
+}
+
+/* ---- Rotating ---- */
 
 /* The new key is in use whatever becomes of the old one: that is seen to until it is done. */
 static int leave_to_worker(struct request *req, const struct err *err)
@@ -210,44 +284,41 @@ static int retire_old(struct request *req, struct aws_client *client, const char
     return rc == OK || rc == ERR_NOTFOUND ? lease_cancel(req) : leave_to_worker(req, &err);
 }
 
-static int rotate(struct request *req, const struct aws_root *root, struct aws_client *client, const char *user,
-                  const char *old)
+static int replace_key(struct request *req, struct change *change)
 {
-    struct new_key key;
-    bool may_exist;
-    (void)failpoint("aws.before_root_key");
-    int rc = create_key(req, client, user, &key, &may_exist);
-    if (rc == OK)
-        rc = try_key(req, client, &key);
-    if (rc == OK) {
-        (void)failpoint("aws.after_create_key");
-        rc = store_key(req, root, old, &key);
-    }
+    static const struct rotation_steps steps = {
+        .stage = stage, .apply = apply, .try_new = try_new, .activate = activate};
+    int rc = rotation_run(req, &steps, change);
     if (rc != OK)
-        return give_up(req, may_exist, rc);
+        return change->is_staged ? give_up(req, change->may_exist, rc) : rc;
     (void)failpoint("aws.after_store_root_key");
-    reply_data(req, json_pack("{s:s}", "access_key", key.id));
-    return retire_old(req, client, user, old);
+    reply_data(req, json_pack("{s:s}", "access_key", change->key.id));
+    return retire_old(req, change->client, change->user, change->old);
+}
+
+static int rotate(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    json_t *config;
+    int rc = change->root->load(req, &config);
+    if (rc != OK)
+        return rc;
+    change->old = arena_strdup(&req->arena, json_str(config, "access_key", ""));
+    if (change->old[0] == '\0' || json_str(config, "secret_key", "")[0] == '\0') /* older versions stored half keys */
+        return fail(req, ERR_INVALID, "%s has no access_key that could be replaced", change->root->path);
+    rc = change->root->open(req, config, &change->client);
+    if (rc == OK)
+        rc = look_up(req, change);
+    if (rc == OK)
+        rc = replace_key(req, change);
+    aws_client_free(change->client);
+    json_decref(change->known);
+    return event_if_failed(req, rc, "aws/root-rotate", "config/rotate-root", NULL);
 }
 
 int aws_root_rotate(struct request *req, const struct aws_root *root)
 {
-    struct aws_client *client = NULL;
-    const char *user = NULL;
-    json_t *config;
-    int rc = root->load(req, &config);
-    if (rc != OK)
-        return rc;
-    const char *old = arena_strdup(&req->arena, json_str(config, "access_key", ""));
-    if (old[0] == '\0' || json_str(config, "secret_key", "")[0] == '\0') /* older versions stored half keys */
-        return fail(req, ERR_INVALID, "%s has no access_key that could be replaced", root->path);
-    rc = root->open(req, config, &client);
-    if (rc == OK)
-        rc = begin(req, client, config, &user);
-    if (rc == OK)
-        rc = rotate(req, root, client, user, old);
-    aws_client_free(client);
-    return event_if_failed(req, rc, "aws/root-rotate", "config/rotate-root", NULL);
+    return rotation_with_lock(req, AWS_ROOT, rotate, &(struct change){.root = root});
 }
 
 /* Its lease is filed under the same path as that of a client's request, so that each sees the other. */
@@ -304,6 +375,7 @@ static int clean_up(struct request *req, const struct aws_root *root, const json
         rc = root->open(req, config, &client);
     if (rc != OK)
         return rc;
+    aws_client_on_unknown_key(client, NULL, NULL); /* it would take a newer key for a leftover */
     rc = delete_leftovers(client, data, json_str(config, "access_key", ""), &err);
     aws_client_free(client);
     return rc == OK ? OK : aws_fail(req, "removing an access key of our own", &err);

@@ -199,6 +199,8 @@ static int take_on(struct request *req, struct aws_client *client, const json_t 
     return OK;
 }
 
+static const struct aws_root root;
+
 static int may_go(void *arg)
 {
     return request_still_leading(arg);
@@ -214,8 +216,10 @@ static int open_in(struct request *req, const json_t *config, const struct aws_p
     if (rc != OK)
         return rc;
     rc = aws_client_new(&account, may_go, req, ret_client, &err);
-    if (rc == OK)
+    if (rc == OK) {
         aws_client_schedule(*ret_client, request_caller(req));
+        aws_root_follow(*ret_client, config, &root);
+    }
     return rc == OK ? OK : fail_with(req, &err);
 }
 

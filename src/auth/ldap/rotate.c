@@ -11,9 +11,9 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/engine/password_store.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
+#include "core/engine/rotation.h"
 
 /* ---- Binding with either password ---- */
 
@@ -57,80 +57,95 @@ int ldap_bind_as_service(struct request *req, struct directory *directory, const
     return rc == ERR_DENIED ? err_set(err, ERR_INVALID, "ldap operation failed: the directory refuses binddn") : rc;
 }
 
-/* ---- The steps ---- */
+/* ---- The steps of core/engine/rotation.h ---- */
 
-static int store_next(struct request *req, json_t *config)
-{
-    struct buf password = BUF_INIT;
-    int rc = password_by_policy(req, json_str(config, "password_policy", ""), &password);
-    if (rc == OK) {
-        json_object_set_new(config, "next_bindpass", json_string(buf_str(&password)));
-        rc = mount_put(req, "config", config);
-    }
-    buf_close(&password);
-    return rc == OK ? request_commit(req) : rc;
-}
+struct change {
+    json_t *config; /* as it was at the start */
+    struct directory *directory;
+    const char *bound_with, *password;
+};
 
-/* If somebody has written another password since, or has finished this rotation, that counts. Commits. */
-static int settle(struct request *req, const json_t *begun, bool is_set)
+static int stage(struct request *req, void *arg)
 {
+    const struct change *change = arg;
     json_t *config;
-    int rc = request_commit(req); /* what was read so far is read again */
-    if (rc == OK)
-        rc = ldap_config_load(req, &config);
-    if (rc != OK || !is_same(config, begun, "next_bindpass"))
+    int rc = ldap_config_load(req, &config);
+    if (rc != OK)
         return rc;
-    if (is_set) {
-        json_object_set(config, "bindpass", json_object_get(begun, "next_bindpass"));
-        rc = root_rotation_done(req, LDAP_ROOT);
-    }
-    json_object_del(config, "next_bindpass");
-    if (rc == OK)
-        rc = mount_put(req, "config", config);
-    return rc == OK ? request_commit(req) : rc;
+    if (!is_same(config, change->config, "url") || !is_same(config, change->config, "binddn") ||
+        !is_same(config, change->config, "bindpass"))
+        return ERR_CONFLICT;
+    json_object_set_new(config, "next_bindpass", json_string(change->password));
+    return mount_put(req, "config", config);
 }
 
-/* Another request may have set the same password just before. It is forgotten only if the old one still works. */
-static int settle_refused(struct request *req, struct directory *directory, const json_t *config, const struct err *why)
+static int apply(struct request *req, void *arg)
 {
-    const char *password;
-    int rc = OK;
-    if (bind_with_either(directory, config, &password, NULL) == OK) {
-        bool is_set = secret_equal_str(password, json_str(config, "next_bindpass", ""));
-        rc = settle(req, config, is_set);
-        if (is_set)
-            return rc;
-    }
-    return rc == OK ? fail_with(req, why) : rc;
-}
-
-static int set_next(struct request *req, struct directory *directory, const json_t *config)
-{
+    const struct change *change = arg;
     struct err err = {0};
     (void)failpoint("ldap.before_rotate");
     int rc = request_still_leading(req);
-    if (rc != OK)
+    if (rc != OK || secret_equal_str(change->bound_with, change->password))
         return rc;
-    rc = directory_change_password(directory, json_str(config, "bindpass", ""), json_str(config, "next_bindpass", ""),
-                                   &err);
+    rc = directory_change_password(change->directory, change->bound_with, change->password, &err);
     (void)failpoint("ldap.after_rotate");
-    if (rc == OK)
-        return settle(req, config, true);
-    return rc == ERR_INVALID ? settle_refused(req, directory, config, &err) : fail_with(req, &err);
+    return rc == OK ? OK : fail_with(req, &err);
 }
 
-static int rotate_in(struct request *req, struct directory *directory, json_t *config)
+static int try_new(struct request *req, void *arg)
 {
+    const struct change *change = arg;
     struct err err = {0};
-    const char *password;
-    int rc = bind_with_either(directory, config, &password, &err);
+    if (directory_bind(change->directory, json_str(change->config, "binddn", ""), change->password, &err) == OK)
+        return OK;
+    return fail(req, ERR_UPSTREAM, "cannot log in with the new password, so the old one is kept too: %s",
+                err_text(&err));
+}
+
+static bool old_works(struct request *req, void *arg)
+{
+    const struct change *change = arg;
+    (void)req;
+    return directory_bind(change->directory, json_str(change->config, "binddn", ""),
+                          json_str(change->config, "bindpass", ""), NULL) == OK;
+}
+
+static int unstage(struct request *req, const struct change *change, bool activates)
+{
+    json_t *config;
+    int rc = ldap_config_load(req, &config);
+    if (rc != OK)
+        return rc;
+    if (!secret_equal_str(json_str(config, "next_bindpass", ""), change->password))
+        return fail(req, ERR_UNAVAILABLE, "binddn or bindpass was written while the password was being rotated");
+    if (activates)
+        json_object_set_new(config, "bindpass", json_string(change->password));
+    json_object_del(config, "next_bindpass");
+    return mount_put(req, "config", config);
+}
+
+static int activate(struct request *req, void *change)
+{
+    int rc = unstage(req, change, true);
+    return rc == OK ? root_rotation_done(req, LDAP_ROOT) : rc;
+}
+
+static int discard(struct request *req, void *change)
+{
+    return unstage(req, change, false);
+}
+
+static int bind_and_rotate(struct request *req, struct change *change)
+{
+    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL};
+    struct err err = {0};
+    int rc = bind_with_either(change->directory, change->config, &change->bound_with, &err);
     if (rc != OK)
         return fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot log in as binddn: %s", err_text(&err));
-    if (secret_equal_str(password, json_str(config, "next_bindpass", "")))
-        return settle(req, config, true);
-    if (json_object_get(config, "next_bindpass") == NULL)
-        rc = store_next(req, config);
-    return rc == OK ? set_next(req, directory, config) : rc;
+    change->password = json_str(change->config, "next_bindpass", "");
+    if (change->password[0] == '\0')
+        rc = rotation_new_password(req, json_str(change->config, "password_policy", ""), &change->password);
+    return rc == OK ? rotation_run(req, &steps, change) : rc;
 }
 
 /* ---- Who asks for it ---- */
@@ -141,8 +156,9 @@ const char *ldap_rotation_obstacle(const json_t *config)
     return has_both ? NULL : "the configuration has no binddn and bindpass";
 }
 
-int ldap_rotate_root(struct request *req)
+static int rotate(struct request *req, void *arg)
 {
+    (void)arg;
     struct directory *directory;
     struct err err = {0};
     json_t *config;
@@ -153,9 +169,14 @@ int ldap_rotate_root(struct request *req)
         return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", ldap_rotation_obstacle(config));
     if (directory_open(namespace_host_access(req), config, &directory, &err) != OK)
         return fail_with(req, &err);
-    rc = rotate_in(req, directory, config);
+    rc = bind_and_rotate(req, &(struct change){.config = config, .directory = directory});
     directory_close(directory);
     return rc;
+}
+
+int ldap_rotate_root(struct request *req)
+{
+    return rotation_with_lock(req, LDAP_ROOT, rotate, NULL);
 }
 
 static int rotate_when_due(struct request *req, const char *name, const void *arg)

@@ -455,6 +455,20 @@ const struct upgrade_rule upgrade_rules[] = {
          "checksum is still ignored with a warning; any other invalid block keeps the server from starting.",
      .advice = "Run the new program's `operator validate-config` on each node first.",
      .page = "plugins.md"},
+    {.id = "rotation-verified",
+     .from = UP_TO_A63F8F64,
+     .change =
+         "A rotation logs in with the new password or key, and fails if only the old one works. A static database user "
+         "that may not log in from Coffer's hosts is still rotated, with up to three failed logins and a warning in "
+         "`static-creds`. In MariaDB and MySQL, `rotate-root` changes `CURRENT_USER()` instead of the account at `%`.",
+     .advice = "Set `verify_password=false` for such users, and check that their lockout policy allows these logins.",
+     .page = "secrets/database.md#verifying-passwords"},
+    {.id = "rotation-retries",
+     .from = UP_TO_A63F8F64,
+     .change = "A static database role that misses its `rotation_window` waits for the next one. A `rotate-role` that "
+               "fails without changing the password is no longer carried out later. Overlapping rotations of one login "
+               "wait for each other.",
+     .page = "root-rotation.md#how-a-rotation-works"},
     {.id = "plugin-error",
      .from = UP_TO_A75B8110,
      .change = "For a well-known type such as `azure`, the error `plugin not found in the catalog` continues with "

@@ -6,6 +6,7 @@
 
 #define PERIOD_S_MIN 5
 #define WINDOW_S_MIN 3600
+#define IDLE_S       86400
 
 static bool has_schedule(const json_t *record)
 {
@@ -35,6 +36,16 @@ int64_t schedule_left_s(const struct request *req, const json_t *record)
                                           : json_int(record, "rotated", 0) + json_int(record, "rotation_period", 0) -
                                                 request_time_s(req);
     return left_s > 0 ? left_s : 0;
+}
+
+bool schedule_is_on(const json_t *record)
+{
+    return schedule_is_set(record) && !json_flag(record, "disable_automated_rotation", false);
+}
+
+int64_t schedule_timer_s(const struct request *req, const json_t *record)
+{
+    return schedule_is_on(record) ? schedule_left_s(req, record) : IDLE_S;
 }
 
 /* ---- Writing and reading ---- */

@@ -12,6 +12,10 @@
 
 /* Whether the record has a period or a schedule. */
 bool schedule_is_set(const json_t *record);
+/* The same, unless it has "disable_automated_rotation". */
+bool schedule_is_on(const json_t *record);
+/* When a timer is to look at the record again: schedule_left_s(), or in a day if rotation is not on. */
+int64_t schedule_timer_s(const struct request *req, const json_t *record);
 /* Seconds until the next rotation; 0: it is due. */
 int64_t schedule_left_s(const struct request *req, const json_t *record);
 /*

@@ -20,7 +20,7 @@ coffer_layer(coffer_core_records SOURCES
     policy/policy_values.c policy/salvage_lock.c
     quota/quota.c quota/quota_leases.c quota/quota_storage.c quota/quota_table.c
     request/request_client.c request/request_run.c request/request_state.c
-    request/event_outcome.c rotation/root_rotation.c
+    request/event_outcome.c rotation/root_rotation.c rotation/rotation.c rotation/static_index.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
     token/token_name.c
     LINK coffer_core_engine coffer_archive coffer_config coffer_target coffer_plugin)

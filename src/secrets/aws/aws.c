@@ -38,6 +38,8 @@ static const struct route aws_routes[] = {
      aws_static_exists},
     {"static-roles/@name", OP_DELETE, aws_static_delete, ROUTE_BLOCKS,
      "Stop managing an IAM user and delete the access keys created for it.", NULL, NULL},
+    {"rotate-role/@name", OP_UPDATE, aws_static_rotate_now, ROUTE_BLOCKS,
+     "Give a static role a new access key now; the previous one works until the next rotation.", NULL, NULL},
     {"static-creds/@name", OP_READ, aws_static_creds, 0, "Read the current access key of a static role.", NULL, NULL},
     {"creds/@name", OP_READ, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields, NULL},
     {"creds/@name", OP_UPDATE, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields, NULL},

@@ -92,6 +92,7 @@ int aws_static_write(struct request *req);
 int aws_static_delete(struct request *req);
 int aws_static_exists(struct request *req, bool *ret_exists);
 int aws_static_creds(struct request *req);
+int aws_static_rotate_now(struct request *req);
 /* When its lease has come round. */
 int aws_static_revoke(struct request *req, const json_t *data) MUST_CHECK;
 
@@ -102,7 +103,7 @@ int aws_static_store(struct request *req, const char *name, const json_t *role) 
 bool aws_static_has_key(const json_t *role);
 /* These call AWS. The first finds out who its user is, and which key he has. */
 int aws_static_take_over(struct request *req, json_t *role) MUST_CHECK;
-/* Makes a key and stores it. Commits. ERR_INVALID: AWS has refused it. */
+/* Makes a key and stores it, under the role's lock. Commits. ERR_INVALID: AWS has refused it. */
 int aws_static_rotate(struct request *req, const char *name, const json_t *role) MUST_CHECK;
 /* Deletes the keys that were made here. */
 int aws_static_let_go(struct request *req, const json_t *role) MUST_CHECK;

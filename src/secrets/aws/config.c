@@ -87,8 +87,10 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     if (rc != OK)
         return rc;
     rc = aws_client_new(&account, may_go, req, ret_client, &err);
-    if (rc == OK)
+    if (rc == OK) {
         aws_client_schedule(*ret_client, request_caller(req));
+        aws_root_follow(*ret_client, config, &aws_engine_root);
+    }
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
 }
 

@@ -11,6 +11,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "core/engine/event_outcome.h"
+#include "core/engine/rotation.h"
 #include "secrets/aws/aws_private.h"
 
 struct holder {
@@ -111,13 +112,38 @@ static int delete_others(void *arg, struct err *err)
     return rc;
 }
 
-/* Somebody may have written the role anew meanwhile, or deleted it. Commits. */
-static int store_key(struct request *req, const char *name, int64_t number, struct aws_user_made *made)
+struct change {
+    const char *name;
+    const json_t *role;
+    struct holder *holder;
+    struct aws_user_made made;
+};
+
+static int apply(struct request *req, void *arg)
 {
-    json_t *role;
-    int rc = request_commit(req);
+    struct change *change = arg;
+    struct holder *holder = change->holder;
+    struct err err = {0};
+    int rc = delete_others(holder, &err);
     if (rc == OK)
-        rc = aws_static_load(req, name, number, &role);
+        rc = aws_key_make(holder->client, holder->username, delete_others, holder, &change->made, &err);
+    (void)failpoint("aws.after_static_key");
+    return rc == OK ? OK : aws_fail(req, "replacing the access key", &err);
+}
+
+static int try_new(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    return aws_try_new_key(req, change->holder->client, buf_str(&change->made.access_key),
+                           buf_str(&change->made.secret_key), false);
+}
+
+static int activate(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    struct aws_user_made *made = &change->made;
+    json_t *role;
+    int rc = aws_static_load(req, change->name, json_int(change->role, "number", 0), &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "the static role was deleted while its key was being created");
     if (rc != OK)
@@ -126,25 +152,29 @@ static int store_key(struct request *req, const char *name, int64_t number, stru
     json_object_set_new(role, "access_key", json_string(buf_str(&made->access_key)));
     json_object_set_new(role, "secret_key", json_string(buf_str(&made->secret_key)));
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    rc = event_if_ok(req, aws_static_store(req, name, role), "aws/rotate", "static-creds/", name);
-    return rc == OK ? request_commit(req) : rc;
+    return event_if_ok(req, aws_static_store(req, change->name, role), "aws/rotate", "static-creds/", change->name);
 }
 
-/* What cannot be stored is deleted; if that fails, the next change does it. */
+/* With a new client, since the present one signs with that key. If this fails, the next rotation deletes it. */
+static void delete_unused(struct request *req, struct change *change)
+{
+    const struct err cause = req->err;
+    struct err err = {0};
+    aws_client_free(change->holder->client);
+    if (open_holder(req, change->role, change->holder) == OK)
+        (void)!delete_key(change->holder, buf_str(&change->made.access_key), &err);
+    req->err = cause;
+}
+
 static int replace_key(struct request *req, const char *name, const json_t *role, struct holder *holder)
 {
-    struct aws_user_made made = {0};
-    struct err err = {0};
-    int rc = delete_others(holder, &err);
-    if (rc == OK)
-        rc = aws_key_make(holder->client, holder->username, delete_others, holder, &made, &err);
-    (void)failpoint("aws.after_static_key");
-    if (rc != OK)
-        rc = aws_fail(req, "replacing the access key", &err);
-    else if ((rc = store_key(req, name, json_int(role, "number", 0), &made)) != OK)
-        (void)!delete_key(holder, buf_str(&made.access_key), &err);
-    buf_close(&made.access_key);
-    buf_close(&made.secret_key);
+    static const struct rotation_steps steps = {.apply = apply, .try_new = try_new, .activate = activate};
+    struct change change = {.name = name, .role = role, .holder = holder};
+    int rc = rotation_run(req, &steps, &change);
+    if (rc != OK && change.made.access_key.len > 0)
+        delete_unused(req, &change);
+    buf_close(&change.made.access_key);
+    buf_close(&change.made.secret_key);
     return rc;
 }
 

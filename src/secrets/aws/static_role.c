@@ -10,22 +10,29 @@
  */
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
+#include "core/engine/rotation.h"
+#include "core/engine/schedule.h"
+#include "core/engine/static_index.h"
 #include "secrets/aws/aws_private.h"
 
 #define PERIOD_S_MIN 60
+#define MANUAL       "disable_automated_rotation"
 
 const struct field aws_static_fields[] = {
     {"username", FIELD_LINE, "Name of an existing IAM user; cannot be changed later."},
     {"rotation_period", FIELD_DURATION, "Time between rotations of the access key; at least 1m."},
+    {MANUAL, FIELD_BOOL, "Rotate the access key only on request; no rotation_period is needed."},
     {0},
 };
 
 static const struct record_kind role_records = {.dir = "static-roles/"};
+static const char *const indexed[] = {"id", NULL};
 
 int aws_static_load(struct request *req, const char *name, int64_t number, json_t **ret_role)
 {
@@ -50,6 +57,25 @@ static int64_t end_s(const json_t *role)
     return json_int(role, "rotated", 0) + json_int(role, "rotation_period", 0);
 }
 
+/* An IAM user has one role, so the role's name stands for the login. */
+static int with_lock(struct request *req, const char *name, rotation_step *fn, void *arg)
+{
+    return rotation_with_lock(req, record_path(req, &role_records, name), fn, arg);
+}
+
+static int remove_role(struct request *req, void *arg)
+{
+    const char *name = capture(req, "name");
+    json_t *role;
+    (void)arg;
+    int rc = aws_static_load(req, name, 0, &role);
+    if (rc == OK)
+        rc = lease_forget(req, json_str(role, "lease", ""));
+    if (rc == OK)
+        rc = static_index_remove(req, indexed, name, role);
+    return rc == OK ? record_delete(req, &role_records) : rc;
+}
+
 /* ---- The lease ---- */
 
 static json_t *lease_data(const char *name, const json_t *role)
@@ -57,7 +83,7 @@ static json_t *lease_data(const char *name, const json_t *role)
     return json_pack("{s:s, s:s, s:I}", "type", "static_role", "name", name, "number", json_int(role, "number", 0));
 }
 
-int aws_static_revoke(struct request *req, const json_t *data)
+static int rotate_if_due(struct request *req, void *data)
 {
     const char *name = json_str(data, "name", "");
     json_t *role;
@@ -66,14 +92,17 @@ int aws_static_revoke(struct request *req, const json_t *data)
         return OK;
     if (rc != OK)
         return rc;
-    int64_t left_s = end_s(role) - request_time_s(req);
-    if (left_s <= 0) {
-        left_s = json_int(role, "rotation_period", 0);
-        rc = aws_static_rotate(req, name, role);
-    }
+    bool is_due = !aws_static_has_key(role) || schedule_timer_s(req, role) == 0;
+    if (is_due && (rc = aws_static_rotate(req, name, role)) == OK)
+        rc = aws_static_load(req, name, 0, &role);
     if (rc == OK)
-        lease_come_again(req, left_s);
+        lease_come_again(req, schedule_timer_s(req, role));
     return rc;
+}
+
+int aws_static_revoke(struct request *req, const json_t *data)
+{
+    return with_lock(req, json_str(data, "name", ""), rotate_if_due, (void *)data);
 }
 
 static struct lease_terms terms_of(const json_t *role)
@@ -96,23 +125,23 @@ static int take_given(struct request *req, json_t *role)
         return fail(req, ERR_INVALID, "missing \"username\" parameter");
     if (former[0] != '\0' && strcmp(username, former) != 0)
         return fail(req, ERR_INVALID, "the username of a static role cannot be changed");
-    if (period_s < PERIOD_S_MIN)
+    optional_fields_into(req, (const char *const[]){MANUAL, NULL}, role);
+    bool is_manual = json_flag(role, MANUAL, false);
+    if (period_s < PERIOD_S_MIN && !(is_manual && period_s == 0))
         return fail(req, ERR_INVALID, "rotation_period must be a minute or more");
     json_object_set_new(role, "username", json_string(username));
     json_object_set_new(role, "rotation_period", json_integer(period_s));
-    return OK;
+    return is_manual ? request_require_format(req, FORMAT_2_2, MANUAL) : OK;
 }
 
 /* What AWS has refused is not there; what it may have done is gone on with by the lease. */
-static int give_up(struct request *req, const char *name, const json_t *role, int rc)
+static int give_up(struct request *req, int rc)
 {
     struct err said = req->err;
-    json_t *stored;
     if (rc != ERR_INVALID)
         (void)!lease_abandon(req);
-    else if (aws_static_load(req, name, json_int(role, "number", 0), &stored) != OK ||
-             (mount_delete(req, record_path(req, &role_records, name)) == OK && request_commit(req) == OK))
-        (void)!lease_cancel(req);
+    else if (rotation_transact(req, remove_role, NULL) == OK)
+        lease_hide(req);
     req->err = said;
     return rc;
 }
@@ -120,43 +149,48 @@ static int give_up(struct request *req, const char *name, const json_t *role, in
 /* Of two, each would delete the other's key. By his id a user is told from another of his name. */
 static int check_alone(struct request *req, const json_t *role)
 {
-    json_t *names, *name, *other;
-    size_t i;
-    int rc = mount_list(req, "static-roles/", &names);
-    if (rc != OK)
-        return rc;
-    request_own(req, names);
-    json_array_foreach(names, i, name)
+    json_t *others = NULL, *other;
+    const char *name;
+    int rc = static_index_find(req, json_str(role, "id", ""), &others);
+    json_object_foreach(others, name, other)
     {
-        rc = aws_static_load(req, json_string_value(name), 0, &other);
-        if (rc != OK)
-            return rc;
         if (strcmp(json_str(other, "id", ""), json_str(role, "id", "")) == 0)
-            return fail(req, ERR_INVALID, "the static role %s takes care of %s already", json_string_value(name),
+            return fail(req, ERR_INVALID, "the static role %s takes care of %s already", name,
                         json_str(role, "username", ""));
     }
-    return OK;
+    return rc;
 }
 
-/* The role and its lease are there before its first key: whatever dies in between, there will be one. */
-static int create(struct request *req, const char *name, json_t *role)
+static int insert(struct request *req, void *role)
 {
-    json_object_set_new(role, "number", json_integer(request_time_ns(req)));
-    int rc = aws_static_take_over(req, role);
-    if (rc == OK)
-        rc = check_alone(req, role);
+    const char *name = capture(req, "name");
     const struct lease_terms terms = terms_of(role);
+    json_object_set_new(role, "number", json_integer(request_time_ns(req)));
+    int rc = check_alone(req, role);
     if (rc == OK)
         rc = lease_begin_rounds(req, &terms, lease_data(name, role), role);
     if (rc == OK)
-        rc = aws_static_store(req, name, role);
+        rc = static_index_add(req, indexed, name, role);
+    return rc == OK ? aws_static_store(req, name, role) : rc;
+}
+
+/* The role and its lease are there before its first key: whatever dies in between, there will be one. */
+static int create(struct request *req, void *role)
+{
+    const char *name = capture(req, "name");
+    int rc = mount_has(req, record_path(req, &role_records, name));
+    if (rc != ERR_NOTFOUND)
+        return rc == OK ? ERR_CONFLICT : rc; /* the request starts over, as an update */
+    rc = aws_static_take_over(req, role);
     if (rc == OK)
-        rc = request_commit(req);
+        rc = static_index_build(req, indexed);
+    if (rc == OK)
+        rc = rotation_transact(req, insert, role);
     if (rc != OK)
         return rc;
     rc = aws_static_rotate(req, name, role);
     if (rc != OK)
-        return give_up(req, name, role, rc);
+        return give_up(req, rc);
     rc = lease_activate(req);
     lease_hide(req); /* nobody else has to know of it */
     return rc;
@@ -172,9 +206,10 @@ static int change(struct request *req, const char *name, json_t *role)
 
 static void reply_role(struct request *req, const json_t *role)
 {
-    reply_data(req, json_pack("{s:s, s:O, s:O, s:O}", "name", capture(req, "name"), "id", json_object_get(role, "id"),
-                              "username", json_object_get(role, "username"), "rotation_period",
-                              json_object_get(role, "rotation_period")));
+    reply_data(req,
+               json_pack("{s:s, s:O, s:O, s:O, s:O*}", "name", capture(req, "name"), "id", json_object_get(role, "id"),
+                         "username", json_object_get(role, "username"), "rotation_period",
+                         json_object_get(role, "rotation_period"), MANUAL, json_object_get(role, MANUAL)));
 }
 
 int aws_static_write(struct request *req)
@@ -191,7 +226,7 @@ int aws_static_write(struct request *req)
     }
     rc = take_given(req, role);
     if (rc == OK)
-        rc = is_new ? create(req, name, role) : change(req, name, role);
+        rc = is_new ? with_lock(req, name, create, role) : change(req, name, role);
     if (rc == OK)
         reply_role(req, role);
     return rc;
@@ -213,7 +248,7 @@ int aws_static_list(struct request *req)
     return record_list(req, &role_records, NULL);
 }
 
-int aws_static_delete(struct request *req)
+static int delete_with_keys(struct request *req, void *arg)
 {
     const char *name = capture(req, "name");
     json_t *role;
@@ -221,9 +256,33 @@ int aws_static_delete(struct request *req)
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     rc = aws_static_let_go(req, role);
-    if (rc == OK)
-        rc = lease_forget(req, json_str(role, "lease", ""));
-    return rc == OK ? mount_delete(req, record_path(req, &role_records, name)) : rc;
+    return rc == OK ? rotation_transact(req, remove_role, arg) : rc;
+}
+
+int aws_static_delete(struct request *req)
+{
+    return with_lock(req, capture(req, "name"), delete_with_keys, NULL);
+}
+
+static int rotate_now(struct request *req, void *arg)
+{
+    const char *name = capture(req, "name");
+    json_t *role;
+    (void)arg;
+    int rc = aws_static_load(req, name, 0, &role);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", name) : rc;
+    const char *previous = json_str(role, "access_key", "");
+    rc = aws_static_rotate(req, name, role);
+    if (rc == OK && previous[0] != '\0')
+        reply_warn(req, "the previous key %s works until the next rotation; if it has leaked, rotate once more",
+                   previous);
+    return rc;
+}
+
+int aws_static_rotate_now(struct request *req)
+{
+    return with_lock(req, capture(req, "name"), rotate_now, NULL);
 }
 
 int aws_static_creds(struct request *req)
@@ -235,6 +294,7 @@ int aws_static_creds(struct request *req)
     if (!aws_static_has_key(role))
         return fail(req, ERR_INVALID, "the first key of %s is not there yet", json_str(role, "username", ""));
     reply_data(req, json_pack("{s:O, s:O, s:o}", "access_key", json_object_get(role, "access_key"), "secret_key",
-                              json_object_get(role, "secret_key"), "expiration", text_time(end_s(role) * 1000000000)));
+                              json_object_get(role, "secret_key"), "expiration",
+                              schedule_is_on(role) ? text_time(end_s(role) * 1000000000) : json_null()));
     return OK;
 }

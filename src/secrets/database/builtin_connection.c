@@ -6,8 +6,11 @@
 #include "base/duration.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "base/log.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
+
+#define OVERTAKEN_MAX 8
 
 /* Clients write certificate and key into one parameter for MySQL, and into two for PostgreSQL. */
 static struct sql_target target_of(const json_t *config, const char *password)
@@ -96,9 +99,37 @@ static bool reuse(struct database *database, const unsigned char settings[TARGET
 /* A leader that died while it changed the password left both: one of them is good (rotate.c). */
 static int log_in(struct database *database, const json_t *config, struct err *err)
 {
-    const char *next = json_str(config, "next_password", "");
+    const char *next = failpoint("bug.ignores_next_password") ? "" : json_str(config, "next_password", "");
     int rc = connect_with(database, config, json_str(config, "password", ""), err);
     return rc == ERR_DENIED && next[0] != '\0' ? connect_with(database, config, next, err) : rc;
+}
+
+/* A replica that missed a rotation may have been promoted. If none works, the error stays that of the current one. */
+static int log_in_with_former(struct database *database, const json_t *config)
+{
+    const json_t *passwords = json_list_at(config, "former_passwords");
+    struct err err = {0};
+    int rc = ERR_DENIED;
+    for (size_t i = 0; rc == ERR_DENIED && i < json_array_size(passwords); i++)
+        rc = connect_with(database, config, json_string_value(json_array_get(passwords, i)), &err);
+    if (rc != OK)
+        return ERR_DENIED;
+    log_warn("database", "the database of %sconfig/%s accepts only a former password: run rotate-root again",
+             request_whole_path(database->req, database->req->mount->path), database->name);
+    return OK;
+}
+
+/* Rotations may overtake a request between reading the password and logging in. */
+static int log_in_with_any(struct database *database, struct err *err)
+{
+    const json_t *rotated;
+    int rc = log_in(database, database->config, err);
+    for (int i = 0; rc == ERR_DENIED && i < OVERTAKEN_MAX && (rotated = database_rotated_config(database)) != NULL;
+         i++) {
+        database->config = rotated;
+        rc = log_in(database, rotated, err);
+    }
+    return rc == ERR_DENIED ? log_in_with_former(database, database->config) : rc;
 }
 
 int builtin_open(struct database *database, struct err *err)
@@ -111,9 +142,7 @@ int builtin_open(struct database *database, struct err *err)
     memcpy(database->kept.settings, settings, sizeof settings);
     database->kept.expires_ms = expires_ms(database->config);
     (void)failpoint("database.before_log_in");
-    rc = log_in(database, database->config, err);
-    const json_t *rotated = rc == ERR_DENIED ? database_rotated_config(database) : NULL;
-    return rotated != NULL ? log_in(database, rotated, err) : rc;
+    return log_in_with_any(database, err);
 }
 
 void builtin_close(struct database *database)
@@ -143,6 +172,8 @@ int builtin_try_login(struct database *database, const json_t *config, struct er
     int rc = choose_driver(database, err);
     if (rc == OK)
         rc = log_in(database, config, err);
+    if (rc == ERR_DENIED)
+        rc = log_in_with_former(database, config);
     hang_up(database);
     return rc;
 }

@@ -12,7 +12,7 @@
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
-#include "secrets/database/database_private.h"
+#include "secrets/database/rotate.h"
 
 #define CONNECTION_FIELDS                                                                                              \
     {"connection_url", FIELD_STRING,                                                                                   \
@@ -248,8 +248,10 @@ static json_t *merged(struct request *req, json_t *former)
         if (field_given(req, field->name) && strcmp(field->name, "name") != 0 &&
             strcmp(field->name, "verify_connection") != 0 && !root_rotation_has_field(field->name))
             json_object_set_new(config, field->name, given(req, field));
-    if (gives_other_password)
+    if (gives_other_password) {
         json_object_del(config, "next_password");
+        json_object_del(config, "former_passwords");
+    }
     return config;
 }
 
@@ -271,16 +273,6 @@ static int try_out(struct request *req, const json_t *config)
                            err_text(&err));
 }
 
-/* "" when nobody can tell. */
-static const char *login_of(struct request *req, const json_t *config)
-{
-    struct buf login = BUF_INIT;
-    const char *text =
-        database_name_login(config, NULL, &login) == OK ? arena_strdup(&req->arena, buf_str(&login)) : "";
-    buf_close(&login);
-    return text;
-}
-
 int database_config_write(struct request *req)
 {
     const char *name = capture(req, "name");
@@ -289,13 +281,13 @@ int database_config_write(struct request *req)
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     const char *former_url = arena_strdup(&req->arena, json_str(former, "connection_url", ""));
-    const char *former_login = login_of(req, former);
+    const char *former_login = database_login(req, former, NULL);
     json_t *config = merged(req, former);
     rc = dbplugin_take_settings(req, config);
     if (rc == OK)
         rc = check(req, config);
-    if (rc == OK && strcmp(login_of(req, config), former_login) != 0)
-        rc = database_check_owners(req, config, NULL);
+    if (rc == OK && strcmp(database_login(req, config, NULL), former_login) != 0)
+        rc = database_check_own_user(req, config);
     if (rc == OK && field_bool(req, "verify_connection", true))
         rc = try_out(req, config);
     if (rc != OK)

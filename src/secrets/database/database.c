@@ -31,7 +31,7 @@ static const struct route routes[] = {
     {"static-roles/", OP_LIST, database_static_list, 0, "List the static roles.", list_fields, NULL},
     {"static-roles/:name", OP_READ, database_static_read, 0, "Read a static role.", name_fields, NULL},
     {"static-roles/:name", OP_UPDATE, database_static_write, ROUTE_BLOCKS,
-     "Manage the password of an existing database user; it is changed immediately.", database_static_fields,
+     "Manage the password of an existing database user; by default it is changed immediately.", database_static_fields,
      database_static_exists},
     {"static-roles/:name", OP_DELETE, database_static_delete, 0, "Stop managing a user's password; it stays as it is.",
      name_fields, NULL},
@@ -56,12 +56,10 @@ static int tidy(struct request *req)
 }
 
 static const struct unsupported unsupported[] = {
-    {"config/*", PARAMETERS("skip_static_role_import_rotation"),
-     "a static role changes the password when it is created", NULL},
+    {"config/*", PARAMETERS("skip_static_role_import_rotation"), "set skip_import_rotation in each static role", NULL},
     {"config/*", PARAMETERS("self_managed", "auth_type", "service_account_json", "use_private_ip", "use_psc"),
      "Coffer logs in at connection_url, with username and password or a certificate", NULL},
-    {"static-roles/*", PARAMETERS("skip_import_rotation", "password", "self_managed_password"),
-     "a static role changes the password when it is created", NULL},
+    {"static-roles/*", PARAMETERS("self_managed_password"), "the connection's user changes the password", NULL},
     {0},
 };
 

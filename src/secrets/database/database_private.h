@@ -5,7 +5,7 @@
  *   config/NAME         {"plugin_name", "connection_url", "username", "password", "next_password"?, …}; see config.c
  *   former-config/NAME  one that was deleted; see former.c
  *   roles/NAME          {"db_name", "creation_statements", …}; see role.c
- *   static-roles/NAME   {"db_name", "username", "password", "next_password"?, "rotated", …}; see static_role.c
+ *   static-roles/NAME   {"db_name", "username", "password", "next_password"?, "rotated", …}; see rotate.h
  *   unleased/ID         see unleased.c
  */
 #ifndef COFFER_SECRETS_DATABASE_PRIVATE_H
@@ -103,11 +103,8 @@ int database_name_login(const json_t *config, const char *username, struct buf *
 /* Whether that gives this text. */
 bool database_is_login(const json_t *config, const char *username, const char *login);
 
-/*
- * ERR_INVALID, said: a static role takes care of the password of this user already, or a connection logs in as him.
- * NULL: of the connection's own, who may have several connections.
- */
-int database_check_owners(struct request *req, const json_t *config, const char *username) MUST_CHECK;
+/* ERR_INVALID, with a message, if a static role manages the user that this connection logs in as. */
+int database_check_own_user(struct request *req, const json_t *config) MUST_CHECK;
 
 /* ---- statements.c ---- */
 

@@ -159,9 +159,12 @@ static int drop_user_mysql(struct sql_connection *connection, const char *userna
     return rc;
 }
 
+/* MariaDB accepts ALTER USER CURRENT_USER(), but changes nothing. Only MariaDB executes these comments. */
+#define OWN_ROTATION "SET PASSWORD = /*M! PASSWORD( */ '{{password}}' /*M! ) */"
+
 #define DRIVER(template, max)                                                                                          \
     {                                                                                                                  \
-        .name = "MySQL", .username_template = (template), .username_max = (max),                                       \
+        .name = "MySQL", .username_template = (template), .username_max = (max), .own_rotation = OWN_ROTATION,         \
         .rotation = "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'", .escapes_backslash = true,           \
         .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = mysql_run,      \
         .is_reusable = is_reusable_mysql, .reset = mysql_reset, .has_user = has_user_mysql,                            \

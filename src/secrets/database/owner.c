@@ -1,13 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * owner.c — a password is changed by one alone: by a connection, for the user that it logs in as, or by a static role.
- * Of two, each would make the other's void.
+ * owner.c — each password is managed in one place: by the connections that log in with it, or by one static role. Two
+ * owners would invalidate each other's password.
  */
 #include <string.h>
 
 #include "base/json.h"
-#include "core/engine/request.h"
-#include "secrets/database/database_private.h"
+#include "core/engine/static_index.h"
+#include "secrets/database/rotate.h"
+
+const char *const database_static_users[] = {"username", "alternate_username", NULL};
+
+const char *database_login(struct request *req, const json_t *config, const char *username)
+{
+    struct buf login = BUF_INIT;
+    const char *text =
+        database_name_login(config, username, &login) == OK ? arena_strdup(&req->arena, buf_str(&login)) : "";
+    buf_close(&login);
+    return text;
+}
 
 bool database_is_login(const json_t *config, const char *username, const char *login)
 {
@@ -17,29 +28,33 @@ bool database_is_login(const json_t *config, const char *username, const char *l
     return is;
 }
 
-static int check_static_roles(struct request *req, const char *login)
+static int check_static_role(struct request *req, const char *name, const json_t *role, const char *login)
 {
-    json_t *names, *name, *role, *config;
-    size_t i;
-    int rc = mount_list(req, "static-roles/", &names);
+    json_t *config;
+    int rc = mount_get(req, arena_printf(&req->arena, "config/%s", json_str(role, "db_name", "")), &config);
     if (rc != OK)
-        return rc;
-    request_own(req, names);
-    json_array_foreach(names, i, name)
-    {
-        rc = database_static_get(req, json_string_value(name), &role);
-        if (rc == OK)
-            rc = mount_get(req, arena_printf(&req->arena, "config/%s", json_str(role, "db_name", "")), &config);
-        if (rc == ERR_NOTFOUND)
-            continue;
-        if (rc != OK)
-            return rc;
-        request_own(req, config);
-        if (database_is_login(config, json_str(role, "username", ""), login))
-            return fail(req, ERR_INVALID, "the static role %s takes care of the password of %s already",
-                        json_string_value(name), json_str(role, "username", ""));
+        return rc == ERR_NOTFOUND ? OK : rc;
+    request_own(req, config);
+    for (const char *const *member = database_static_users; *member != NULL; member++) {
+        const char *username = json_str(role, *member, "");
+        if (username[0] != '\0' && database_is_login(config, username, login))
+            return fail(req, ERR_INVALID, "the static role %s takes care of the password of %s already", name,
+                        username);
     }
     return OK;
+}
+
+static int check_static_roles(struct request *req, const char *username, const char *login, const char *except)
+{
+    json_t *roles = NULL, *role;
+    const char *name;
+    int rc = static_index_find(req, username, &roles);
+    json_object_foreach(roles, name, role)
+    {
+        if (rc == OK && strcmp(name, except) != 0)
+            rc = check_static_role(req, name, role, login);
+    }
+    return rc;
 }
 
 static int check_connection(struct request *req, const char *name, json_t *config, void *login)
@@ -50,12 +65,22 @@ static int check_connection(struct request *req, const char *name, json_t *confi
                : OK;
 }
 
-int database_check_owners(struct request *req, const json_t *config, const char *username)
+int database_check_own_user(struct request *req, const json_t *config)
 {
-    struct buf login = BUF_INIT;
-    int rc = database_name_login(config, username, &login) == OK ? check_static_roles(req, buf_str(&login)) : OK;
-    if (rc == OK && username != NULL)
-        rc = database_config_each(req, check_connection, buf_str(&login));
-    buf_close(&login);
+    return check_static_roles(req, NULL, database_login(req, config, NULL), "");
+}
+
+int database_check_role_users(struct request *req, const json_t *config, const char *name, const json_t *role)
+{
+    int rc = OK;
+    for (const char *const *member = database_static_users; rc == OK && *member != NULL; member++) {
+        const char *username = json_str(role, *member, "");
+        if (username[0] == '\0')
+            continue;
+        const char *login = database_login(req, config, username);
+        rc = check_static_roles(req, username, login, name);
+        if (rc == OK)
+            rc = database_config_each(req, check_connection, (void *)login);
+    }
     return rc;
 }

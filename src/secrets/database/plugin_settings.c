@@ -15,8 +15,9 @@
 
 #define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-static const char *const *const engine_members = NAMES("plugin_name", "plugin_version", "is_plugin", "allowed_roles",
-                                                       "root_rotation_statements", "password_policy", "next_password");
+static const char *const *const engine_members =
+    NAMES("plugin_name", "plugin_version", "is_plugin", "allowed_roles", "root_rotation_statements", "password_policy",
+          "next_password", "former_passwords");
 
 static bool is_among(const char *const *names, const char *name)
 {

@@ -49,11 +49,28 @@ static void put_option(const char *info, const char *name, struct buf *ret)
 
 /* ---- Connecting ---- */
 
-/* The server names the reason only in its own language, but for a code that libpq does not hand on. */
+/*
+ * libpq does not give the SQLSTATE of a failed login, and the text is in the server's language. So any refusal by a
+ * server counts: libpq prints those, unlike its own errors, as "<severity>:  <text>".
+ */
 static int connect_code(const PGconn *pg)
 {
-    const char *why = pq.PQerrorMessage(pg);
-    return pq.PQconnectionNeedsPassword(pg) || strstr(why, "authentication failed") != NULL ? ERR_DENIED : ERR_UPSTREAM;
+    return pq.PQconnectionNeedsPassword(pg) || strstr(pq.PQerrorMessage(pg), ":  ") != NULL ? ERR_DENIED : ERR_UPSTREAM;
+}
+
+/* libpq has a line for each host that it tried, and indents its hints. */
+static int connect_error(const PGconn *pg, struct err *err)
+{
+    struct buf all = BUF_INIT;
+    for (const char *line = pq.PQerrorMessage(pg); *line != '\0'; line += strspn(line, "\n")) {
+        int len = (int)strcspn(line, "\n");
+        if (*line != '\t')
+            buf_printf(&all, "%s%.*s", all.len > 0 ? "; " : "", len, line);
+        line += len;
+    }
+    int rc = err_set(err, connect_code(pg), "%s", buf_str(&all));
+    buf_close(&all);
+    return rc;
 }
 
 /* But for these, they end in clear where the server wants it so. */
@@ -131,7 +148,7 @@ static PGconn *connect_by(json_t *options)
 static int take_connection(PGconn *pg, struct sql_connection **ret_connection, struct err *err)
 {
     if (pq.PQstatus(pg) != CONNECTION_OK) {
-        int rc = postgresql_say(pq.PQerrorMessage(pg), connect_code(pg), err);
+        int rc = connect_error(pg, err);
         pq.PQfinish(pg);
         return rc;
     }

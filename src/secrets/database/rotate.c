@@ -1,18 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rotate.c — a new password for the user that makes the others, which nobody knows but this mount.
+ * rotate.c — changing the password of a connection's own user (core/engine/rotation.h).
  *
- * It is stored before it is set, beside the one that counts so far: a leader that dies in between leaves two, of which
- * one is good, and whoever connects finds out which (*_connection.c). There is never a third: who finds one begun goes
- * on with it, as the request that began it may be at work still.
+ * Until a rotation is finished, each connection with that login has "next_password", and tries both. The next rotation
+ * goes on with the same one, because the interrupted statement may still take effect.
  */
+#include "secrets/database/rotate.h"
+
+#include <string.h>
+
 #include "base/failpoint.h"
+#include "base/format.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "core/engine/event_outcome.h"
-#include "core/engine/password_store.h"
-#include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
-#include "secrets/database/database_private.h"
+#include "core/engine/rotation.h"
+
+#define FORMER_PASSWORDS_MAX 2
+
+/* ---- At the database ---- */
+
+int database_open_to_rotate(struct request *req, const char *name, const json_t *config, struct database *ret)
+{
+    struct err err = {0};
+    int rc = database_open(req, name, config, ret, &err);
+    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
+}
+
+int database_try_password(struct database *database, const char *username, const char *password, struct err *err)
+{
+    json_t *config = json_copy((json_t *)database->config);
+    request_own(database->req, config);
+    json_object_set_new(config, "password", json_string(password));
+    json_object_del(config, "next_password");
+    json_object_del(config, "former_passwords");
+    if (username != NULL) {
+        json_object_set_new(config, "username", json_string(username));
+        json_object_del(config, "disable_escaping");
+    }
+    if (!database->driver->uses_password(config) ||
+        !database_is_login(config, NULL, database_login(database->req, config, username)))
+        return err_set(err, ERR_INVALID, "connection_url needs {{username}} and {{password}} for that");
+    return database->driver->try_login(database, config, err);
+}
 
 int database_set_password(struct request *req, struct database *database, const json_t *statements,
                           const char *username, const char *password)
@@ -27,109 +58,163 @@ int database_set_password(struct request *req, struct database *database, const 
                            username, err_text(&err));
 }
 
-/* ---- The steps ---- */
+/* ---- The connections that share a login ---- */
 
-struct next {
-    const char *login, *password;
+struct change {
+    const char *name, *login;
+    json_t *config;
+    struct database database;
+    const char *password;
+    bool is_resumed, is_stored;
 };
 
-static int store_one(struct request *req, const char *name, json_t *config, void *arg)
+struct connection {
+    const char *name, *path;
+    json_t *config;
+    bool is_deleted; /* it still revokes its users: former.c */
+};
+
+typedef int connection_visit(struct request *req, struct change *change, const struct connection *connection);
+
+static int visit_dir(struct request *req, struct change *change, bool is_deleted, connection_visit *visit)
 {
-    const struct next *next = arg;
-    if (!database_is_login(config, NULL, next->login))
+    const struct record_kind kind = {.dir = is_deleted ? "former-config/" : "config/"};
+    json_t *names = NULL;
+    int rc = mount_list(req, kind.dir, &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        struct connection connection = {name, record_path(req, &kind, name), NULL, is_deleted};
+        rc = record_load(req, &kind, name, &connection.config);
+        if (rc == OK)
+            rc = visit(req, change, &connection);
+    }
+    json_decref(names);
+    return rc;
+}
+
+static int each_connection(struct request *req, struct change *change, connection_visit *visit)
+{
+    int rc = visit_dir(req, change, false, visit);
+    return rc == OK ? visit_dir(req, change, true, visit) : rc;
+}
+
+static bool is_staged(const struct change *change, const json_t *config)
+{
+    return secret_equal_str(json_str(config, "next_password", ""), change->password);
+}
+
+static int stage_one(struct request *req, struct change *change, const struct connection *connection)
+{
+    json_t *config = connection->config;
+    if (!database_is_login(config, NULL, change->login))
         return OK;
-    if (!database_driver_of(config)->uses_password(config))
+    if (!connection->is_deleted && !database_driver_of(config)->uses_password(config))
         return fail(req, ERR_INVALID,
                     "the connection %s logs in as the same user, with the password written into its connection_url",
-                    name);
-    json_object_set_new(config, "next_password", json_string(next->password));
-    return database_config_put(req, name, config);
+                    connection->name);
+    json_object_set_new(config, "next_password", json_string(change->password));
+    change->is_stored = true;
+    return mount_put(req, connection->path, config);
 }
 
-/* For all connections that log in as this one does. */
-static int store_next(struct request *req, json_t *config)
+/* An older version would show them among a plugin's settings. */
+static void remember_password(const struct request *req, json_t *config)
 {
-    struct buf password = BUF_INIT, login = BUF_INIT;
-    int rc = password_by_policy(req, json_str(config, "password_policy", ""), &password);
-    if (rc == OK && database_name_login(config, NULL, &login) != OK)
-        rc = fail(req, ERR_INVALID, "connection_url is malformed");
-    if (rc == OK) {
-        struct next next = {buf_str(&login), buf_str(&password)};
-        json_object_set_new(config, "next_password", json_string(next.password));
-        rc = database_config_each(req, store_one, &next);
-    }
-    buf_close(&password);
-    buf_close(&login);
-    return rc == OK ? request_commit(req) : rc;
+    if (database_is_plugin(config) || request_format(req) < FORMAT_2_2)
+        return;
+    json_t *passwords = json_pack("[s]", json_str(config, "password", ""));
+    json_array_extend(passwords, json_list_at(config, "former_passwords"));
+    json_array_remove(passwords, FORMER_PASSWORDS_MAX);
+    json_object_set_new(config, "former_passwords", passwords);
 }
 
-/* With the password of this name alone. */
-static bool logs_in(struct database *database, const json_t *config, const char *name)
+/* Also for a connection that was written since the password was staged: this one has just logged in. */
+static int activate_one(struct request *req, struct change *change, const struct connection *connection)
 {
-    struct err err = {0};
-    json_t *tried = json_copy((json_t *)config);
-    json_object_set_new(tried, "password", json_string(json_str(config, name, "")));
-    json_object_del(tried, "next_password");
-    int rc = database->driver->try_login(database, tried, &err);
-    json_decref(tried);
-    return rc == OK;
-}
-
-struct outcome {
-    json_t *next;
-    bool is_good;
-};
-
-/* Someone may have written the configuration anew since this was begun, or settled it already: then that counts. */
-static int settle_one(struct request *req, const char *name, json_t *config, void *arg)
-{
-    const struct outcome *outcome = arg;
-    if (!json_equal(json_object_get(config, "next_password"), outcome->next))
+    json_t *config = connection->config;
+    if (!is_staged(change, config) && !database_is_login(config, NULL, change->login))
         return OK;
-    if (outcome->is_good)
-        json_object_set(config, "password", outcome->next);
+    remember_password(req, config);
+    json_object_set_new(config, "password", json_string(change->password));
     json_object_del(config, "next_password");
-    int rc = OK;
-    if (outcome->is_good)
-        rc = event_if_ok(req, root_rotation_done(req, name), "database/root-rotate", "rotate-root/", name);
-    return rc == OK ? database_config_put(req, name, config) : rc;
-}
-
-static int settle(struct request *req, const json_t *begun, bool is_good)
-{
-    struct outcome outcome = {json_object_get(begun, "next_password"), is_good};
-    return database_config_each(req, settle_one, &outcome);
-}
-
-/*
- * A refusal need not be one of the password: of several statements the first may have set it, and another try, too,
- * which some databases refuse to repeat. Nothing is forgotten before the other one has logged in.
- */
-static int settle_refused(struct request *req, const json_t *config, struct database *database, bool is_begun)
-{
-    struct err said = req->err;
-    if (logs_in(database, config, "next_password"))
-        return settle(req, config, true);
-    if (!is_begun && logs_in(database, config, "password") && settle(req, config, false) == OK)
-        (void)!request_commit(req); /* so that the next call makes up another one */
-    req->err = said;
-    return ERR_INVALID;
-}
-
-static int rotate(struct request *req, json_t *config, struct database *database)
-{
-    bool is_begun = json_object_get(config, "next_password") != NULL;
-    int rc = is_begun ? OK : store_next(req, config);
-    if (rc != OK)
+    int rc = mount_put(req, connection->path, config);
+    if (rc != OK || connection->is_deleted)
         return rc;
-    (void)failpoint("database.before_rotate");
-    rc = database_set_password(req, database, json_list_at(config, "root_rotation_statements"),
-                               json_str(config, "username", ""), json_str(config, "next_password", ""));
-    (void)failpoint("database.after_rotate");
-    if (rc == OK)
-        return settle(req, config, true);
-    return rc == ERR_INVALID ? settle_refused(req, config, database, is_begun) : rc;
+    return event_if_ok(req, root_rotation_done(req, connection->name), "database/root-rotate", "rotate-root/",
+                       connection->name);
 }
+
+static int discard_one(struct request *req, struct change *change, const struct connection *connection)
+{
+    if (!is_staged(change, connection->config))
+        return OK;
+    json_object_del(connection->config, "next_password");
+    return mount_put(req, connection->path, connection->config);
+}
+
+/* ---- The steps ---- */
+
+static int stage(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    change->is_stored = false;
+    int rc = each_connection(req, change, stage_one);
+    return rc == OK && !change->is_stored ? ERR_CONFLICT : rc;
+}
+
+static const json_t *statements_of(struct request *req, const struct change *change)
+{
+    json_t *statements = json_list_at(change->config, "root_rotation_statements");
+    const struct sql_driver *sql = change->database.sql;
+    if (statements_are_blank(statements) && sql != NULL && sql->own_rotation != NULL) {
+        statements = json_pack("[s]", sql->own_rotation);
+        request_own(req, statements);
+    }
+    return statements;
+}
+
+static int apply(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    (void)failpoint("database.before_rotate");
+    int rc = database_set_password(req, &change->database, statements_of(req, change),
+                                   json_str(change->config, "username", ""), change->password);
+    (void)failpoint("database.after_rotate");
+    return rc;
+}
+
+static int try_new(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    struct err err = {0};
+    if (database_try_password(&change->database, NULL, change->password, &err) == OK)
+        return OK;
+    return fail(req, ERR_UPSTREAM, "cannot log in with the new password, so the old one is kept too: %s",
+                err_text(&err));
+}
+
+/* With MySQL's dual passwords, the old one also works after an interrupted attempt has set the new one. */
+static bool old_works(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    struct err err = {0};
+    if (change->is_resumed && try_new(req, change) == OK)
+        return false;
+    return database_try_password(&change->database, NULL, json_str(change->config, "password", ""), &err) == OK;
+}
+
+static int activate(struct request *req, void *change)
+{
+    return each_connection(req, change, activate_one);
+}
+
+static int discard(struct request *req, void *arg)
+{
+    struct change *change = arg;
+    return change->is_resumed ? OK : each_connection(req, change, discard_one);
+}
+
+/* ---- Rotating ---- */
 
 const char *database_rotation_obstacle(const json_t *config)
 {
@@ -138,37 +223,47 @@ const char *database_rotation_obstacle(const json_t *config)
     return database_driver_of(config)->uses_password(config) ? NULL : "the password is written into connection_url";
 }
 
-/* After the wait for a connection: a next_password that others have settled and replaced since must not be set again.
- */
-static int check_unchanged(struct request *req, const char *name, const json_t *config)
+static int load(struct request *req, struct change *change)
 {
-    const json_t *next = json_object_get(config, "next_password");
-    json_t *latest;
-    int rc = next != NULL ? request_still_leading(req) : OK;
-    if (rc != OK || next == NULL || (rc = database_config_get(req, name, &latest)) != OK)
+    int rc = database_config_get(req, change->name, &change->config);
+    if (rc != OK)
         return rc;
-    if (json_equal(next, json_object_get(latest, "next_password")) ||
-        json_equal(next, json_object_get(latest, "password")))
-        return OK;
-    return fail(req, ERR_UNAVAILABLE, "the password of %s was changed while this rotation waited", name);
+    const char *obstacle = database_rotation_obstacle(change->config);
+    if (obstacle != NULL)
+        return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", obstacle);
+    change->login = database_login(req, change->config, NULL);
+    change->password = json_str(change->config, "next_password", "");
+    change->is_resumed = change->password[0] != '\0';
+    return OK;
+}
+
+static int rotate(struct request *req, void *arg)
+{
+    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL};
+    struct change *change = arg;
+    const char *locked = change->login;
+    int rc = load(req, change);
+    if (rc == OK && strcmp(change->login, locked) != 0)
+        return ERR_CONFLICT;
+    if (rc == OK)
+        rc = database_open_to_rotate(req, change->name, change->config, &change->database);
+    if (rc == OK && change->login[0] == '\0')
+        rc = fail(req, ERR_INVALID, "connection_url is malformed");
+    if (rc == OK && !change->is_resumed)
+        rc = rotation_new_password(req, json_str(change->config, "password_policy", ""), &change->password);
+    if (rc == OK)
+        rc = rotation_run(req, &steps, change);
+    database_close(&change->database);
+    return rc;
 }
 
 static int rotate_connection(struct request *req, const char *name, const void *arg)
 {
+    struct change change = {.name = name};
     (void)arg;
-    struct database database = {0};
-    struct err err = {0};
-    json_t *config;
-    int rc = database_config_get(req, name, &config);
-    if (rc == OK && database_rotation_obstacle(config) != NULL)
-        return fail(req, ERR_INVALID, "unable to rotate root credentials: %s", database_rotation_obstacle(config));
-    if (rc == OK && database_open(req, name, config, &database, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
+    int rc = load(req, &change);
     if (rc == OK)
-        rc = check_unchanged(req, name, config);
-    if (rc == OK)
-        rc = rotate(req, config, &database);
-    database_close(&database);
+        rc = rotation_with_lock(req, change.login, rotate, &change);
     return event_if_failed(req, rc, "database/root-rotate", "rotate-root/", name);
 }
 

@@ -34,7 +34,8 @@ struct sql_driver {
     const char *name;              /* "PostgreSQL" */
     const char *username_template; /* how users are named without another word */
     size_t username_max;
-    const char *rotation; /* the statement that changes a password: {{username}}, {{password}} */
+    const char *own_rotation; /* `rotation` for the user that is logged in; NULL: the same */
+    const char *rotation;     /* the statement that changes a password: {{username}}, {{password}} */
     const char
         *renewal; /* the one that lets a user in until {{expiration}}; NULL: he is let in as long as he is there */
     bool escapes_backslash; /* in a text between quotation marks */

@@ -1,30 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * static_role.c — a user who stays, and whose password is changed every now and then.
- *
- * When the next change is due is kept by a lease, which comes round (lease_come_again()): so the leader does it,
- * whoever that is, and again and again until it has worked. The new password is stored as the next one before it is
- * set: if this node dies in between, the lease finds it there and sets it once more.
- */
+/* static_role.c — the API of static roles: existing users whose passwords Coffer manages. rotate.h has the record. */
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/failpoint.h"
-#include "base/glob.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/event_outcome.h"
-#include "core/engine/lease.h"
-#include "core/engine/record.h"
-#include "core/engine/request.h"
 #include "core/engine/schedule.h"
-#include "secrets/database/database_private.h"
-
-#define SETTLED_S (2 * SQL_TIMEOUT_S) /* so long a request may be at work on a change that it has begun */
+#include "core/engine/static_index.h"
+#include "secrets/database/rotate.h"
 
 const struct field database_static_fields[] = {
     {"name", FIELD_STRING, "Name of the role."},
     {"db_name", FIELD_STRING, "Name of the connection to use."},
     {"username", FIELD_LINE, "Name of an existing database user; cannot be changed later."},
+    {"alternate_username", FIELD_LINE,
+     "A second existing user that takes turns with username, so that the previous credentials work until the next "
+     "rotation; cannot be changed once set."},
+    {"skip_import_rotation", FIELD_BOOL, "Do not change the password when the role is created."},
+    {"password", FIELD_STRING,
+     "The present password of username, for skip_import_rotation; used only when the role is created."},
+    {"verify_password", FIELD_BOOL,
+     "Fail unless the server can log in with a new or adopted password; default: true with alternate_username and for "
+     "an adopted password."},
+    {"disable_automated_rotation", FIELD_BOOL, "Change the password only on request; no period or schedule is needed."},
     {"rotation_period", FIELD_DURATION, "Time between password changes; at least 5s."},
     {"rotation_schedule", FIELD_STRING,
      "Times of password changes in crontab format, in UTC, instead of rotation_period: \"0 4 * * SAT\"."},
@@ -37,11 +36,11 @@ const struct field database_static_fields[] = {
     {0},
 };
 
-static const struct record_kind role_records = {.dir = "static-roles/"};
+const struct record_kind database_static_records = {.dir = "static-roles/"};
 
 int database_static_get(struct request *req, const char *name, json_t **ret_role)
 {
-    return record_load(req, &role_records, name, ret_role);
+    return record_load(req, &database_static_records, name, ret_role);
 }
 
 static int find(struct request *req, json_t **ret_role)
@@ -50,158 +49,72 @@ static int find(struct request *req, json_t **ret_role)
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", capture(req, "name")) : rc;
 }
 
-/* ---- Changing the password ---- */
-
-/* To the next one. ERR_INVALID: the database refused it. */
-static int set_password(struct request *req, const json_t *config, const json_t *role)
+const char *database_static_username(const json_t *role, bool is_alternate)
 {
-    struct database database = {0};
-    struct err err = {0};
-    int rc = OK;
-    if (database_open(req, json_str(role, "db_name", ""), config, &database, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", json_str(role, "db_name", ""), err_text(&err));
-    if (rc == OK)
-        rc = database_set_password(req, &database, json_list_at(role, "rotation_statements"),
-                                   json_str(role, "username", ""), json_str(role, "next_password", ""));
-    database_close(&database);
-    return rc;
+    return json_str(role, is_alternate ? "alternate_username" : "username", "");
 }
-
-static int check_allowed(struct request *req, const char *name, const json_t *role, json_t **ret_config)
-{
-    int rc = database_config_get(req, json_str(role, "db_name", ""), ret_config);
-    if (rc == OK && !glob_list_fits(json_list_at(*ret_config, "allowed_roles"), name))
-        return fail(req, ERR_INVALID, "\"%s\" is not an allowed role", name);
-    return rc;
-}
-
-/* Commits. */
-static int choose_next(struct request *req, const char *name, const json_t *config, json_t *role)
-{
-    struct buf password = BUF_INIT;
-    int rc = database_make_password(req, config, role, &password);
-    if (rc == OK) {
-        json_object_set_new(role, "next_password", json_string(buf_str(&password)));
-        if (!req->is_internal)
-            json_object_set_new(role, "begun", json_pack("[I, I]", (json_int_t)req->epoch, request_time_s(req)));
-        rc = record_save(req, &role_records, name, role);
-    }
-    buf_close(&password);
-    return rc == OK ? request_commit(req) : rc;
-}
-
-/* One that was begun is gone on with; but a database may refuse a password that it has already: then to another one. */
-static int change_password(struct request *req, const char *name, const json_t *config, json_t *role)
-{
-    bool is_begun = json_object_get(role, "next_password") != NULL;
-    int rc = is_begun ? set_password(req, config, role) : OK;
-    if (is_begun && rc != ERR_INVALID)
-        return rc;
-    rc = choose_next(req, name, config, role);
-    return rc == OK ? set_password(req, config, role) : rc;
-}
-
-static void settle(struct request *req, const char *name, json_t *role)
-{
-    event_if_ok(req, OK, "database/static-creds-create", "static-creds/", name);
-    json_object_set(role, "password", json_object_get(role, "next_password"));
-    json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    json_object_del(role, "next_password");
-    json_object_del(role, "begun");
-}
-
-/* Somebody may have written the role anew meanwhile, or deleted it: ret_role is what there is of it then. */
-static int rotate(struct request *req, const char *name, json_t **ret_role)
-{
-    json_t *role = *ret_role, *config;
-    int rc = check_allowed(req, name, role, &config);
-    if (rc == OK)
-        rc = change_password(req, name, config, role);
-    event_if_failed(req, rc, "database/static-creds-create", "static-creds/", name);
-    event_if_failed(req, rc, "database/rotate", "rotate-role/", name);
-    (void)failpoint("database.after_static_rotate");
-    if (rc == OK)
-        rc = database_static_get(req, name, ret_role);
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", name) : rc;
-    if (json_equal(json_object_get(role, "next_password"), json_object_get(*ret_role, "next_password")))
-        settle(req, name, *ret_role);
-    return event_if_ok(req, record_save(req, &role_records, name, *ret_role), "database/rotate", "rotate-role/", name);
-}
-
-/* By a client's request on this node, which will settle it. One of a former leader will not. */
-static bool is_being_changed(const struct request *req, const json_t *role)
-{
-    const json_t *begun = json_list_at(role, "begun");
-    return begun != NULL && (uint64_t)json_integer_value(json_array_get(begun, 0)) == req->epoch &&
-           request_time_s(req) < json_integer_value(json_array_get(begun, 1)) + SETTLED_S;
-}
-
-/*
- * When the lease has come round. A role that is gone, with its mount or alone, or was made anew with a lease of its
- * own, needs it no more.
- */
-int database_static_revoke(struct request *req, const json_t *data)
-{
-    const char *name = json_str(data, "static_role", "");
-    json_t *role;
-    int rc = database_static_get(req, name, &role);
-    if (rc == ERR_NOTFOUND || req->mount->is_disabled)
-        return OK;
-    if (rc != OK || json_int(role, "number", 0) != json_int(data, "number", 0))
-        return rc;
-    if (is_being_changed(req, role)) {
-        lease_come_again(req, SETTLED_S);
-        return OK;
-    }
-    if (schedule_left_s(req, role) == 0 || json_object_get(role, "next_password") != NULL)
-        rc = rotate(req, name, &role);
-    if (rc == OK)
-        lease_come_again(req, schedule_left_s(req, role));
-    return rc;
-}
-
-/* What the lease says to database_static_revoke(). */
-static json_t *lease_data(const char *name, const json_t *role)
-{
-    return json_pack("{s:s, s:I}", "static_role", name, "number", json_int(role, "number", 0));
-}
-
-static struct lease_terms terms_of(const struct request *req, const json_t *role)
-{
-    return (struct lease_terms){
-        .place = json_str(role, "db_name", ""), .ttl_s = schedule_left_s(req, role), .comes_round = true};
-}
-
-/* The lease may have been put off for longer than the passwords last now. Stores the role. */
-static int look_again(struct request *req, const char *name, json_t *role)
-{
-    const struct lease_terms terms = terms_of(req, role);
-    int rc = lease_look_again(req, &terms, lease_data(name, role), role);
-    return rc == OK ? record_save(req, &role_records, name, role) : rc;
-}
-
-/* ---- The API ---- */
 
 int database_static_exists(struct request *req, bool *ret_exists)
 {
-    return record_exists(req, &role_records, ret_exists);
+    return record_exists(req, &database_static_records, ret_exists);
+}
+
+/* ---- Writing ---- */
+
+static int check_format(struct request *req)
+{
+    static const char *const names[] = {"alternate_username", "skip_import_rotation", "verify_password",
+                                        "disable_automated_rotation"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const json_t *value = json_object_get(req->fields, names[i]);
+        if (json_is_true(value) || json_string_length(value) > 0)
+            return request_require_format(req, FORMAT_2_2, names[i]);
+    }
+    return OK;
+}
+
+static int check_usernames(struct request *req, const json_t *role)
+{
+    const char *names[2];
+    for (size_t i = 0; i < 2; i++) {
+        const char *stored = json_str(role, database_static_users[i], "");
+        names[i] = field_str(req, database_static_users[i], stored);
+        if (stored[0] != '\0' && strcmp(names[i], stored) != 0)
+            return fail(req, ERR_INVALID, "cannot update static account %s", database_static_users[i]);
+    }
+    if (names[1][0] != '\0' && strcmp(names[0], names[1]) == 0)
+        return fail(req, ERR_INVALID, "alternate_username must differ from username");
+    return OK;
+}
+
+/* A tool that writes the first password again must not replace the current one. */
+static void take_fields(struct request *req, json_t *role, bool is_new)
+{
+    json_t *given = json_object();
+    bool gives_password = field_str(req, "password", "")[0] != '\0';
+    database_take_given(req, database_static_fields, given);
+    if (!is_new || !gives_password)
+        json_object_del(given, "password");
+    if (!is_new && gives_password)
+        reply_warn(req, "password was ignored: it is used only when the role is created");
+    json_object_update(role, given);
+    json_decref(given);
 }
 
 static int take_given(struct request *req, json_t *role, bool is_new)
 {
-    const char *username = field_str(req, "username", json_str(role, "username", ""));
-    if (!is_new && strcmp(username, json_str(role, "username", "")) != 0)
-        return fail(req, ERR_INVALID, "cannot update static account username");
-    database_take_given(req, database_static_fields, role);
+    int rc = check_usernames(req, role);
+    if (rc != OK || (rc = check_format(req)) != OK)
+        return rc;
+    take_fields(req, role, is_new);
     if (json_str(role, "db_name", "")[0] == '\0')
         return fail(req, ERR_INVALID, "database name is required");
-    if (username[0] == '\0')
+    if (database_static_username(role, false)[0] == '\0')
         return fail(req, ERR_INVALID, "username is a required field to create a static account");
-    int rc = schedule_take(req, role);
+    rc = schedule_take(req, role);
     if (rc != OK)
         return rc;
-    if (!schedule_is_set(role))
+    if (!schedule_is_set(role) && !json_flag(role, "disable_automated_rotation", false))
         return fail(req, ERR_INVALID,
                     is_new && !field_given(req, "rotation_period")
                         ? "rotation_period is required to create static accounts"
@@ -211,61 +124,31 @@ static int take_given(struct request *req, json_t *role, bool is_new)
     return OK;
 }
 
-static int create_now(struct request *req, const char *name, const json_t *config, json_t *role)
+static bool changes(const struct request *req, const json_t *role, const char *field)
 {
-    int rc =
-        event_if_failed(req, set_password(req, config, role), "database/static-creds-create", "static-creds/", name);
-    if (rc != OK) {
-        struct err said = req->err;
-        (void)!lease_cancel(req);
-        req->err = said;
-        return rc;
-    }
-    settle(req, name, role);
-    rc = event_if_ok(req, record_save(req, &role_records, name, role), "database/static-role-create", "static-roles/",
-                     name);
-    if (rc == OK)
-        rc = lease_activate(req);
-    lease_hide(req); /* nobody else has to know of it */
-    return rc;
+    const char *stored = json_str(role, field, "");
+    return strcmp(field_str(req, field, stored), stored) != 0;
 }
 
-int database_static_take_over(struct request *req, const char *name, json_t *role)
+/* A role may be moved to a connection that is written later. */
+static int claim_users(struct request *req, const char *name, const json_t *role)
 {
-    json_object_set_new(role, "number", json_integer(request_time_ns(req)));
-    struct lease_terms terms = terms_of(req, role);
-    if (terms.ttl_s <= 0) /* it is due, but 0 would mean the mount's default */
-        terms.ttl_s = 1;
-    int rc = lease_begin_rounds(req, &terms, lease_data(name, role), role);
-    if (rc == OK)
-        rc = record_save(req, &role_records, name, role);
-    if (rc == OK)
-        rc = lease_activate_at_once(req);
-    lease_hide(req); /* nobody else has to know of it */
-    return rc;
-}
-
-/* The role is there once its password is known: what a dying node leaves of it is a lease that finds none. */
-static int create(struct request *req, const char *name, json_t *role)
-{
-    struct buf password = BUF_INIT;
     json_t *config;
-    json_object_set_new(role, "number", json_integer(request_time_ns(req)));
-    json_object_set_new(role, "rotated", json_integer(request_time_s(req))); /* as it will be, for the lease */
-    int rc = check_allowed(req, name, role, &config);
+    int rc = record_load(req, &(struct record_kind){.dir = "config/"}, json_str(role, "db_name", ""), &config);
     if (rc == OK)
-        rc = database_check_owners(req, config, json_str(role, "username", ""));
+        rc = database_check_role_users(req, config, name, role);
+    return rc == OK || rc == ERR_NOTFOUND ? static_index_add(req, database_static_users, name, role) : rc;
+}
+
+static int update(struct request *req, const char *name, json_t *role)
+{
+    bool changes_users = changes(req, role, "db_name") || changes(req, role, "alternate_username");
+    int rc = take_given(req, role, false);
+    if (rc == OK && changes_users)
+        rc = claim_users(req, name, role);
     if (rc == OK)
-        rc = database_make_password(req, config, role, &password);
-    if (rc == OK) {
-        json_object_set_new(role, "next_password", json_string(buf_str(&password)));
-        const struct lease_terms terms = terms_of(req, role);
-        rc = lease_begin_rounds(req, &terms, lease_data(name, role), role);
-    }
-    buf_close(&password);
-    if (rc == OK)
-        rc = request_commit(req);
-    return rc == OK ? create_now(req, name, config, role) : rc;
+        rc = database_static_reschedule(req, name, role);
+    return event_if_ok(req, rc, "database/static-role-update", "static-roles/", name);
 }
 
 int database_static_write(struct request *req)
@@ -273,19 +156,21 @@ int database_static_write(struct request *req)
     const char *name = capture(req, "name");
     json_t *role;
     int rc = database_static_get(req, name, &role);
-    bool is_new = rc == ERR_NOTFOUND;
-    if (rc != OK && !is_new)
-        return rc;
-    if (is_new) {
-        role = json_pack("{s:[], s:s}", "rotation_statements", "credential_type", "password");
-        request_own(req, role);
-    }
-    rc = take_given(req, role, is_new);
-    if (rc != OK)
-        return rc;
-    if (is_new)
-        return create(req, name, role);
-    return event_if_ok(req, look_again(req, name, role), "database/static-role-update", "static-roles/", name);
+    if (rc != ERR_NOTFOUND)
+        return rc == OK ? update(req, name, role) : rc;
+    role = json_pack("{s:[], s:s}", "rotation_statements", "credential_type", "password");
+    request_own(req, role);
+    rc = take_given(req, role, true);
+    return rc == OK ? database_static_create(req, name, role) : rc;
+}
+
+/* ---- Reading and deleting ---- */
+
+static void warn_if_unverified(struct request *req, const json_t *role)
+{
+    if (json_flag(role, "is_unverified", false) && json_flag(role, "verify_password", true))
+        reply_warn(req, "the password is not verified: the server could not log in with it. Check rotation_statements, "
+                        "or set verify_password=false if this user cannot log in from the server");
 }
 
 static json_t *time_text(const json_t *role)
@@ -297,8 +182,15 @@ static json_t *time_text(const json_t *role)
 
 int database_static_read(struct request *req)
 {
-    static const char *const names[] = {"db_name", "username", "rotation_statements", "credential_type",
-                                        "credential_config"};
+    static const char *const names[] = {"db_name",
+                                        "username",
+                                        "rotation_statements",
+                                        "credential_type",
+                                        "credential_config",
+                                        "alternate_username",
+                                        "skip_import_rotation",
+                                        "verify_password",
+                                        "disable_automated_rotation"};
     json_t *role, *data = json_object();
     request_own(req, data);
     int rc = database_static_get(req, capture(req, "name"), &role);
@@ -309,19 +201,26 @@ int database_static_read(struct request *req)
             json_object_set(data, names[i], json_object_get(role, names[i]));
     schedule_show(role, data);
     json_object_set_new(data, "last_vault_rotation", time_text(role));
+    warn_if_unverified(req, role);
     reply_data(req, json_incref(data));
     return OK;
 }
 
 int database_static_list(struct request *req)
 {
-    return record_list(req, &role_records, NULL);
+    return record_list(req, &database_static_records, NULL);
 }
 
 int database_static_delete(struct request *req)
 {
-    return event_if_ok(req, record_delete(req, &role_records), "database/static-role-delete", "static-roles/",
-                       capture(req, "name"));
+    const char *name = capture(req, "name");
+    json_t *role;
+    int rc = database_static_get(req, name, &role);
+    if (rc == OK)
+        rc = static_index_remove(req, database_static_users, name, role);
+    if (rc == OK || rc == ERR_NOTFOUND)
+        rc = record_delete(req, &database_static_records);
+    return event_if_ok(req, rc, "database/static-role-delete", "static-roles/", name);
 }
 
 int database_static_creds(struct request *req)
@@ -330,19 +229,16 @@ int database_static_creds(struct request *req)
     int rc = find(req, &role);
     if (rc != OK)
         return rc;
-    json_t *data = json_pack("{s:O, s:O, s:I, s:o}", "username", json_object_get(role, "username"), "password",
-                             json_object_get(role, "password"), "ttl", schedule_left_s(req, role),
-                             "last_vault_rotation", time_text(role));
-    schedule_show(role, data);
+    if (json_object_get(role, "password") == NULL)
+        return fail(req, ERR_INVALID, "the password is not known until the role's first rotation");
+    json_t *data = json_pack("{s:s, s:O, s:o}", "username",
+                             database_static_username(role, json_flag(role, "uses_alternate", false)), "password",
+                             json_object_get(role, "password"), "last_vault_rotation", time_text(role));
+    if (schedule_is_on(role)) { /* a ttl of 0 would make clients poll without a pause */
+        json_object_set_new(data, "ttl", json_integer(schedule_left_s(req, role)));
+        schedule_show(role, data);
+    }
+    warn_if_unverified(req, role);
     reply_data(req, data);
     return OK;
-}
-
-int database_static_rotate(struct request *req)
-{
-    json_t *role;
-    int rc = find(req, &role);
-    if (rc == OK)
-        rc = look_again(req, capture(req, "name"), role); /* if this node dies meanwhile */
-    return rc == OK ? rotate(req, capture(req, "name"), &role) : rc;
 }

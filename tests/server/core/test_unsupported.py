@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from lib.client import Answer, Client
-from lib.databases import PASSWORD, PostgreSQL
 from lib.moto import Moto
 from lib.node import Node
 
@@ -116,19 +115,6 @@ def test_an_aws_role_is_not_stored_without_its_bounds(root: Client) -> None:
     root.write("auth/aws/role/web", **role, inferred_entity_type="ec2_instance", bound_vpc_id="vpc-1").refused(400)
     assert root.read("auth/aws/role/web").status == 404
     root.write("auth/aws/role/web", **role, inferred_entity_type="", bound_vpc_id=[], disallow_reauthentication=False).ok()
-
-
-def test_a_password_that_was_to_stay_is_not_changed(root: Client) -> None:
-    database = PostgreSQL()
-    try:
-        database.do("CREATE ROLE shop LOGIN PASSWORD 'old'")
-        root.write("database/config/db", plugin_name=database.plugin, connection_url=database.url, username="admin",
-                   password=PASSWORD, allowed_roles="*").ok()
-        root.write("database/static-roles/shop", db_name="db", username="shop", rotation_period="1h",
-                   skip_import_rotation=True).refused(400)
-        assert database.may("shop", "old")
-    finally:
-        database.close()
 
 
 def test_a_user_of_coffers_own_account_is_not_taken_for_one_of_another(root: Client, moto: Moto) -> None:

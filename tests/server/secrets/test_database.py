@@ -700,30 +700,6 @@ def test_renewals_that_wait_for_the_database_hold_up_nobody_who_computes(root, u
         database.close()
 
 
-def test_two_rotations_at_the_same_time_leave_a_password_that_is_good(nodes, tmp_path):
-    database = PostgreSQL()
-    hold = tmp_path / "hold"
-    hold.touch()
-    try:
-        node = nodes.node(env={"COFFER_FAILPOINTS": f"database.before_rotate=hold:{hold}@1"})
-        node.start()
-        node.ready()
-        configure(node.root, "database", database, verify_connection=False)
-        answers = []
-        slow = threading.Thread(target=lambda: answers.append(node.root.write("database/rotate-root/db")))
-        slow.start()
-        sessions = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'admin' AND backend_type = 'client backend'"
-        wait_for("the first has connected", lambda: database.do(sessions) == ["2"])
-        wait_for("the second is done", lambda: node.root.write("database/rotate-root/db").status == 204)
-        hold.unlink()
-        slow.join(30)
-        assert answers[0].status == 204
-        node.root.read("database/creds/app").ok(200)
-    finally:
-        hold.unlink(missing_ok=True)
-        database.close()
-
-
 def test_a_password_that_the_database_refuses_is_not_tried_again(root, unique):
     database = MariaDB()
     try:

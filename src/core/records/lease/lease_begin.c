@@ -188,7 +188,7 @@ int lease_activate_at_once(struct request *req)
 }
 
 /* Relies on the mount table: disabling or moving the mount revokes only the leases that it finds. */
-static int check_mount_serves(struct request *req)
+int lease_check_mount(struct request *req)
 {
     struct mount_table *table;
     int rc = mount_table_get(req, &table);
@@ -204,7 +204,7 @@ static int try_to_record(struct request *req, const struct lease_terms *terms, j
 {
     int rc = request_begin_txn(req);
     if (rc == OK)
-        rc = check_mount_serves(req);
+        rc = lease_check_mount(req);
     if (rc == OK)
         rc = lease_begin(req, terms, json_incref(data));
     if (rc == OK)

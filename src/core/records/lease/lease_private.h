@@ -195,4 +195,7 @@ int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_
 /* Files an entry with more said about it than a target. Takes over the reference. */
 int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value) MUST_CHECK;
 
+/* ERR_UNAVAILABLE if the request's mount was disabled or moved since the request began. */
+int lease_check_mount(struct request *req) MUST_CHECK;
+
 #endif

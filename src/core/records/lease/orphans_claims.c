@@ -78,6 +78,7 @@ int orphan_claim_static_roles(struct request *req, struct orphan_claims *claims)
         if ((rc = mount_get(req, arena_join(&req->arena, "static-roles/", json_string_value(name), NULL), &role)) != OK)
             return rc;
         orphan_claim(claims, json_str(role, "username", ""), CLAIM_STATIC_ROLE);
+        orphan_claim(claims, json_str(role, "alternate_username", ""), CLAIM_STATIC_ROLE);
         json_decref(role);
     }
     return OK;

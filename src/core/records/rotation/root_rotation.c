@@ -26,11 +26,6 @@ static int load(struct request *req, const char *name, json_t **ret_record)
     return mount_get_settings(req, path_of(req, name), "{}", ret_record);
 }
 
-static bool is_on(const json_t *record)
-{
-    return schedule_is_set(record) && !json_flag(record, "disable_automated_rotation", false);
-}
-
 /* ---- The timer ---- */
 
 static int start_timer(struct request *req, const char *name, json_t *record)
@@ -78,7 +73,7 @@ int root_rotation_run(struct request *req, const json_t *data, root_rotator *rot
     const char *name = json_str(data, "root_rotation", "");
     json_t *record;
     int rc = load(req, name, &record);
-    if (rc != OK || !is_on(record) || req->mount->is_disabled || req->namespace->is_tainted)
+    if (rc != OK || !schedule_is_on(record) || req->mount->is_disabled || req->namespace->is_tainted)
         return rc;
     int64_t left_s = schedule_left_s(req, record);
     if (left_s == 0)
@@ -91,7 +86,7 @@ int root_rotation_done(struct request *req, const char *name)
 {
     json_t *record;
     int rc = load(req, name, &record);
-    if (rc != OK || !is_on(record))
+    if (rc != OK || !schedule_is_on(record))
         return rc;
     json_object_set_new(record, "rotated", json_integer(request_time_s(req)));
     return mount_put(req, path_of(req, name), record);
@@ -125,7 +120,7 @@ static int store(struct request *req, const char *name, json_t *record, bool was
 {
     if (!was_on)
         json_object_set_new(record, "rotated", json_integer(request_time_s(req)));
-    int rc = is_on(record) ? start_timer(req, name, record) : stop_timer(req, record);
+    int rc = schedule_is_on(record) ? start_timer(req, name, record) : stop_timer(req, record);
     return rc == OK ? mount_put(req, path_of(req, name), record) : rc;
 }
 
@@ -135,14 +130,15 @@ int root_rotation_configure(struct request *req, const char *name, const char *o
     int rc = load(req, name, &record);
     if (rc != OK)
         return rc;
-    bool was_on = is_on(record);
+    bool was_on = schedule_is_on(record);
     if (!take_fields(req, record) && !was_on)
         return OK;
     if ((rc = schedule_take(req, record)) != OK)
         return rc;
-    if (is_on(record) && !was_on && (rc = request_require_format(req, FORMAT_EVENTS, "automatic rotation")) != OK)
+    if (schedule_is_on(record) && !was_on &&
+        (rc = request_require_format(req, FORMAT_EVENTS, "automatic rotation")) != OK)
         return rc;
-    if (is_on(record) && obstacle != NULL)
+    if (schedule_is_on(record) && obstacle != NULL)
         return fail(req, ERR_INVALID, "automatic rotation is not possible: %s; set disable_automated_rotation=true",
                     obstacle);
     return store(req, name, record, was_on);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rotation.h — replacing a password or access key at another service, for root credentials and static roles.
+ *
+ *     lock the login → stage → apply → try the new secret → activate → unlock
+ *
+ * The node may die after any step, so `stage` stores what the next leader needs. The old secret is replaced only after
+ * the new one was tried. For ROUTE_BLOCKS handlers and revoke(); all errors set the request's message.
+ */
+#ifndef COFFER_CORE_ENGINE_ROTATION_H
+#define COFFER_CORE_ENGINE_ROTATION_H
+
+#include "core/engine/request.h"
+
+typedef int rotation_step(struct request *req, void *arg);
+
+struct rotation_steps {
+    /* A transaction: stores the new password beside the old one, or a note that a key will be created. Optional. */
+    rotation_step *stage;
+    /* Changes the secret at the target. ERR_INVALID: it refused. Other errors: the outcome is unknown. */
+    rotation_step *apply;
+    /* Logs in with the new secret. */
+    rotation_step *try_new;
+    /* A transaction: makes the new secret the current one. */
+    rotation_step *activate;
+
+    /* For passwords, where the new one replaces the old one at the target. Both or neither. */
+    bool (*old_works)(struct request *req, void *arg);
+    /* A transaction: forgets the new password, after the target has refused it and the old one has logged in. */
+    rotation_step *discard;
+
+    /* Whether to go on if the target accepted the change, but neither password logs in from here. NULL: no. */
+    bool (*allows_unverified)(struct request *req, void *arg);
+};
+
+/*
+ * Runs fn while no other request to this mount holds the lock of this login. fn gets a new snapshot, and must read its
+ * records again. Take the lock before a slot at the target. Errors: those of fn and of target_enter().
+ */
+int rotation_with_lock(struct request *req, const char *login, rotation_step *fn, void *arg) MUST_CHECK;
+
+/* The caller holds the lock. After an error, what was staged stays, unless it was discarded. */
+int rotation_run(struct request *req, const struct rotation_steps *steps, void *arg) MUST_CHECK;
+
+/*
+ * Runs fn on a new snapshot and commits, again after each conflict: a handler that has changed something at a target
+ * cannot start over. The request must have no uncommitted writes.
+ */
+int rotation_transact(struct request *req, rotation_step *fn, void *arg) MUST_CHECK;
+
+/* A password by this policy (password_store.h), owned by the request's arena. */
+int rotation_new_password(struct request *req, const char *policy, const char **ret_password) MUST_CHECK;
+
+#endif

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/engine/rotation.h"
+
+#include <assert.h>
+#include <unistd.h>
+
+#include "core/engine/password_store.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/request/request_run.h"
+#include "storage/txn/txn.h"
+#include "target/target.h"
+
+/* A login may reach a replica that has not seen the change yet. */
+#define LOGIN_TRIES    4
+#define LOGIN_PAUSE_US 500000
+
+int rotation_with_lock(struct request *req, const char *login, rotation_step *fn, void *arg)
+{
+    const struct target_spec spec = {.key = arena_join(&req->arena, "rotation/", req->mount->uuid, "/", login, NULL),
+                                     .slots_max = 1};
+    struct target_slot *lock;
+    struct err err = {0};
+    if (target_enter(request_caller(req), &spec, &lock, &err) != OK)
+        return fail_with(req, &err);
+    int rc = request_commit(req);
+    if (rc == OK)
+        rc = fn(req, arg);
+    target_leave(lock);
+    return rc;
+}
+
+int rotation_new_password(struct request *req, const char *policy, const char **ret_password)
+{
+    struct buf password = BUF_INIT;
+    int rc = password_by_policy(req, policy, &password);
+    if (rc == OK)
+        *ret_password = arena_strdup(&req->arena, buf_str(&password));
+    buf_close(&password);
+    return rc;
+}
+
+/* ---- Transactions ---- */
+
+/* While a mount is moved, its records are copied, and a new secret would stay behind. */
+static int try_transaction(struct request *req, rotation_step *fn, void *arg, bool *ret_conflicts)
+{
+    int rc = request_begin_txn(req);
+    if (rc == OK)
+        rc = lease_check_mount(req);
+    if (rc == OK)
+        rc = fn(req, arg);
+    *ret_conflicts = rc == OK && (rc = request_commit(req)) == ERR_CONFLICT;
+    return rc;
+}
+
+int rotation_transact(struct request *req, rotation_step *fn, void *arg)
+{
+    size_t n_warnings = json_array_size(req->warnings);
+    bool conflicts;
+    int rc;
+    assert(req->txn == NULL || !txn_has_writes(req->txn));
+    do {
+        while (json_array_size(req->warnings) > n_warnings)
+            json_array_remove(req->warnings, n_warnings);
+        rc = try_transaction(req, fn, arg, &conflicts);
+    } while (conflicts && (rc = request_still_leading(req)) == OK);
+    int dropped = rc == OK ? OK : request_begin_txn(req); /* the writes of a failed try */
+    return dropped == OK ? rc : dropped;
+}
+
+/* ---- The steps ---- */
+
+/* Statements can succeed and change another account, or nothing. */
+static int check_accepted(struct request *req, const struct rotation_steps *steps, void *arg)
+{
+    for (int tries = 1;; tries++) {
+        int rc = steps->try_new(req, arg);
+        if (rc == OK || steps->old_works == NULL)
+            return rc;
+        if (!steps->old_works(req, arg))
+            break;
+        if (tries == LOGIN_TRIES)
+            return fail(req, ERR_INVALID,
+                        "the password change was accepted, but only the old password logs in, so it stays in use: "
+                        "check that the change is made for the right account");
+        usleep(LOGIN_PAUSE_US);
+    }
+    int rc = steps->try_new(req, arg); /* the change may have arrived between the two logins */
+    return rc != OK && steps->allows_unverified != NULL && steps->allows_unverified(req, arg) ? OK : rc;
+}
+
+/* The password may be set despite a refusal: by the first of several statements, or by an interrupted attempt. */
+static int check_refused(struct request *req, const struct rotation_steps *steps, void *arg)
+{
+    const struct err refusal = req->err;
+    if (steps->old_works(req, arg))
+        (void)!rotation_transact(req, steps->discard, arg);
+    else if (steps->try_new(req, arg) == OK)
+        return OK;
+    return fail_with(req, &refusal);
+}
+
+int rotation_run(struct request *req, const struct rotation_steps *steps, void *arg)
+{
+    int rc = steps->stage != NULL ? rotation_transact(req, steps->stage, arg) : OK;
+    if (rc != OK)
+        return rc;
+    rc = steps->apply(req, arg);
+    if (rc == OK)
+        rc = check_accepted(req, steps, arg);
+    else if (rc == ERR_INVALID && steps->old_works != NULL)
+        rc = check_refused(req, steps, arg);
+    if (rc != OK)
+        return rc;
+    req->err = (struct err){0};
+    return rotation_transact(req, steps->activate, arg);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * rotate.h — what the rotation of connections and of static roles share.
+ *
+ * Besides its fields, the record of a static role has:
+ *
+ *   "password"            the one that clients get; missing if it is not known yet
+ *   "is_unverified"       the database accepted it, but Coffer could not log in with it
+ *   "uses_alternate"      it is the password of "alternate_username"
+ *   "previous_password"   that of the other of two users
+ *   "next_password"       of a rotation that is not finished; "next_is_alternate" says whose it is
+ *   "rotated", "lease"    see core/engine/schedule.h; the lease is the timer
+ *   "number"              tells the role from earlier ones of its name
+ */
+#ifndef COFFER_SECRETS_DATABASE_ROTATE_H
+#define COFFER_SECRETS_DATABASE_ROTATE_H
+
+#include "core/engine/record.h"
+#include "secrets/database/database_private.h"
+
+/* ---- rotate.c ---- */
+
+/* database_open(), with the request's error set. */
+int database_open_to_rotate(struct request *req, const char *name, const json_t *config,
+                            struct database *ret) MUST_CHECK;
+/* Logs in with exactly this password; username NULL: as the connection's user. Closes the open connection. */
+int database_try_password(struct database *database, const char *username, const char *password,
+                          struct err *err) MUST_CHECK;
+
+/* ---- owner.c ---- */
+
+/* The members of a static role that name users; ends with NULL. */
+extern const char *const database_static_users[];
+/* database_name_login(), owned by the request's arena; "" if the settings are malformed. */
+const char *database_login(struct request *req, const json_t *config, const char *username);
+/* ERR_INVALID, with a message, if a connection or another static role manages one of this role's users. */
+int database_check_role_users(struct request *req, const json_t *config, const char *name,
+                              const json_t *role) MUST_CHECK;
+
+/* ---- static_role.c, static_rotate.c ---- */
+
+extern const struct record_kind database_static_records;
+const char *database_static_username(const json_t *role, bool is_alternate);
+/* Sets or adopts the first password, and stores the role. Commits. */
+int database_static_create(struct request *req, const char *name, json_t *role) MUST_CHECK;
+/* Stores the role, and makes its timer look at it now. */
+int database_static_reschedule(struct request *req, const char *name, json_t *role) MUST_CHECK;
+
+#endif

@@ -1,0 +1,356 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Rotation of database passwords, judged by logging in."""
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+from server.core.test_root_rotation import DAY, due_in_s, restart, started
+from server.secrets.test_database import make_maker, make_user
+
+from lib import released, settings
+from lib.client import Answer, Client, NoAnswer
+from lib.databases import PASSWORD, Database, MariaDB, PostgreSQL
+from lib.node import Node
+from lib.process import wait_for
+from lib.production import Production
+
+pytestmark = pytest.mark.coffer_only
+NO_CHANGE = "SELECT '{{password}}'"
+
+
+class Mount:
+    """A mount with a login of its own, and a user with the password "old" for the static role `app`."""
+
+    def __init__(self, client: Client, path: str, database: Database, **config: object) -> None:
+        self.client, self.path, self.database = client, path, database
+        self.login, self.user = f"coffer_{path}", f"app_{path}"
+        make_maker(database, self.login)
+        make_user(database, self.user)
+        client.write(f"sys/mounts/{path}", type="database").ok(204)
+        self.connect("db", **config)
+
+    def connect(self, name: str, **config: object) -> None:
+        self.write(f"config/{name}", **{"plugin_name": self.database.plugin, "connection_url": self.database.url, "username": self.login,
+                                        "password": PASSWORD, "allowed_roles": "*", **config}).ok(204)
+        self.write(f"roles/{name}", db_name=name, creation_statements=self.database.creation, default_ttl="1h").ok(204)
+
+    def write(self, path: str, **fields: object) -> Answer:
+        return self.client.write(f"{self.path}/{path}", **fields)
+
+    def read(self, path: str) -> Answer:
+        return self.client.read(f"{self.path}/{path}")
+
+    def static_role(self, name: str = "app", **fields: object) -> Answer:
+        return self.write(f"static-roles/{name}", **{"db_name": "db", "username": self.user, "rotation_period": "1h", **fields})
+
+    def second_user(self) -> str:
+        make_user(self.database, f"{self.user}_b")
+        return f"{self.user}_b"
+
+    def static(self, name: str = "app") -> tuple[str, str]:
+        data = self.read(f"static-creds/{name}").ok(200).data
+        return data["username"], data["password"]
+
+    def issues(self, name: str = "db") -> bool:
+        """With a new connection, since an open one outlives its password."""
+        self.write(f"reset/{name}").ok(204)
+        return self.database.may(**self.read(f"creds/{name}").ok(200).data)
+
+
+class GermanPostgreSQL(PostgreSQL):
+    def make(self) -> None:
+        super().make()
+        subprocess.run(["localedef", "-i", "de_DE", "-f", "UTF-8", self.folder / "de_DE.UTF-8"], check=True)
+
+    def server(self) -> list[str]:
+        return ["env", f"LOCPATH={self.folder}", *super().server(), "-c", "lc_messages=de_DE.UTF-8"]
+
+
+@pytest.fixture(scope="module")
+def postgresql() -> Iterator[Database]:
+    with contextlib.closing(PostgreSQL()) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def mariadb() -> Iterator[Database]:
+    with contextlib.closing(MariaDB()) as made:
+        yield made
+
+
+@pytest.fixture
+def admin(shared_production: Production) -> Client:
+    return shared_production.at_standby(shared_production.admin)
+
+
+@pytest.fixture
+def mount(admin: Client, unique: str, postgresql: Database) -> Mount:
+    return Mount(admin, unique, postgresql)
+
+
+def in_parallel(n: int, write: Callable[[int], Answer]) -> None:
+    with concurrent.futures.ThreadPoolExecutor(10) as pool:
+        assert [answer.errors for answer in pool.map(write, range(n)) if answer.status != 204] == []
+
+
+def revive(node: Node, later_s: int = 0) -> None:
+    restart(node, later_s)
+    node.wait_active()
+
+
+# ---- One at a time ----
+
+@pytest.mark.quick
+def test_overlapping_root_rotations_of_a_shared_login_lock_nobody_out(mount: Mount) -> None:
+    mount.connect("twin")
+    for _ in range(3):
+        in_parallel(10, lambda i: mount.write("rotate-root/" + ("db", "twin")[i % 2]))
+        assert mount.issues("db") and mount.issues("twin")
+    assert not mount.database.may(mount.login, PASSWORD)
+
+
+def test_overlapping_static_rotations_leave_a_password_that_logs_in(mount: Mount) -> None:
+    mount.static_role().ok(204)
+    for _ in range(3):
+        in_parallel(10, lambda _: mount.write("rotate-role/app"))
+        assert mount.database.may(*mount.static())
+
+
+def test_a_slow_rotation_does_not_undo_later_ones(nodes: Any, postgresql: Database, unique: str, tmp_path: pathlib.Path) -> None:
+    gate = tmp_path / "gate"
+    gate.touch()
+    node = started(nodes, f"database.before_rotate=hold:{gate}@1")
+    mount = Mount(node.root, unique, postgresql)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        slow = pool.submit(mount.write, "rotate-root/db")
+        wait_for("the first is held", lambda: gate.stat().st_size)
+        later = pool.submit(lambda: [mount.write("rotate-root/db").status for _ in range(2)])
+        concurrent.futures.wait([later], timeout=2)  # their chance to overtake it
+        gate.unlink()
+        assert [slow.result().status, *later.result()] == [204] * 3
+    assert mount.issues() and "former password" not in node.process.text()
+
+
+def test_static_roles_written_ten_at_a_time_all_succeed(mount: Mount) -> None:
+    n = int(os.environ.get("COFFER_STATIC_ROLES", "100"))
+    mount.database.do(";".join(f"CREATE ROLE {mount.user}_{i} LOGIN" for i in range(n)))
+    in_parallel(n, lambda i: mount.static_role(f"r{i}", username=f"{mount.user}_{i}"))
+    assert all(mount.database.may(*mount.static(f"r{i}")) for i in range(0, n, 10))
+
+
+def test_of_roles_created_at_once_for_one_user_only_one_gets_it(mount: Mount) -> None:
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        statuses = list(pool.map(lambda i: mount.static_role(f"r{i}").status, range(6)))
+    assert sorted(statuses) == [204] + [400] * 5 and mount.database.may(*mount.static(f"r{statuses.index(204)}"))
+
+
+# ---- The new password is tried ----
+
+def test_mysql_rotates_the_account_that_coffer_logs_in_as(admin: Client, mariadb: Database, unique: str) -> None:
+    mount = Mount(admin, unique, mariadb)
+    account = f"{mount.login}@'127.0.0.1'"
+    mariadb.do(f"CREATE USER {account} IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON *.* TO {account} WITH GRANT OPTION")
+    mount.write("reset/db").ok(204)
+    mount.write("rotate-root/db").ok(204)
+    assert not mariadb.may(mount.login, PASSWORD) and mount.issues()
+
+
+def test_a_static_rotation_of_the_wrong_mysql_account_keeps_the_working_password(admin: Client, mariadb: Database, unique: str) -> None:
+    mount = Mount(admin, unique, mariadb)
+    mount.static_role().ok(204)
+    before = mount.static()
+    mariadb.do(f"CREATE USER {mount.user}@'127.0.0.1' IDENTIFIED BY '{before[1]}'")
+    mount.write("rotate-role/app").refused(400, "only the old password logs in")
+    assert mariadb.may(*mount.static())
+    mount.static_role(rotation_statements="ALTER USER '{{name}}'@'127.0.0.1' IDENTIFIED BY '{{password}}'").ok(204)
+    mount.write("rotate-role/app").ok(204)
+    assert mariadb.may(*mount.static()) and not mariadb.may(*before)
+
+
+def test_root_statements_that_change_nothing_are_an_error(mount: Mount) -> None:
+    mount.write("config/db", root_rotation_statements=NO_CHANGE).ok(204)
+    mount.write("rotate-root/db").refused(400, "only the old password logs in")
+    assert mount.issues()
+    mount.write("config/db", root_rotation_statements=[]).ok(204)
+    mount.write("rotate-root/db").ok(204)
+    assert mount.issues() and not mount.database.may(mount.login, PASSWORD)
+
+
+def test_a_user_that_cannot_log_in_from_coffer_is_rotated_with_a_warning(mount: Mount) -> None:
+    mount.database.do(f"ALTER ROLE {mount.user} NOLOGIN")
+    mount.static_role(verify_password=True).refused(400, "to verify the password")
+    assert mount.client.list(f"sys/leases/lookup/{mount.path}/static-roles").status == 404
+    mount.static_role().ok(204)
+    mount.write("rotate-role/app").ok(204)
+    assert "not verified" in mount.read("static-creds/app").warnings[0]
+    mount.static_role(verify_password=False).ok(204)
+    mount.database.do(f"ALTER ROLE {mount.user} LOGIN")
+    assert mount.database.may(*mount.static()) and not mount.read("static-creds/app").warnings
+
+
+def test_an_interrupted_rotation_is_survived_in_any_language(nodes: Any) -> None:
+    with contextlib.closing(GermanPostgreSQL()) as database:
+        assert "fehlgeschlagen" in database.ask("admin", "wrong", "SELECT 1").stderr
+        node = started(nodes, "database.after_rotate=kill")
+        mount = Mount(node.root, "db", database)
+        with pytest.raises(NoAnswer):
+            mount.write("rotate-root/db")
+        revive(node)
+        assert mount.issues()
+
+
+@pytest.mark.quick
+def test_a_host_that_missed_the_rotation_is_reached_and_errors_name_every_host(mount: Mount) -> None:
+    database, dead = mount.database, settings.free_port()
+    mount.write("config/db", connection_url=database.url.replace("@", f"@127.0.0.1:{dead},")).ok(204)
+    mount.write("rotate-root/db").ok(204)
+    database.do(f"ALTER ROLE {mount.login} PASSWORD '{PASSWORD}'")
+    assert mount.issues()
+    mount.write("rotate-root/db").ok(204)
+    assert mount.issues() and not database.may(mount.login, PASSWORD) and PASSWORD not in str(mount.read("config/db").data)
+    database.do(f"ALTER ROLE {mount.login} PASSWORD 'unknown'")
+    error, = mount.write("reset/db").errors
+    assert f"port {dead}" in error and f"port {database.port}" in error
+
+
+def test_a_deleted_connection_still_revokes_after_its_login_was_rotated(mount: Mount) -> None:
+    mount.connect("twin")
+    user = mount.read("creds/twin").ok(200)
+    mount.client.delete(f"{mount.path}/config/twin").ok(204)
+    mount.write("rotate-root/db").ok(204)
+    mount.client.write("sys/leases/revoke", lease_id=user.lease_id, sync=True).ok(204)
+    assert not mount.database.may(**user.data)
+
+
+# ---- Time, and upgrades ----
+
+@pytest.mark.parametrize("release", [None, "a63f8f64"])
+def test_a_static_role_that_missed_its_window_waits_for_the_next(nodes: Any, postgresql: Database, unique: str, release: str | None) -> None:
+    node = nodes.released(release, faults=True) if release else started(nodes)
+    mount, due = Mount(node.root, unique, postgresql), time.gmtime(time.time() + 7200)
+    mount.static_role(rotation_period=0, rotation_schedule=f"{due.tm_min} {due.tm_hour} * * *", rotation_window="1h").ok(204)
+    before = mount.static()
+    postgresql.do(f"ALTER ROLE {mount.login} NOLOGIN")
+    revive(node, 7300)
+    wait_for("the rotation has failed", lambda: "cannot be reached" in node.process.text())
+    node.kill()
+    postgresql.do(f"ALTER ROLE {mount.login} LOGIN")
+    node.binary = node.default_binary()
+    revive(node, 8 * 3600)
+    due_in_s(node.root, f"{unique}/static-roles/app")
+    assert mount.static() == before and postgresql.may(*before)
+    revive(node, DAY + 7300)
+    wait_for("it is rotated", lambda: mount.static() != before)
+    assert postgresql.may(*mount.static())
+
+
+@pytest.mark.parametrize(("point", "path"), [("before_rotate", "rotate-root/db"), ("after_rotate", "rotate-root/db"),
+                                             ("after_static_rotate", "rotate-role/app")])
+def test_a_rotation_that_the_last_release_began_is_finished(nodes: Any, postgresql: Database, unique: str, point: str, path: str) -> None:
+    node = nodes.released("a63f8f64", faults=True, env={"COFFER_FAILPOINTS": f"database.{point}=kill"})
+    mount = Mount(node.root, unique, postgresql)
+    mount.static_role(rotation_period=0, rotation_schedule=f"0 {(time.gmtime().tm_hour + 12) % 24} * * *", rotation_window="1h").ok(204)
+    with pytest.raises(NoAnswer):
+        mount.write(path)
+    node.binary = node.default_binary()
+    revive(node)
+    wait_for("the static password logs in", lambda: postgresql.may(*mount.static()))
+    assert mount.issues()
+    mount.write("rotate-root/db").ok(204)
+    assert mount.issues() and not postgresql.may(mount.login, PASSWORD)
+    second = mount.second_user()
+    wait_for("new fields are accepted", lambda: mount.static_role("new", username=second, verify_password=True).status == 204)
+    mount.static_role("again").refused(400, "the static role app takes care")
+
+
+def test_fields_that_an_older_member_would_ignore_are_refused(nodes: Any, postgresql: Database, unique: str) -> None:
+    cluster = nodes.cluster(1, binary=released.binary("a63f8f64"))
+    new = cluster.add_node("new", binary=cluster.nodes[0].default_binary())
+    cluster.ready().hand_over(new)
+    mount = Mount(cluster.root, unique, postgresql)
+    for name, value in [("alternate_username", "b"), ("skip_import_rotation", True), ("disable_automated_rotation", True)]:
+        mount.static_role(**{name: value}).refused(400, name)
+    mount.static_role(skip_import_rotation=False).ok(204)
+    mount.static_role("again").refused(400, "takes care")
+
+
+# ---- Without an outage ----
+
+@pytest.mark.quick
+def test_a_client_that_fetches_once_a_period_never_fails_to_log_in(mount: Mount) -> None:
+    """It fetches at the worst time, just before each rotation. COFFER_ROTATION_PERIOD=5 leaves these to the timer."""
+    period_s = int(os.environ.get("COFFER_ROTATION_PERIOD", "0"))
+    mount.static_role(alternate_username=mount.second_user(), rotation_period=period_s or "1h").ok(204)
+    fetched, logins, done = [mount.static()], [], threading.Event()
+
+    def reconnect() -> None:
+        while not done.is_set():
+            logins.append(mount.database.may(*fetched[-1]))
+
+    def await_login() -> None:
+        goal = len(logins) + 2
+        wait_for("a whole login was made", lambda: len(logins) >= goal, every=0.01)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        stack.callback(done.set)
+        pool.submit(reconnect)
+        while len(set(fetched)) <= 20:
+            if period_s:
+                time.sleep(period_s - time.monotonic() % period_s)
+            else:
+                await_login()
+                mount.write("rotate-role/app").ok(204)
+                await_login()
+            fetched.append(mount.static())
+    assert all(logins) and not mount.database.may(*list(dict.fromkeys(fetched))[-3])
+
+
+def test_a_second_user_can_be_added_once_and_has_no_other_owner(mount: Mount) -> None:
+    mount.static_role().ok(204)
+    first, second = mount.static(), mount.second_user()
+    mount.static_role(alternate_username=mount.user).refused(400, "must differ")
+    mount.static_role(alternate_username=mount.login).refused(400, "logs in as this user")
+    mount.static_role(alternate_username=second).ok(204)
+    mount.static_role(alternate_username="").refused(400, "cannot update")
+    mount.static_role("other", username=second).refused(400, "takes care")
+    mount.write("rotate-role/app").ok(204)
+    assert mount.static()[0] == second and mount.database.may(*mount.static()) and mount.database.may(*first)
+
+
+def test_clients_do_not_get_a_second_user_that_cannot_log_in(mount: Mount) -> None:
+    second = mount.second_user()
+    mount.database.do(f"ALTER ROLE {second} NOLOGIN")
+    mount.static_role(alternate_username=second).ok(204)
+    mount.write("rotate-role/app").refused(400, f"cannot log in as {second}")
+    assert mount.database.may(*mount.static())
+
+
+@pytest.mark.quick
+def test_an_adopted_password_stays_until_it_is_rotated_by_hand(nodes: Any, postgresql: Database, unique: str) -> None:
+    node = started(nodes)
+    mount = Mount(node.root, unique, postgresql)
+    fields = {"skip_import_rotation": True, "disable_automated_rotation": True, "rotation_period": 0}
+    mount.static_role(password="wrong", **fields).refused(400, "to verify the password")
+    mount.static_role(password="old", **fields).ok(204)
+    revive(node, 3 * DAY)
+    due_in_s(node.root, f"{unique}/static-roles/app")
+    assert mount.static() == (mount.user, "old") and postgresql.may(mount.user, "old")
+    assert "password" not in mount.read("static-roles/app").data
+    mount.write("rotate-role/app").ok(204)
+    assert "ignored" in mount.static_role(password="old", **fields).ok(200).warnings[0]
+    assert postgresql.may(*mount.static()) and not postgresql.may(mount.user, "old")
+
+
+def test_a_password_that_was_to_stay_is_not_changed(mount: Mount) -> None:
+    mount.static_role(skip_import_rotation=True).ok(204)
+    mount.read("static-creds/app").refused(400, "not known until")
+    assert mount.database.may(mount.user, "old")
+    mount.write("rotate-role/app").ok(204)
+    assert mount.database.may(*mount.static())
