@@ -104,7 +104,7 @@ class Cluster:
         def leads():
             leader = self.wait_leader()
             if leader is not heir:
-                leader.client(self.root_token).write("sys/step-down", node_id=heir.name)
+                leader.client(self.root_token).write("sys/step-down", node_id=heir.node_id)
             return self.wait_leader() is heir
         wait_for(f"{heir.name} leads", leads, every=0.5)
 

@@ -70,11 +70,15 @@ class Node:
     def address(self):
         return f"https://{self.host}:{self.port}"
 
+    @property
+    def node_id(self) -> str:
+        return self.name
+
     def config(self):
         return f'''
 storage "raft" {{
   path = "{self.data_dir}"
-  node_id = "{self.name}"
+  node_id = "{self.node_id}"
   {self.storage_extra}
 }}
 listener "tcp" {{

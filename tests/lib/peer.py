@@ -41,7 +41,7 @@ class Peer:
 
     def number_of(self, node: Any) -> int:
         """Which a member bears: it stands before its name in the lists of members."""
-        listed = re.search(rb"(?s)(.{8})" + re.escape(f"{node.name} {node.host}:{node.cluster_port}".encode()), self.disk)
+        listed = re.search(rb"(?s)(.{8})" + re.escape(f"{node.node_id} {node.host}:{node.cluster_port}".encode()), self.disk)
         assert listed, f"{node.name} was not a member"
         return int.from_bytes(listed[1], "little")
 
@@ -101,7 +101,7 @@ class Link:
         """These are the members as of this entry, all of them voters."""
         listed = struct.pack("<BQ", 1, len(nodes))
         for node in nodes:
-            listed += struct.pack("<Q", self.peer.number_of(node)) + f"{node.name} {node.host}:{node.cluster_port}\0\1".encode()
+            listed += struct.pack("<Q", self.peer.number_of(node)) + f"{node.node_id} {node.host}:{node.cluster_port}\0\1".encode()
         self.say(MEMBERS, struct.pack(">Q", index) + listed + bytes(-len(listed) % 8))
 
     def every_lie(self, term: int, last: int) -> list[Callable[[], None]]:

@@ -13,6 +13,7 @@ from lib import settings
 
 from . import damage, plugin_mount, subscribers
 from . import load as clients
+from .machine import ship_audit_log
 from .targets import role_of
 from .world import BUILT
 
@@ -107,6 +108,7 @@ def compare_under_load(world, load, target):
 def digests(world, _load):
     """All nodes at the same index, then all down."""
     for _ in range(3):
+        world.check_alive()
         world.wait_level()
         for node in world.nodes:
             node.process.was_killed = True
@@ -138,6 +140,7 @@ def audited(world, load):
     """Each answer that a client has is in one audit log, once; and no other answer is there twice."""
     answers = collections.Counter()
     for node in world.nodes:
+        ship_audit_log(node)
         if not node.audit_file.exists():
             continue
         with open(node.audit_file, encoding="utf-8") as lines:

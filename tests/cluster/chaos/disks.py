@@ -10,16 +10,21 @@ from .world import World
 
 SERVES = "service while a disk hangs or is slow"
 SERVED_WITHIN_S = 5
+AUDIT_HANGS_WITHIN_S = 10  # requests then stop before they reach the Raft log, until the audit device times out
 ELECTED_WITHIN_S = 10
 CRAWL_MS = 1500  # longer than the probe waits, so only a write that bypasses this disk counts
 THROTTLED_MS = 500
 DATA = "/data/"
 
 
-def hang(_world: World, node: Node) -> list[Node]:
+def hang(_world: World, node: Node, path: str = DATA) -> list[Node]:
     for call in ("write", "sync"):
-        node.faults.hang(call, DATA)
+        node.faults.hang(call, path)
     return [node]
+
+
+def hang_raft(world: World, node: Node) -> list[Node]:
+    return hang(world, node, f"{DATA}raft/")
 
 
 def crawl(_world: World, node: Node) -> list[Node]:
@@ -39,10 +44,10 @@ def release(_world: World, nodes: list[Node]) -> None:
             node.faults.delay(call, 0)
 
 
-def serves(despite: str) -> Callable[[World, list[Node]], None]:
+def serves(despite: str, within_s: int = SERVED_WITHIN_S) -> Callable[[World, list[Node]], None]:
     def check(world: World, _nodes: list[Node]) -> None:
-        took = world.time_to_write(limit=2 * SERVED_WITHIN_S)
-        world.timed(SERVES, f"a write despite {despite}", took, SERVED_WITHIN_S)
+        took = world.time_to_write(limit=2 * within_s)
+        world.timed(SERVES, f"a write despite {despite}", took, within_s)
     return check
 
 

@@ -6,7 +6,6 @@ What a fault leaves down or sealed is started and unsealed afterwards (World.men
 import contextlib
 import dataclasses
 import errno
-import shutil
 import signal
 import subprocess
 import typing
@@ -14,7 +13,8 @@ import typing
 from lib.client import NoAnswer
 from lib.process import wait_for
 
-from . import copies, damage, disks
+from . import copies, damage, disks, operations
+from .machine import AUDIT_FILE, wipe
 from .network import OUTSIDE, Network
 from .removed import Liar
 from .targets import IAM_RATE, Aws, Postgres
@@ -188,10 +188,26 @@ def break_disk(call, code, paths):
     return begin
 
 
+def fail_harmlessly(pick: typing.Callable, call: str, paths: tuple[str, ...]) -> typing.Callable:
+    """Calls fail with EIO, but the data stays whole: no node may end over it."""
+    def begin(world, choose):
+        nodes, path = pick(world, choose), choose.choice(paths)
+        for node in nodes:
+            node.faults.fail(call, errno.EIO, path)
+        return nodes, call
+    return begin
+
+
+def end_errors(_world, begun):
+    nodes, call = begun
+    for node in nodes:
+        node.faults.fail(call, 0)
+
+
 def slow_disk(world, choose):
     node = any_node(world, choose)
     node.faults.delay("sync", choose.choice((20, 100, 400)), "/data/")
-    return node, "sync"
+    return [node], "sync"
 
 
 def repair_disk(world, begun):
@@ -311,13 +327,13 @@ def is_member(world, node):
         answer = world.cluster.wait_leader(60).client(world.cluster.root_token, timeout=10).read("sys/storage/raft/configuration")
         return None if answer.status == 307 else [answer.ok(200)]
     [answer] = wait_for("a leader names the members", told, timeout=60)
-    return node.name in {server["node_id"] for server in answer.data["config"]["servers"]}
+    return node.node_id in {server["node_id"] for server in answer.data["config"]["servers"]}
 
 
 def remove_and_wipe(world, choose):
     """A standby is taken out of the group, and its disk replaced by an empty one."""
     node = standby(world, choose)
-    if ask(leader_or_any(world, choose), world, "sys/storage/raft/remove-peer", server_id=node.name) != 204:
+    if ask(leader_or_any(world, choose), world, "sys/storage/raft/remove-peer", server_id=node.node_id) != 204:
         return None  # it may be out or not: heal looks
     world.outsiders.add(node.name)
     wipe(node)
@@ -327,7 +343,7 @@ def remove_and_wipe(world, choose):
 def remove_and_let_speak(world, choose):
     """A standby is taken out, and whoever has its disk tells the others all that a node can say."""
     node = standby(world, choose)
-    if ask(leader_or_any(world, choose), world, "sys/storage/raft/remove-peer", server_id=node.name) != 204:
+    if ask(leader_or_any(world, choose), world, "sys/storage/raft/remove-peer", server_id=node.node_id) != 204:
         return None, None
     world.outsiders.add(node.name)
     node.kill()
@@ -342,15 +358,6 @@ def silence(world, begun):
     join_again(world, node)
 
 
-def wipe(node):
-    node.kill()
-    for path in node.data_dir.iterdir():
-        if path.is_dir():
-            shutil.rmtree(path)
-        else:
-            path.unlink()
-
-
 def join_again(world, node):
     if node is None:  # the answer did not come: was it taken out?
         world.mend()  # a leader that has taken one out, and been heard by nobody, needs all the others to lead again
@@ -359,21 +366,8 @@ def join_again(world, node):
             return
         world.outsiders.add(node.name)
         wipe(node)
-    world.mend()
-    node.start()
-    wait_for(f"{node.name} joins", lambda: joins(world, node), timeout=60)
+    world.join(node)
     world.cluster.wait_voters(len(world.nodes))
-    world.outsiders.discard(node.name)
-
-
-def joins(world, node):
-    """Leadership may be moving yet: it is tried until it succeeds."""
-    try:
-        if world.health(node) not in (200, 429):
-            world.cluster.join(node, through=world.cluster.wait_leader(60, other_than=node))
-    except (AssertionError, NoAnswer):
-        return False
-    return True
 
 
 def one(pick):
@@ -392,7 +386,7 @@ COFFER = ("coffer",)  # what goes through the preload, or concerns the targets
 LASTING = {"where": COFFER, "first_to_heal": True}
 # A repair needs a member with a sound state, and a damaged node does not vote.
 FLIP = {"where": COFFER, "last_to_heal": True,
-        "not_with": ("bit-flip-leader", "bit-flip-standby", "member-replaced", "removed-speaks", "restore")}
+        "not_with": ("bit-flip-leader", "bit-flip-standby", "member-replaced", "machine-replaced", "removed-speaks", "restore")}
 DATA = ("/data/", "/data/raft/", "/data/state/")
 
 FAULTS = {fault.name: fault for fault in (
@@ -419,10 +413,16 @@ FAULTS = {fault.name: fault for fault in (
     Fault("write-errors", break_disk("write", errno.EIO, DATA), repair_disk, where=COFFER),
     Fault("sync-errors", break_disk("sync", errno.EIO, DATA), repair_disk, where=COFFER),
     Fault("no-space-errors", break_disk("write", errno.ENOSPC, DATA), repair_disk, where=COFFER),
-    Fault("audit-errors", break_disk("write", errno.EIO, ("audit.log",)), repair_disk, where=COFFER),
-    Fault("slow-disk", slow_disk, repair_disk, where=COFFER),
+    Fault("audit-errors", fail_harmlessly(one(any_node), "write", (AUDIT_FILE,)), end_errors, where=COFFER),
+    Fault("read-errors-one", fail_harmlessly(one(any_node), "read", DATA), end_errors, lasts=(2, 6), **LASTING),
+    Fault("read-errors-all", fail_harmlessly(all_nodes, "read", DATA), end_errors, lasts=(2, 6), **LASTING),
+    Fault("log-reader-stalls", operations.stall_reader, operations.resume_reader, where=COFFER, alone=True,
+          meanwhile=operations.serves_without_reader),
+    Fault("slow-disk", slow_disk, end_errors, where=COFFER),
     Fault("disk-hangs-leader", on(leader_or_any, disks.hang), disks.release, **LASTING,
-          meanwhile=disks.serves("a leader's disk that hangs")),
+          meanwhile=disks.serves("a leader's disk that hangs", disks.AUDIT_HANGS_WITHIN_S)),
+    Fault("raft-hangs-leader", on(leader_or_any, disks.hang_raft), disks.release, **LASTING,
+          meanwhile=disks.serves("a leader's Raft log that hangs")),
     Fault("disk-hangs-standby", on(standby, disks.hang), disks.release, **LASTING,
           meanwhile=disks.serves("a standby's disk that hangs")),
     Fault("disk-crawls-leader", on(leader_or_any, disks.crawl), disks.release, **LASTING,
@@ -447,6 +447,10 @@ FAULTS = {fault.name: fault for fault in (
     Fault("restore", restore_snapshot, end_quarantine, lasts=(0, 2), where=COFFER, last_to_heal=True),
     Fault("member-replaced", remove_and_wipe, join_again, last_to_heal=True),
     Fault("removed-speaks", remove_and_let_speak, silence, where=COFFER, last_to_heal=True, not_with=("member-replaced",)),
+    Fault("machine-replaced", on(any_node, operations.destroy), operations.replace, where=COFFER, last_to_heal=True,
+          not_with=("member-replaced", "removed-speaks")),
+    Fault("configs-differ", on(standby, operations.lead_with_first_seal), operations.configure_alike, lasts=(0, 1), where=COFFER,
+          alone=True, meanwhile=operations.second_seal_opens),
 )}
 
 

@@ -23,6 +23,7 @@ from lib.damage import SECRET
 
 from . import plugin_mount
 from .go_client import GoClient
+from .machine import AUDIT_FILE
 from .targets import LEASE_S, Aws, Postgres
 
 NOTHING_DONE = ("no active Vault instance found", "Vault is sealed")
@@ -132,7 +133,7 @@ class Load:
             time.sleep(0.1)  # OpenBao: the engine is still being set up
         root.write("sys/mounts/go", type="kv").ok()
         root.write("go/secret", **SECRET).ok()
-        root.write("sys/audit/file", type="file", options={"file_path": "audit.log"}).ok()
+        root.write("sys/audit/file", type="file", options={"file_path": f"data/{AUDIT_FILE}"}).ok()
         root.write("sys/policies/acl/reader", policy=READER).ok()
         for target in self.world.targets.values():
             target.configure(root)

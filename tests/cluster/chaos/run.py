@@ -11,6 +11,7 @@ Ends with 0, or with 1 when anything was violated: then with the seed, the comma
 With 3 when service came back late and all else was as it should be: on a machine that is too busy it may.
 """
 import argparse
+import fcntl
 import os
 import pathlib
 import random
@@ -26,7 +27,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1]))
 
-from cluster.chaos import checks, faults, go_client, plugin_mount, selftest, subscribers  # noqa: E402
+from cluster.chaos import checks, faults, go_client, machine, plugin_mount, selftest, subscribers  # noqa: E402
 from cluster.chaos.load import Load  # noqa: E402
 from cluster.chaos.world import BUILT, LATE, Beyond, World  # noqa: E402
 from lib import settings  # noqa: E402
@@ -46,6 +47,7 @@ def arguments():
     parser.add_argument("--pairs", type=float, default=0.3, help="how often two happen at once")
     parser.add_argument("--longest", type=float, default=60, help="seconds that a fault may last")
     parser.add_argument("--slowdown", type=float, default=1, help="clients pause so many times as long, to use less CPU")
+    parser.add_argument("--redirects", action="store_true", help="standbys redirect requests instead of forwarding them")
     parser.add_argument("--server", choices=("coffer", "bao"), default="coffer")
     # The state's file is written anew all the time, and several entries are in flight, so that each fault may happen amid that.
     parser.add_argument("--failpoints", default="store.compact_always=error,commit.always_far=error",
@@ -58,16 +60,18 @@ def arguments():
 
 def enter_namespaces():
     """This program again, as the first process of namespaces that end with it."""
-    command = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc",
+    command = ["unshare", "--net", "--mount", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc",
                sys.executable, str(HERE / "run.py"), *sys.argv[1:]]
     os.execvpe(command[0], command, {**os.environ, INSIDE: "yes"})
 
 
 def build():
     (BUILT / "chaos").mkdir(parents=True, exist_ok=True)
-    subprocess.run(["go", "build", "-o", f"{BUILT / 'chaos'}/", "./..."], cwd=HERE, check=True)
-    go_client.build()
-    plugin_mount.build()
+    with open(BUILT / "chaos" / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another run may start at the same time
+        subprocess.run(["go", "build", "-o", f"{BUILT / 'chaos'}/", "./..."], cwd=HERE, check=True)
+        go_client.build()
+        plugin_mount.build()
 
 
 # ---- The faults ----
@@ -105,6 +109,7 @@ class Run:
         world.fault_begins()
         undo = []
         for fault in chosen:
+            world.check_alive()  # or a fault that kills would hide an exit
             world.note("begin", fault=fault.name)
             undo.append((fault, fault.begin(world, self.choose)))
             if meanwhile:
@@ -121,6 +126,8 @@ class Run:
         took = world.wait_served()
         world.note("served", after=round(took, 3))
         self.served.append(took)
+        for node in world.nodes:
+            machine.ship_audit_log(node)
         for target in self.compared:
             self.compared[target] += checks.compare_under_load(world, world.load, target)
         names = " + ".join(fault.name for fault in chosen)
@@ -151,7 +158,7 @@ class Run:
 
 
 def carry_out(given, folder):
-    world = World(folder, given.nodes, given.server, given.failpoints)
+    world = World(folder, given.nodes, given.server, given.failpoints, forwards=not given.redirects)
     try:
         load = Load(world, given.seed, given.slowdown)
         load.prepare()
@@ -194,7 +201,7 @@ def report(given, folder, violations):
     if violations:
         print(f"seed {given.seed}; again: {repeat_command(given)}")
     if violations or given.keep:
-        shutil.copytree(folder, kept_folder(folder), ignore=shutil.ignore_patterns("data"))
+        shutil.copytree(folder, kept_folder(folder), ignore=shutil.ignore_patterns("data", "stdout"))
         print(f"logs in {kept_folder(folder)}")
     subprocess.run(["umount", "-l", folder], check=False)
     folder.rmdir()

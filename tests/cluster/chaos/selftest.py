@@ -10,7 +10,7 @@ import sys
 
 from lib import settings
 
-from . import copies, damage, disks, subscribers
+from . import copies, damage, disks, operations, subscribers
 
 SEEDS = 5
 SECONDS = 25
@@ -22,6 +22,7 @@ class Planted:
     failpoints: str  # the mistake; and sleeps that give it more time to show
     faults: str
     found_by: tuple  # checks, one of which must be violated
+    options: tuple = ()
 
 
 PLANTED = (
@@ -37,8 +38,10 @@ PLANTED = (
              "each node comes back")),
     Planted("expiry by wall clock", "bug.time_of_the_wall_clock=error", "clock-leader,clock-all",
             ("no lease is revoked early", "no lease is revoked late")),
-    Planted("a second redirect", "bug.second_redirect=error", "step-down,restart-leader", ("no acknowledged write is lost",)),
-    Planted("a slow disk goes unnoticed", "bug.RULE_SLOW=error", "disk-hangs-leader", (disks.SERVES,)),
+    Planted("a second redirect", "bug.second_redirect=error", "step-down,restart-leader", ("no acknowledged write is lost",),
+            ("--redirects",)),
+    Planted("a dead voter holds up promotions", "bug.RULE_REPLACE=error", "machine-replaced", (operations.REPLACED,)),
+    Planted("a slow disk goes unnoticed", "bug.RULE_SLOW=error", "disk-crawls-leader", (disks.SERVES,)),
     Planted("lost entries go unnoticed", "bug.RULE_LOST=error", "older-disk", (copies.CATCHES_UP,)),
     Planted("a clone is accepted", "bug.clone_accepted=error", "clone", (copies.REFUSED,)),
     Planted("digests are not compared", "bug.digest_ignored=error", "state-differs", (damage.REPAIRED,)),
@@ -100,7 +103,7 @@ def find(planted, first_seed, run):
     """The seed that shows it, or None."""
     for seed in range(first_seed, first_seed + SEEDS):
         command = [sys.executable, str(run), "--seconds", str(SECONDS), "--seed", str(seed), "--faults", planted.faults,
-                   "--pairs", "0", "--longest", "3", "--failpoints", planted.failpoints]
+                   "--pairs", "0", "--longest", "3", "--failpoints", planted.failpoints, *planted.options]
         ran = subprocess.run(command, text=True, capture_output=True, check=False, env=os.environ)
         found = [line.strip() for line in ran.stdout.splitlines() if line.strip().startswith(planted.found_by)]
         if ran.returncode == 1 and found:

@@ -30,8 +30,9 @@ RESUMES = "a subscriber can resume"
 LEDGER, LAST = "kv/data/ledger/", "kv/data/last"
 RESTLESS_S = 1.5
 READ_EVERY_S = 0.1
-# After these, the state or a node's log begins anew. Nothing else may cause a gap.
-MAKE_GAPS = {"restore", "member-replaced", "removed-speaks", "bit-flip-leader", "bit-flip-standby", "state-differs"}
+# After these, the state or a node's log begins anew, or the log cannot be read. Nothing else may cause a gap.
+MAKE_GAPS = {"restore", "member-replaced", "machine-replaced", "removed-speaks", "bit-flip-leader", "bit-flip-standby", "state-differs",
+             "read-errors-one", "read-errors-all"}
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,11 +15,13 @@ from lib import settings
 from lib.certs import Authority
 from lib.client import NoAnswer
 from lib.cluster import Cluster
-from lib.node import Bao, Coffer, Node
+from lib.node import Bao, Node
 from lib.process import BUG, wait_for
+from lib.static_seal import StaticSeal
 from lib.watch import Watch
 
 from . import plugin_mount
+from .machine import AutoUnsealed, Machine
 from .network import OUTSIDE, Network
 from .targets import Aws, Postgres
 
@@ -42,8 +44,8 @@ class Beyond(Exception):
 
 
 class World:
-    def __init__(self, folder, size, server="coffer", failpoints=""):
-        self.folder, self.server = folder, server
+    def __init__(self, folder, size, server="coffer", failpoints="", forwards=True):
+        self.folder, self.server, self.forwards = folder, server, forwards
         self.began = time.monotonic()
         self.violations, self.digests, self.faulty = [], {}, []
         self.lock, self.watch = threading.Lock(), Watch()
@@ -52,15 +54,20 @@ class World:
         self.network = Network([*names, SPARE], BUILT / "chaos" / "network")
         self.authority = Authority(folder)
         self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if server == "coffer"}
-        self.cluster = Cluster(folder, self.authority, 0, cls={"coffer": Coffer, "bao": DirectBao}[server])
+        self.seals = [StaticSeal(folder / "seals", name).stanza(name=name) for name in ("first", "second")]
+        self.cluster = Cluster(folder, self.authority, 0, cls=DirectBao) if server == "bao" else \
+            AutoUnsealed(folder, self.authority, 0, cls=Machine, seals=self.seals, forwards=forwards)
         self.may_end, self.outsiders = {}, set()
         self.flips, self.damaged = collections.Counter(), set()  # by node name: bits flipped so far; not repaired yet
         self.timings = collections.defaultdict(list)  # {what: [seconds]}
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * size)
         for name in names:
-            self._add_node(name, failpoints)
+            self._add_node(name, f"autopilot.any_threshold=error,{failpoints}")
         self.cluster.ready()
         self.nodes = self.cluster.nodes
+        if server == "coffer":
+            self.cluster.root.write("sys/storage/raft/autopilot/configuration", cleanup_dead_servers=True, min_quorum=size,
+                                    dead_server_last_contact_threshold="5s", server_stabilization_time="2s").ok(204)
 
     def _add_node(self, name, failpoints):
         home = self.folder / name
@@ -123,6 +130,13 @@ class World:
                 return node
         return None
 
+    def members(self, field: str) -> dict[str, object]:
+        """That field of each, by node ID. Empty while leadership moves."""
+        try:
+            return {node_id: member[field] for node_id, member in self.cluster.members().items()}
+        except (AssertionError, NoAnswer):
+            return {}
+
     def others(self, node):
         return [other for other in self.nodes if other is not node]
 
@@ -164,7 +178,8 @@ class World:
         for node in self.nodes:
             process = node.process
             if not process.is_running() and not process.was_killed and not self._may_end(node):
-                self.violated("no node ends by itself", f"{node.name} ended with {process.proc.returncode}")
+                self.violated("no node ends by itself", f"{node.name} ended with {process.proc.returncode}: {process.tail(1)}")
+                process.was_killed = True  # reported once
             if BUG.search(process.tail(200)):
                 self.violated("no node ends by itself", f"{node.name} reports a bug of its own: see {process.log}")
 
@@ -190,6 +205,22 @@ class World:
             if node.status()["sealed"]:
                 node.unseal(self.cluster.keys)
         except NoAnswer:
+            return False
+        return True
+
+    def join(self, node: Node) -> None:
+        """Starts an outsider, whose disk is empty, and lets it join."""
+        self.mend()
+        node.start()
+        wait_for(f"{node.name} joins", lambda: self._joins(node), timeout=60)
+        self.outsiders.discard(node.name)
+
+    def _joins(self, node: Node) -> bool:
+        """Leadership may be moving yet: it is tried until it succeeds."""
+        try:
+            if self.health(node) not in (200, 429):
+                self.cluster.join(node, through=self.cluster.wait_leader(60, other_than=node))
+        except (AssertionError, NoAnswer):
             return False
         return True
 

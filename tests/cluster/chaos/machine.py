@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Coffer as it is set up in production: it unseals itself, its audit file is on the data disk, and a collector reads its stdout."""
+import fcntl
+import os
+import pathlib
+import shutil
+import subprocess
+from typing import Any
+
+from lib.auto_seal import initialise
+from lib.cluster import Cluster
+from lib.node import Coffer, Node
+from lib.process import wait_for
+
+AUDIT_FILE = "audit.log"  # in the data directory
+HEAD_BYTES = 4096  # stay, because Coffer appends only to a file that begins like an audit log
+PIPE_BYTES = 4096
+
+
+class Machine(Coffer):
+    """`name` is its host's and stays; `node_id` changes when it is replaced."""
+
+    def __init__(self, *args: Any, seals: list[str], forwards: bool, **options: Any) -> None:
+        super().__init__(*args, **options)
+        self.generation, self.seals, self.forwards = 1, seals, forwards
+        self.collector = self._collect_stdout(self.folder / "stdout")
+
+    def _collect_stdout(self, fifo: pathlib.Path) -> subprocess.Popen:
+        os.mkfifo(fifo)
+        self.launcher += ["sh", "-c", 'exec "$@" >"$0"', fifo]
+        with open(fifo, "r+b", buffering=0) as pipe:  # for writing too, so that it does not end with the node
+            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+            return subprocess.Popen(["cat"], stdin=pipe, stdout=subprocess.DEVNULL)
+
+    @property
+    def node_id(self) -> str:
+        return self.name if self.generation == 1 else f"{self.name}-{self.generation}"
+
+    def config(self) -> str:
+        return super().config() + f"request_forwarding = {str(self.forwards).lower()}\n" + "".join(self.seals)
+
+
+class AutoUnsealed(Cluster):
+    def ready(self, shares: int = 1, threshold: int = 1) -> "AutoUnsealed":
+        self.keys = initialise(self.nodes[0], shares, threshold)
+        for node in self.nodes[1:]:
+            self.join(node)
+        self.wait_voters(len(self.nodes))
+        return self
+
+    def join(self, node: Node, through: Node | None = None, **extra: Any) -> None:
+        node.keys = self.keys
+        node.api("POST", "sys/storage/raft/join", leader_api_addr=(through or self.wait_leader()).address,
+                 leader_ca_cert=self.authority.ca_file.read_text(), **extra).ok(200)
+        wait_for(f"{node.name} has joined", lambda: node.health() in (200, 429), timeout=60)
+
+
+def ship_audit_log(node: Node) -> None:
+    """Moves the new lines to node.audit_file, and frees their room on the small disk. Not while writes to it fail."""
+    source = node.data_dir / AUDIT_FILE
+    if not source.exists():
+        return
+    with open(source, "rb") as new, open(node.audit_file, "ab") as shipped:
+        new.seek(shipped.tell())
+        lines = new.read()
+        shipped.write(lines[:lines.rfind(b"\n") + 1])
+        freed = shipped.tell() - HEAD_BYTES
+    if freed > 0:
+        subprocess.run(["fallocate", "--punch-hole", "--offset", str(HEAD_BYTES), "--length", str(freed), source], check=True)
+
+
+def wipe(node: Node) -> None:
+    """Kills it, and empties its disk. Only the audit log stays, which is checked in the end."""
+    node.kill()
+    for path in node.data_dir.iterdir():
+        if path.is_dir():
+            shutil.rmtree(path)
+        elif path.name != AUDIT_FILE:
+            path.unlink()
