@@ -6,10 +6,10 @@ function(expect_report bug report)
         COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/fails_with.sh "${report}" $<TARGET_FILE:planted> ${bug})
 endfunction()
 
-if(COFFER_SANITIZE)
-    add_executable(planted planted.c)
-    target_link_libraries(planted PRIVATE h2o jansson lmdb raft)
-else()
+add_executable(planted planted.c) # in every build, so that the linter knows its flags
+target_link_libraries(planted PRIVATE h2o jansson lmdb raft)
+
+if(NOT COFFER_SANITIZE)
     foreach(test a_source_with_another_checksum_is_refused an_archive_without_hardening_is_refused
             without_apt_missing_dependencies_are_listed)
         add_test(NAME ${test} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/scripts_test.sh ${test})
