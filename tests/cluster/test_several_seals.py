@@ -173,8 +173,8 @@ def test_a_node_joins_and_a_snapshot_is_restored_with_the_second_seal_alone(node
 @pytest.mark.parametrize("stanzas, text", [
     ('seal "static" {}\nseal "static" {}', 'give each its own "name"'),
     ('seal "shamir" {}\nseal "static" {}', "there is already a seal"),
-    ('seal "static" { name = "a b" }', "letters, digits"),
-    ('seal "static" { priority = "first" }', '"priority" must be a number'),
+    ('seal "static" { name = "a b" }\nseal "static" {}', "letters, digits"),
+    ('seal "static" { name = "a" }\nseal "static" { priority = "first" }', '"priority" must be a number'),
     ("".join(f'seal "static" {{ name = "s{n}" }}\n' for n in range(5)), "more than 4 seals"),
     ('seal "static" {}\nseal "pkcs11" {}', 'seal "pkcs11": lib must be given'),
 ])
