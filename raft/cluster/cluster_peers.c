@@ -16,8 +16,10 @@
 #include "base/format.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
+#include "raft/contact.h"
 #include "raft/driver/member.h"
 
+#define CONTACT_MS        1000
 #define COMPLAIN_MS       60000
 #define COMPLAIN_AFTER_MS 10000
 
@@ -327,11 +329,35 @@ static bool is_welcome(void *ctx, const char *node_id, const char *key, bool is_
     return false;
 }
 
+static bool knows_all_members(void *ctx)
+{
+    struct cluster *cluster = ctx;
+    return cluster_leads(cluster, atomic_load(&cluster->lead_epoch));
+}
+
+static void on_refused(void *ctx)
+{
+    struct cluster *cluster = ctx;
+    atomic_store(&cluster->refused_until, cluster_now() + CONTACT_MS);
+}
+
+bool cluster_hears_leader(struct cluster *cluster)
+{
+    return cluster_now() < atomic_load(&cluster->hears_leader_until);
+}
+
+bool cluster_was_refused(struct cluster *cluster)
+{
+    return cluster_now() < atomic_load(&cluster->refused_until);
+}
+
 static void on_frame(void *ctx, const char *node_id, uint8_t type, const void *payload, size_t len)
 {
     struct cluster *cluster = ctx;
     if (cluster->driver == NULL || strcmp(node_id, cluster->node_id) == 0)
         return;
+    if (type != FRAME_STATUS && type != FRAME_NOTE && strcmp(node_id, cluster->status.leader_id) == 0)
+        atomic_store(&cluster->hears_leader_until, cluster_now() + CONTACT_MS);
     if (type == FRAME_STATUS)
         take_status(cluster, node_id, payload, len);
     else if (type == FRAME_NOTE)
@@ -373,6 +399,8 @@ int cluster_open_net(struct cluster *cluster, struct err *err)
                                         .api_addr = cluster->api_addr,
                                         .ctx = cluster,
                                         .is_welcome = is_welcome,
+                                        .knows_all_members = knows_all_members,
+                                        .on_refused = on_refused,
                                         .on_frame = on_frame,
                                         .on_link = on_link,
                                         .snapshot_write = cluster_snapshot_write,

@@ -282,7 +282,8 @@ struct cluster {
     atomic_uint captures; /* how many peers the state is being sent to */
     atomic_int room;      /* enum cluster_room */
     atomic_bool is_hindered;
-    atomic_bool is_slow;         /* by the driver's word */
+    atomic_uint_least64_t refused_until, hears_leader_until; /* contact.h */
+    atomic_bool is_slow;                                     /* by the driver's word */
     atomic_ullong blocked_since; /* the loop waits for the disk since then; 0: it does not */
     /* snapshots */
     pthread_mutex_t import_lock; /* guards the three below */

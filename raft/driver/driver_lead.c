@@ -278,7 +278,7 @@ static const char *reason_against(const struct driver *driver)
         return "this node is configured not to lead";
     if (driver->sealed)
         return "this node is sealed";
-    return driver->cramped ? "the disk is almost full, or no audit device can log" : NULL;
+    return driver->cramped ? "the disk is almost full, requests make no progress, or no audit device can log" : NULL;
 }
 
 /* Another leads, if one can that is fitter. */

@@ -40,6 +40,10 @@ struct net_options {
      * and by net_review(). NULL: with all whose certificate is signed.
      */
     bool (*is_welcome)(void *ctx, const char *node_id, const char *key, bool is_signed);
+    /* Whether a node that is not welcome may be told that it is not a member; and a peer has told this node so. Or
+     * NULL. */
+    bool (*knows_all_members)(void *ctx);
+    void (*on_refused)(void *ctx);
     /* A frame from a peer whose certificate names it. The payload is valid during the call. */
     void (*on_frame)(void *ctx, const char *node_id, uint8_t type, const void *payload, size_t len);
     /* The link to (dialled) a peer came up, with what its hello said, or went down. */

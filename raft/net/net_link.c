@@ -181,10 +181,22 @@ static int give_channel(struct link *link, struct err *err)
     return OK;
 }
 
+static void send_not_member(struct link *link)
+{
+    const struct net_options *options = &link->net->options;
+    struct err err = {0};
+    if (link->accepted && tls_speaks(&link->tls, NET_ALPN_LINK) && options->knows_all_members != NULL &&
+        options->knows_all_members(options->ctx) && queue_put(&link->queue, FRAME_NOT_MEMBER, "", 0) &&
+        encrypt_some(link, &err) == TLS_OK)
+        push(link);
+}
+
 /* Both sides have proved who they are. A snapshot's connection goes on elsewhere: the link has done its part. */
 static int proven(struct link *link, struct err *err)
 {
     int rc = check_peer(link, err);
+    if (rc == ERR_NOTFOUND)
+        send_not_member(link);
     if (rc != OK)
         return rc;
     if (link->accepted && tls_speaks(&link->tls, NET_ALPN_SNAPSHOT)) {
@@ -205,6 +217,10 @@ static int proven(struct link *link, struct err *err)
 static int take_hello(struct link *link, struct err *err)
 {
     int rc = ERR_INVALID;
+    if (link->reader.type == FRAME_NOT_MEMBER && !link->accepted && link->net->options.on_refused != NULL) {
+        link->net->options.on_refused(link->net->options.ctx);
+        return err_set(err, ERR_UNAVAILABLE, "it says that this node is not a member");
+    }
     if (link->reader.type != FRAME_HELLO)
         return err_set(err, rc, "it does not begin with a hello");
     rc = hello_decode(link->reader.payload, link->reader.len, link->api_addr, err);

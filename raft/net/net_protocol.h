@@ -31,6 +31,8 @@
 #define FRAME_SNAPSHOT_MAX (1u << 20)
 
 #define FRAME_HELLO 0 /* known by its place, the first of a link: types of the driver's may be 0 too */
+/* Empty, in place of the hello of a listener that then closes the connection. Older versions see only a failed link. */
+#define FRAME_NOT_MEMBER 1
 enum { FRAME_SNAPSHOT_BEGIN = 1, FRAME_SNAPSHOT_CHUNK, FRAME_SNAPSHOT_END, FRAME_SNAPSHOT_TAKEN };
 
 /* Collects one frame after the other, each in memory of its own size, from wherever the bytes come. */

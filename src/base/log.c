@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log_private.h"
+#include "base/log_sink.h"
 #include "base/utf8.h"
 
 static const char *const level_names[] = {"TRACE", "DEBUG", "INFO", "WARN", "ERROR"};
@@ -196,26 +197,16 @@ int log_open_file(const char *path, struct err *err)
     return rc;
 }
 
-static void write_whole(int fd, const char *line, size_t len)
-{
-    while (len > 0) {
-        ssize_t n = write(fd, line, len);
-        if (n <= 0)
-            return;
-        line += n;
-        len -= (size_t)n;
-    }
-}
-
-/* One write for a line, so that lines of several threads do not mix. */
+/* An error may be the last line before an exit. For other lines, no thread waits as long as an election timeout. */
 static void put_line(const struct log_entry *entry)
 {
     char line[LOG_LINE_MAX];
     size_t len = log_format(entry, atomic_load(&json_lines), line);
     int file = atomic_load(&log_file);
-    write_whole(STDERR_FILENO, line, len);
+    int patience_ms = entry->level == LOG_ERROR ? 1000 : 200;
+    log_sink_put(LOG_SINK_STDERR, STDERR_FILENO, line, len, patience_ms);
     if (file >= 0)
-        write_whole(file, line, len);
+        log_sink_put(LOG_SINK_FILE, file, line, len, patience_ms);
 }
 
 static void (*diverted)(void *arg, enum log_level level, const char *text);

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/log_sink.h"
 #include "base/log_watch.h"
 #include "base/secret.h"
 #include "config/config.h"
@@ -221,6 +222,7 @@ static int set_log(const struct server *server, struct err *err)
     bool as_json = server->options.log_format != NULL ? strcasecmp(server->options.log_format, "json") == 0
                                                       : server->config->log_json;
     log_configure(level, as_json);
+    log_sinks_start();
     int rc = open_log(server, err);
     if (rc == OK && (server->options.log_rotation != NULL || server->config->log_rotates))
         log_warn("server", CONFIG_NO_ROTATION);

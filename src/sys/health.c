@@ -12,6 +12,7 @@
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/node/watchdog.h"
 #include "raft/files.h"
 #include "sys/handlers.h"
 
@@ -72,6 +73,25 @@ static bool is_stalled(struct core *core, enum core_standing standing)
 }
 
 /*
+ * A caller that accepts a sealed node asks whether the process is alive, as liveness probes and the Go client do. It
+ * gets no failure here unless it names a code: restarting the nodes of a cluster without a leader would only seal them.
+ */
+static int fault_code(struct request *req, int *code)
+{
+    int sealed = 0;
+    int rc = code_of(req, "sealedcode", 503, &sealed);
+    bool is_liveness = sealed < 400;
+    enum node_health health = rc == OK ? watchdog_health(req->core) : NODE_HEALTHY;
+    if (health == NODE_REMOVED)
+        return code_of(req, "removedcode", is_liveness ? *code : 530, code);
+    if (health == NODE_LEADERLESS)
+        return code_of(req, "haunhealthycode", is_liveness ? *code : 474, code);
+    if (health == NODE_STALLED && !is_liveness)
+        *code = 503;
+    return rc;
+}
+
+/*
  * What load balancers are told: who is about to step down is a standby already, though it still serves; who is about
  * to stop, or is stalled, is not to be asked at all, whatever codes were asked for.
  */
@@ -82,6 +102,8 @@ static int judge(struct request *req, enum core_standing *ret_standing, int *ret
     enum core_drain draining = is_open ? core_draining(req->core) : CORE_KEEPS_ON;
     *ret_standing = draining == CORE_KEEPS_ON ? standing : CORE_STANDBY;
     int rc = status_code(req, *ret_standing, ret_code);
+    if (rc == OK && is_open)
+        rc = fault_code(req, ret_code);
     if (draining == CORE_STOPS || (is_open && is_stalled(req->core, standing)))
         *ret_code = 503;
     return rc;
@@ -108,6 +130,7 @@ int sys_health(struct request *req)
         json_object_set_new(data, "disk_slow", json_true());
     if (cluster_is_damaged(core_cluster(req->core)))
         json_object_set_new(data, "state_damaged", json_true());
+    watchdog_describe(req->core, data);
     if (!is_sealed && quarantine_of_state(req->core) != 0)
         json_object_set_new(data, "quarantine", json_true());
     if (!is_sealed) {

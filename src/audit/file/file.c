@@ -4,27 +4,27 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "audit/file/flush.h"
+#include "base/duration.h"
 #include "base/file.h"
 #include "base/json.h"
+#include "base/log.h"
 
-#define PREFIX_MAX 256
+#define PREFIX_MAX     256
+#define TIMEOUT_MS     5000 /* longer than that of sockets: a busy disk can take seconds */
+#define TIMEOUT_MAX_MS 60000
 
 struct audit_file {
-    pthread_mutex_t mutex; /* one entry at a time, so that a torn one can be taken back */
-    char *path;            /* "stdout", "discard", or a file's */
-    char *prefix;          /* with which entries begin */
-    mode_t mode;           /* 0: the file's own */
-    int fd;                /* -1 for discard */
-    bool syncs;            /* each entry, */
-    struct flush flush;    /* by this */
+    char *path;   /* "stdout", "discard", or a file's */
+    char *prefix; /* with which entries begin */
+    mode_t mode;  /* 0: the file's own */
+    int fd;       /* -1 for discard */
+    bool syncs;   /* after each write */
 };
 
 static bool is_file(const char *path)
@@ -137,8 +137,6 @@ static void file_close(void *state)
     struct audit_file *file = state;
     if (file->fd >= 0)
         close(file->fd);
-    pthread_cond_destroy(&file->flush.ended);
-    pthread_mutex_destroy(&file->mutex);
     free(file->path);
     free(file->prefix);
     free(file);
@@ -162,11 +160,9 @@ static int file_open(const json_t *options, void **ret_state, struct err *err)
     struct audit_file *file = must_have(calloc(1, sizeof *file));
     file->path = must_have(strdup(path));
     file->prefix = must_have(strdup(prefix));
-    pthread_mutex_init(&file->mutex, NULL);
     file->mode = mode;
     file->fd = -1;
     file->syncs = syncs;
-    file->flush = (struct flush){.mutex = &file->mutex, .fd = &file->fd, .ended = PTHREAD_COND_INITIALIZER};
     rc = is_file(file->path) ? make_parent(path, err) : OK;
     if (rc == OK)
         rc = open_target(file, &file->fd, err);
@@ -177,28 +173,18 @@ static int file_open(const json_t *options, void **ret_state, struct err *err)
     return rc;
 }
 
-/* Under the mutex. The new file is there before the old one goes. */
-static int reopen(struct audit_file *file, struct err *err)
+/* The new file is there before the old one goes. */
+static int file_reopen(void *state, struct err *err)
 {
+    struct audit_file *file = state;
     int fd;
     int rc = open_target(file, &fd, err);
     if (rc != OK)
         return rc;
-    if (file->syncs)
-        flush_all(&file->flush);
     if (file->fd >= 0)
         close(file->fd);
     file->fd = fd;
     return OK;
-}
-
-static int file_reopen(void *state, struct err *err)
-{
-    struct audit_file *file = state;
-    pthread_mutex_lock(&file->mutex);
-    int rc = reopen(file, err);
-    pthread_mutex_unlock(&file->mutex);
-    return rc;
 }
 
 /* Takes back the part of an entry that found room; a pipe or terminal keeps it. */
@@ -225,22 +211,49 @@ static int write_all(const struct audit_file *file, const char *line, size_t len
     return OK;
 }
 
-static int file_write(void *state, const char *line, size_t len, struct err *err)
+/* Others write to the same pipe, which keeps only short writes in one piece. */
+static int write_lines(const struct audit_file *file, const char *text, size_t len, struct err *err)
+{
+    int rc = OK;
+    for (size_t n; rc == OK && len > 0; text += n, len -= n) {
+        const char *end = memchr(text, '\n', len);
+        n = end != NULL ? (size_t)(end - text) + 1 : len;
+        rc = write_all(file, text, n, err);
+    }
+    return rc;
+}
+
+static int file_write(void *state, const char *text, size_t len, struct err *err)
 {
     struct audit_file *file = state;
-    pthread_mutex_lock(&file->mutex);
-    int rc = file->fd < 0 ? OK : write_all(file, line, len, err);
-    if (rc != OK && is_file(file->path) && reopen(file, NULL) == OK)
-        rc = write_all(file, line, len, err);
-    if (rc == OK && file->syncs)
-        rc = flush_entry(&file->flush, err);
-    pthread_mutex_unlock(&file->mutex);
+    if (!is_file(file->path))
+        return file->fd < 0 ? OK : write_lines(file, text, len, err);
+    int rc = write_all(file, text, len, err);
+    if (rc != OK && file_reopen(file, NULL) == OK)
+        rc = write_all(file, text, len, err);
+    if (rc == OK && file->syncs && fdatasync(file->fd) != 0)
+        return err_set(err, errno == ENOSPC ? ERR_NOSPACE : ERR_IO, "the file cannot be flushed: %s", strerror(errno));
     return rc;
+}
+
+/* Earlier versions stored any value of this option, and those devices must still open. */
+static int file_bound_ms(const json_t *options)
+{
+    const char *text = json_str(options, "write_timeout", NULL);
+    int64_t ns;
+    if (text == NULL)
+        return TIMEOUT_MS;
+    if (duration_parse_ns(text, &ns) == OK && ns / 1000000 >= 1 && ns / 1000000 <= TIMEOUT_MAX_MS)
+        return (int)(ns / 1000000);
+    log_warn("audit", "write_timeout must be from 1ms to 60s. Using %ds", TIMEOUT_MS / 1000);
+    return TIMEOUT_MS;
 }
 
 const struct audit_device audit_file_device = {
     .type = "file",
     .open = file_open,
+    .bound_ms = file_bound_ms,
+    .takes_batches = true,
     .write = file_write,
     .reopen = file_reopen,
     .close = file_close,

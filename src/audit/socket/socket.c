@@ -269,9 +269,10 @@ static int socket_reopen(void *state, struct err *err)
     return OK;
 }
 
-static int socket_bound_ms(const void *state)
+static int socket_bound_ms(const json_t *options)
 {
-    return ((const struct audit_socket *)state)->timeout_ms;
+    int ms;
+    return read_timeout(options, &ms, NULL) == OK ? ms : TIMEOUT_MAX_MS; /* then it does not open either */
 }
 
 const struct audit_device audit_socket_device = {

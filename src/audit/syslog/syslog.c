@@ -156,9 +156,9 @@ static int syslog_reopen(void *state, struct err *err)
     return OK;
 }
 
-static int syslog_bound_ms(const void *state)
+static int syslog_bound_ms(const json_t *options)
 {
-    (void)state;
+    (void)options;
     return BOUND_MS;
 }
 

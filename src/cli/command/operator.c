@@ -41,6 +41,8 @@ static int status(struct cli *cli)
     if (code)
         return EXIT_LOCAL;
     say_next_step(cli, seal);
+    if (json_flag(seal, "removed_from_cluster", false))
+        return EXIT_LOCAL;
     return json_flag(seal, "sealed", true) ? EXIT_REMOTE : EXIT_OK;
 }
 

@@ -76,6 +76,16 @@ static void put_version_rows(const json_t *seal, struct table *table)
         table_row(table, "State", "damaged: waiting for the state of another node");
 }
 
+static void put_fault_row(const json_t *status, struct table *table)
+{
+    if (json_flag(status, "removed_from_cluster", false))
+        table_row(table, "Removed From Cluster", "true");
+    else if (!json_flag(status, "ha_connection_healthy", true))
+        table_row(table, "Health", "cannot reach a leader");
+    else if (json_flag(status, "stalled", false))
+        table_row(table, "Health", "requests make no progress: see the log of this node");
+}
+
 static void put_leader_rows(struct cli *cli, const json_t *status, struct table *table)
 {
     bool is_active = json_flag(status, "is_self", false);
@@ -176,6 +186,7 @@ static void put_node_rows(struct cli *cli, const json_t *status, struct table *t
 static void put_server_rows(struct cli *cli, const json_t *status, struct table *table)
 {
     put_version_rows(status, table);
+    put_fault_row(status, table);
     put_leader_rows(cli, status, table);
     put_node_rows(cli, status, table);
 }

@@ -502,6 +502,17 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A recovery with `peers.json` puts expired leases in quarantine instead of revoking them.",
      .advice = "For the old behaviour, add `coffer operator raft quarantine revoke` to your procedure.",
      .page = "recovery.md"},
+    {.id = "health-codes",
+     .from = UP_TO_A63F8F64,
+     .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "
+               "progress. It returned 200 or 429. `coffer status` exits with 1 on a removed node.",
+     .advice = "Give liveness probes `sealedcode=204`: they then get none of these codes.",
+     .page = "load-balancers.md"},
+    {.id = "audit-file-timeout",
+     .from = UP_TO_A63F8F64,
+     .change = "A `file` audit device fails an entry that is not written within 5 s. Requests waited for ever.",
+     .advice = "For a slower disk, set the device's `write_timeout`.",
+     .page = "audit.md#when-a-device-fails"},
     {.id = "damaged-data",
      .from = UP_TO_A75B8110,
      .change = "A running node checks its state, and reads about 512 KiB a second for that. A damaged record gets 500, "

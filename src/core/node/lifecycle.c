@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/shared_fetch.h"
+#include "base/stall.h"
 #include "core/commit/commit.h"
 #include "core/engine/external.h"
 #include "core/node/cluster/autopilot.h"
@@ -22,6 +23,7 @@
 #include "core/node/expiry/expiry.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/node/watchdog.h"
 #include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/node/namespace/namespace_admin.h"
@@ -95,6 +97,15 @@ static int follow_audit(struct core *core, uint64_t epoch, struct err *err)
     return rc == OK ? request_run_internal(core, epoch, open_audit, core->audit, err) : rc;
 }
 
+/* A new device is opened on this thread, to test it. If that hangs, another node should lead. */
+static int follow_audit_watched(struct core *core, uint64_t epoch, struct err *err)
+{
+    stall_watch_begin();
+    int rc = follow_audit(core, epoch, err);
+    stall_watch_end();
+    return rc;
+}
+
 /* What is activating meanwhile may have begun with the devices of before. */
 static void follow_audit_again(void *arg)
 {
@@ -151,7 +162,7 @@ static void activate(struct core *core, uint64_t epoch)
     if (rc == OK)
         rc = request_run_internal(core, epoch, realm_settle_restore, NULL, &err);
     if (rc == OK)
-        rc = follow_audit(core, epoch, &err);
+        rc = follow_audit_watched(core, epoch, &err);
     if (rc == ERR_INVALID)
         core_note_audit(core, false); /* where one cannot be opened on this node, another may do better */
     if (rc == OK)
@@ -186,8 +197,7 @@ static void activate(struct core *core, uint64_t epoch)
 
 /*
  * Its workers may wait long for the outside, and until they have ended this node cannot be active again: so another one
- * leads meanwhile, if one can; but not when it pauses, for then it has to go on leading. The thread's next step lifts
- * that.
+ * leads meanwhile, if one can; but not when it pauses, for then it has to go on leading.
  */
 static void deactivate(struct core *core)
 {
@@ -204,8 +214,7 @@ static void deactivate(struct core *core)
     pthread_mutex_unlock(&core->node->mutex);
     log_info("core", "this node is no longer active");
     plugin_host_fence();
-    if (!should_lead)
-        cluster_set_hindered(core->cluster, true);
+    watchdog_set_deactivating(core, !should_lead);
     if (core->options.external != NULL) /* first: revocations may be waiting for a plugin */
         core->options.external->deactivate();
     expiry_stop(expiry);
@@ -215,6 +224,7 @@ static void deactivate(struct core *core)
     key_cache_drop_all(); /* a standby would not learn that a key is deleted */
     target_disconnect("");
     audit_close_all(core->audit);
+    watchdog_set_deactivating(core, false);
     pthread_mutex_lock(&core->node->mutex);
     core->node->is_activating = false;
     pthread_cond_broadcast(&core->node->changed);
@@ -242,32 +252,7 @@ static void wait_for_change(struct core *core, bool retry_soon)
     pthread_cond_timedwait(&core->node->changed, &core->node->mutex, &until);
 }
 
-#define HINDERED_MS 30000 /* so long another node leads rather */
-
-static void note_audit(struct core *core, bool is_taken)
-{
-    bool was_taken = atomic_load(&core->node->hindered_until_ms) == 0;
-    if (is_taken && was_taken)
-        return;
-    atomic_store(&core->node->hindered_until_ms, is_taken ? 0 : clock_steady_ms() + HINDERED_MS);
-    if (is_taken != was_taken)
-        core_wake(core);
-}
-
-const struct core_hooks lifecycle_hooks = {.note_audit = note_audit, .wake_expiry = wake_expiry};
-
-/* Whether the node's devices take entries again shows only when it leads: so after a while it may. */
-static bool note_hindrance(struct core *core, bool was_hindered)
-{
-    int64_t until_ms = atomic_load(&core->node->hindered_until_ms);
-    bool is_hindered = until_ms != 0 && clock_steady_ms() < until_ms;
-    if (until_ms != 0 && !is_hindered)
-        atomic_store(&core->node->hindered_until_ms, 0);
-    if (is_hindered && !was_hindered)
-        log_error("core", "no audit device can log, so no requests are served. Another node takes over, if one can");
-    cluster_set_hindered(core->cluster, is_hindered);
-    return is_hindered;
-}
+const struct core_hooks lifecycle_hooks = {.note_audit = watchdog_note_audit, .wake_expiry = wake_expiry};
 
 /* ---- When the state is replaced as a whole ---- */
 
@@ -328,7 +313,6 @@ static void check_keyring(struct core *core)
 static void *lifecycle(void *arg)
 {
     struct core *core = arg;
-    bool is_hindered = false;
     int64_t trusted_ms = clock_steady_ms();
     pthread_setname_np(pthread_self(), "lifecycle");
     pthread_mutex_lock(&core->node->mutex);
@@ -344,14 +328,13 @@ static void *lifecycle(void *arg)
         if (core->node->is_stopping && atomic_load(&core->epoch) == 0)
             break;
         bool settled = atomic_load(&core->epoch) == wanted_epoch(core);
-        is_hindered = note_hindrance(core, is_hindered);
         bool holds_key = seal_migrate_holds(core);
         if (clock_steady_ms() - trusted_ms >= rest_ms()) {
             trusted_ms = clock_steady_ms();
             join_trust_again(core);
             key_cache_drop_unused(trusted_ms - KEY_CACHE_IDLE_MS);
         }
-        wait_for_change(core, !settled || is_hindered || holds_key);
+        wait_for_change(core, !settled || holds_key);
     }
     pthread_mutex_unlock(&core->node->mutex);
     return NULL;

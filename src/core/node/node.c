@@ -20,6 +20,7 @@
 #include "core/node/cluster/locate.h"
 #include "core/node/node_private.h"
 #include "core/node/data_dir.h"
+#include "core/node/watchdog.h"
 #include "core/pipeline/in_flight.h"
 #include "core/pipeline/metrics_routes.h"
 #include "core/records/audit/audit.h"
@@ -218,6 +219,7 @@ void core_close_files(struct core *core)
     pthread_mutex_destroy(&core->node->realm_mutex);
     pthread_cond_destroy(&core->node->changed);
     free((struct mount *)core->system_mount);
+    free(core->node->watchdog);
     free(core->node);
     free(core);
 }
@@ -264,6 +266,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     }
     cluster_set_sealed(core->cluster, true);
     core->commit = commit_start(core->cluster, core->store, &core->metrics, lease_quotas_admission(core->lease_quotas));
+    watchdog_start(core);
     events_start(core->node->events);
     lifecycle_start(core);
     core->node->realm_keeper = realm_keeper_start(core);
@@ -284,6 +287,7 @@ bool core_must_close_files(struct core *core)
 
 void core_end_work(struct core *core, int drain_ms)
 {
+    watchdog_stop(core);
     job_stop(&core->node->tidy_job);
     join_retry_stop(core);
     locator_stop(core->node->locator);

@@ -28,7 +28,6 @@ struct node {
     atomic_int_least64_t active_since_ns;
     atomic_int_least64_t led_recently_until_ms; /* steady clock; cluster/leadership.h */
     atomic_int draining;                        /* enum core_drain */
-    atomic_int_least64_t hindered_until_ms;     /* steady clock; no audit device took an entry: 0: all is well */
     atomic_bool is_restoring;                   /* restore.c */
     atomic_uint catch_up_calls;                 /* seal_catch_up() */
     atomic_bool is_counting;                    /* usage_count() */
@@ -66,6 +65,7 @@ struct node {
 
     struct events *events; /* events/events.h */
     struct background_job tidy_job;
+    struct watchdog *watchdog;
 
     json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
 

@@ -3,6 +3,7 @@
  * request.c — the pipeline: what happens to a request, in order. The table is the map; the steps themselves are in
  * request_enter.c, request_handle.c and request_finish.c.
  */
+#include "base/stall.h"
 #include "core/pipeline/in_flight.h"
 #include "core/pipeline/pipeline.h"
 
@@ -34,6 +35,7 @@
     X(settle)         /* after a failure: nothing of it is kept but the token's use */                                 \
     X(commit)         /* one entry of the log, on a quorum of disks */                                                 \
     X(confirm)        /* is it in the log? If what was read has changed meanwhile: again */                            \
+    X(audit_refusal)  /* the request entry of one that was refused before audit_request */                             \
     X(audit_response) /* before the client has it */                                                                   \
     X(respond)
 
@@ -73,7 +75,7 @@ static void begin_anew(struct request *req)
     req->pipeline->step = 0;
 }
 
-void request_run(struct request *req)
+static void run_steps(struct request *req)
 {
     for (;;) {
         enum step_result result = steps[req->pipeline->step].run(req);
@@ -92,6 +94,17 @@ void request_run(struct request *req)
             req->pipeline->step++;
         }
     }
+}
+
+/* A long request may wait for other services. Any other holds up the clients that share its thread. */
+void request_run(struct request *req)
+{
+    bool is_watched = !req->is_long;
+    if (is_watched)
+        stall_watch_begin();
+    run_steps(req);
+    if (is_watched)
+        stall_watch_end();
 }
 
 struct request *request_new(struct core *core)

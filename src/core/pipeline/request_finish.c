@@ -11,7 +11,6 @@
 #include "core/commit/commit.h"
 #include "core/context/core_private.h"
 #include "core/pipeline/metrics_routes.h"
-#include "core/records/audit/audit.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/quota/quota.h"
@@ -92,6 +91,7 @@ static void committed(void *arg, int rc)
 {
     struct request *req = arg;
     req->pipeline->commit_rc = rc;
+    req->core->n_commits_ended++;
     req->resume(req);
 }
 
@@ -123,6 +123,7 @@ enum step_result step_commit(struct request *req)
     (void)failpoint("request.before_commit");
     req->pipeline->is_committing = req->may_be_durable = true;
     req->pipeline->step++;
+    req->core->n_commits_begun++;
     commit_submit(req->core->commit, req->epoch, request_client(req), batch, committed, req);
     return WAIT;
 }
@@ -157,31 +158,6 @@ enum step_result step_confirm(struct request *req)
         core_wake_expiry(req->core);
     if (req->begins_upgrade)
         mount_upgrade_soon(req->core);
-    return NEXT;
-}
-
-enum step_result step_audit_response(struct request *req)
-{
-    if (is_bare(req) || has_flag(req, ROUTE_NO_AUDIT) || req->pipeline->is_unaudited || req->redirect != NULL)
-        return NEXT;
-    if (!req->pipeline->is_audited && req->rc != ERR_INTERNAL && core_standing(req->core) == CORE_ACTIVE) {
-        /* Refused before its turn: the refusal is on record all the same. */
-        struct err said = req->err;
-        if (audit_log_request(req) == OK)
-            req->err = said;
-    }
-    if (core_standing(req->core) != CORE_ACTIVE) {
-        /* The devices are closed: what cannot be on record is not answered. */
-        if (req->rc == OK && !has_flag(req, ROUTE_LOCAL | ROUTE_FINAL))
-            req->rc = fail(req, ERR_STANDBY, "node is not active");
-        return NEXT;
-    }
-    struct err said = req->err;
-    int rc = audit_log_response(req);
-    if (rc == OK || (req->rc == OK && has_flag(req, ROUTE_FINAL)))
-        req->err = said;
-    else
-        req->rc = rc;
     return NEXT;
 }
 

@@ -9,7 +9,6 @@
 #include "base/json.h"
 #include "base/format.h"
 #include "base/pool.h"
-#include "core/records/audit/audit.h"
 #include "core/context/core_private.h"
 #include "core/engine/field.h"
 #include "core/pipeline/help/help.h"
@@ -21,17 +20,6 @@
 #include "storage/txn/txn.h"
 
 #define SHORT_RECORDS 2000 /* some milliseconds */
-
-enum step_result step_audit_request(struct request *req)
-{
-    if (req->pipeline->is_audited || has_flag(req, ROUTE_NO_AUDIT) || is_bare(req))
-        return NEXT;
-    int rc = audit_log_request(req);
-    if (rc != OK)
-        return failed(req, rc);
-    req->pipeline->is_audited = true;
-    return NEXT;
-}
 
 /* By itself, before a handler that may do something outside. */
 static int take_use(struct request *req)

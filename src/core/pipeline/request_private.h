@@ -8,6 +8,7 @@
 #include <sys/queue.h>
 
 #include "core/pipeline/pipeline.h"
+#include "core/records/audit/audit.h"
 #include "core/records/request/request_run.h"
 
 struct pool;
@@ -34,6 +35,8 @@ struct pipeline {
     struct pool *long_pool; /* where a long request runs, */
     const char *long_for;   /* as the work of this mount or client, */
     const char *client;     /* in turn with other clients' */
+    bool awaits_audit;
+    struct audit_pending audit;
 
     /* Cleared by request_forget(). */
     enum { ASKED_NOT, ASKED_LEADS, ASKED_LEADS_NOT } asked; /* what the other nodes said of its leading */
@@ -61,8 +64,11 @@ enum step_result step_read(struct request *req);
 enum step_result step_log_in(struct request *req); /* inline_login.c */
 enum step_result step_authenticate(struct request *req);
 enum step_result step_authorize(struct request *req);
-/* request_handle.c: what it wants done */
+/* request_audit.c */
 enum step_result step_audit_request(struct request *req);
+enum step_result step_audit_refusal(struct request *req);
+enum step_result step_audit_response(struct request *req);
+/* request_handle.c: what it wants done */
 enum step_result step_handle(struct request *req);
 enum step_result step_grant(struct request *req);
 enum step_result step_leave(struct request *req);
@@ -74,7 +80,6 @@ enum step_result step_wrap(struct request *req);
 enum step_result step_settle(struct request *req);
 enum step_result step_commit(struct request *req);
 enum step_result step_confirm(struct request *req);
-enum step_result step_audit_response(struct request *req);
 enum step_result step_respond(struct request *req);
 
 /* request_reset(), and the same for what the steps have found. */

@@ -16,6 +16,7 @@
 #include "core/node/version.h"
 #include "core/node/seal/shares.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/node/watchdog.h"
 
 /* ---- The stored, or the fetched, configuration of the seal ---- */
 
@@ -315,6 +316,7 @@ json_t *seal_status(struct core *core)
     json_decref(health);
     if (config != NULL && quarantine_of_state(core) != 0)
         json_object_set_new(status, "quarantine", json_true());
+    watchdog_describe(core, status);
     if (cluster_is_slow(core->cluster))
         json_object_set_new(status, "disk_slow", json_true());
     if (cluster_is_damaged(core->cluster))

@@ -24,12 +24,9 @@
 struct open_device {
     struct open_device *next;
     char *path;
-    const struct audit_device *device; /* NULL: not in this binary */
     json_t *record;
     struct audit_format *format;
-    pthread_mutex_t mutex;       /* guards state while it is opened late */
-    void *state;                 /* NULL: not open, or the writer's */
-    struct audit_writer *writer; /* of a device that may hang; NULL: not open, or written to at once */
+    struct audit_writer *writer; /* NULL: this binary has no such device */
 };
 
 struct audit {
@@ -60,52 +57,43 @@ void audit_free(struct audit *audit)
     free(audit);
 }
 
-/* ---- Opening and closing: with the lock held for writing ---- */
+/* ---- Opening and closing ---- */
 
 static void close_device(struct open_device *open)
 {
     if (open->writer != NULL)
         audit_writer_stop(open->writer);
-    if (open->state != NULL)
-        open->device->close(open->state);
     audit_format_free(open->format);
-    pthread_mutex_destroy(&open->mutex);
     json_decref(open->record);
     free(open->path);
     free(open);
 }
 
-/* Under the device's mutex, or before anybody else knows of it. */
-static void try_open(struct open_device *open)
+/* Without the lock, as it may wait for the devices. */
+static void close_devices(struct open_device *open)
 {
-    struct err err = {0};
-    void *state;
-    if (open->device == NULL || open->state != NULL || open->writer != NULL)
-        return;
-    if (open->device->open(json_map_at(open->record, "options"), &state, &err) != OK)
-        log_error("audit", "cannot open the audit device %s: %s", open->path, err_text(&err));
-    else if (open->device->bound_ms != NULL)
-        open->writer = audit_writer_start(open->device, state);
-    else
-        open->state = state;
+    for (struct open_device *next; open != NULL; open = next) {
+        next = open->next;
+        close_device(open);
+    }
 }
 
 static struct open_device *open_device(struct audit *audit, const char *path, json_t *record)
 {
     struct open_device *open = must_have(calloc(1, sizeof *open));
     open->path = must_have(strdup(path));
-    pthread_mutex_init(&open->mutex, NULL);
     open->record = json_incref(record);
     open->format = audit_format_new(json_str(record, "salt", ""), json_map_at(record, "options"));
-    open->device = audit_device_find(audit->core, json_str(record, "type", ""));
-    try_open(open);
+    const struct audit_device *device = audit_device_find(audit->core, json_str(record, "type", ""));
+    if (device != NULL)
+        open->writer = audit_writer_start(device, path, json_map_at(record, "options"), NULL);
     return open;
 }
 
 /* Those that are stored no more, or were made anew under the same path. */
-static void close_stale(struct audit *audit, const json_t *table)
+static struct open_device *unlink_stale(struct audit *audit, const json_t *table)
 {
-    struct open_device **at = &audit->devices;
+    struct open_device **at = &audit->devices, *stale = NULL;
     while (*at != NULL) {
         struct open_device *open = *at;
         if (json_equal(json_object_get(table, open->path), open->record)) {
@@ -113,9 +101,10 @@ static void close_stale(struct audit *audit, const json_t *table)
             continue;
         }
         *at = open->next;
-        atomic_fetch_sub(&audit->n_devices, 1);
-        close_device(open);
+        open->next = stale;
+        stale = open;
     }
+    return stale;
 }
 
 static bool has_device(const struct audit *audit, const char *path)
@@ -126,13 +115,14 @@ static bool has_device(const struct audit *audit, const char *path)
     return false;
 }
 
-static void set_devices(struct audit *audit, json_t *table, json_t *header_rules)
+/* With the lock held for writing. Returns the devices to close. */
+static struct open_device *set_devices(struct audit *audit, json_t *table, json_t *header_rules)
 {
     const char *path;
     json_t *record;
     json_decref(audit->header_rules);
     audit->header_rules = json_incref(header_rules);
-    close_stale(audit, table);
+    struct open_device *stale = unlink_stale(audit, table);
     json_object_foreach(table, path, record)
     {
         if (has_device(audit, path))
@@ -140,8 +130,9 @@ static void set_devices(struct audit *audit, json_t *table, json_t *header_rules
         struct open_device *open = open_device(audit, path, record);
         open->next = audit->devices;
         audit->devices = open;
-        atomic_fetch_add(&audit->n_devices, 1);
     }
+    atomic_store(&audit->n_devices, (int)json_object_size(table));
+    return stale;
 }
 
 /* ---- In line with what is stored ---- */
@@ -149,12 +140,14 @@ static void set_devices(struct audit *audit, json_t *table, json_t *header_rules
 /* Of two changes at the same time, the one that comes here last may have read the older state. */
 static void take_over(struct audit *audit, json_t *table, json_t *header_rules, uint64_t index)
 {
+    struct open_device *stale = NULL;
     pthread_rwlock_wrlock(&audit->lock);
     if (index >= audit->index) {
-        set_devices(audit, table, header_rules);
+        stale = set_devices(audit, table, header_rules);
         audit->index = index;
     }
     pthread_rwlock_unlock(&audit->lock);
+    close_devices(stale);
 }
 
 static int sync_with(struct audit *audit, struct txn *txn)
@@ -181,13 +174,10 @@ int audit_sync(struct audit *audit, struct request *req)
 
 void audit_reopen(struct audit *audit)
 {
-    struct err err = {0};
-    pthread_rwlock_wrlock(&audit->lock);
+    pthread_rwlock_rdlock(&audit->lock);
     for (struct open_device *open = audit->devices; open != NULL; open = open->next)
         if (open->writer != NULL)
             audit_writer_reopen(open->writer);
-        else if (open->state != NULL && open->device->reopen(open->state, &err) != OK)
-            log_error("audit", "cannot reopen the audit device %s: %s", open->path, err_text(&err));
     pthread_rwlock_unlock(&audit->lock);
 }
 
@@ -195,78 +185,64 @@ void audit_close_all(struct audit *audit)
 {
     json_t *none = json_object();
     pthread_rwlock_wrlock(&audit->lock);
-    set_devices(audit, none, none);
+    struct open_device *stale = set_devices(audit, none, none);
     pthread_rwlock_unlock(&audit->lock);
+    close_devices(stale);
     json_decref(none);
 }
 
 /* ---- Writing ---- */
 
-static int write_line(struct open_device *open, const struct buf *line, struct err *err)
-{
-    pthread_mutex_lock(&open->mutex);
-    try_open(open);
-    void *state = open->state;
-    struct audit_writer *writer = open->writer;
-    pthread_mutex_unlock(&open->mutex);
-    if (writer != NULL)
-        return audit_writer_put(writer, (const char *)line->data, line->len, err);
-    if (state == NULL)
-        return err_set(err, ERR_IO, "it is not open");
-    return open->device->write(state, (const char *)line->data, line->len, err);
-}
-
-typedef void entry_format(const struct audit_format *format, const json_t *header_rules, const struct request *req,
-                          struct buf *ret_line);
-
 #define ENTRY_USUAL 2048 /* bytes: most are shorter */
 
-static bool write_to(struct open_device *open, const json_t *header_rules, const struct request *req,
-                     entry_format *format)
+static void on_written(void *arg, const struct err *result)
+{
+    struct audit_pending *pending = arg;
+    pending->n_taken += result->code == OK;
+    if (--pending->n_waiting > 0)
+        return;
+    if (pending->written != NULL)
+        sem_post(pending->written);
+    else
+        pending->req->resume(pending->req);
+}
+
+static void submit(struct open_device *open, const json_t *header_rules, struct audit_pending *pending)
 {
     struct buf line = BUF_INIT;
-    struct err err = {0};
+    pending->n_tried++;
+    if (open->writer == NULL) {
+        log_error("audit", "the audit device %s could not log an entry: its type is unknown", open->path);
+        return;
+    }
     buf_reserve(&line, ENTRY_USUAL);
-    format(open->format, header_rules, req, &line);
-    int rc = write_line(open, &line, &err);
-    if (rc != OK)
-        log_error("audit", "the audit device %s could not log an entry: %s", open->path, err_text(&err));
-    buf_close(&line);
-    return rc == OK;
+    (pending->is_response ? audit_entry_response : audit_entry_request)(open->format, header_rules, pending->req,
+                                                                        &line);
+    pending->n_waiting++;
+    audit_writer_submit(open->writer, &line, on_written, pending);
 }
 
-static void count_entry(struct metric_times *times, metric_counter *failures, int64_t began_us, bool is_taken)
+/* Whether a result is still to come. */
+static bool submit_to_all(struct audit *audit, struct audit_pending *pending)
 {
-    metric_time(times, clock_steady_us() - began_us);
-    if (!is_taken)
-        metric_count(failures);
-}
-
-static int log_entry(struct request *req, entry_format *format, struct metric_times *times, metric_counter *failures)
-{
-    int64_t began_us = clock_steady_us();
-    struct audit *audit = req->core->audit;
-    int n_tried = 0, n_taken = 0;
-    if (atomic_load_explicit(&audit->n_devices, memory_order_acquire) == 0)
-        return OK;
+    pending->began_us = clock_steady_us();
     pthread_rwlock_rdlock(&audit->lock);
-    for (struct open_device *open = audit->devices; open != NULL; open = open->next) {
-        n_tried++;
-        n_taken += write_to(open, audit->header_rules, req, format);
-    }
+    for (struct open_device *open = audit->devices; open != NULL; open = open->next)
+        submit(open, audit->header_rules, pending);
     pthread_rwlock_unlock(&audit->lock);
-    metric_add(&req->core->metrics.audit_device_failures, (uint64_t)(n_tried - n_taken));
-    if (n_tried == 0)
-        return OK;
-    count_entry(times, failures, began_us, n_taken > 0);
-    core_note_audit(req->core, n_taken > 0);
-    if (n_taken > 0)
-        return OK;
-    if (req->route != NULL && (req->route->flags & ROUTE_RESCUES) != 0) {
-        log_warn("audit", "no audit device could log the request to %s, which is processed anyway", req->route->path);
-        return OK;
-    }
-    return fail(req, ERR_INTERNAL, "internal error");
+    return --pending->n_waiting > 0;
+}
+
+static void submit_and_wait(struct audit *audit, struct audit_pending *pending)
+{
+    sem_t written;
+    sem_init(&written, 0, 0);
+    pending->written = &written;
+    if (submit_to_all(audit, pending))
+        while (sem_wait(&written) != 0)
+            continue;
+    pending->written = NULL;
+    sem_destroy(&written);
 }
 
 static bool changes_audit(const struct request *req)
@@ -287,15 +263,46 @@ static void sync_after(struct request *req)
     txn_free(txn);
 }
 
-int audit_log_request(struct request *req)
+bool audit_is_enabled(const struct audit *audit)
 {
-    struct metrics *metrics = &req->core->metrics;
-    return log_entry(req, audit_entry_request, &metrics->audit_request, &metrics->audit_request_failures);
+    return atomic_load(&audit->n_devices) > 0;
 }
 
-int audit_log_response(struct request *req)
+bool audit_log_begin(struct request *req, bool is_response, struct audit_pending *pending)
 {
-    struct metrics *metrics = &req->core->metrics;
-    sync_after(req);
-    return log_entry(req, audit_entry_response, &metrics->audit_response, &metrics->audit_response_failures);
+    struct audit *audit = req->core->audit;
+    *pending = (struct audit_pending){.req = req, .is_response = is_response, .n_waiting = 1};
+    if (is_response)
+        sync_after(req);
+    if (!audit_is_enabled(audit))
+        return false;
+    if (!req->is_long)
+        return submit_to_all(audit, pending);
+    submit_and_wait(audit, pending); /* it has a thread of a pool, and would have to queue for one again */
+    return false;
+}
+
+static void count_entry(struct metrics *metrics, const struct audit_pending *pending)
+{
+    metric_time(pending->is_response ? &metrics->audit_response : &metrics->audit_request,
+                clock_steady_us() - pending->began_us);
+    metric_add(&metrics->audit_device_failures, (uint64_t)(pending->n_tried - pending->n_taken));
+    if (pending->n_taken == 0)
+        metric_count(pending->is_response ? &metrics->audit_response_failures : &metrics->audit_request_failures);
+}
+
+int audit_log_end(const struct audit_pending *pending)
+{
+    struct request *req = pending->req;
+    if (pending->n_tried == 0)
+        return OK;
+    count_entry(&req->core->metrics, pending);
+    core_note_audit(req->core, pending->n_taken > 0);
+    if (pending->n_taken > 0)
+        return OK;
+    if (req->route != NULL && (req->route->flags & ROUTE_RESCUES) != 0) {
+        log_warn("audit", "no audit device could log the request to %s, which is processed anyway", req->route->path);
+        return OK;
+    }
+    return fail(req, ERR_INTERNAL, "internal error");
 }

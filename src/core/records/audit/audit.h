@@ -10,6 +10,8 @@
 #define COFFER_CORE_AUDIT_H
 
 #include <jansson.h>
+#include <semaphore.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -20,9 +22,9 @@ struct audit_device {
     const char *type; /* "file" */
     /* options: object of strings. *ret_state is the device's own. ERR_INVALID with a sentence. */
     int (*open)(const json_t *options, void **ret_state, struct err *err);
-    /* How long a request waits for an entry to be written. NULL: the device does not hang, and is written to by any
-     * thread; else a thread of its own does everything but open, which must not block, and bound_ms. */
-    int (*bound_ms)(const void *state);
+    /* How long a request waits for an entry to be written. The other functions may block: see audit_writer.h. */
+    int (*bound_ms)(const json_t *options);
+    bool takes_batches; /* write() may be given several entries at once */
     /* One entry, ending in '\n', whole or not at all as far as that can be had. */
     int (*write)(void *state, const char *line, size_t len, struct err *err);
     /* SIGHUP: the file may have been rotated. */
@@ -40,9 +42,22 @@ void audit_reopen(struct audit *audit);
 /* Closes all: on sealing and step-down. */
 void audit_close_all(struct audit *audit);
 
+bool audit_is_enabled(const struct audit *audit);
+
+/* An entry on its way to the devices. */
+struct audit_pending {
+    struct request *req;
+    bool is_response;
+    int64_t began_us;
+    int n_tried;
+    atomic_int n_waiting, n_taken;
+    sem_t *written; /* of a request that waits on its thread; or NULL */
+};
+
+/* True: the request must not be touched until req->resume() is called. Then, or after false, call audit_log_end(). */
+bool audit_log_begin(struct request *req, bool is_response, struct audit_pending *pending) MUST_CHECK;
 /* ERR_INTERNAL when devices are enabled and none took the entry. */
-int audit_log_request(struct request *req) MUST_CHECK;
-int audit_log_response(struct request *req) MUST_CHECK;
+int audit_log_end(const struct audit_pending *pending) MUST_CHECK;
 
 /*
  * Has the devices that the configuration names, by path as audit_enable() takes them: enables what is not there, and

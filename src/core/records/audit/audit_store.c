@@ -97,16 +97,11 @@ static int check_options(struct request *req, const json_t *options)
     return rc;
 }
 
-static int write_test(const struct audit_device *device, void *state, const struct buf *line, struct err *err)
+static int write_test(const struct audit_device *device, const json_t *options, void *state, const struct buf *line,
+                      struct err *err)
 {
-    int rc;
-    if (device->bound_ms == NULL) {
-        rc = device->write(state, (const char *)line->data, line->len, err);
-        device->close(state);
-        return rc;
-    }
-    struct audit_writer *writer = audit_writer_start(device, state);
-    rc = audit_writer_put(writer, (const char *)line->data, line->len, err);
+    struct audit_writer *writer = audit_writer_start(device, device->type, options, state);
+    int rc = audit_writer_put(writer, (const char *)line->data, line->len, err);
     audit_writer_stop(writer);
     return rc;
 }
@@ -122,7 +117,7 @@ static int test_device(struct request *req, const struct audit_device *device, c
         return fail(req, ERR_INVALID, "%s", err_text(&err));
     struct audit_format *format = audit_format_new("", options);
     audit_entry_test(format, &line);
-    rc = write_test(device, state, &line, &err);
+    rc = write_test(device, options, state, &line, &err);
     audit_format_free(format);
     buf_close(&line);
     return rc == OK ? OK : fail(req, ERR_INVALID, "audit backend failed test message: %s", err_text(&err));

@@ -1,31 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * audit_writer.h — a thread that writes to one audit device which may hang, so that no request hangs with it.
+ * audit_writer.h — a thread that opens and writes one audit device, so that no thread of a request hangs with it.
  *
- * Whoever has an entry waits until it is written, but not longer than the device's bound. When that is exceeded the
- * device counts as hanging: later entries are refused at once, and one at a time is still tried, without anybody
- * waiting for it. The first one that gets through makes the device good again. So a device that hangs costs the bound
- * once, not once for each request.
+ * An entry that is not written within the device's bound fails, and the device counts as hanging: later entries fail at
+ * once, and one at a time is still tried. The first one that gets through makes the device good again. So a device that
+ * hangs costs the bound once, not once for each request.
  */
 #ifndef COFFER_CORE_AUDIT_WRITER_H
 #define COFFER_CORE_AUDIT_WRITER_H
 
 #include <stddef.h>
 
+#include "base/buf.h"
 #include "core/records/audit/audit.h"
 
 struct audit_writer;
 
-/* Takes over the state, which the device gave when it was opened. */
-struct audit_writer *audit_writer_start(const struct audit_device *device, void *state);
-/* Returns within the bound. Any thread. An error: it is not known to be written. */
+/* Called once, on any thread, possibly before the submit returns. An error: the entry is not known to be written. */
+typedef void audit_written_fn(void *arg, const struct err *result);
+
+/* name: for the server log. state: of the open device, which is taken over; NULL: the thread opens it. */
+struct audit_writer *audit_writer_start(const struct audit_device *device, const char *name, const json_t *options,
+                                        void *state);
+/* Takes over the line's memory. Never waits. Failures are logged. */
+void audit_writer_submit(struct audit_writer *writer, struct buf *line, audit_written_fn *done, void *arg);
+/* The same with a copy, and waiting for the result. */
 int audit_writer_put(struct audit_writer *writer, const char *line, size_t len, struct err *err) MUST_CHECK;
 /* Has the device reopened before the next entry. */
 void audit_writer_reopen(struct audit_writer *writer);
 /*
- * Closes the device. Nobody may be in audit_writer_put(). A thread that still hangs after the bound is left to itself,
- * and frees all once it comes back.
+ * Waits for the results of all entries, and closes the device. A thread that still hangs after the bound is left to
+ * itself, and frees all once it comes back.
  */
 void audit_writer_stop(struct audit_writer *writer);
+/* Whether any writer of this process, even a stopped one, is in a call that has exceeded its bound. */
+bool audit_writer_any_stuck(void);
 
 #endif

@@ -26,9 +26,9 @@ struct pipe_device {
 
 static struct pipe_device device = {.mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
-static int device_bound_ms(const void *state)
+static int device_bound_ms(const json_t *options)
 {
-    (void)state;
+    (void)options;
     return BOUND_MS;
 }
 
@@ -96,7 +96,7 @@ static int setup(void **state)
 {
     device.n_written = device.n_reopened = 0;
     device.hangs = device.fails = device.is_closed = false;
-    *state = audit_writer_start(&type, &device);
+    *state = audit_writer_start(&type, "test/", NULL, &device);
     return 0;
 }
 

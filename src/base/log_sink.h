@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * log_sink.h — a destination of the server log that may hang, such as a full pipe or a frozen disk. A thread writes to
+ * it. While it hangs, 1 MiB of lines is buffered and the rest is dropped.
+ */
+#ifndef COFFER_BASE_LOG_SINK_H
+#define COFFER_BASE_LOG_SINK_H
+
+#include <stddef.h>
+
+enum log_sink_id { LOG_SINK_STDERR, LOG_SINK_FILE, LOG_SINKS };
+
+/* Once, in a process that does not fork. Until then, callers write their lines themselves. */
+void log_sinks_start(void);
+/* Waits until the line is written, so that a crash does not lose it; but not once the sink is patience_ms behind. */
+void log_sink_put(enum log_sink_id id, int fd, const char *line, size_t len, int patience_ms);
+
+#endif

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stall.h — finds threads that are blocked in code that should not wait. A thread that computes, or waits for a CPU, is
+ * not blocked.
+ */
+#ifndef COFFER_BASE_STALL_H
+#define COFFER_BASE_STALL_H
+
+/* Around such code. They may be nested, and make no system call. */
+void stall_watch_begin(void);
+void stall_watch_end(void);
+
+/* Call at an interval. Returns the most samples at which one thread was asleep in the section that it is still in. */
+int stall_sample(void);
+
+#endif
