@@ -14,11 +14,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "base/secret.h"
 
 static pthread_once_t fetch_once = PTHREAD_ONCE_INIT;
 static EVP_CIPHER *aes_256_gcm;
 static EVP_MAC *siphash;
+static EVP_MAC *fips_hmac; /* NULL unless in FIPS mode */
 
 void crypto_must(bool done, const char *what)
 {
@@ -46,6 +48,11 @@ static void fetch(void)
     aes_256_gcm = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
     siphash = fetch_siphash();
     crypto_must(aes_256_gcm != NULL && siphash != NULL, "an algorithm is missing");
+    if (EVP_default_properties_is_fips_enabled(NULL) || OSSL_PROVIDER_available(NULL, "fips") ||
+        failpoint("crypto.fips_hmac")) {
+        fips_hmac = EVP_MAC_fetch(NULL, "HMAC", NULL);
+        crypto_must(fips_hmac != NULL, "HMAC is missing");
+    }
 }
 
 static EVP_CIPHER_CTX *aead_new(const unsigned char key[AEAD_KEY_SIZE], int is_encrypt)
@@ -137,7 +144,34 @@ void aead_peek(EVP_CIPHER_CTX *ctx, struct aead_part aad, const void *sealed, si
 
 struct hmac {
     SHA256_CTX inner, outer; /* that have taken the padded key */
+    EVP_MAC_CTX *fips;       /* in their place: SHA256_Init() bypasses the FIPS module */
 };
+
+/* The key is padded as HMAC does it anyway: the module may refuse a short one, such as an imported audit salt. */
+static EVP_MAC_CTX *fips_hmac_new(const unsigned char *key, size_t size)
+{
+    char digest[] = "SHA256";
+    unsigned char block[SHA256_CBLOCK] = {0};
+    const OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+                                 OSSL_PARAM_construct_end()};
+    if (size > 0)
+        memcpy(block, key, size);
+    EVP_MAC_CTX *ctx = EVP_MAC_CTX_new(fips_hmac);
+    crypto_must(ctx != NULL && EVP_MAC_init(ctx, block, sizeof block, params) == 1, "HMAC");
+    secret_wipe(block, sizeof block);
+    return ctx;
+}
+
+static void fips_hmac_compute(const EVP_MAC_CTX *keyed, const struct aead_part *parts, int n, unsigned char ret[32])
+{
+    size_t len;
+    EVP_MAC_CTX *ctx = EVP_MAC_CTX_dup(keyed);
+    bool done = ctx != NULL;
+    for (int i = 0; i < n; i++)
+        done = done && (parts[i].len == 0 || EVP_MAC_update(ctx, parts[i].data, parts[i].len) == 1);
+    crypto_must(done && EVP_MAC_final(ctx, ret, &len, SHA256_DIGEST_LENGTH) == 1, "HMAC");
+    EVP_MAC_CTX_free(ctx);
+}
 
 static void take_key(SHA256_CTX *hash, const unsigned char *key, size_t size, unsigned char pad)
 {
@@ -153,6 +187,10 @@ struct hmac *hmac_new(const unsigned char *key, size_t size)
 {
     assert(size <= SHA256_CBLOCK);
     struct hmac *hmac = must_have(malloc(sizeof *hmac));
+    pthread_once(&fetch_once, fetch);
+    hmac->fips = fips_hmac != NULL ? fips_hmac_new(key, size) : NULL;
+    if (hmac->fips != NULL)
+        return hmac;
     take_key(&hmac->inner, key, size, 0x36);
     take_key(&hmac->outer, key, size, 0x5c);
     return hmac;
@@ -160,13 +198,19 @@ struct hmac *hmac_new(const unsigned char *key, size_t size)
 
 void hmac_free(struct hmac *hmac)
 {
-    if (hmac != NULL)
-        secret_wipe(hmac, sizeof *hmac);
+    if (hmac == NULL)
+        return;
+    EVP_MAC_CTX_free(hmac->fips);
+    secret_wipe(hmac, sizeof *hmac);
     free(hmac);
 }
 
 void hmac_compute(const struct hmac *hmac, const struct aead_part *parts, int n, unsigned char ret[32])
 {
+    if (hmac->fips != NULL) {
+        fips_hmac_compute(hmac->fips, parts, n, ret);
+        return;
+    }
     unsigned char inner[SHA256_DIGEST_LENGTH];
     struct hmac work = *hmac;
     int done = 1;

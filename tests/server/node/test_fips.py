@@ -131,3 +131,16 @@ def test_in_fips_mode_nodes_form_a_cluster(nodes, fips: dict[str, str]) -> None:
     cluster.ready()
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     cluster.wait_level()
+
+
+def test_the_hmac_of_fips_mode_finds_the_same_records_and_gives_the_same_hashes(nodes) -> None:
+    node = nodes.node()
+    node.start()
+    node.ready().enable_audit()
+    before = node.root.write("sys/audit-hash/file", input="x").ok(200).data["hash"]
+    node.stop()
+    node.env["COFFER_FAILPOINTS"] = "crypto.fips_hmac=error"
+    node.start()
+    node.unseal()
+    node.wait_active()
+    assert node.root.write("sys/audit-hash/file", input="x").ok(200).data["hash"] == before
