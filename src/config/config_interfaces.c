@@ -4,6 +4,7 @@
  */
 #include "config/config_interfaces.h"
 
+#include <limits.h>
 #include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/cidr.h"
+#include "base/regex.h"
 
 /* Nobody's (RFC 5737): the route to it is the default one. Nothing is sent there. */
 #define ANYWHERE "192.0.2.1"
@@ -106,13 +108,28 @@ bool interface_is_private(const struct interface *interface)
 
 /* ---- Selectors: 1 for one that fits, 0 for another, -1 where the value makes no sense ---- */
 
-static int matches(const char *expression, const char *text)
+/* For what only earlier versions took, such as back references and \<word\>. */
+static int matches_posix(const char *expression, const char *text)
 {
     regex_t regex;
     if (regcomp(&regex, expression, REG_EXTENDED | REG_NOSUB) != 0)
         return -1;
     int fits = regexec(&regex, text, 0, NULL, 0) == 0;
     regfree(&regex);
+    return fits;
+}
+
+static int matches(const char *expression, const char *text)
+{
+    struct arena arena;
+    struct err err = {0};
+    const struct regex *regex;
+    long steps = LONG_MAX;
+    arena_init(&arena);
+    bool is_go = strstr(expression, "\\<") == NULL && strstr(expression, "\\>") == NULL &&
+                 regex_compile(&arena, expression, &regex, &err) == OK;
+    int fits = is_go ? regex_search(regex, text, &steps) == REGEX_MATCH : matches_posix(expression, text);
+    arena_close(&arena);
     return fits;
 }
 

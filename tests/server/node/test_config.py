@@ -140,6 +140,7 @@ def test_a_node_that_nobody_can_be_sent_to_says_so(idle):
 @pytest.mark.needs_root
 @pytest.mark.parametrize("template, found", [
     ("{{ GetPrivateIP }}", "10.9.8.7"),
+    ("{{ GetPublicInterfaces | include `name` `(?i)^LO` | attr `address` }}", "8.8.4.4"),
     ("{{ GetPublicInterfaces | attr `address` }}", "8.8.4.4"),
     ("{{ GetPrivateInterfaces | include `network` `10.9.0.0/16|192.168.0.0/16` | attr `address` }}", "10.9.8.7"),
     ("{{ GetPrivateInterfaces | exclude `address` `^10[.]9` | attr `address` }}", "172.16.3.1"),
