@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/record.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -18,6 +19,7 @@ static const char *name_in_path(const struct request *req, const struct record_k
 static json_t *parse_record(struct request *req, const char *text)
 {
     json_t *record = json_read(text, strlen(text));
+    assert(json_is_object(record));
     request_own(req, record);
     return record;
 }
@@ -40,18 +42,28 @@ int record_save(struct request *req, const struct record_kind *kind, const char 
     return mount_put(req, record_path(req, kind, name), record);
 }
 
+/* The captures of the path name the record, and are not part of it. */
+static void take_fields(const struct request *req, json_t *record)
+{
+    for (const struct field *field = req->route->fields; field->name != NULL; field++)
+        if (field_given(req, field->name) && capture(req, field->name) == NULL)
+            json_object_set(record, field->name, field_json(req, field->name));
+}
+
 int record_take(struct request *req, const struct record_kind *kind, json_t **ret_record, bool *ret_is_new)
 {
-    int rc = record_load(req, kind, name_in_path(req, kind), ret_record);
+    assert(req->route->fields != NULL);
+    json_t *stored;
+    int rc = record_load(req, kind, name_in_path(req, kind), &stored);
     if (ret_is_new != NULL)
         *ret_is_new = rc == ERR_NOTFOUND;
-    if (rc == ERR_NOTFOUND) {
-        *ret_record = parse_record(req, kind->defaults != NULL ? kind->defaults : "{}");
-        rc = OK;
-    }
+    if (rc != OK && rc != ERR_NOTFOUND)
+        return rc;
+    *ret_record = parse_record(req, kind->defaults != NULL ? kind->defaults : "{}");
     if (rc == OK)
-        fields_into(req, *ret_record);
-    return rc;
+        json_object_update(*ret_record, stored);
+    take_fields(req, *ret_record);
+    return OK;
 }
 
 int record_exists(struct request *req, const struct record_kind *kind, bool *ret_exists)

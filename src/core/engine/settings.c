@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/engine/settings.h"
 
+#include <assert.h>
+
 #include "base/log.h"
 #include "core/engine/request.h"
 
 void settings_keep(struct request *req, const json_t *stored)
 {
+    assert(req->route->fields != NULL);
     for (const struct field *field = req->route->fields; field->name != NULL; field++) {
         json_t *value = json_object_get(stored, field->name);
         if (value != NULL && !json_is_null(value) && !field_given(req, field->name))
@@ -15,6 +18,7 @@ void settings_keep(struct request *req, const json_t *stored)
 
 int settings_keep_record(struct request *req, const char *path)
 {
+    assert(req->route->fields != NULL); /* at the first write already, when nothing is stored */
     json_t *stored;
     int rc = mount_get(req, path, &stored);
     if (rc != OK)

@@ -373,6 +373,18 @@ static int check_login_address(struct request *req, const struct token *token, c
     return fail(req, ERR_DENIED, "logins from the address that this token was issued to are no longer allowed");
 }
 
+/* A method that forgets token_params_limits() renews nothing. Plugins and token roles have limits of their own. */
+static int renew_within_limits(struct request *req, const struct token *token, struct renew_terms *renewal)
+{
+    const struct mount *mount = req->mount;
+    if (mount->plugin == NULL && strcmp(mount->type, "token") != 0)
+        renewal->login_cidrs = json_null(); /* token_params_limits() replaces it */
+    int rc = mount->engine->renew(req, token->internal, renewal);
+    if (rc == OK && json_is_null(renewal->login_cidrs))
+        return fail(req, ERR_INTERNAL, "the auth method did not apply the limits of the token's role");
+    return rc;
+}
+
 /* A login that cannot be checked again is not extended. Tokens that were created without a role have none. */
 static int check_login(struct request *req, const struct token *token, struct renew_terms *renewal)
 {
@@ -381,7 +393,7 @@ static int check_login(struct request *req, const struct token *token, struct re
         return OK;
     if (token->internal == NULL || mount == NULL || mount->engine == NULL || mount->engine->renew == NULL)
         return fail(req, ERR_DENIED, "the login of this token cannot be checked again; log in again");
-    int rc = mount->engine->renew(req, token->internal, renewal);
+    int rc = renew_within_limits(req, token, renewal);
     return rc == OK ? check_login_address(req, token, renewal->login_cidrs) : rc;
 }
 
