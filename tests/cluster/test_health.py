@@ -8,8 +8,9 @@ import time
 
 import pytest
 
+from lib.client import NoAnswer
 from lib.cluster import Cluster
-from lib.node import NoAnswer, Node
+from lib.node import Node
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -44,7 +45,7 @@ def test_a_stalled_reader_of_both_logs_does_not_stop_a_node_with_a_second_device
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
-    node = nodes.node(start=False)
+    node = nodes.node()
     node.launcher = ["sh", "-c", f'exec "$@" >{pipe} 2>&1', "sh"]
     try:
         node.start()
@@ -64,8 +65,11 @@ def test_if_all_audit_files_hang_the_leadership_does_not_go_round(nodes) -> None
     for node in cluster.nodes:
         node.faults.hang("write", "audit.log")
 
+    def leader() -> Node:
+        return wait_for("a node leads, healthy or not", lambda: next((node for node in cluster.nodes if node.is_leader()), None))
+
     def all_have_tried() -> bool:
-        assert try_write(cluster, cluster.wait_leader()) != 204
+        assert try_write(cluster, leader()) != 204
         return all("no audit device can log, so" in node.process.text() for node in cluster.nodes)
 
     def hand_overs() -> int:
@@ -77,11 +81,11 @@ def test_if_all_audit_files_hang_the_leadership_does_not_go_round(nodes) -> None
         assert all_have_tried()
         time.sleep(0.25)
     assert hand_overs() == before
-    wait_for("the leader fails its check", lambda: balancer_check(cluster.wait_leader()) == 503)
+    wait_for("the leader fails its check", lambda: balancer_check(leader()) == 503)
     for node in cluster.nodes:
         node.faults.clear()
-    wait_for("it passes without a request", lambda: balancer_check(cluster.wait_leader()) == 200)
-    wait_for("writes succeed", lambda: try_write(cluster, cluster.wait_leader()) == 204)
+    wait_for("it passes without a request", lambda: balancer_check(leader()) == 200)
+    wait_for("writes succeed", lambda: try_write(cluster, leader()) == 204)
 
 
 @pytest.mark.parametrize("place", ["request.before_commit", "raft.applier"])

@@ -67,9 +67,10 @@ static bool are_commits_stalled(struct core *core, const struct cluster_status *
 {
     struct watchdog *dog = core->node->watchdog;
     unsigned n_ended = core->n_commits_ended;
-    uint64_t progress = n_ended + status->applied_index;
-    if (n_ended == core->n_commits_begun || progress != dog->commit_progress || core_epoch(core) == 0 ||
-        status->commit_index < status->last_index)
+    bool awaits_apply = status->applied_index < status->commit_index;
+    bool awaits_committer = n_ended != core->n_commits_begun && status->commit_index >= status->last_index;
+    uint64_t progress = status->applied_index + (awaits_apply ? 0 : n_ended); /* a write that times out ends, too */
+    if (!(awaits_apply || awaits_committer) || progress != dog->commit_progress || core_epoch(core) == 0)
         dog->commit_progress_ms = dog->now_ms;
     dog->commit_progress = progress;
     return dog->now_ms - dog->commit_progress_ms >= STALL_MS;
