@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <openssl/sha.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -144,11 +145,22 @@ static int call_unix_time(struct arena *arena, const struct value *args, int n, 
     return OK;
 }
 
+/* Never the same twice, so that it makes names unique even within a millisecond. */
+static int64_t unique_time_ms(void)
+{
+    static _Atomic int64_t latest_ms;
+    int64_t now_ms = clock_wall_ms(), seen_ms = latest_ms, next_ms;
+    do
+        next_ms = now_ms > seen_ms ? now_ms : seen_ms + 1;
+    while (!atomic_compare_exchange_weak(&latest_ms, &seen_ms, next_ms));
+    return next_ms;
+}
+
 static int call_unix_time_millis(struct arena *arena, const struct value *args, int n, struct value *ret,
                                  struct err *err)
 {
     (void)args, (void)n, (void)err;
-    *ret = value_text(value_int(arena, clock_wall_ms()).text);
+    *ret = value_text(value_int(arena, unique_time_ms()).text);
     return OK;
 }
 

@@ -282,6 +282,29 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = UP_TO_A75B8110,
      .change =
          "A PostgreSQL user is locked out before `revocation_statements` drop it, so it cannot log in if they fail."},
+    {.id = "database-owned-objects",
+     .from = UP_TO_A63F8F64,
+     .needs_action = true,
+     .change = "A revoked database user who owns functions, views or other code now stays, locked. PostgreSQL ran them "
+               "with the privileges of Coffer's login afterwards; in MySQL they broke, or the user kept working.",
+     .advice = "In PostgreSQL, review the functions and views that Coffer's login owns, and set `object_owner` in "
+               "roles that run migrations.",
+     .page = "secrets/database.md#what-the-user-has-created"},
+    {.id = "database-revocation",
+     .from = UP_TO_A63F8F64,
+     .change = "`revocation_statements` run even if no user has the generated name, and accounts such as `{{name}}_ro` "
+               "are revoked too. A MySQL user is locked out before statements drop it. A PostgreSQL drop fails and is "
+               "retried if a lock takes over 0.5 s.",
+     .advice = "If a role creates logins of other names, remove those that earlier revocations have left.",
+     .page = "secrets/database.md#what-happens-when-a-lease-ends"},
+    {.id = "database-requests",
+     .from = UP_TO_A63F8F64,
+     .change = "`ttl` in a request for a database user, and a PostgreSQL `connect_timeout` below 15 s, were ignored "
+               "and now take effect. A read-only database gives 502 instead of 400."},
+    {.id = "database-fixed-expiration",
+     .from = FROM_A63F8F64,
+     .change = "Where renewals cannot move `{{expiration}}`, it covers all of them again. Such logins ended before "
+               "their lease."},
     {.id = "lease-revoke-prefix",
      .from = UP_TO_A75B8110,
      .change = "Revoking a prefix or disabling a mount continues after a lease that fails, and still reports the "

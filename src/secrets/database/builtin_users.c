@@ -4,7 +4,6 @@
 
 #include "base/json.h"
 #include "base/log.h"
-#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
@@ -44,13 +43,24 @@ static int choose_name(struct database *database, const struct template_field *f
 }
 
 /* After the database has refused. Returns whether nothing is left. */
-static bool undo(const struct database *database, const struct new_user *user)
+static bool undo(struct database *database, const struct new_user *user)
 {
     const struct statement_values values = {user->name, user->password, 0};
     struct err err = {0};
     if (statements_run(database, json_list_at(user->role, "rollback_statements"), &values, &err) != OK)
         log_info("database", "the rollback_statements of the role %s failed: %s", user->role_name, err_text(&err));
-    return database->sql->drop_user(database->connection, user->name, &err) == OK;
+    enum sql_user_state state;
+    if (accounts_state(database, user->accounts, &state, &err) != OK)
+        return false;
+    const struct leased_user created = {.name = user->name, .accounts = user->accounts, .owner = ""};
+    return state == SQL_USER_ABSENT || builtin_drop_user(database, &created, &err) == OK;
+}
+
+static void warn_of_missing_grant(const struct database *database)
+{
+    const char *warning = database->sql->last_warning != NULL ? database->sql->last_warning(database->connection) : "";
+    if (warning[0] != '\0')
+        reply_warn(database->req, "the user lacks privileges that Coffer's login may not grant: %s", warning);
 }
 
 /* A user who only joins a role conflicts with nobody. If a function hides a grant, the driver retries a conflict. */
@@ -68,11 +78,15 @@ static int create_user(struct database *database, struct new_user *user, struct 
     if (rc != OK)
         return rc;
     rc = statements_run(database, statements, &values, &why);
-    if (rc == OK)
+    if (rc == OK) {
+        warn_of_missing_grant(database);
         return OK;
-    user->may_exist = rc != ERR_UPSTREAM || !undo(database, user);
-    return err_set(err, rc == ERR_UPSTREAM ? ERR_INVALID : rc, "cannot create the user in %s: %s", database->name,
-                   err_text(&why));
+    }
+    enum sql_failure failure = database->sql->last_failure(database->connection, user->name);
+    /* A user that existed already is somebody else's. */
+    user->may_exist = rc != ERR_UPSTREAM || (failure != SQL_DUPLICATE && !undo(database, user));
+    return err_set(err, rc == ERR_UPSTREAM && failure != SQL_READ_ONLY ? ERR_INVALID : rc,
+                   "cannot create the user in %s: %s", database->name, err_text(&why));
 }
 
 /* ---- Changing ---- */
@@ -94,42 +108,6 @@ static int renew_user(struct database *database, const char *username, int64_t u
     return statements_run(database, statements, &(struct statement_values){username, "", until_s}, err);
 }
 
-/* ---- Revoking ---- */
-
-/* Statements of an operator's need not bear that the user is gone already. */
-static int drop_user(struct database *database, const char *username, const json_t *statements, struct err *err)
-{
-    const struct statement_values values = {username, "", 0};
-    bool is_there = true;
-    int rc = database_lock(database, err);
-    if (rc != OK)
-        return rc;
-    if (statements_are_blank(statements))
-        return database->sql->drop_user(database->connection, username, err);
-    rc = database->sql->has_user(database->connection, username, &is_there, err);
-    return rc == OK && is_there ? statements_run(database, statements, &values, err) : rc;
-}
-
-/* Statements that keep the user decide for themselves what it may still do. */
-static bool drops_user(const json_t *statements)
-{
-    return statements_are_blank(statements) || statements_contain(statements, "DROP ROLE") ||
-           statements_contain(statements, "DROP USER");
-}
-
-/* The operator's statements may have rights that locking out lacks, as through a function: then they run at once. */
-static int lock_out(struct database *database, const char *username, const json_t *statements, struct err *err)
-{
-    if (database->sql->lock_out == NULL || !drops_user(statements))
-        return drop_user(database, username, statements, err);
-    int rc = database->sql->lock_out(database->connection, username, err);
-    if (rc == OK)
-        lease_needs_cleanup(database->req);
-    else if (rc != ERR_NOTFOUND && rc != ERR_TIMEOUT && !statements_are_blank(statements))
-        return drop_user(database, username, statements, err);
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
 const struct database_driver database_builtin = {
     .check = check,
     .name_login = builtin_name_login,
@@ -141,6 +119,6 @@ const struct database_driver database_builtin = {
     .create_user = create_user,
     .set_password = set_password,
     .renew_user = renew_user,
-    .lock_out = lock_out,
-    .drop_user = drop_user,
+    .lock_out = builtin_lock_out,
+    .drop_user = builtin_drop_user,
 };

@@ -16,6 +16,8 @@
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
+#define NAME_TRIES 16
+
 /* What the request works with; the texts are of the request. */
 struct order {
     const char *db_name;
@@ -26,12 +28,33 @@ struct order {
 
 /* ---- What is wanted ---- */
 
+/* Before the lease is stored: whoever revokes that drops the user of this name. */
+static int check_name_is_free(struct database *database, struct new_user *user, struct err *err)
+{
+    enum sql_user_state state;
+    user->accounts = accounts_find(database, json_list_at(user->role, "creation_statements"), user->name);
+    int rc = accounts_state(database, user->accounts, &state, err);
+    if (rc == OK && state >= SQL_USER_LOCKED)
+        return err_set(
+            err, ERR_EXISTS,
+            "cannot create the user in %s: %s already exists; username_template needs more random characters",
+            database->name, user->name);
+    return rc == ERR_DENIED ? OK : rc;
+}
+
 static int choose_name(struct request *req, struct database *database, struct new_user *user)
 {
     const struct template_field fields[] = {
         {"DisplayName", request_display_name(req)}, {"RoleName", user->role_name}, {0}};
     struct err err = {0};
-    return database->driver->choose_name(database, fields, &user->name, &err) == OK ? OK : fail_with(req, &err);
+    int rc = ERR_EXISTS;
+    /* ERR_INVALID may be chance too: a short template gave the same name twice. */
+    for (int i = 0; i < NAME_TRIES && (rc == ERR_EXISTS || rc == ERR_INVALID); i++) {
+        rc = database->driver->choose_name(database, fields, &user->name, &err);
+        if (rc == OK && database->sql != NULL)
+            rc = check_name_is_free(database, user, &err);
+    }
+    return rc == OK ? OK : fail_with(req, &err);
 }
 
 int database_make_password(struct request *req, const json_t *config, const json_t *role, struct buf *ret_password)
@@ -66,17 +89,20 @@ static int take_order(struct request *req, struct order *order)
 /* See user_lease.c for the lease's data. */
 static int begin(struct request *req, const struct order *order)
 {
+    int64_t ttl_s = field_int(req, "ttl", 0);
     const struct lease_terms terms = {.place = order->db_name,
-                                      .ttl_s = json_int(order->user.role, "default_ttl", 0),
+                                      .ttl_s = ttl_s > 0 ? ttl_s : json_int(order->user.role, "default_ttl", 0),
                                       .max_ttl_s = json_int(order->user.role, "max_ttl", 0),
                                       .renewable = true,
                                       .event_type = "database/creds-create"};
     const struct new_user *user = &order->user;
     bool is_plugin = database_is_plugin(order->config);
     int rc = lease_begin(req, &terms,
-                         json_pack("{s:s, s:s, s:s, s:s*, s:O}", "db_name", order->db_name, "role", user->role_name,
-                                   "username", user->name, "request", is_plugin ? req->id : NULL,
-                                   "revocation_statements", json_object_get(user->role, "revocation_statements")));
+                         json_pack("{s:s, s:s, s:s, s:s*, s:O, s:O*, s:O*, s:I}", "db_name", order->db_name, "role",
+                                   user->role_name, "username", user->name, "request", is_plugin ? req->id : NULL,
+                                   "revocation_statements", json_object_get(user->role, "revocation_statements"),
+                                   "object_owner", json_object_get(user->role, "object_owner"), "accounts",
+                                   user->accounts, "ttl", (json_int_t)ttl_s));
     return rc == OK ? request_commit(req) : rc;
 }
 
@@ -105,7 +131,8 @@ static void drop_at_once(struct request *req, struct database *database, const s
 {
     const json_t *statements = json_list_at(order->user.role, "revocation_statements");
     struct err err = {0};
-    if (database->driver->drop_user(database, order->user.name, statements, &err) == OK)
+    if (database->driver->drop_user(database, &(struct leased_user){.name = order->user.name, .statements = statements},
+                                    &err) == OK)
         take_back_lease(req, order);
     else
         log_warn("database", "the user %s in %s has no lease, and could not be dropped: %s", order->user.name,

@@ -5,6 +5,11 @@
 #include "secrets/database/database_private.h"
 
 static const struct field name_fields[] = {{"name", FIELD_STRING, "Name of the connection or role."}, {0}};
+static const struct field creds_fields[] = {
+    {"name", FIELD_STRING, "Name of the role."},
+    {"ttl", FIELD_DURATION, "Lease duration of this user, up to the role's max_ttl; default: the role's default_ttl."},
+    {0},
+};
 
 static const struct route routes[] = {
     {"config/", OP_LIST, database_config_list, 0, "List the connections.", list_fields, NULL},
@@ -39,7 +44,7 @@ static const struct route routes[] = {
      name_fields, NULL},
     {"rotate-role/:name", OP_UPDATE, database_static_rotate, ROUTE_BLOCKS, "Change the password of a static role now.",
      name_fields, NULL},
-    {"creds/:name", OP_READ, database_creds_make, ROUTE_BLOCKS, "Create a database user for a role.", name_fields,
+    {"creds/:name", OP_READ, database_creds_make, ROUTE_BLOCKS, "Create a database user for a role.", creds_fields,
      NULL},
     {0},
 };

@@ -127,11 +127,21 @@ bool statements_are_blank(const json_t *statements);
 bool statements_contain(const json_t *statements, const char *text);
 /* Whether one of them has {{expiration}}. */
 bool statements_have_expiration(const json_t *statements);
-/*
- * For recognizing common forms: all of them in one text, each after a semicolon, in lower case and without white space,
- * and with {{name}} for {{username}}. Owned by the arena.
- */
+/* All in one text, each after a semicolon, with {{name}} for its other spellings. Owned by the arena. */
+char *statements_join(const json_t *statements, struct arena *arena);
+/* The same in lower case and without white space, for recognizing common forms. */
 const char *statements_normalize(const json_t *statements, struct arena *arena);
+
+/* ---- accounts.c: for the built-in drivers ---- */
+
+/* [{"name", "host"}], owned by the request. The plain name is always in it; without a host if no statement shows it. */
+json_t *accounts_find(const struct database *database, const json_t *statements, const char *username);
+/* Whether the statements showed any. */
+bool accounts_are_known(const json_t *accounts);
+struct sql_user accounts_get(const json_t *accounts, size_t i);
+/* The highest state that one of them has. */
+int accounts_state(const struct database *database, const json_t *accounts, enum sql_user_state *ret_state,
+                   struct err *err) MUST_CHECK;
 
 /* ---- expiration.c ---- */
 

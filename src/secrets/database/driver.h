@@ -38,8 +38,16 @@ struct new_user {
     const json_t *role;
     const char *name; /* "" if the plugin chooses it. create_user() sets the real one, owned by the request */
     const char *password;
+    json_t *accounts;  /* see accounts_find(); NULL with a plugin */
     int64_t expires_s; /* 0: never */
     bool may_exist;    /* result of a create_user() that failed */
+};
+
+struct leased_user {
+    const char *name;
+    const json_t *statements; /* of revocation */
+    const json_t *accounts;   /* built-in drivers: see accounts_find() */
+    const char *owner;        /* built-in drivers: the role's object_owner, or "" */
 };
 
 /* Statements are a role's, as they are stored; blank ones mean the driver's default. */
@@ -74,8 +82,8 @@ struct database_driver {
     int (*renew_user)(struct database *database, const char *username, int64_t until_s, const json_t *statements,
                       struct err *err);
     /* Makes the user useless. If something is left for drop_user(), it calls lease_needs_cleanup(). */
-    int (*lock_out)(struct database *database, const char *username, const json_t *statements, struct err *err);
-    int (*drop_user)(struct database *database, const char *username, const json_t *statements, struct err *err);
+    int (*lock_out)(struct database *database, const struct leased_user *user, struct err *err);
+    int (*drop_user)(struct database *database, const struct leased_user *user, struct err *err);
 };
 
 extern const struct database_driver database_builtin, database_plugin;
@@ -95,6 +103,11 @@ bool database_hashes_passwords(const json_t *config);
  * make each other fail. Holds until database_close(). Errors as of target_enter().
  */
 int database_lock(struct database *database, struct err *err) MUST_CHECK;
+
+/* ---- builtin_revoke.c ---- */
+
+int builtin_lock_out(struct database *database, const struct leased_user *user, struct err *err);
+int builtin_drop_user(struct database *database, const struct leased_user *user, struct err *err);
 
 /* ---- plugin_settings.c ---- */
 

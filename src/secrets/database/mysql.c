@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mysql.c — MariaDB and MySQL: statements and users. */
-#include <stdio.h>
-#include <stdlib.h>
+/* mysql.c — MariaDB and MySQL: statements. */
+#include <mysqld_error.h>
 #include <string.h>
 
 #include "secrets/database/mysql_private.h"
 
-#define NO_SUCH_THREAD 1094
-#define SERVER_LOST    2000 /* from here on the client's own errors: nobody knows what the server did */
+#define SERVER_LOST 2000 /* from here on the client's own errors: nobody knows what the server did */
 
 /* ---- Statements ---- */
 
@@ -21,10 +19,28 @@ static bool is_denied(unsigned number)
     return false;
 }
 
+static enum sql_failure failure_of(unsigned number, const char *text)
+{
+    switch (number) {
+    case ER_CANNOT_USER: /* the statement's name in it is not translated */
+        return strstr(text, "CREATE USER") != NULL ? SQL_DUPLICATE : SQL_NO_SUCH_USER;
+    case ER_NONEXISTING_GRANT:
+    case ER_REVOKE_GRANTS:
+        return SQL_NO_SUCH_USER;
+    case ER_OPTION_PREVENTS_STATEMENT:
+    case ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION:
+    case ER_READ_ONLY_MODE:
+        return SQL_READ_ONLY;
+    default:
+        return SQL_OTHER;
+    }
+}
+
 static int say(struct sql_connection *connection, struct err *err)
 {
     connection->has_failed = true;
     unsigned number = my.mysql_errno(connection->mysql);
+    connection->failure = failure_of(number, my.mysql_error(connection->mysql));
     int code = number >= SERVER_LOST && number < 3000 ? ERR_TIMEOUT : is_denied(number) ? ERR_DENIED : ERR_UPSTREAM;
     return err_set(err, code, "%s", my.mysql_error(connection->mysql));
 }
@@ -48,9 +64,8 @@ static bool is_reusable_mysql(const struct sql_connection *connection)
     return !connection->has_failed && (connection->mysql->server_status & SERVER_STATUS_IN_TRANS) == 0;
 }
 
-/* Calls visit with the first value of each row. */
-static int each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
-                    void *arg, struct err *err)
+int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
+                   void *arg, struct err *err)
 {
     if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
         return say(connection, err);
@@ -66,97 +81,15 @@ static int each_row(struct sql_connection *connection, const char *text, void (*
 static int each_user_mysql(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
                            struct err *err)
 {
-    int rc = each_row(connection, "SELECT User FROM mysql.user WHERE User <> ''", visit, arg, err);
+    int rc = mysql_each_row(connection, "SELECT User FROM mysql.user WHERE User <> ''", visit, arg, err);
     return rc == ERR_DENIED ? err_set(err, rc, "Coffer's login needs SELECT on mysql.user") : rc;
 }
 
-static void note_row(void *arg, const char *value)
+static enum sql_failure last_failure(const struct sql_connection *connection, const char *username)
 {
-    (void)value;
-    *(bool *)arg = true;
-}
-
-/* If Coffer's own user may not look, the user counts as being there: or he might stay for ever. */
-static int has_user_mysql(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err)
-{
-    char text[256];
-    *ret_has = false;
-    snprintf(text, sizeof text, "SELECT 1 FROM mysql.user WHERE User = '%s' LIMIT 1", username);
-    int rc = each_row(connection, text, note_row, ret_has, err);
-    if (rc != ERR_DENIED)
-        return rc;
-    *ret_has = true;
-    return OK;
-}
-
-static void put_statement(void *arg, const char *statement)
-{
-    buf_printf(arg, "%s;", statement);
-}
-
-static void note_id(void *arg, const char *value)
-{
-    *(unsigned long long *)arg = strtoull(value, NULL, 10);
-}
-
-/* One that has just ended by itself is no failure. */
-static int end_session(struct sql_connection *connection, unsigned long long id, struct err *err)
-{
-    char text[64];
-    snprintf(text, sizeof text, "KILL %llu", id);
-    int rc = mysql_run(connection, text, err);
-    if (rc == OK || my.mysql_errno(connection->mysql) == NO_SUCH_THREAD)
-        return OK;
-    return rc == ERR_DENIED ? err_set(err, rc, "his open session needs CONNECTION ADMIN to be ended") : rc;
-}
-
-/* Who lacks PROCESS is shown his own sessions alone, and not told so. This table he may not read either, and is told.
- */
-static int check_sees_sessions(struct sql_connection *connection, struct err *err)
-{
-    bool is_any;
-    int rc = each_row(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", note_row, &is_any, NULL);
-    return rc == ERR_DENIED ? err_set(err, rc, "his open sessions cannot be looked for without PROCESS") : OK;
-}
-
-/* A session goes on without its user otherwise. */
-static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
-{
-    unsigned long long id = 0;
-    int rc = check_sees_sessions(connection, err);
-    while (rc == OK) {
-        unsigned long long last = id;
-        char text[256];
-        snprintf(text, sizeof text,
-                 "SELECT id FROM information_schema.processlist WHERE user = '%s' AND id > %llu ORDER BY id LIMIT 1",
-                 username, last);
-        rc = each_row(connection, text, note_id, &id, err);
-        if (rc != OK || id == last)
-            return rc;
-        rc = end_session(connection, id, err);
-    }
-    return rc;
-}
-
-/* He is a user of his own for each host that he may come from. Who may not look takes him to come from anywhere. */
-static int drop_user_mysql(struct sql_connection *connection, const char *username, struct err *err)
-{
-    char text[256];
-    struct buf drops = BUF_INIT;
-    snprintf(text, sizeof text,
-             "SELECT CONCAT('DROP USER IF EXISTS ', QUOTE(User), '@', QUOTE(Host)) FROM mysql.user WHERE User = '%s'",
-             username);
-    int rc = each_row(connection, text, put_statement, &drops, err);
-    if (rc == ERR_DENIED) {
-        buf_printf(&drops, "DROP USER IF EXISTS '%s'@'%%'", username);
-        rc = OK;
-    }
-    if (rc == OK && drops.len > 0)
-        rc = mysql_run(connection, buf_str(&drops), err);
-    if (rc == OK)
-        rc = end_sessions(connection, username, err);
-    buf_close(&drops);
-    return rc;
+    bool is_of_other =
+        connection->failure == SQL_DUPLICATE && strstr(my.mysql_error(connection->mysql), username) == NULL;
+    return is_of_other ? SQL_OTHER : connection->failure;
 }
 
 /* MariaDB accepts ALTER USER CURRENT_USER(), but changes nothing. Only MariaDB executes these comments. */
@@ -167,8 +100,9 @@ static int drop_user_mysql(struct sql_connection *connection, const char *userna
         .name = "MySQL", .username_template = (template), .username_max = (max), .own_rotation = OWN_ROTATION,         \
         .rotation = "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'", .escapes_backslash = true,           \
         .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = mysql_run,      \
-        .is_reusable = is_reusable_mysql, .reset = mysql_reset, .has_user = has_user_mysql,                            \
-        .each_user = each_user_mysql, .drop_user = drop_user_mysql,                                                    \
+        .is_reusable = is_reusable_mysql, .reset = mysql_reset, .find_user = mysql_find_user, .has_hosts = true,       \
+        .each_user = each_user_mysql, .drop_user = mysql_drop_user, .lock_out = mysql_lock_out,                        \
+        .last_failure = last_failure,                                                                                  \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

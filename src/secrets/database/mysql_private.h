@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* mysql_private.h — between mysql_connect.c and mysql.c, which has statements and users. */
+/* mysql_private.h — shared by the files of the MySQL driver. */
 #ifndef COFFER_SECRETS_DATABASE_MYSQL_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_MYSQL_PRIVATE_H
 
@@ -37,6 +37,7 @@ struct sql_connection {
     json_t *settings; /* of the session, from connection_url */
     char *database;   /* that connection_url names; or NULL */
     bool has_failed;
+    enum sql_failure failure;
 };
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
@@ -46,5 +47,14 @@ int mysql_name_login(const struct sql_target *target, struct buf *ret, struct er
 
 /* sql_driver's run(). */
 int mysql_run(struct sql_connection *connection, const char *text, struct err *err);
+/* Calls visit with the first value of each row. */
+int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
+                   void *arg, struct err *err);
+
+/* sql_driver's functions of these names, in mysql_users.c. */
+int mysql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
+                    struct err *err);
+int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 
 #endif

@@ -75,7 +75,7 @@ static int delete_user(struct request *req, void *arg, const char *name)
     int rc = database_lock(database, &err);
     if (rc != OK)
         return fail_with(req, &err);
-    rc = database->sql->drop_user(database->connection, name, &err);
+    rc = database->sql->drop_user(database->connection, &(struct sql_user){name, "%", ""}, &err);
     return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
 }
 

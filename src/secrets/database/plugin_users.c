@@ -83,11 +83,11 @@ static int take_name(struct database *database, const struct buf *reply, struct 
     return OK;
 }
 
-static int drop_user(struct database *database, const char *username, const json_t *statements, struct err *err)
+static int drop_user(struct database *database, const struct leased_user *user, struct err *err)
 {
     struct buf request = BUF_INIT;
-    protobuf_put_string(&request, 1, username);
-    put_statements(&request, 2, statements);
+    protobuf_put_string(&request, 1, user->name);
+    put_statements(&request, 2, user->statements);
     return send_request(database, "/dbplugin.v5.Database/DeleteUser", &request, err);
 }
 
@@ -96,7 +96,10 @@ static bool undo(struct database *database, const struct new_user *user)
 {
     struct err err = {0};
     return user->name[0] == '\0' ||
-           drop_user(database, user->name, json_list_at(user->role, "revocation_statements"), &err) == OK;
+           drop_user(database,
+                     &(struct leased_user){.name = user->name,
+                                           .statements = json_list_at(user->role, "revocation_statements")},
+                     &err) == OK;
 }
 
 static int create_user(struct database *database, struct new_user *user, struct err *err)

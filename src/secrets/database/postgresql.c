@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* postgresql.c — PostgreSQL: statements and users. */
+/* postgresql.c — PostgreSQL: statements. */
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -11,6 +12,12 @@
 #define INSUFFICIENT_PRIVILEGE "42501"
 #define SERIALIZATION_FAILURE  "40001"
 #define DEADLOCK_DETECTED      "40P01"
+#define DUPLICATE_OBJECT       "42710"
+#define UNIQUE_VIOLATION       "23505"
+#define UNDEFINED_OBJECT       "42704"
+#define READ_ONLY_TRANSACTION  "25006"
+#define ACTIVE_TRANSACTION     "25001"
+#define INVALID_TERMINATION    "2D000"
 #define CONFLICT_PAUSE_US_MAX  20000
 
 /* ---- Statements ---- */
@@ -101,11 +108,38 @@ static int take_result(struct sql_connection *connection, PGresult **ret_result,
 static int run_once(struct sql_connection *connection, const char *text, struct err *err)
 {
     PGresult *result;
+    connection->state[0] = connection->warning.text[0] = '\0';
     if (!pq.PQsendQuery(connection->pg, text))
         return postgresql_say(pq.PQerrorMessage(connection->pg), ERR_UPSTREAM, err);
     int rc = take_result(connection, &result, err);
+    const char *state = pq.PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    snprintf(connection->state, sizeof connection->state, "%s", state != NULL ? state : "");
+    connection->has_row = rc == OK && pq.PQntuples(result) > 0;
+    const char *value = connection->has_row ? pq.PQgetvalue(result, 0, 0) : NULL;
+    connection->is_true = value != NULL && *value == 't';
     pq.PQclear(result);
     return rc;
+}
+
+static bool failed_with(const struct sql_connection *connection, const char *state)
+{
+    return strcmp(connection->state, state) == 0;
+}
+
+static enum sql_failure last_failure(const struct sql_connection *connection, const char *username)
+{
+    /* If two transactions race for a name, only the index of pg_authid is named. */
+    const char *text = pq.PQerrorMessage(connection->pg);
+    if (failed_with(connection, DUPLICATE_OBJECT) || failed_with(connection, UNIQUE_VIOLATION))
+        return strcasestr(text, username) != NULL || strstr(text, "pg_authid") != NULL ? SQL_DUPLICATE : SQL_OTHER;
+    if (failed_with(connection, READ_ONLY_TRANSACTION))
+        return SQL_READ_ONLY;
+    return failed_with(connection, UNDEFINED_OBJECT) ? SQL_NO_SUCH_USER : SQL_OTHER;
+}
+
+static const char *last_warning(const struct sql_connection *connection)
+{
+    return connection->warning.text;
 }
 
 /* Statements that have committed a part of their work, or left a transaction open, cannot simply be sent again. */
@@ -114,12 +148,25 @@ static bool may_repeat(const struct sql_connection *connection, const char *text
     return strcasestr(text, "COMMIT") == NULL && pq.PQtransactionStatus(connection->pg) == PQTRANS_IDLE;
 }
 
+/* Some statements, such as CREATE DATABASE or a procedure that commits, must be sent alone. */
+static int run_with_timeout(struct sql_connection *connection, const char *text, struct err *err)
+{
+    if (!connection->has_local_timeout || !may_repeat(connection, text))
+        return run_once(connection, text, err);
+    struct buf both = BUF_INIT;
+    buf_printf(&both, "SET LOCAL " POSTGRESQL_TIMEOUT ";%s", text);
+    int rc = run_once(connection, buf_str(&both), err);
+    buf_close(&both);
+    bool must_be_alone = failed_with(connection, ACTIVE_TRANSACTION) || failed_with(connection, INVALID_TERMINATION);
+    return must_be_alone ? run_once(connection, text, err) : rc;
+}
+
 /* This server's own statements take turns (database_lock()), so a conflict is one with some other client. */
-static int run_pg(struct sql_connection *connection, const char *text, struct err *err)
+int postgresql_run(struct sql_connection *connection, const char *text, struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + SQL_TIMEOUT_S * INT64_C(1000);
     int rc;
-    while ((rc = run_once(connection, text, err)) == ERR_CONFLICT) {
+    while ((rc = run_with_timeout(connection, text, err)) == ERR_CONFLICT) {
         uint32_t random;
         if (!may_repeat(connection, text) || clock_steady_ms() >= until_ms)
             return err->code = ERR_UPSTREAM;
@@ -170,13 +217,6 @@ static int hash_password_pg(struct sql_connection *connection, const char *usern
     return OK;
 }
 
-/* For names that Coffer has made: template_name() leaves nothing in them that would end one. */
-static void put_as_is(struct buf *buf, const char *value, char quote)
-{
-    (void)quote;
-    buf_puts(buf, value);
-}
-
 static int each_user_pg(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
                         struct err *err)
 {
@@ -188,83 +228,6 @@ static int each_user_pg(struct sql_connection *connection, void (*visit)(void *a
         visit(arg, pq.PQgetvalue(result, i, 0));
     pq.PQclear(result);
     return rc;
-}
-
-/* ERR_NOTFOUND, unsaid: there is no such user. */
-static int find_user(struct sql_connection *connection, const char *username, bool *ret_can_log_in, struct err *err)
-{
-    PGresult *result;
-    if (!pq.PQsendQueryParams(connection->pg, "SELECT rolcanlogin FROM pg_catalog.pg_roles WHERE rolname = $1", 1, NULL,
-                              &username, NULL, NULL, 0))
-        return postgresql_say(pq.PQerrorMessage(connection->pg), ERR_UPSTREAM, err);
-    int rc = take_result(connection, &result, err);
-    if (rc == OK && pq.PQntuples(result) == 0)
-        rc = ERR_NOTFOUND;
-    *ret_can_log_in = rc == OK && *pq.PQgetvalue(result, 0, 0) == 't';
-    pq.PQclear(result);
-    return rc;
-}
-
-static int has_user_pg(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err)
-{
-    bool can_log_in;
-    int rc = find_user(connection, username, &can_log_in, err);
-    *ret_has = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
-static int run_for(struct sql_connection *connection, const char *text, const char *username, struct err *err)
-{
-    const struct sql_place places[] = {{"name", username}, {0}};
-    struct buf filled = BUF_INIT;
-    sql_fill(text, places, put_as_is, &filled);
-    int rc = run_pg(connection, buf_str(&filled), err);
-    buf_close(&filled);
-    return rc;
-}
-
-/* Who may make roles, and is no superuser, ends a role's sessions and takes its things over only as a member of it. */
-#define END_SESSIONS                                                                                                   \
-    " IF NOT pg_has_role(current_user, '{{name}}', 'USAGE') THEN GRANT \"{{name}}\" TO CURRENT_USER; END IF;"          \
-    " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{{name}}';"
-
-static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
-{
-    return run_for(
-        connection,
-        "DO $coffer$ BEGIN IF EXISTS (SELECT 1 FROM pg_stat_activity WHERE usename = '{{name}}') THEN" END_SESSIONS
-        " END IF; END $coffer$",
-        username, err);
-}
-
-/* Sessions end first, too: one that changes its own password and does not commit would block ALTER ROLE. */
-static int refuse_logins(struct sql_connection *connection, const char *username, struct err *err)
-{
-    bool can_log_in;
-    int rc = find_user(connection, username, &can_log_in, err);
-    if (rc != OK || !can_log_in)
-        return rc;
-    if (end_sessions(connection, username, err) == ERR_TIMEOUT)
-        return ERR_TIMEOUT;
-    return run_for(connection, "ALTER ROLE \"{{name}}\" NOLOGIN", username, err);
-}
-
-static int lock_out_pg(struct sql_connection *connection, const char *username, struct err *err)
-{
-    int rc = refuse_logins(connection, username, err);
-    return rc == OK ? end_sessions(connection, username, err) : rc;
-}
-
-/* Logins are refused by a statement of its own: the rest fails if the user owns something in another database. */
-static int drop_user_pg(struct sql_connection *connection, const char *username, struct err *err)
-{
-    static const char drop[] = "DO $coffer$ BEGIN" END_SESSIONS " REASSIGN OWNED BY \"{{name}}\" TO CURRENT_USER;"
-                               " DROP OWNED BY \"{{name}}\";"
-                               " DROP ROLE \"{{name}}\"; END $coffer$";
-    int rc = refuse_logins(connection, username, err);
-    if (rc != OK)
-        return rc == ERR_NOTFOUND ? OK : rc;
-    return run_for(connection, drop, username, err);
 }
 
 const struct sql_driver sql_postgresql = {
@@ -280,10 +243,13 @@ const struct sql_driver sql_postgresql = {
     .reset = reset_pg,
     .name_catalog = name_catalog_pg,
     .name_login = postgresql_name_login,
-    .run = run_pg,
+    .run = postgresql_run,
     .hash_password = hash_password_pg,
     .each_user = each_user_pg,
-    .has_user = has_user_pg,
-    .lock_out = lock_out_pg,
-    .drop_user = drop_user_pg,
+    .limit_lock_wait = POSTGRESQL_LIMIT_LOCK_WAIT,
+    .last_failure = last_failure,
+    .last_warning = last_warning,
+    .find_user = postgresql_find_user,
+    .lock_out = postgresql_lock_out,
+    .drop_user = postgresql_drop_user,
 };

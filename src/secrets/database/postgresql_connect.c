@@ -12,6 +12,8 @@
 #include "secrets/database/postgresql_private.h"
 #include "secrets/database/postgresql_url.h"
 
+#define PRIVILEGE_NOT_GRANTED "01007"
+
 struct postgresql_library pq;
 
 static const struct library_function functions[] = {
@@ -122,7 +124,8 @@ static void set_default(json_t *options, const char *name, const char *value)
 static void complete(const struct sql_target *target, const struct sql_pems *pems, json_t *options)
 {
     char timeout[16];
-    snprintf(timeout, sizeof timeout, "%d", SQL_TIMEOUT_S);
+    long given_s = strtol(json_str(options, "connect_timeout", ""), NULL, 10);
+    snprintf(timeout, sizeof timeout, "%d", given_s > 0 && given_s < SQL_TIMEOUT_S ? (int)given_s : SQL_TIMEOUT_S);
     set_default(options, "tcp_user_timeout", "20000");
     if (sql_wants_tls(target) && json_str(options, "sslmode", "")[0] == '\0')
         set_option(options, "sslmode", target->is_unchecked ? "require" : "verify-full");
@@ -166,20 +169,39 @@ void postgresql_close(void *handle)
 }
 
 /* Settings come now, since poolers refuse them in the first message. */
-/* The time is less than we wait: so that what it gives up is known to be undone. */
 int postgresql_set_up(struct sql_connection *connection, struct err *err)
 {
-    char timeout[16];
     const char *name;
     json_t *value;
-    snprintf(timeout, sizeof timeout, "%ds", SQL_TIMEOUT_S - 2);
-    int rc = postgresql_set(connection, "statement_timeout", timeout, err);
+    int rc = connection->has_local_timeout ? OK : postgresql_run(connection, "SET " POSTGRESQL_TIMEOUT, err);
     json_object_foreach(connection->settings, name, value)
     {
         if (rc == OK)
             rc = postgresql_set(connection, name, json_string_value(value), err);
     }
     return rc;
+}
+
+/* libpq would print notices to stderr, and those of a function may contain a password. */
+static void take_notice(void *arg, const PGresult *notice)
+{
+    struct sql_connection *connection = arg;
+    const char *state = pq.PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+    const char *text = pq.PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+    if (state != NULL && text != NULL && strcmp(state, PRIVILEGE_NOT_GRANTED) == 0)
+        postgresql_say(text, ERR_DENIED, &connection->warning);
+}
+
+/* A pooler makes up the process ID that it gives its clients. */
+static int begin_session(struct sql_connection *connection, struct err *err)
+{
+    char is_pooled[64];
+    pq.PQsetNoticeReceiver(connection->pg, take_notice, connection);
+    snprintf(is_pooled, sizeof is_pooled, "SELECT pg_catalog.pg_backend_pid() <> %d", pq.PQbackendPID(connection->pg));
+    int rc = postgresql_run(connection, is_pooled, err);
+    connection->has_local_timeout =
+        connection->is_true && json_object_get(connection->settings, "statement_timeout") == NULL;
+    return rc != ERR_TIMEOUT ? postgresql_set_up(connection, err) : rc;
 }
 
 static int prepare(const struct sql_target *target, const struct sql_pems *pems, json_t *options, struct err *err)
@@ -205,7 +227,7 @@ static int connect_to(const struct sql_target *target, struct postgresql_place *
     json_decref(options);
     if (rc == OK)
         (*ret_connection)->settings = json_incref(place->settings);
-    if (rc == OK && (rc = postgresql_set_up(*ret_connection, err)) != OK) {
+    if (rc == OK && (rc = begin_session(*ret_connection, err)) != OK) {
         postgresql_close(*ret_connection);
         *ret_connection = NULL;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* postgresql_private.h — between postgresql_connect.c and postgresql.c, which has statements and users. */
+/* postgresql_private.h — shared by the files of the PostgreSQL driver. */
 #ifndef COFFER_SECRETS_DATABASE_POSTGRESQL_PRIVATE_H
 #define COFFER_SECRETS_DATABASE_POSTGRESQL_PRIVATE_H
 
@@ -14,6 +14,8 @@
     X(PQconninfoParse)                                                                                                 \
     X(PQconninfoFree)                                                                                                  \
     X(PQtransactionStatus)                                                                                             \
+    X(PQbackendPID)                                                                                                    \
+    X(PQsetNoticeReceiver)                                                                                             \
     X(PQhost)                                                                                                          \
     X(PQport)                                                                                                          \
     X(PQdb)                                                                                                            \
@@ -35,6 +37,10 @@
     X(PQclear)                                                                                                         \
     X(PQconnectionNeedsPassword)
 
+/* Less than SQL_TIMEOUT_S, so that what the database gives up is known to be undone. */
+#define POSTGRESQL_TIMEOUT         "statement_timeout = '13s'"
+#define POSTGRESQL_LIMIT_LOCK_WAIT "SET LOCAL lock_timeout = '500ms'"
+
 /* Filled by the first connection. */
 extern struct postgresql_library {
 #define MEMBER(name) __typeof__(name) *name;
@@ -46,6 +52,12 @@ struct sql_connection {
     PGconn *pg;
     json_t *settings; /* of the session, from connection_url */
     bool has_failed;
+    bool has_local_timeout; /* behind a pooler, where other clients would inherit the session's */
+
+    /* Of the last statements. */
+    char state[6];         /* SQLSTATE */
+    bool has_row, is_true; /* is_true: its first value */
+    struct err warning;
 };
 
 int postgresql_connect(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
@@ -58,5 +70,13 @@ int postgresql_name_login(const struct sql_target *target, struct buf *ret, stru
 int postgresql_say(const char *text, int code, struct err *err);
 /* A setting of the session. */
 int postgresql_set(struct sql_connection *connection, const char *name, const char *value, struct err *err) MUST_CHECK;
+/* sql_driver's run(). */
+int postgresql_run(struct sql_connection *connection, const char *text, struct err *err);
+
+/* sql_driver's functions of these names, in postgresql_users.c. */
+int postgresql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
+                         struct err *err);
+int postgresql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int postgresql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 
 #endif

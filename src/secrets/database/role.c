@@ -2,6 +2,7 @@
 /* role.c — which statements make a user, and how long he stays. */
 #include <string.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/event_outcome.h"
 #include "core/engine/record.h"
@@ -15,6 +16,9 @@ const struct field database_role_fields[] = {
      "SQL statements that create a user, with the placeholders {{name}}, {{password}} and {{expiration}}."},
     {"revocation_statements", FIELD_STRINGS,
      "SQL statements that remove a user; default: drop the user with all its privileges."},
+    {"object_owner", FIELD_STRING,
+     "PostgreSQL, without revocation_statements: the database role that gets a revoked user's objects. Its functions "
+     "and views then run with that role's privileges."},
     {"renew_statements", FIELD_STRINGS, "SQL statements to run when the user's lease is renewed."},
     {"rollback_statements", FIELD_STRINGS, "SQL statements to run when creating a user has failed."},
     {"default_ttl", FIELD_DURATION, "Lease duration of a user; 0 for the mount's default."},
@@ -80,6 +84,19 @@ void database_take_given(struct request *req, const struct field *fields, json_t
     }
 }
 
+static int check_object_owner(struct request *req, const json_t *role)
+{
+    const char *owner = json_str(role, "object_owner", "");
+    if (owner[0] == '\0')
+        return OK;
+    if (strlen(owner) > sql_postgresql.username_max || strcmp(owner, template_clean_name(&req->arena, owner)) != 0)
+        return fail(req, ERR_INVALID, "object_owner must be at most 63 letters, digits and characters of +=,.@_-");
+    if (!statements_are_blank(json_list_at(role, "revocation_statements")))
+        return fail(req, ERR_INVALID,
+                    "object_owner has no effect with revocation_statements: use REASSIGN OWNED in them");
+    return request_require_format(req, FORMAT_2_2, "object_owner");
+}
+
 int database_role_write(struct request *req)
 {
     json_t *role;
@@ -94,6 +111,8 @@ int database_role_write(struct request *req)
         return fail(req, ERR_INVALID, "database name is required");
     if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
         return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
-    rc = record_save(req, &role_records, capture(req, "name"), role);
+    rc = check_object_owner(req, role);
+    if (rc == OK)
+        rc = record_save(req, &role_records, capture(req, "name"), role);
     return event_if_ok(req, rc, event, "roles/", capture(req, "name"));
 }

@@ -50,6 +50,12 @@ static char quote_after(char quote, char next)
     return next == '\'' || next == '"' || next == '`' ? next : '\0';
 }
 
+void sql_put_as_is(struct buf *buf, const char *value, char quote)
+{
+    (void)quote;
+    buf_puts(buf, value);
+}
+
 void sql_fill(const char *text, const struct sql_place *places, sql_put *put, struct buf *ret)
 {
     char quote = '\0';

@@ -15,8 +15,23 @@
 #include "base/host_access.h"
 
 #define SQL_TIMEOUT_S 15
+/* How long to wait for sessions that were told to end, and how often to look. */
+#define SQL_SESSION_END_MS  5000
+#define SQL_SESSION_POLL_US 2000
 
 struct sql_connection;
+
+/* These go into SQL as they are, so they must have no quotation mark, backslash or dollar sign. */
+struct sql_user {
+    const char *name;
+    const char *host;  /* MySQL: used if the accounts cannot be listed */
+    const char *owner; /* PostgreSQL: who gets its objects, or "" */
+};
+
+/* In ascending order of access. MySQL's locked users count as SQL_USER_EXISTS. */
+enum sql_user_state { SQL_USER_ABSENT, SQL_USER_UNKNOWN, SQL_USER_LOCKED, SQL_USER_EXISTS };
+
+enum sql_failure { SQL_OTHER, SQL_DUPLICATE, SQL_NO_SUCH_USER, SQL_READ_ONLY };
 
 /* Where a database is, and how both sides show who they are. All but the url may be "". */
 struct sql_target {
@@ -39,6 +54,10 @@ struct sql_driver {
     const char
         *renewal; /* the one that lets a user in until {{expiration}}; NULL: he is let in as long as he is there */
     bool escapes_backslash; /* in a text between quotation marks */
+    /* Accounts are 'name'@'host', and unquoted names keep their case. */
+    bool has_hosts;
+    /* A statement that keeps those after it from queueing long for locks, with applications behind them; or NULL. */
+    const char *limit_lock_wait;
 
     /*
      * Never in clear where sql_wants_tls(). ERR_DENIED: who asks is not let in; ERR_INVALID: what the target says
@@ -69,14 +88,19 @@ struct sql_driver {
     /* Calls visit with the name of each user. ERR_DENIED: the connection's user may not see them. */
     int (*each_user)(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
                      struct err *err);
-    int (*has_user)(struct sql_connection *connection, const char *username, bool *ret_has, struct err *err);
-    /* Refuses its logins and ends its sessions. ERR_NOTFOUND: no such user. NULL: drop_user() is as quick. */
-    int (*lock_out)(struct sql_connection *connection, const char *username, struct err *err);
+    /* Why the database refused the last run(). SQL_DUPLICATE only if it names this user. */
+    enum sql_failure (*last_failure)(const struct sql_connection *connection, const char *username);
+    /* What the last run() did not grant although it succeeded, or "". NULL: that is always an error. */
+    const char *(*last_warning)(const struct sql_connection *connection);
+    int (*find_user)(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
+                     struct err *err);
+    /* Refuses its logins, ends its sessions and waits until they are gone. ERR_NOTFOUND: no such user. */
+    int (*lock_out)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
     /*
-     * Takes a user away with all that he may and his open sessions; what he owns goes to who asks. He is locked out
-     * first, and that holds whatever becomes of the rest; one who is not there is no error.
+     * lock_out(), which holds whatever becomes of the rest, and then the drop. OK if there is no such user. ERR_EXISTS:
+     * it stays, locked, for the sake of its objects.
      */
-    int (*drop_user)(struct sql_connection *connection, const char *username, struct err *err);
+    int (*drop_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 };
 
 extern const struct sql_driver sql_postgresql, sql_mysql, sql_mysql_legacy;
@@ -113,6 +137,8 @@ struct sql_place {
  * is; 0 for none.
  */
 typedef void sql_put(struct buf *buf, const char *value, char quote);
+/* For values that need no escaping. */
+sql_put sql_put_as_is;
 void sql_fill(const char *text, const struct sql_place *places, sql_put *put, struct buf *ret);
 
 #endif

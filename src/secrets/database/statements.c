@@ -110,23 +110,48 @@ bool statements_have_expiration(const json_t *statements)
     return any_has(statements, sql_has_place, "expiration");
 }
 
-const char *statements_normalize(const json_t *statements, struct arena *arena)
+char *statements_join(const json_t *statements, struct arena *arena)
 {
     json_t *all = read_all(statements);
     struct buf joined = BUF_INIT;
     for (size_t i = 0; i < json_array_size(all); i++) {
         buf_puts(&joined, ";");
-        sql_fill(json_string_value(json_array_get(all, i)), (const struct sql_place[]){{"username", "{{name}}"}, {0}},
-                 put_quoted, &joined);
+        sql_fill(json_string_value(json_array_get(all, i)),
+                 (const struct sql_place[]){{"name", "{{name}}"}, {"username", "{{name}}"}, {0}}, put_quoted, &joined);
     }
-    char *text = arena_strdup(arena, buf_str(&joined)), *end = text;
+    char *text = arena_strdup(arena, buf_str(&joined));
+    buf_close(&joined);
+    json_decref(all);
+    return text;
+}
+
+const char *statements_normalize(const json_t *statements, struct arena *arena)
+{
+    char *text = statements_join(statements, arena), *end = text;
     for (const char *at = text; *at != '\0'; at++)
         if (!isspace((unsigned char)*at))
             *end++ = (char)tolower((unsigned char)*at);
     *end = '\0';
-    buf_close(&joined);
-    json_decref(all);
     return text;
+}
+
+/* In MySQL's syntax: whether anything but line comments follows the last semicolon. */
+static bool needs_semicolon(const char *text)
+{
+    char quote = '\0', last = ';';
+    for (const char *at = text; *at != '\0'; at++) {
+        if (quote != '\0' && quote != '`' && *at == '\\' && at[1] != '\0')
+            at++;
+        else if (quote != '\0')
+            quote = *at == quote ? '\0' : quote;
+        else if (*at == '#' || (strncmp(at, "--", 2) == 0 && (unsigned char)at[2] <= ' '))
+            at += strcspn(at, "\n") - 1;
+        else if (!isspace((unsigned char)*at)) {
+            last = *at;
+            quote = strchr("'\"`", *at) != NULL ? *at : '\0';
+        }
+    }
+    return last != ';';
 }
 
 /* Without the end of it: several are put together, and an empty one is a mistake for some databases. */
@@ -136,8 +161,6 @@ static void put_statement(struct buf *all, const char *text, const struct sql_pl
     size_t len = strlen(statement);
     while (len > 0 && (isspace((unsigned char)statement[len - 1]) || statement[len - 1] == ';'))
         statement[--len] = '\0';
-    if (all->len > 0)
-        buf_puts(all, ";\n");
     sql_fill(statement, places, put, all);
     free(statement);
 }
@@ -158,7 +181,11 @@ static void fill_all(const json_t *statements, const struct statement_values *va
     size_t i;
     json_array_foreach(all, i, statement)
     {
+        size_t start = ret->len;
         put_statement(ret, json_string_value(statement), places, put);
+        /* It may end in a comment. Only MySQL refuses a semicolon too many. */
+        if (i + 1 < json_array_size(all))
+            buf_puts(ret, put != put_escaped || needs_semicolon(buf_str(ret) + start) ? "\n;" : "\n");
     }
     json_decref(all);
 }

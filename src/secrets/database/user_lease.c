@@ -6,6 +6,9 @@
  *   "username"               "" until a plugin that chooses the name has told it
  *   "request"                with a plugin, until it has answered: the ID of the request; then ""
  *   "revocation_statements"  as the role had them
+ *   "object_owner"           likewise, if it had one
+ *   "accounts"               see accounts_find(); missing with a plugin, and in leases of older versions
+ *   "ttl"                    what the request asked for, or 0
  *   "expires", "longest"     see expiration.c
  */
 #include "base/json.h"
@@ -27,11 +30,17 @@ static int open_for(struct request *req, const json_t *data, struct database *re
 /* ---- Revoking ---- */
 
 /* As the role says now, so that a mistake in it can be mended; if it is gone, as it said then. */
-static int find_statements(struct request *req, const json_t *data, const json_t **ret_statements)
+static int describe_user(const struct database *database, const json_t *data, struct leased_user *ret_user)
 {
     json_t *role;
-    int rc = database_role_get(req, json_str(data, "role", ""), &role);
-    *ret_statements = json_list_at(rc == OK ? role : data, "revocation_statements");
+    int rc = database_role_get(database->req, json_str(data, "role", ""), &role);
+    const json_t *source = rc == OK ? role : data;
+    *ret_user = (struct leased_user){.name = json_str(data, "username", ""),
+                                     .statements = json_list_at(source, "revocation_statements"),
+                                     .accounts = json_object_get(data, "accounts"),
+                                     .owner = json_str(source, "object_owner", "")};
+    if (ret_user->accounts == NULL && database->sql != NULL)
+        ret_user->accounts = accounts_find(database, json_list_at(source, "creation_statements"), ret_user->name);
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
@@ -46,16 +55,14 @@ static bool was_likely_not_created(struct database *database, const json_t *data
            database->driver->try_login(database, database->config, &err) == OK;
 }
 
-static int end_at(struct database *database, const json_t *data, const json_t *statements, bool is_cleanup)
+static int end_at(struct database *database, const json_t *data, const struct leased_user *user, bool is_cleanup)
 {
-    const char *username = json_str(data, "username", "");
     struct request *req = database->req;
     struct err err = {0};
-    int rc =
-        (is_cleanup ? database->driver->drop_user : database->driver->lock_out)(database, username, statements, &err);
+    int rc = (is_cleanup ? database->driver->drop_user : database->driver->lock_out)(database, user, &err);
     if (rc == OK)
         return OK;
-    const char *why = arena_printf(&req->arena, "user %s could not be dropped: %s", username, err_text(&err));
+    const char *why = arena_printf(&req->arena, "user %s could not be dropped: %s", user->name, err_text(&err));
     if (rc == ERR_UPSTREAM && was_likely_not_created(database, data))
         return database_report_unleased(req, data, arena_join(&req->arena, "The ", why, NULL));
     return fail(req, ERR_UPSTREAM, "the %s", why);
@@ -64,12 +71,12 @@ static int end_at(struct database *database, const json_t *data, const json_t *s
 static int end_user(struct request *req, const json_t *data, bool is_cleanup)
 {
     struct database database = {0};
-    const json_t *statements;
-    int rc = find_statements(req, data, &statements);
+    struct leased_user user;
+    int rc = open_for(req, data, &database);
     if (rc == OK)
-        rc = open_for(req, data, &database);
+        rc = describe_user(&database, data, &user);
     if (rc == OK)
-        rc = end_at(&database, data, statements, is_cleanup);
+        rc = end_at(&database, data, &user, is_cleanup);
     database_close(&database);
     return rc;
 }
@@ -104,7 +111,8 @@ int database_renew(struct request *req, const json_t *data, struct renew_terms *
     int rc = find_role(req, data, &role);
     if (rc != OK)
         return rc;
-    renewal->ttl_s = json_int(role, "default_ttl", 0);
+    int64_t asked_s = json_int(data, "ttl", 0);
+    renewal->ttl_s = asked_s > 0 ? asked_s : json_int(role, "default_ttl", 0);
     renewal->max_ttl_s = json_int(role, "max_ttl", 0);
     return OK;
 }

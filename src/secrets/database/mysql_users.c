@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mysql_users.c — MariaDB and MySQL: locking users out and dropping them. A user has an account for each host. */
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "secrets/database/mysql_private.h"
+
+#define SYNTAX_ERROR   1064
+#define NO_SUCH_THREAD 1094
+#define IS_A_DEFINER   4006
+
+#define DEFINED(table) "SELECT 1 FROM information_schema." table " WHERE LOCATE('{{name}}@', definer) = 1"
+
+static void add_row(void *rows, const char *value)
+{
+    json_array_append_new(rows, json_string_nocheck(value != NULL ? value : ""));
+}
+
+/* Appends the first value of each row. */
+static int select_for(struct sql_connection *connection, const char *text, const char *username, json_t *rows,
+                      struct err *err)
+{
+    struct buf filled = BUF_INIT;
+    sql_fill(text, (const struct sql_place[]){{"name", username}, {0}}, sql_put_as_is, &filled);
+    int rc = mysql_each_row(connection, buf_str(&filled), add_row, rows, err);
+    buf_close(&filled);
+    return rc;
+}
+
+static int has_rows(struct sql_connection *connection, const char *text, const char *username, bool *ret_has,
+                    struct err *err)
+{
+    json_t *rows = json_array();
+    int rc = select_for(connection, text, username, rows, err);
+    *ret_has = json_array_size(rows) > 0;
+    json_decref(rows);
+    return rc;
+}
+
+/* Runs a statement with a value in place of {{it}}. */
+static int run_with(struct sql_connection *connection, const char *text, const json_t *value, struct err *err)
+{
+    struct buf filled = BUF_INIT;
+    sql_fill(text, (const struct sql_place[]){{"it", json_string_value(value)}, {0}}, sql_put_as_is, &filled);
+    int rc = mysql_run(connection, buf_str(&filled), err);
+    buf_close(&filled);
+    return rc;
+}
+
+/* ---- Accounts ---- */
+
+/* ERR_DENIED is expected of some logins, and no reason to close the connection. */
+static int list_accounts(struct sql_connection *connection, const char *username, json_t *accounts, struct err *err)
+{
+    bool had_failed = connection->has_failed;
+    int rc =
+        select_for(connection, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user WHERE User = '{{name}}'",
+                   username, accounts, err);
+    if (rc == ERR_DENIED)
+        connection->has_failed = had_failed;
+    return rc;
+}
+
+int mysql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
+                    struct err *err)
+{
+    json_t *accounts = json_array();
+    int rc = list_accounts(connection, username, accounts, err);
+    *ret_state = rc != OK ? SQL_USER_UNKNOWN : json_array_size(accounts) > 0 ? SQL_USER_EXISTS : SQL_USER_ABSENT;
+    json_decref(accounts);
+    return rc == ERR_DENIED ? OK : rc;
+}
+
+/* ERR_NOTFOUND: there is none. */
+static int run_for_accounts(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                            struct err *err)
+{
+    json_t *accounts = json_array();
+    int rc = list_accounts(connection, user->name, accounts, err);
+    bool is_unlisted = rc == ERR_DENIED;
+    if (is_unlisted)
+        json_array_append_new(accounts, json_sprintf("'%s'@'%s'", user->name, user->host));
+    if (rc == OK || is_unlisted)
+        rc = json_array_size(accounts) > 0 ? OK : ERR_NOTFOUND;
+    for (size_t i = 0; rc == OK && i < json_array_size(accounts); i++)
+        rc = run_with(connection, text, json_array_get(accounts, i), err);
+    json_decref(accounts);
+    return rc == ERR_UPSTREAM && is_unlisted && connection->failure == SQL_NO_SUCH_USER ? ERR_NOTFOUND : rc;
+}
+
+/* ---- Sessions ---- */
+
+/* Amazon RDS has a procedure in place of the privilege. A session that has just ended by itself is no failure. */
+static int kill_session(struct sql_connection *connection, const json_t *id, struct err *err)
+{
+    int rc = run_with(connection, "KILL {{it}}", id, err);
+    bool is_denied = rc == ERR_DENIED;
+    if (is_denied)
+        rc = run_with(connection, "CALL mysql.rds_kill({{it}})", id, err);
+    if (rc == OK || my.mysql_errno(connection->mysql) == NO_SUCH_THREAD)
+        return OK;
+    return is_denied && rc != ERR_TIMEOUT
+               ? err_set(err, ERR_DENIED, "his open session needs CONNECTION ADMIN to be ended")
+               : rc;
+}
+
+/* ERR_NOTFOUND: there were none. */
+static int kill_sessions(struct sql_connection *connection, const char *username, struct err *err)
+{
+    json_t *ids = json_array();
+    int rc =
+        select_for(connection, "SELECT id FROM information_schema.processlist WHERE CAST(user AS BINARY) = '{{name}}'",
+                   username, ids, err);
+    if (rc == OK && json_array_size(ids) == 0)
+        rc = ERR_NOTFOUND;
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+        rc = kill_session(connection, json_array_get(ids, i), err);
+    json_decref(ids);
+    return rc;
+}
+
+/* Without PROCESS, processlist silently omits other users' sessions, whereas innodb_trx gives an error. */
+static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
+{
+    int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
+    bool is_any;
+    int rc = has_rows(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", "", &is_any, err);
+    if (rc == ERR_DENIED)
+        return err_set(err, rc, "his open sessions cannot be looked for without PROCESS");
+    while ((rc = kill_sessions(connection, username, err)) == OK) {
+        if (clock_steady_ms() >= until_ms)
+            return err_set(err, ERR_UPSTREAM, "a session has not ended yet");
+        usleep(SQL_SESSION_POLL_US);
+    }
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* ---- Revoking ---- */
+
+/* MySQL before 5.7 and MariaDB before 10.4 cannot lock. Sessions outlive their account. */
+int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int locked = run_for_accounts(connection, "ALTER USER {{it}} ACCOUNT LOCK", user, err);
+    if (locked == ERR_UPSTREAM && my.mysql_errno(connection->mysql) == SYNTAX_ERROR)
+        locked = run_for_accounts(connection, "DROP USER {{it}}", user, err);
+    if (locked != OK && locked != ERR_NOTFOUND)
+        return locked;
+    int rc = end_sessions(connection, user->name, err);
+    return rc == OK ? locked : rc;
+}
+
+static int keep_definer(const struct sql_user *user, struct err *err)
+{
+    return err_set(err, ERR_EXISTS,
+                   "the user %s is locked out but not dropped: it is the definer of views or stored programs. Give "
+                   "them another DEFINER, and then drop it",
+                   user->name);
+}
+
+/* Views and routines break without their definer. But its events would run on by themselves, and must not. */
+static int drop_locked(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    bool has_events = false, is_needed = false;
+    int rc = has_rows(connection, DEFINED("events"), user->name, &has_events, err);
+    if (rc == OK && !has_events)
+        rc = has_rows(connection, DEFINED("views") " UNION " DEFINED("routines") " UNION " DEFINED("triggers"),
+                      user->name, &is_needed, err);
+    if (rc != OK || is_needed)
+        return rc == OK ? keep_definer(user, err) : rc;
+    rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
+    if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
+        return rc;
+    rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
+    return rc == OK ? keep_definer(user, err) : rc;
+}
+
+int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = mysql_lock_out(connection, user, err);
+    if (rc == OK)
+        rc = drop_locked(connection, user, err);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}

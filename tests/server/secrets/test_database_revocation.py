@@ -1,0 +1,287 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a revocation leaves in the database, with a hosted database's privileges and users who run migrations."""
+import concurrent.futures
+import socket
+from collections.abc import Iterator
+
+import pytest
+from lib.client import Answer, Client
+from lib.databases import KINDS, PASSWORD, Database, PgBouncer
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+
+PG_USER = """CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'"""
+PG_MIGRATOR = PG_USER + " IN ROLE migrator"
+MY_USER = "CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'"
+MY_MIGRATOR = MY_USER + "; GRANT SELECT, INSERT, CREATE, CREATE VIEW, CREATE ROUTINE, EXECUTE, EVENT ON shop.* TO '{{name}}'@'%'"
+RDS_MASTER = ("SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, RELOAD, PROCESS, REFERENCES, INDEX, ALTER, SHOW DATABASES, EXECUTE, "
+              "CREATE TEMPORARY TABLES, LOCK TABLES, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, CREATE USER, EVENT, TRIGGER")
+
+
+@pytest.fixture(scope="module")
+def postgresql() -> Iterator[Database]:
+    made = KINDS[0]()
+    made.do(f"""CREATE ROLE hosted LOGIN CREATEROLE CREATEDB PASSWORD '{PASSWORD}'; CREATE ROLE migrator;
+        GRANT CREATE ON SCHEMA public TO migrator; GRANT migrator TO hosted WITH ADMIN OPTION""")
+    yield made
+    made.close()
+
+
+@pytest.fixture(scope="module")
+def mysql() -> Iterator[Database]:
+    made = KINDS[1]()
+    made.do(f"""{made.shop}; CREATE USER hosted IDENTIFIED BY '{PASSWORD}'; GRANT {RDS_MASTER} ON *.* TO hosted WITH GRANT OPTION;
+        CREATE PROCEDURE mysql.rds_kill(id BIGINT) KILL id;
+        CREATE USER blind IDENTIFIED BY '{PASSWORD}'; GRANT CREATE USER, PROCESS ON *.* TO blind""")
+    yield made
+    made.close()
+
+
+@pytest.fixture(params=["postgresql", "mysql"])
+def either(request: pytest.FixtureRequest) -> tuple[Database, str]:
+    return request.getfixturevalue(request.param), PG_USER if request.param == "postgresql" else MY_USER
+
+
+class Mount:
+    def __init__(self, client: Client, path: str) -> None:
+        self.client, self.path = client, path
+        client.write(f"sys/mounts/{path}", type="database").ok(204)
+
+    def connect(self, database: Database, username: str = "hosted", **options: object) -> "Mount":
+        self.client.write(f"{self.path}/config/db", plugin_name=database.plugin, username=username, password=PASSWORD,
+                          allowed_roles="*", **{"connection_url": database.url, **options}).ok()
+        return self
+
+    def role(self, creation: str | list[str], **options: object) -> "Mount":
+        self.client.write(f"{self.path}/roles/app", db_name="db", creation_statements=creation, default_ttl="1h", **options).ok()
+        return self
+
+    def creds(self, **query: str) -> Answer:
+        return self.client.read(f"{self.path}/creds/app", **query)
+
+    def user(self) -> tuple[str, str, str]:
+        answer = self.creds().ok(200)
+        return answer.data["username"], answer.data["password"], answer.lease_id
+
+    def revoke(self, lease: str) -> str:
+        """The response's headers, which have the warnings."""
+        return str(self.client.write("sys/leases/revoke", lease_id=lease, sync=True).ok(204).headers)
+
+
+@pytest.fixture
+def mount(root: Client, unique: str) -> Iterator[Mount]:
+    yield Mount(root, unique)
+    root.write(f"sys/leases/revoke-force/{unique}").ok()
+
+
+def whoami(name: str) -> str:
+    return f"""CREATE FUNCTION "{name}"() RETURNS name SECURITY DEFINER LANGUAGE sql AS 'SELECT current_user'"""
+
+
+# ---- What a user owns ----
+
+@pytest.mark.parametrize("login", ["hosted", "admin"])
+def test_a_revoked_users_function_gains_no_privileges(mount: Mount, postgresql: Database, login: str) -> None:
+    name, password, lease = mount.connect(postgresql, login).role(PG_MIGRATOR).user()
+    assert postgresql.may(name, password, whoami(name))
+    warnings = mount.revoke(lease)
+    assert postgresql.do(f'SELECT "{name}"()') == [name] and not postgresql.may(name, password)
+    assert "locked out but not dropped" in warnings
+
+
+@pytest.mark.parametrize(("created", "is_kept"), [
+    ("TABLE {0} (n serial PRIMARY KEY)", False), ("VIEW {0} AS SELECT 1", True),
+    ("TABLE {0} (n int); CREATE INDEX ON {0} (abs(n))", True), ("TABLE {0} (n int PRIMARY KEY REFERENCES {0} ON DELETE CASCADE)", True)])
+def test_only_plain_tables_go_to_coffers_login(mount: Mount, postgresql: Database, created: str, is_kept: bool) -> None:
+    name, password, lease = mount.connect(postgresql).role(PG_MIGRATOR).user()
+    assert postgresql.may(name, password, "CREATE " + created.format(f'"{name}"'))
+    mount.revoke(lease)
+    assert postgresql.do(f"SELECT pg_get_userbyid(relowner) FROM pg_class WHERE relname = '{name}'") == [name if is_kept else "hosted"]
+
+
+def test_objects_go_to_the_owner_that_the_role_named(shared_production, unique: str, postgresql: Database) -> None:
+    mount = Mount(shared_production.at_standby(shared_production.admin), unique)
+    name, password, lease = mount.connect(postgresql).role(PG_MIGRATOR, object_owner="migrator").user()
+    assert postgresql.may(name, password, whoami(name))
+    mount.client.write(f"{unique}/roles/app", object_owner="a'b").refused(400, "object_owner")
+    mount.client.delete(f"{unique}/roles/app").ok()
+    mount.revoke(lease)
+    assert postgresql.do(f'SELECT "{name}"()') == ["migrator"] and name not in postgresql.users()
+
+
+@pytest.mark.quick
+def test_a_definer_is_locked_out_and_its_view_and_function_still_work(mount: Mount, mysql: Database) -> None:
+    name, password, lease = mount.connect(mysql).role(MY_MIGRATOR).user()
+    assert mysql.may(name, password, "CREATE VIEW shop.v AS SELECT count(*) FROM shop.orders; CREATE FUNCTION shop.f() RETURNS int RETURN 3")
+    with mysql.session(name, password) as session:
+        assert session.ask("SELECT 7") == "7"
+        assert "definer" in mount.revoke(lease)
+        assert session.ask("SELECT 8") is None
+    assert not mysql.may(name, password) and mysql.do("SELECT *, shop.f() FROM shop.v") == ["0", "3"]
+
+
+def test_the_definer_of_an_event_keeps_no_privileges(mount: Mount, mysql: Database) -> None:
+    name, password, lease = mount.connect(mysql).role(MY_MIGRATOR).user()
+    assert mysql.may(name, password, "CREATE VIEW shop.w AS SELECT 1; CREATE EVENT shop.e ON SCHEDULE EVERY 1 HOUR DO SELECT 1")
+    mount.revoke(lease)
+    assert not mysql.may(name, password) and not mysql.do(f"SELECT 1 FROM mysql.db WHERE User = '{name}'")
+
+
+@pytest.mark.parametrize("statements", ["", 'REASSIGN OWNED BY "{{name}}" TO migrator; DROP ROLE "{{name}}"'], ids=["default", "own"])
+def test_a_clean_up_does_not_queue_for_a_table_in_use(mount: Mount, postgresql: Database, statements: str) -> None:
+    name, password, lease = mount.connect(postgresql, "admin").role(PG_MIGRATOR, revocation_statements=statements).user()
+    assert postgresql.may(name, password, f'CREATE TABLE "{name}" ()')
+    with postgresql.session("admin", PASSWORD) as reader:
+        reader.ask("BEGIN")
+        assert reader.ask(f'SELECT count(*) FROM "{name}"') == "0"
+        mount.client.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, "lock timeout")
+        assert not postgresql.may(name, password)
+    wait_for("it is dropped", lambda: name not in postgresql.users(), timeout=60)
+
+
+# ---- Logins of other names ----
+
+@pytest.mark.quick
+@pytest.mark.parametrize("has_statements", [False, True])
+@pytest.mark.parametrize("account", ['"{{name}}_ro"', "{{ username }}"])
+def test_a_login_with_a_derived_name_ends(mount: Mount, postgresql: Database, account: str, has_statements: bool) -> None:
+    mount.connect(postgresql, username_template="V_{{random 20}}")
+    name, password, lease = mount.role(PG_USER.replace('"{{name}}"', account), revocation_statements=f"DROP ROLE {account}" * has_statements).user()
+    name = f"{name}_ro" if "_ro" in account else name.lower()
+    with postgresql.session(name, password) as session:
+        assert session.ask("SELECT 7") == "7"
+        mount.revoke(lease)
+        assert session.ask("SELECT 8") is None
+    assert not postgresql.do(f"SELECT 1 FROM pg_roles WHERE rolname = '{name}'")
+
+
+def test_a_login_in_a_table_ends_by_statements_or_is_reported(mount: Mount, postgresql: Database) -> None:
+    postgresql.do("CREATE TABLE logins (name text)")
+    insert = "INSERT INTO logins VALUES ('{{name}}')"
+    mount.connect(postgresql, "admin").role(insert, revocation_statements="DELETE FROM logins WHERE name = '{{name}}'")
+    mount.revoke(mount.user()[2])
+    assert not postgresql.do("SELECT * FROM logins")
+    assert "was not found" in mount.revoke(mount.role(insert, revocation_statements="").user()[2])
+
+
+def test_an_account_with_a_host_ends_although_coffer_may_not_list_users(mount: Mount, mysql: Database) -> None:
+    name, password, lease = mount.connect(mysql, "blind").role(MY_USER.replace("%", "127.0.%")).user()
+    assert mysql.may(name, password)
+    mount.revoke(lease)
+    assert name not in mysql.users()
+
+
+def test_statements_that_leave_the_user_are_reported(mount: Mount, either: tuple[Database, str]) -> None:
+    database, creation = either
+    assert "still exists" in mount.revoke(mount.connect(database).role(creation, revocation_statements="SELECT 1").user()[2])
+
+
+# ---- Hosted databases ----
+
+@pytest.mark.parametrize("statements", ["", "DROP USER '{{name}}'@'%'"], ids=["default", "own"])
+def test_a_session_ends_with_the_privileges_of_rds(mount: Mount, mysql: Database, statements: str) -> None:
+    name, password, lease = mount.connect(mysql).role(MY_USER, revocation_statements=statements).user()
+    with mysql.session(name, password) as session:
+        assert session.ask("SELECT 7") == "7"
+        mount.revoke(lease)
+        assert session.ask("SELECT 8") is None
+    assert name not in mysql.users()
+
+
+def test_a_member_of_coffers_login_is_dropped(mount: Mount, postgresql: Database) -> None:
+    if postgresql.wants_admin_option:
+        pytest.skip("from version 16, a role cannot grant itself")
+    name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE hosted").user()
+    with postgresql.session(name, password) as session:
+        assert session.ask("SELECT 7") == "7"
+        mount.revoke(lease)
+        assert session.ask("SELECT 8") is None
+    assert name not in postgresql.users()
+
+
+def test_privileges_that_coffer_passed_on_are_revoked(mount: Mount, postgresql: Database) -> None:
+    grants = ["GRANT USAGE ON SEQUENCE ids", "GRANT SELECT (a) ON wide", "GRANT INSERT ON wide"]
+    postgresql.do("CREATE SEQUENCE ids; CREATE TABLE wide (a int, b int);" + "".join(f"{grant} TO hosted WITH GRANT OPTION;" for grant in grants))
+    name, password, lease = mount.connect(postgresql).role([PG_USER, *(grant + ' TO "{{name}}"' for grant in grants)]).user()
+    assert postgresql.may(name, password, "SELECT nextval('ids'); SELECT a FROM wide")
+    mount.revoke(lease)
+    assert name not in postgresql.users()
+
+
+def test_a_read_only_database_gives_an_error_that_clients_retry(mount: Mount, mysql: Database, postgresql: Database) -> None:
+    mysql.do("SET GLOBAL read_only = 1")
+    try:
+        mount.connect(mysql).role(MY_USER).creds().refused(502, "read-only")
+    finally:
+        mysql.do("SET GLOBAL read_only = 0")
+    mount.connect(postgresql, connection_url=postgresql.url + "&default_transaction_read_only=on")
+    mount.role(PG_USER).creds().refused(502, "read-only")
+
+
+def test_a_silent_host_is_given_up_after_connect_timeout(mount: Mount, postgresql: Database) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent, concurrent.futures.ThreadPoolExecutor() as pool:
+        url = postgresql.url.replace("@", f"@127.0.0.1:{silent.getsockname()[1]},") + "&connect_timeout=2"
+        asked = pool.submit(mount.connect(postgresql, connection_url=url, verify_connection=False).role(PG_USER).user)
+        with silent.accept()[0] as connection:
+            connection.settimeout(14)  # the default is 15 s
+            while connection.recv(4096):
+                pass
+        assert postgresql.may(*asked.result()[:2])
+
+
+def test_other_clients_of_a_pooler_do_not_inherit_coffers_timeout(mount: Mount, postgresql: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    pooler = PgBouncer(postgresql)
+    try:
+        monkeypatch.setattr(postgresql, "port", pooler.port)
+        mount.connect(postgresql, "admin").role("CREATE TABLE seen AS SELECT current_setting('statement_timeout')").user()
+        assert postgresql.do("SELECT *, current_setting('statement_timeout') FROM seen") == ["13s|0"]
+        mount.role("VACUUM seen").user()
+    finally:
+        pooler.close()
+
+
+# ---- Creating ----
+
+@pytest.mark.parametrize(("kind", "login"), [("postgresql", "hosted"), ("mysql", "hosted"), ("mysql", "blind")])
+def test_a_name_collision_drops_nobody(request: pytest.FixtureRequest, mount: Mount, kind: str, login: str) -> None:
+    database = request.getfixturevalue(kind)
+    mount.connect(database, login, username_template=f"v-{login}-" + "{{random 1 | lowercase}}").role(MY_USER if kind == "mysql" else PG_USER)
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        names = [answer.data["username"] for answer in pool.map(lambda _: mount.creds(), range(45)) if answer.status == 200]
+    assert names and sorted(names) == sorted(name for name in database.users() if name.startswith(f"v-{login}-"))
+
+
+def test_a_duplicate_of_something_else_leaves_no_user(mount: Mount, either: tuple[Database, str]) -> None:
+    database, creation = either
+    before = set(database.users())
+    mount.connect(database).role([creation, "COMMIT", "CREATE USER hosted"]).creds().refused(400, "cannot create")
+    assert set(database.users()) <= before
+
+
+def test_a_listed_statement_may_end_in_a_comment(mount: Mount, either: tuple[Database, str]) -> None:
+    database, creation = either
+    assert database.may(*mount.connect(database).role(["SELECT 1 -- first", "SELECT 2; -- second", creation]).user()[:2])
+
+
+def test_milliseconds_make_names_unique(mount: Mount, postgresql: Database) -> None:
+    mount.connect(postgresql, username_template="v-{{unix_time_millis}}").role(PG_USER)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        names = set(pool.map(lambda _: mount.user()[0], range(8)))
+    assert len(names & set(postgresql.users())) == 8
+
+
+def test_a_grant_without_effect_is_a_warning(mount: Mount, postgresql: Database) -> None:
+    postgresql.do("CREATE TABLE private (); GRANT SELECT ON private TO hosted")
+    answer = mount.connect(postgresql).role([PG_USER, 'GRANT SELECT ON private TO "{{name}}"']).creds().ok(200)
+    assert "no privileges were granted" in str(answer.warnings)
+    assert not mount.role(PG_USER).creds().ok(200).warnings
+
+
+def test_a_request_chooses_its_lifetime_up_to_the_roles_maximum(mount: Mount, postgresql: Database) -> None:
+    answer = mount.connect(postgresql).role(PG_USER + " VALID UNTIL '{{expiration}}'", max_ttl="2h").creds(ttl="5m").ok(200)
+    assert postgresql.do(f"SELECT rolvaliduntil < now() + '6 min' FROM pg_roles WHERE rolname = '{answer.data['username']}'") == ["t"]
+    assert mount.client.write("sys/leases/renew", lease_id=answer.lease_id).ok(200).json["lease_duration"] == 300
+    capped = mount.creds(ttl="9h").ok(200)
+    assert 3600 < capped.json["lease_duration"] <= 7200 and capped.warnings
+    mount.creds(ttl="soon").refused(400)
