@@ -52,27 +52,32 @@ static json_t *account_at(const char *text, const char *username, bool has_hosts
     return account;
 }
 
-json_t *accounts_find(const struct database *database, const json_t *statements, const char *username)
+json_t *accounts_parse(const json_t *statements, const char *username, bool has_hosts, struct arena *arena)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, compile);
-    struct arena *arena = &database->req->arena;
     json_t *accounts = must_have(json_array());
     bool has_plain = false;
-    request_own(database->req, accounts);
     for (const char *at = statements_join(statements, arena); *at != '\0' && json_array_size(accounts) < ACCOUNTS_MAX;
          at++) {
         char head[512] = "";
         if (strncasecmp(at, "CREATE", 6) != 0)
             continue;
         memcpy(head, at, strnlen(at, sizeof head - 1));
-        json_t *account = account_at(head, username, database->sql->has_hosts, arena);
+        json_t *account = account_at(head, username, has_hosts, arena);
         has_plain |= strcmp(json_str(account, "name", ""), username) == 0;
         if (account != NULL)
             json_array_append_new(accounts, account);
     }
     if (!has_plain) /* a function may create it */
         json_array_append_new(accounts, json_pack("{s:s}", "name", username));
+    return accounts;
+}
+
+json_t *accounts_find(const struct database *database, const json_t *statements, const char *username)
+{
+    json_t *accounts = accounts_parse(statements, username, database->sql->has_hosts, &database->req->arena);
+    request_own(database->req, accounts);
     return accounts;
 }
 

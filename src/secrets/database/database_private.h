@@ -136,6 +136,8 @@ const char *statements_normalize(const json_t *statements, struct arena *arena);
 
 /* [{"name", "host"}], owned by the request. The plain name is always in it; without a host if no statement shows it. */
 json_t *accounts_find(const struct database *database, const json_t *statements, const char *username);
+/* The same as a new reference. */
+json_t *accounts_parse(const json_t *statements, const char *username, bool has_hosts, struct arena *arena);
 /* Whether the statements showed any. */
 bool accounts_are_known(const json_t *accounts);
 struct sql_user accounts_get(const json_t *accounts, size_t i);

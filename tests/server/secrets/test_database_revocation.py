@@ -5,6 +5,7 @@ import socket
 from collections.abc import Iterator
 
 import pytest
+
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, Database, PgBouncer
 from lib.process import wait_for

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
+
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, PostgreSQL
 
