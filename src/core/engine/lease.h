@@ -16,6 +16,7 @@ struct lease_terms {
                           its own leases. NULL: there is but one */
     int64_t ttl_s;     /* 0: the mount's default */
     int64_t max_ttl_s; /* 0: the mount's */
+    bool is_exact;     /* the target has fixed ttl_s, so no maximum shortens it */
     bool renewable;
     bool is_own; /* the mount's own work, no secret for who asks: it hangs on no token */
     /* Likewise; and lease_come_again() keeps it: who revokes all below a prefix passes it by, unless the mount is being
@@ -87,7 +88,7 @@ bool lease_revoke_again(struct request *req, int64_t when_s) MUST_CHECK;
 int64_t lease_fix_end(struct request *req);
 /* Before lease_activate(): adds to the engine's data what is known only now. Takes over the reference. */
 void lease_add_data(struct request *req, const char *name, json_t *value);
-/* The secret lives for exactly this long (STS): sets the lease's end before lease_activate(). */
+/* The secret lives for exactly this long: sets the lease's end before lease_activate(). */
 void lease_set_ttl(struct request *req, int64_t ttl_s);
 /* After lease_begin(): the engine's data of that lease; borrowed. */
 const json_t *lease_pending_data(const struct request *req);

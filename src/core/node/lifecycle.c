@@ -58,6 +58,14 @@ static void wake_expiry(struct core *core)
     pthread_mutex_unlock(&core->node->mutex);
 }
 
+static void note_target_up(struct core *core, const char *queue)
+{
+    pthread_mutex_lock(&core->node->mutex);
+    if (core->node->expiry != NULL)
+        expiry_note_target_up(core->node->expiry, queue);
+    pthread_mutex_unlock(&core->node->mutex);
+}
+
 void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
 {
     struct core *core = ctx;
@@ -252,7 +260,8 @@ static void wait_for_change(struct core *core, bool retry_soon)
     pthread_cond_timedwait(&core->node->changed, &core->node->mutex, &until);
 }
 
-const struct core_hooks lifecycle_hooks = {.note_audit = watchdog_note_audit, .wake_expiry = wake_expiry};
+const struct core_hooks lifecycle_hooks = {
+    .note_audit = watchdog_note_audit, .wake_expiry = wake_expiry, .note_target_up = note_target_up};
 
 /* ---- When the state is replaced as a whole ---- */
 

@@ -12,6 +12,8 @@ struct expiry *expiry_start(struct core *core, uint64_t epoch);
 void expiry_stop(struct expiry *expiry);
 /* Something ends sooner than was known. Any thread. */
 void expiry_wake(struct expiry *expiry);
+/* The target of this queue works, so its failed revocations are retried now. Any thread. */
+void expiry_note_target_up(struct expiry *expiry, const char *queue);
 void expiry_standing(struct expiry *expiry, struct expiry_standing *ret);
 
 #endif

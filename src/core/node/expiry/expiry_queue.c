@@ -4,24 +4,27 @@
  * a queue, or one for each place that it reaches (lease_terms). Directories of which all is to end have one of their
  * own.
  *
- * A queue has two lanes. Leases whose credentials still work come first; those that only need cleaning up get the
- * threads that are left. The lanes are short, so that memory stays bounded. A queue has at most LEASE_REVOKING_MAX
- * threads, and only one while its target fails, so that a dead AWS account takes one thread from the others and not
- * all.
+ * A queue has a lane for each stage. Leases whose credentials still work come first; rotations, and then those that
+ * only need cleaning up, get the threads that are left. The lanes are short, so that memory stays bounded. A queue has
+ * at most LEASE_REVOKING_MAX threads, and only one while its target fails, so that a dead AWS account takes one thread
+ * from the others and not all.
  */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/pool.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
+#include "core/node/expiry/expiry_retry.h"
 #include "core/records/lease/lease_private.h"
 #include "core/context/metrics.h"
 
 #define QUEUE_MAX      512
+#define ROTATING_MAX   (LEASE_REVOKING_MAX / 2) /* so that a revocation finds a thread at once */
 #define OVERDUE_MS_MAX 660000 /* a failed revocation is tried again within half of that: lease_revoke.c */
 
 struct job {
@@ -31,7 +34,7 @@ struct job {
 
 struct lane {
     struct job *waiting, **last;
-    int n_waiting;
+    int n_waiting, n_running;
     bool is_starved; /* a walk met more than it takes */
 };
 
@@ -47,7 +50,8 @@ struct expiry_queue {
     struct expiry_queue *next;
     struct expiry *expiry;
     char *name;
-    struct lane to_revoke, to_clean;
+    struct lane lanes[STAGES];
+    struct retries retries;
     struct job *running;
     int n_running;   /* threads */
     int n_busy;      /* threads that have a job */
@@ -89,23 +93,36 @@ static bool lane_wants_more(const struct lane *lane)
     return lane->is_starved && lane->n_waiting <= QUEUE_MAX / 2;
 }
 
-static int n_waiting(const struct expiry_queue *target)
+/* The jobs of a lane that may start now. */
+static int n_ready(const struct expiry_queue *target, enum due_stage stage)
 {
-    return target->to_revoke.n_waiting + target->to_clean.n_waiting;
+    const struct lane *lane = &target->lanes[stage];
+    return stage == STAGE_ROTATE ? MIN(lane->n_waiting, ROTATING_MAX - lane->n_running) : lane->n_waiting;
 }
 
-static struct expiry_queue *target_of(struct expiry *expiry, const char *name)
+static int n_waiting(const struct expiry_queue *target)
+{
+    return n_ready(target, STAGE_REVOKE) + n_ready(target, STAGE_ROTATE) + n_ready(target, STAGE_CLEANUP);
+}
+
+static struct expiry_queue *find_target(struct expiry *expiry, const char *name)
 {
     struct expiry_queue *target = expiry->targets;
     while (target != NULL && strcmp(target->name, name) != 0)
         target = target->next;
+    return target;
+}
+
+static struct expiry_queue *target_of(struct expiry *expiry, const char *name)
+{
+    struct expiry_queue *target = find_target(expiry, name);
     if (target != NULL)
         return target;
     if ((target = calloc(1, sizeof *target)) == NULL)
         abort();
     *target = (struct expiry_queue){.next = expiry->targets, .expiry = expiry, .name = must_have(strdup(name))};
-    target->to_revoke.last = &target->to_revoke.waiting;
-    target->to_clean.last = &target->to_clean.waiting;
+    for (struct lane *lane = target->lanes; lane < target->lanes + STAGES; lane++)
+        lane->last = &lane->waiting;
     expiry->targets = target;
     return target;
 }
@@ -141,6 +158,7 @@ static void drop_idle_targets(struct expiry *expiry)
             continue;
         }
         *link = target->next;
+        retries_close(&target->retries);
         free(target->name);
         free(target->overdue.id);
         free(target);
@@ -154,6 +172,14 @@ static bool holds(const struct job *list, const char *id)
     return list != NULL;
 }
 
+static bool is_queued(const struct expiry_queue *target, const char *id)
+{
+    for (enum due_stage stage = 0; stage < STAGES; stage++)
+        if (holds(target->lanes[stage].waiting, id))
+            return true;
+    return holds(target->running, id);
+}
+
 static int in_flight_max(const struct expiry_queue *target)
 {
     return target->is_failing ? 1 : LEASE_REVOKING_MAX;
@@ -164,7 +190,11 @@ static struct job *next_job(struct expiry_queue *target)
 {
     if (n_waiting(target) == 0 || target->n_running > in_flight_max(target) || target->expiry->job.is_stopping)
         return NULL;
-    struct job *job = lane_take(target->to_revoke.n_waiting > 0 ? &target->to_revoke : &target->to_clean);
+    enum due_stage stage = STAGE_REVOKE;
+    while (n_ready(target, stage) == 0)
+        stage++;
+    struct job *job = lane_take(&target->lanes[stage]);
+    target->lanes[stage].n_running++;
     job->next = target->running;
     target->running = job;
     target->n_busy++;
@@ -180,10 +210,34 @@ static void end_job(struct expiry_queue *target, struct job *job, bool failed, c
     *link = job->next;
     target->n_busy--;
     target->is_failing = failed;
-    job->due.is_cleanup = true;
-    if (progress->needs_cleanup)
-        lane_add(&target->to_clean, &job->due);
+    target->lanes[job->due.stage].n_running--;
+    if (progress->next > job->due.stage) {
+        job->due.stage = progress->next;
+        lane_add(&target->lanes[progress->next], &job->due);
+    }
     job_free(job);
+}
+
+/* ERR_INVALID is a refusal by a target that works. */
+static void note_outcome(struct expiry_queue *target, const struct due *due, int rc, int64_t due_s)
+{
+    retries_remove(&target->retries, due->target);
+    if (rc == OK)
+        retries_release(&target->retries);
+    else if (rc != ERR_INVALID && due->stage == STAGE_REVOKE && due_s != 0)
+        retries_add(&target->retries, due->target, due_s);
+}
+
+/* A few at a time, so that a new revocation does not queue behind all of them. */
+static void queue_retries(struct expiry_queue *target)
+{
+    struct lane *lane = &target->lanes[STAGE_REVOKE];
+    struct due due;
+    while (lane->n_waiting < in_flight_max(target) && retries_take(&target->retries, &due)) {
+        if (!is_queued(target, due.target))
+            lane_add(lane, &due);
+        due_close(&due);
+    }
 }
 
 static void run_target(void *arg);
@@ -193,6 +247,7 @@ static void staff(struct expiry_queue *target)
 {
     struct expiry *expiry = target->expiry;
     struct pool *pool = *target->name != '\0' ? expiry->pool : expiry->clearing_pool;
+    queue_retries(target);
     while (target->n_running < in_flight_max(target) && target->n_running - target->n_busy < n_waiting(target)) {
         target->n_running++;
         pool_run_for(pool, *target->name != '\0' ? target->name : NULL, run_target, target);
@@ -211,25 +266,33 @@ static void run_target(void *arg)
         int rc = job->due.kind == 'd' ? lease_sweep(expiry->core, expiry->epoch, &job->due, NULL)
                                       : lease_attempt(expiry->core, expiry->epoch, &job->due, &progress);
         pthread_mutex_lock(&expiry->mutex);
+        note_outcome(target, &job->due, rc, progress.due_s);
         end_job(target, job, rc != OK, &progress);
         staff(target);
-        if (lane_wants_more(&target->to_revoke) || lane_wants_more(&target->to_clean))
-            job_wake(&expiry->job);
+        for (struct lane *lane = target->lanes; lane < target->lanes + STAGES; lane++)
+            if (lane_wants_more(lane))
+                job_wake(&expiry->job);
     }
     target->n_running--;
     pthread_mutex_unlock(&expiry->mutex);
 }
 
-static bool is_queued(const struct expiry_queue *target, const char *id)
+void expiry_note_target_up(struct expiry *expiry, const char *queue)
 {
-    return holds(target->running, id) || holds(target->to_revoke.waiting, id) || holds(target->to_clean.waiting, id);
+    pthread_mutex_lock(&expiry->mutex);
+    struct expiry_queue *target = find_target(expiry, queue);
+    if (target != NULL) {
+        retries_release(&target->retries);
+        staff(target);
+    }
+    pthread_mutex_unlock(&expiry->mutex);
 }
 
 void expiry_offer(struct expiry *expiry, struct due *due)
 {
     pthread_mutex_lock(&expiry->mutex);
     struct expiry_queue *target = target_of(expiry, due->queue);
-    struct lane *lane = due->is_cleanup ? &target->to_clean : &target->to_revoke;
+    struct lane *lane = &target->lanes[due->stage];
     if (lane->n_waiting >= QUEUE_MAX || !is_queued(target, due->target))
         lane_add(lane, due);
     staff(target);
@@ -240,16 +303,16 @@ void expiry_queues_tidy(struct expiry *expiry)
 {
     drop_idle_targets(expiry);
     for (struct expiry_queue *target = expiry->targets; target != NULL; target = target->next)
-        target->to_revoke.is_starved = target->to_clean.is_starved = false;
+        for (struct lane *lane = target->lanes; lane < target->lanes + STAGES; lane++)
+            lane->is_starved = false;
 }
 
 void expiry_queues_close(struct expiry *expiry)
 {
     for (struct expiry_queue *target = expiry->targets; target != NULL; target = target->next) {
-        while (target->to_revoke.n_waiting > 0)
-            job_free(lane_take(&target->to_revoke));
-        while (target->to_clean.n_waiting > 0)
-            job_free(lane_take(&target->to_clean));
+        for (struct lane *lane = target->lanes; lane < target->lanes + STAGES; lane++)
+            while (lane->n_waiting > 0)
+                job_free(lane_take(lane));
         target->is_failing = false;
         note_overdue(&target->overdue, target->overdue.id != NULL ? target->overdue.id : "", 0);
     }
@@ -262,7 +325,7 @@ void expiry_queues_close(struct expiry *expiry)
 static int64_t oldest_job_s(const struct job *job, int64_t now_s, int64_t oldest_s)
 {
     for (; job != NULL; job = job->next)
-        if (!job->due.is_cleanup && now_s - job->due.when_s > oldest_s)
+        if (job->due.stage != STAGE_CLEANUP && now_s - job->due.when_s > oldest_s)
             oldest_s = now_s - job->due.when_s;
     return oldest_s;
 }
@@ -273,12 +336,12 @@ void expiry_standing(struct expiry *expiry, struct expiry_standing *ret)
     *ret = (struct expiry_standing){.waiting = 0};
     pthread_mutex_lock(&expiry->mutex);
     for (const struct expiry_queue *target = expiry->targets; target != NULL; target = target->next) {
-        ret->waiting += target->to_revoke.n_waiting;
-        ret->waiting_for_cleanup += target->to_clean.n_waiting;
+        ret->waiting += target->lanes[STAGE_REVOKE].n_waiting + target->lanes[STAGE_ROTATE].n_waiting;
+        ret->waiting_for_cleanup += target->lanes[STAGE_CLEANUP].n_waiting;
         ret->running += target->n_running;
         ret->failing_targets += target->is_failing;
         ret->overdue_s = oldest_job_s(target->running, now_s, ret->overdue_s);
-        ret->overdue_s = oldest_job_s(target->to_revoke.waiting, now_s, ret->overdue_s);
+        ret->overdue_s = oldest_job_s(target->lanes[STAGE_REVOKE].waiting, now_s, ret->overdue_s);
         if (is_overdue(&target->overdue, now_ms) && now_s - target->overdue.due_s > ret->overdue_s)
             ret->overdue_s = now_s - target->overdue.due_s;
     }

@@ -2,7 +2,8 @@
 /*
  * expiry_order.c — the order in which things end, on disk.
  *
- *     lease/expiry/<day>/<minute>/<second><kind><uid>  → {"to": target, "mount": …, "after": …, "cleanup": …}
+ *     lease/expiry/<day>/<minute>/<second><kind><uid>  → {"to": target, "mount": …, "after": …, "cleanup": …,
+ *                                                         "rotation": …}
  *                                                      to: left out when it is the uid
  *
  * Each realm has an order of its own, which nobody can read while it is sealed; the uid ends in the id of a namespace
@@ -141,6 +142,13 @@ static const char *queue_of(struct request *req, const json_t *entry)
     return request_of_tenant(req, namespace, queue);
 }
 
+static enum due_stage stage_of(const json_t *entry)
+{
+    if (json_flag(entry, "cleanup", false))
+        return STAGE_CLEANUP;
+    return json_flag(entry, "rotation", false) ? STAGE_ROTATE : STAGE_REVOKE;
+}
+
 static int take_entry(struct request *req, struct due_list *list, const char *dir, const char *name, int64_t when_s)
 {
     json_t *value;
@@ -155,7 +163,7 @@ static int take_entry(struct request *req, struct due_list *list, const char *di
                                           .queue = must_have(strdup(queue_of(req, value))),
                                           .after = must_have(strdup(json_str(value, "after", ""))),
                                           .when_s = when_s,
-                                          .is_cleanup = json_flag(value, "cleanup", false)};
+                                          .stage = stage_of(value)};
     json_decref(value);
     return OK;
 }

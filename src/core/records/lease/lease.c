@@ -149,6 +149,7 @@ static int file(struct request *req, struct lease *lease, int64_t when_s)
         return rc;
     json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
     set_flag(entry, "cleanup", lease->needs_cleanup);
+    set_flag(entry, "rotation", lease->comes_round);
     return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry);
 }
 

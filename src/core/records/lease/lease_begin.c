@@ -3,10 +3,11 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/duration.h"
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/context/core.h"
+#include "core/context/core_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -86,16 +87,32 @@ static json_t *record_new(struct request *req, const struct lease_terms *terms, 
     return record;
 }
 
+/* A token and a lease with the same TTL always end a little apart, which is not worth a warning. */
+static void warn_of_token_end(struct request *req)
+{
+    const struct token *token = *req->lease->token != '\0' ? req->token : NULL;
+    int64_t ttl_s = req->lease->ttl_s;
+    char left[40];
+    if (token == NULL || token->is_batch || token->expires_s == 0)
+        return;
+    int64_t left_s = token->expires_s - request_time_s(req);
+    if (left_s >= ttl_s - ttl_s / 10)
+        return;
+    duration_format_short(left_s > 0 ? left_s : 0, left, sizeof left);
+    reply_warn(req, "this lease is revoked when the token that requested it expires, which is in %s%s", left,
+               token->renewable ? " unless the token is renewed" : "");
+}
+
 int lease_begin(struct request *req, const struct lease_terms *terms, json_t *data)
 {
-    int64_t now_s = lease_now_s(req), not_after_s = end_of_token(asker(req, terms)), ttl_s;
+    int64_t now_s = lease_now_s(req), not_after_s = end_of_token(asker(req, terms)), ttl_s = terms->ttl_s;
     struct ttl_wish wish = {.backend_ttl_s = terms->ttl_s,
                             .backend_max_s = terms->max_ttl_s,
                             .start_s = now_s,
                             .now_s = now_s,
                             .mount = req->mount};
     int rc = check_begin(req, terms);
-    if (rc == OK)
+    if (rc == OK && !terms->is_exact)
         rc = ttl_grant(req, &wish, &ttl_s);
     if (rc != OK) {
         json_decref(data);
@@ -164,9 +181,16 @@ int lease_activate_in(struct request *own, void *granted_lease)
     return rc == OK ? lease_refile(own, lease, lease->expires_s) : rc;
 }
 
+static void note_target_up(struct request *req)
+{
+    req->core->hooks->note_target_up(req->core, request_of_tenant(req, req->namespace, lease_queue(req, req->lease)));
+}
+
 int lease_activate(struct request *req)
 {
     assert(req->lease != NULL && req->lease->state == LEASE_PENDING);
+    warn_of_token_end(req);
+    note_target_up(req);
     int rc = request_commit(req); /* the intent, if the handler had no reason to commit it before */
     (void)failpoint("lease.before_commit_active");
     if (rc == OK && req->wrap_ttl_s > 0)
@@ -181,6 +205,7 @@ int lease_activate(struct request *req)
 
 int lease_activate_at_once(struct request *req)
 {
+    warn_of_token_end(req);
     int rc = lease_activate_in(req, req->lease);
     if (rc == OK)
         req->lease->state = LEASE_ACTIVE;
@@ -220,7 +245,9 @@ int lease_record(struct request *req, const struct lease_terms *terms, json_t *d
         while (json_array_size(req->warnings) > n_warnings)
             json_array_remove(req->warnings, n_warnings);
     json_decref(data);
-    if (rc != OK)
+    if (rc == OK)
+        note_target_up(req);
+    else
         req->lease = NULL;
     return rc;
 }

@@ -61,10 +61,13 @@ const struct mount *lease_mount(struct request *req, const char *uuid);
 /* Whether it is left alone when all below a prefix is revoked: see lease_terms. */
 bool lease_is_kept(struct request *req, const struct lease *lease);
 
+/* What is to be done with a lease that is due; the most urgent first. */
+enum due_stage { STAGE_REVOKE, STAGE_ROTATE, STAGE_CLEANUP, STAGES };
+
 struct due;
 struct lease_progress {
-    bool needs_cleanup; /* it is locked out; attempt it again with due->is_cleanup set */
-    int64_t due_s;      /* after a failure: since when it should be revoked */
+    enum due_stage next; /* if later than the attempt's own stage: attempt it again as that */
+    int64_t due_s;       /* after a failure: since when it should be revoked */
 };
 /*
  * The worker's attempt to revoke a lease and remove it; on failure it is filed for the next. Its entry in the order of
@@ -144,12 +147,12 @@ int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct
 /* One thing whose time has come. Strings are the gatherer's. */
 struct due {
     char kind;
-    char *entry;  /* its path in the order */
+    char *entry;  /* its path in the order; NULL in a retry ahead of its time */
     char *target; /* lease id, token hash, or directory */
     char *queue;  /* of a lease: lease_queue(), with its tenant as in base/turns.h; else "" */
     char *after;  /* of a directory: up to here it is done; or "" */
     int64_t when_s;
-    bool is_cleanup; /* of a lease that is locked out already */
+    enum due_stage stage;
 };
 /* Leaves an empty one behind, for which due_close() is fine. */
 struct due due_move(struct due *due);

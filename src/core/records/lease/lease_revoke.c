@@ -91,7 +91,7 @@ static void busy_leave(struct busy *busy)
 struct attempt {
     const char *id, *entry;
     bool force;
-    bool defers_cleanup;
+    bool defers_cleanup, defers_rotation;
 
     bool needs_cleanup;
     bool is_there, mount_is_gone, comes_round;
@@ -167,6 +167,8 @@ static int take_back(struct request *req, void *arg)
         attempt->again_s = ARRIVES_S;
         return OK;
     }
+    if (attempt->comes_round)
+        request_caller(req)->priority = TARGET_CLEANUP;
     int rc = begin_calls(req, attempt);
     if (rc != OK)
         return rc;
@@ -371,7 +373,7 @@ static int attempt_in_turn(struct core *core, uint64_t epoch, struct attempt *at
     int rc = request_run_within(core, epoch, namespace_id, mark, attempt, err);
     if (rc == ERR_NOTFOUND)
         return request_run_internal(core, epoch, forget_without_namespace, attempt, err);
-    if (rc != OK || !attempt->is_there)
+    if (rc != OK || !attempt->is_there || (attempt->comes_round && attempt->defers_rotation))
         return rc;
     if (attempt->is_skipped)
         attempt->rc = err_set(&attempt->said, ERR_UPSTREAM, "it was not tried again");
@@ -402,10 +404,16 @@ static int attempt_one(struct core *core, uint64_t epoch, struct attempt *attemp
 
 int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, struct lease_progress *ret)
 {
-    struct attempt attempt = {.id = due->target, .entry = due->entry, .defers_cleanup = !due->is_cleanup};
+    struct attempt attempt = {.id = due->target,
+                              .entry = due->entry,
+                              .defers_cleanup = due->stage < STAGE_CLEANUP,
+                              .defers_rotation = due->stage < STAGE_ROTATE};
     int rc = attempt_one(core, epoch, &attempt, NULL);
-    *ret = (struct lease_progress){.needs_cleanup = rc == OK && attempt.needs_cleanup && !attempt.mount_is_gone,
-                                   .due_s = attempt.due_s};
+    *ret = (struct lease_progress){.next = due->stage, .due_s = attempt.due_s};
+    if (rc == OK && attempt.needs_cleanup && !attempt.mount_is_gone)
+        ret->next = STAGE_CLEANUP;
+    else if (rc == OK && attempt.comes_round) /* older versions did not mark rotations in the order of expiry */
+        ret->next = STAGE_ROTATE;
     return rc;
 }
 
