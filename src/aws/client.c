@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -12,12 +13,13 @@
 #include "http/keep_alive.h"
 #include "target/target.h"
 
-#define CONNECT_MS_MAX  5000
-#define RETRIES_DEFAULT 4
-#define RETRIES_MAX     10
-#define PAUSE_FIRST_MS  100
-#define PAUSE_MS_MAX    5000
-#define PAUSE_SLICE_MS  200
+#define CONNECT_MS_MAX    5000
+#define FALLBACK_AFTER_MS 2000
+#define RETRIES_DEFAULT   4
+#define RETRIES_MAX       10
+#define PAUSE_FIRST_MS    100
+#define PAUSE_MS_MAX      5000
+#define PAUSE_SLICE_MS    200
 
 struct aws_client {
     CURL *curl;
@@ -267,11 +269,39 @@ static int send_in_turn(struct aws_client *client, const struct buf *body, const
     }
 }
 
+/*
+ * Gives each STS endpoint a short try, beginning with the one that answered last. If none is that fast, the ordinary
+ * attempts follow.
+ */
+static int send_to_first_that_answers(struct aws_client *client, const struct buf *body, struct aws_answer *ret,
+                                      struct err *err)
+{
+    char account[AWS_FALLBACK_KEY_SIZE];
+    snprintf(account, sizeof account, "%.128s %s", buf_str(&client->access_key), client->sts[0].url);
+    size_t first = aws_fallback_first(account);
+    int rc = ERR_UPSTREAM;
+    curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, (long)FALLBACK_AFTER_MS);
+    for (size_t i = 0; i < client->n_sts && rc == ERR_UPSTREAM; i++) {
+        size_t index = (first + i) % client->n_sts;
+        rc = send_in_turn(client, body, &client->sts[index], false, ret, err);
+        /* A call that merely followed the choice must not undo a probe that succeeded meanwhile. */
+        if (rc == OK && (i > 0 || index == 0))
+            aws_fallback_remember(account, index);
+    }
+    curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, (long)AWS_CALL_MS_MAX);
+    return rc;
+}
+
 static int send_with_retries(struct aws_client *client, enum aws_service service, const struct buf *body,
                              unsigned flags, struct aws_answer *ret, struct err *err)
 {
     int others = service == AWS_STS ? (int)client->n_sts - 1 : 0;
     int rc = client->may_go(client->arg);
+    if (rc == OK && others > 0 && (flags & AWS_ONCE) == 0) {
+        int quick = send_to_first_that_answers(client, body, ret, err);
+        if (!is_worth_repeating(quick, flags, ret))
+            return quick;
+    }
     for (int attempt = 0; rc == OK; attempt++) {
         rc = send_in_turn(client, body, target_for(client, service, attempt), (flags & AWS_ONCE) != 0, ret, err);
         if (!is_worth_repeating(rc, flags, ret) || (attempt >= client->retries && attempt >= others))

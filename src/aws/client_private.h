@@ -10,6 +10,14 @@
 /* The body of an answer with that HTTP status. Returns as aws_call() does. */
 int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret, struct err *err) MUST_CHECK;
 
+/* ---- fallback.c: any thread ---- */
+
+#define AWS_FALLBACK_KEY_SIZE 700
+
+/* The index of the STS endpoint to try first: the one that answered last, or now and then 0 to see if that is back. */
+size_t aws_fallback_first(const char *account);
+void aws_fallback_remember(const char *account, size_t index);
+
 /* ---- permit.c ---- */
 
 /* Whether account->host allows its endpoints and, if it has no keys, the server's own identity. ERR_INVALID. */

@@ -16,7 +16,9 @@
 
 #define WEB_IDENTITY_FIELDS                                                                                            \
     {"role_arn", FIELD_LINE,                                                                                           \
-     "ARN of an AWS role to assume with an identity token of this mount, instead of using an access key."},            \
+     "ARN of an AWS role to assume instead of using an access key: with an identity token of this mount, or "          \
+     "without identity_token_audience with the server's own credentials."},                                            \
+        {"role_external_id", FIELD_LINE, "External ID that role_arn requires of the server's own credentials."},       \
         {"identity_token_audience", FIELD_LINE,                                                                        \
          "Audience (aud) of that token, as registered with the identity provider in IAM."},                            \
     {                                                                                                                  \
@@ -39,7 +41,7 @@ struct aws_root {
  */
 int aws_mount_take_credentials(struct request *req, json_t *config) MUST_CHECK;
 
-/* ---- web_identity.c ---- */
+/* ---- assume_role.c ---- */
 
 /*
  * If the configuration has a role_arn, gives the account the keys of a session of that role, owned by the request's

@@ -33,8 +33,12 @@ static int take_key(struct request *req, json_t *config)
 static int check_role(struct request *req, const json_t *config)
 {
     const char *arn = json_str(config, "role_arn", "");
-    if (!has(config, "identity_token_audience"))
-        return fail(req, ERR_INVALID, "role_arn needs identity_token_audience");
+    if (!has(config, "identity_token_audience") && has(config, "access_key"))
+        return fail(
+            req, ERR_INVALID,
+            "role_arn needs identity_token_audience or the server's own credentials; access_key=\"\" removes the key");
+    if (has(config, "identity_token_audience") && has(config, "role_external_id"))
+        return fail(req, ERR_INVALID, "role_external_id cannot be used with identity_token_audience");
     if (has(config, "access_key"))
         return fail(
             req, ERR_INVALID,
@@ -48,11 +52,14 @@ static int check_role(struct request *req, const json_t *config)
 
 static int take_role(struct request *req, json_t *config)
 {
-    static const char *const names[] = {"role_arn", "identity_token_audience", "identity_token_ttl", NULL};
+    static const char *const names[] = {"role_arn", "role_external_id", "identity_token_audience", "identity_token_ttl",
+                                        NULL};
     optional_fields_into(req, names, config);
     if (!has(config, "role_arn") && !has(config, "identity_token_audience"))
         return OK;
     int rc = check_role(req, config);
+    if (rc == OK && !has(config, "identity_token_audience"))
+        return request_require_format(req, FORMAT_2_2, "role_arn without identity_token_audience");
     bool is_given = field_given(req, "role_arn") || field_given(req, "identity_token_audience");
     return rc == OK && is_given ? mount_token_prepare(req, json_str(config, "identity_token_audience", "")) : rc;
 }

@@ -408,16 +408,45 @@ def run_databases(options: argparse.Namespace) -> tuple[list[str], dict[str, boo
     return table(head, rows, 3), aims
 
 
+# ---- Sessions ----
+
+def measure_sessions(count: int, with_users: bool) -> Burst:
+    """All are asked for at once; with_users: while another client asks for one database user after the other."""
+    with StrictIam(least_privileges=True) as iam, server_with_database(Coffer, DIALECTS["postgresql"], "least") as (node, _):
+        node.root.write("sys/mounts/aws", type="aws").ok()
+        node.root.write("aws/config/root", **iam.root_config()).ok()
+        node.root.write("aws/roles/app", credential_type="assumed_role", role_arns=iam.roles.add("app", EC2_ONLY).arn).ok()
+        node.root.write("sys/policies/acl/app", policy='path "+/creds/app" { capabilities = ["read"] }').ok()
+        other = new_client(node)
+        with meanwhile(lambda: other.read("database/creds/app").ok(200), POLL_S) if with_users else contextlib.nullcontext():
+            answers, took_s = ask_all([new_client(node)] * count, "aws/creds/app", count)
+        return Burst(answers, took_s, Calls.since(iam, 0))
+
+
+def run_sessions(options: argparse.Namespace) -> tuple[list[str], dict[str, bool]]:
+    rows, aims, count = [], {}, options.sessions
+    calls_max, seconds_max = count * 105 // 100, count / 100
+    for name, with_users in (("alone", False), ("while database users are issued", True)):
+        burst = measure_sessions(count, with_users)
+        rows.append([name, str(burst.answers), str(burst.calls.admitted), seconds(burst.took_s)])
+        say("\nSessions, {}: served / refused / failed: {}, with {} calls in {}".format(*rows[-1]))
+        aims |= {f"sessions, {name}: all are served in {seconds_max:g} s": burst.answers.served == count and burst.took_s <= seconds_max,
+                 f"sessions, {name}: at most {calls_max} calls": burst.calls.admitted <= calls_max}
+    head = [f"{count} STS sessions at once, 100 ms a call", "served / refused / failed", "calls", "the last response comes after"]
+    return table(head, rows, 1), aims
+
+
 # ---- All of it ----
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--parts", nargs="+", default=["iam", *DIALECTS], choices=["iam", *DIALECTS])
+    parser.add_argument("--parts", nargs="+", default=["iam", "sessions", *DIALECTS], choices=["iam", "sessions", *DIALECTS])
     parser.add_argument("--binary", help="the Coffer to measure, instead of COFFER_BIN or a release build")
     parser.add_argument("--rates", nargs="+", type=Rate.parse, default=[Rate.parse(text) for text in ("5", "20", "100", "20:10")],
                         help="calls a second that IAM admits; 20:10 halves in the middle (default: 5 20 100 20:10)")
     parser.add_argument("--burst", type=int, default=100, help="IAM users that are asked for at once")
     parser.add_argument("--leases", type=int, default=300, help="IAM users that are revoked at once")
+    parser.add_argument("--sessions", type=int, default=1000, help="STS sessions that are asked for at once")
     parser.add_argument("--users", type=int, default=600, help="database users")
     parser.add_argument("--clients", type=int, default=50, help="that ask for database users")
     parser.add_argument("--privileges", nargs="+", default=list(LOGINS), choices=list(LOGINS), help="of the server's database login")
@@ -431,7 +460,7 @@ def main() -> None:
         os.environ["COFFER_BIN"] = options.binary
     lines = ["One node."]
     aims = {}
-    for run, parts in ((run_iam, {"iam"}), (run_databases, DIALECTS)):
+    for run, parts in ((run_iam, {"iam"}), (run_sessions, {"sessions"}), (run_databases, DIALECTS)):
         if any(part in parts for part in options.parts):
             rows, its_aims = run(options)
             lines += ["", *rows]

@@ -4,8 +4,9 @@
     with StrictIam(rate=20) as iam:
         root.write("aws/config/root", **iam.root_config())
 
-It runs on threads of the calling process, and checks each call's signature. It evaluates no policies: Coffer's own user may do
-everything (or what the manual grants it), and all others nothing but sts:GetCallerIdentity. For sessions, use moto.py.
+It runs on threads of the calling process, and checks each call's signature. Coffer's own user may do
+everything (or what the manual grants it), other users nothing but sts:GetCallerIdentity, and sessions what their role
+allows (iam_roles.py). For federation and session tokens, use moto.py.
 """
 import calendar
 import contextlib
@@ -28,6 +29,7 @@ from xml.sax.saxutils import escape
 
 from . import settings
 from .iam_account import ACCOUNT, Account, Key, Params, Refusal, Result, User
+from .iam_roles import Roles, Session
 
 REGION = "us-east-1"  # IAM's home region: it accepts no other in a signature
 OWN_USER = "coffer"
@@ -44,7 +46,7 @@ def documented_actions() -> set[str]:
     """Those in the policy that the manual gives Coffer's own user."""
     page = (settings.TOP / "docs/secrets/aws.md").read_text()
     policy = re.search(r"^## What Coffer may do$.*?^```json$(.*?)^```$", page, re.DOTALL | re.MULTILINE)[1]
-    return set(re.findall(r'"iam:(\w+)"', policy))
+    return set(re.findall(r'"(?:iam|sts):(\w+)"', policy))
 
 
 @dataclasses.dataclass
@@ -161,6 +163,8 @@ class StrictIam:
         self.allowed = documented_actions() if least_privileges else None
         choose = random.Random(seed)
         self.account = Account(lambda: choose.uniform(0, self.visible_within), page_size)
+        self.roles = Roles()
+        self.regions: list[str] = []  # that calls were signed for
         self.lock = threading.Lock()  # for the account and the log
         self._log: list[Call] = []
         self._bucket, self._running = TokenBucket(), threading.Event()
@@ -168,7 +172,8 @@ class StrictIam:
         own = self.account.add_key(self.account.add_user(User(OWN_USER)))
         self.access_key, self.secret_key = own.id, own.secret
         self._server = Server(self, host)
-        self.url = f"http://{host}:{self._server.server_address[1]}"
+        self.port = self._server.server_address[1]
+        self.url = f"http://{host}:{self.port}"
         threading.Thread(target=self._server.serve_forever, args=(0.1,), daemon=True).start()
 
     def __enter__(self) -> Self:
@@ -264,24 +269,29 @@ class StrictIam:
         time.sleep(self.latency / 2)
         return status, answer
 
-    def _authenticate(self, action: str, path: str, headers: Message, body: bytes) -> User:
+    def _authenticate(self, action: str, path: str, headers: Message, body: bytes) -> User | Session:
         if "Authorization" not in headers:
             raise Refusal(403, "MissingAuthenticationToken", "Request is missing Authentication Token")
         given, date = AUTHORIZATION.fullmatch(headers["Authorization"]), headers.get("X-Amz-Date", "")
         if not given or "host" not in given["headers"].split(";") or not re.fullmatch(r"\d{8}T\d{6}Z", date):
             raise Refusal(400, "IncompleteSignature", "The request signature does not conform to AWS standards.")
+        self.regions += given["scope"].split("/")[1:2]
         check_scope(given["scope"], "sts" if action in STS_ACTIONS else "iam", date)
-        key = self.account.keys.get(given["key"])
-        if key is None or key.status != "Active" or "X-Amz-Security-Token" in headers:
+        session = self.roles.sessions.get(given["key"])
+        key = session.key if session else self.account.keys.get(given["key"])
+        if key is None or key.status != "Active" or headers.get("X-Amz-Security-Token") != (session and session.token):
             raise Refusal(403, "InvalidClientTokenId", "The security token included in the request is invalid.")
         if given["signature"] != signature_of(key.secret, given["scope"], given["headers"], path, headers, body):
             raise Refusal(403, "SignatureDoesNotMatch", "The request signature we calculated does not match the signature you provided.")
-        return self.user(key.user)
+        return session or self.user(key.user)
 
-    def _execute(self, caller: User, action: str, params: Params) -> Result:
+    def _execute(self, caller: User | Session, action: str, params: Params) -> Result:
+        account = caller.role.account if isinstance(caller, Session) else ACCOUNT
         if action == "GetCallerIdentity":  # STS has a rate of its own, and this action needs no permission
-            return {"Arn": caller.arn, "UserId": caller.id, "Account": ACCOUNT}
-        if action not in self.account.actions or params.get("Version") != VERSION:
+            return {"Arn": caller.arn, "UserId": caller.id, "Account": account}
+        if action == "AssumeRole":
+            return self._assume_role(caller, params)
+        if action not in self.account.actions | self.roles.actions or params.get("Version") != VERSION:
             raise Refusal(400, "InvalidAction", f"Could not find operation {action} for version {params.get('Version')}")
         if self.rate is not None and not self._bucket.take(self.rate, self.burst or max(2, self.rate * BURST_S)):
             raise Refusal(400, "Throttling", "Rate exceeded")
@@ -289,11 +299,23 @@ class StrictIam:
         self._authorize(caller, action)
         if action == "CreateUser" and params.tags():
             self._authorize(caller, "TagUser")
+        if action in self.roles.actions:
+            return self.roles.actions[action](account, params)
         if action in DEFAULT_TO_CALLER:
             params.setdefault("UserName", caller.name)
         return self.account.actions[action](params)
 
-    def _authorize(self, caller: User, action: str) -> None:
-        if caller.name != OWN_USER or (self.allowed is not None and action not in self.allowed):
-            raise Refusal(403, "AccessDenied", f"User: {caller.arn} is not authorized to perform: iam:{action} "
-                                               f"because no identity-based policy allows the iam:{action} action")
+    def _assume_role(self, caller: User | Session, params: Params) -> Result:
+        for action, is_needed in (("AssumeRole", True), ("TagSession", params.tags()), ("SetSourceIdentity", "SourceIdentity" in params)):
+            if is_needed:
+                self._authorize(caller, action, "sts")
+        return self.roles.assume(params, is_chained=isinstance(caller, Session))
+
+    def _authorize(self, caller: User | Session, action: str, service: str = "iam") -> None:
+        if isinstance(caller, Session):
+            is_allowed = caller.may(f"{service}:{action}")
+        else:
+            is_allowed = caller.name == OWN_USER and (self.allowed is None or action in self.allowed)
+        if not is_allowed:
+            raise Refusal(403, "AccessDenied", f"User: {caller.arn} is not authorized to perform: {service}:{action} "
+                                               f"because no identity-based policy allows the {service}:{action} action")

@@ -59,20 +59,19 @@ static int aws_revoke(struct request *req, const json_t *data)
         return aws_root_revoke(req, &aws_engine_root, data);
     if (strcmp(type, "static_role") == 0)
         return aws_static_revoke(req, data);
-    return OK; /* what STS gave out ends by itself, and not before */
+    return aws_sts_lease_revoke(req, data);
 }
 
 static void aws_revoke_warnings(struct request *req, const json_t *data)
 {
-    if (strcmp(json_str(data, "type", ""), "sts") == 0 && lease_due_s(req) < lease_expiry_s(req))
-        lease_warn(req, lease_expiry_s(req), "the AWS session keeps working");
+    if (strcmp(json_str(data, "type", ""), "sts") == 0)
+        aws_sts_lease_warn(req, data);
 }
 
 static int aws_renew(struct request *req, const json_t *data, struct renew_terms *renewal)
 {
     int64_t ttl = 0, max = 0;
-    (void)data;
-    int rc = aws_config_terms(req, &ttl, &max);
+    int rc = aws_user_lease_terms(req, data, &ttl, &max);
     if (rc == OK && ttl > 0)
         renewal->ttl_s = ttl;
     if (rc == OK && max > 0)
@@ -82,7 +81,7 @@ static int aws_renew(struct request *req, const json_t *data, struct renew_terms
 
 static const struct unsupported unsupported[] = {
     {"static-roles/*", PARAMETERS("assume_role_arn", "external_id"),
-     "mount the engine once more, with credentials for the other account", NULL},
+     "mount the engine once more, with credentials for the other account or a role_arn there", NULL},
     {0},
 };
 

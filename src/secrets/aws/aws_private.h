@@ -43,9 +43,19 @@ extern const char aws_template_default[];
 int aws_config_terms(struct request *req, int64_t *ret_ttl_s, int64_t *ret_max_ttl_s) MUST_CHECK;
 /* A client that goes on only while the request may. Free it. */
 int aws_client_open(struct request *req, const json_t *config, struct aws_client **ret_client) MUST_CHECK;
+/* The same with the stored configuration. */
+int aws_client_of_mount(struct request *req, struct aws_client **ret_client) MUST_CHECK;
 
 /* For aws_mount/aws_mount.h. */
 extern const struct aws_root aws_engine_root;
+
+/* ---- region.c ---- */
+
+#define AWS_REGION_MARK "region_from_environment"
+/* "" for us-east-1. */
+const char *aws_region_of(struct request *req, const json_t *config);
+/* Before config/root is stored. */
+int aws_region_mark_if_new(struct request *req, json_t *config) MUST_CHECK;
 
 /* ---- role.c ---- */
 
@@ -58,7 +68,11 @@ int aws_role_exists(struct request *req, bool *ret_exists);
 /* The stored role, which the request keeps. ERR_INVALID with a sentence when there is none. */
 int aws_role_get(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 bool aws_role_makes(const json_t *role, const char *credential_type);
+/* Whether a field is set to something other than empty, 0 or false. */
+bool aws_role_has(const json_t *role, const char *part);
 
+/* role_limits.c: warns of what STS will refuse. */
+void aws_role_warn_of_limits(struct request *req, const json_t *role);
 /* Why a role cannot be as it is: ERR_INVALID with a sentence. */
 int aws_role_check(const json_t *role, struct err *err) MUST_CHECK;
 /*
@@ -82,6 +96,33 @@ int aws_name_for(struct request *req, const json_t *config, const char *role_nam
 /* sts_groups.c: adds the session policies of a role with iam_groups to a call's parameters. Calls IAM. */
 int aws_sts_limit_by_groups(struct request *req, struct aws_client *client, const json_t *role,
                             struct aws_params *params) MUST_CHECK;
+
+/* ---- sts_caller.c ---- */
+
+#define AWS_SUFFIX_LEN 12
+
+struct aws_session_order {
+    const char *role_name, *credential_type;
+    const json_t *role, *config;
+    const char *name_type;           /* .Type in the template, for an assumed role */
+    char suffix[AWS_SUFFIX_LEN + 1]; /* makes the name of a revocable session unique; else "" */
+};
+
+/* Adds the name, source identity and tags to the parameters of AssumeRole. */
+int aws_session_add_caller(struct request *req, const struct aws_session_order *order,
+                           struct aws_params *params) MUST_CHECK;
+/* Checks the identity templates in a request that writes a role. */
+int aws_session_check_templates(struct request *req) MUST_CHECK;
+/* Takes session_name_type into the stored configuration, before the request's other fields are. */
+int aws_session_name_configure(struct request *req, json_t *config) MUST_CHECK;
+/* Whether releases have named sessions differently with this template. Its record does not say which one used it. */
+bool aws_session_name_is_ambiguous(const json_t *config);
+void aws_session_name_warn(struct request *req);
+
+/* ---- sts_lease.c: the engine's revoke() and revoke_warnings() for a session ---- */
+
+int aws_sts_lease_revoke(struct request *req, const json_t *data) MUST_CHECK;
+void aws_sts_lease_warn(struct request *req, const json_t *data);
 
 /* ---- static_role.c, static_key.c: a user who stays, and whose key is replaced ---- */
 
@@ -110,6 +151,8 @@ int aws_static_let_go(struct request *req, const json_t *role) MUST_CHECK;
 
 /* ---- user_lease.c: what the lease of an IAM user does ---- */
 
+/* aws_config_terms() with the "ttl" and "max_ttl" of a role or a lease's data. lease_max stays the upper bound. */
+int aws_user_lease_terms(struct request *req, const json_t *own, int64_t *ret_ttl_s, int64_t *ret_max_ttl_s) MUST_CHECK;
 int aws_user_lease_revoke(struct request *req, const json_t *data) MUST_CHECK;
 int aws_user_lease_clean_up(struct request *req, const json_t *data) MUST_CHECK;
 int aws_user_lease_extend(struct request *req, const json_t *data, int64_t until_s) MUST_CHECK;

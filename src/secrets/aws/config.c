@@ -14,7 +14,7 @@ const struct field aws_config_root_fields[] = {
     {"access_key", FIELD_LINE,
      "Access key ID of the IAM user that the server acts as; default: the standard AWS credential chain."},
     {"secret_key", FIELD_LINE, "Secret access key of this user; never returned."},
-    {"region", FIELD_LINE, "AWS region; default us-east-1."},
+    {"region", FIELD_LINE, "AWS region; default: the server's AWS_REGION or AWS_DEFAULT_REGION, or else us-east-1."},
     {"iam_endpoint", FIELD_LINE, "URL of the IAM endpoint; default: AWS's own."},
     {"sts_endpoint", FIELD_LINE, "URL of the STS endpoint; default: AWS's own."},
     {"sts_region", FIELD_LINE, "Region of the STS endpoint, if it differs from region."},
@@ -23,6 +23,8 @@ const struct field aws_config_root_fields[] = {
      "Regions of sts_fallback_endpoints, in the same order; without endpoints, AWS's own in these regions are tried."},
     {"max_retries", FIELD_INT, "Number of retries for a failed request, up to 10; default -1: the server decides."},
     {"username_template", FIELD_STRING, "Go template for the names of IAM users and STS sessions."},
+    {"session_name_type", FIELD_LINE,
+     "The .Type with which username_template names sessions of assumed roles: IAM (default) or STS."},
     WEB_IDENTITY_FIELDS,
     ROOT_ROTATION_FIELDS,
     {0},
@@ -83,6 +85,7 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     struct err err = {0};
     struct aws_account account = account_of(config);
     account.host = namespace_host_access(req);
+    account.region = aws_region_of(req, config);
     int rc = aws_mount_assume_role(req, config, &account);
     if (rc != OK)
         return rc;
@@ -92,6 +95,13 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
         aws_root_follow(*ret_client, config, &aws_engine_root);
     }
     return rc == OK ? OK : fail(req, rc, "%s; write access_key and secret_key to config/root", err_text(&err));
+}
+
+int aws_client_of_mount(struct request *req, struct aws_client **ret_client)
+{
+    json_t *config;
+    int rc = aws_config_get(req, &config);
+    return rc == OK ? aws_client_open(req, config, ret_client) : rc;
 }
 
 const struct aws_root aws_engine_root = {"config/root", aws_config_get, aws_client_open};
@@ -105,6 +115,9 @@ int aws_config_root_read(struct request *req)
     if (rc != OK)
         return rc;
     json_object_del(config, "secret_key");
+    json_object_del(config, AWS_REGION_MARK);
+    if (aws_session_name_is_ambiguous(config))
+        aws_session_name_warn(req);
     json_object_set_new(config, "username_template", json_string(aws_config_template(config)));
     rc = root_rotation_show(req, AWS_ROOT, config);
     reply_data(req, json_incref(config));
@@ -170,6 +183,10 @@ int aws_config_root_write(struct request *req)
 {
     json_t *config;
     int rc = aws_config_get(req, &config);
+    if (rc == OK)
+        rc = aws_region_mark_if_new(req, config);
+    if (rc == OK)
+        rc = aws_session_name_configure(req, config);
     if (rc != OK)
         return rc;
     const char *stored_key = arena_strdup(&req->arena, json_str(config, "access_key", ""));

@@ -82,11 +82,11 @@ static void undo(struct request *req, struct aws_client *client, const struct aw
 }
 
 /* A client may ask for a shorter lease, not for a longer one. */
-static int choose_terms(struct request *req, struct lease_terms *terms)
+static int choose_terms(struct request *req, const json_t *role, struct lease_terms *terms)
 {
     static const char *const for_sessions[] = {"role_arn", "role_session_name", "mfa_code"};
     int64_t wanted_s = field_int(req, "ttl", 0);
-    int rc = aws_config_terms(req, &terms->ttl_s, &terms->max_ttl_s);
+    int rc = aws_user_lease_terms(req, role, &terms->ttl_s, &terms->max_ttl_s);
     int64_t usual_s = terms->ttl_s > 0 ? terms->ttl_s : mount_default_ttl_s(req, req->mount);
     if (wanted_s > usual_s)
         reply_warn(req, "ttl is ignored: it can only shorten the lease of an IAM user, which is %llds",
@@ -99,15 +99,16 @@ static int choose_terms(struct request *req, struct lease_terms *terms)
     return rc;
 }
 
-static int begin(struct request *req, struct aws_user_order *order)
+static int begin(struct request *req, const json_t *role, struct aws_user_order *order)
 {
     struct lease_terms terms = {.renewable = true, .event_type = "aws/creds-create"};
     (void)failpoint("aws.before_intent");
-    int rc = choose_terms(req, &terms);
+    int rc = choose_terms(req, role, &terms);
     if (rc == OK)
         rc = lease_begin(req, &terms,
-                         json_pack("{s:s, s:s, s:o, s:b}", "type", "iam_user", "user", order->name, "given",
-                                   aws_user_given(order), "expires_in_aws", order->expires_in_aws));
+                         json_pack("{s:s, s:s, s:o, s:b, s:O*, s:O*}", "type", "iam_user", "user", order->name, "given",
+                                   aws_user_given(order), "expires_in_aws", order->expires_in_aws, "ttl",
+                                   json_object_get(role, "ttl"), "max_ttl", json_object_get(role, "max_ttl")));
     if (rc == OK && order->expires_in_aws)
         order->until_s = lease_fix_end(req);
     if (rc == OK && !failpoint("bug.dropped_intent"))
@@ -159,7 +160,7 @@ static int issue_user(struct request *req, const char *name, const json_t *role)
         rc = fail_with(req, &err);
     if (rc == OK) {
         struct aws_user_order order = order_of(role, name, user);
-        rc = begin(req, &order);
+        rc = begin(req, role, &order);
         if (rc == OK)
             rc = make_user(req, client, &order);
     }

@@ -14,6 +14,9 @@ const struct field aws_role_fields[] = {
     {"policy_document", FIELD_STRING, "IAM policy as JSON, for the user or to restrict the session with."},
     {"iam_groups", FIELD_LIST, "IAM groups to add the user to, or whose policies limit the session."},
     {"iam_tags", FIELD_KV, "Tags for the user (iam_user)."},
+    {"ttl", FIELD_DURATION, "Lease duration of a user; 0 for that of config/lease (iam_user)."},
+    {"max_ttl", FIELD_DURATION,
+     "Maximum lifetime of a user, including renewals; at most lease_max of config/lease (iam_user)."},
     {"default_sts_ttl", FIELD_DURATION, "Default lifetime of a session; 0 for 1h."},
     {"max_sts_ttl", FIELD_DURATION, "Maximum lifetime of a session; 0 for the mount's maximum."},
     {"user_path", FIELD_LINE, "IAM path for the user (iam_user)."},
@@ -21,7 +24,10 @@ const struct field aws_role_fields[] = {
     {"expires_in_aws", FIELD_BOOL,
      "Give the user a policy that denies everything after the end of its lease, even if this server is gone "
      "(iam_user)."},
-    {"session_tags", FIELD_KV, "Session tags (assumed_role)."},
+    {"session_tags", FIELD_KV, "Session tags; values may contain identity templates (assumed_role)."},
+    {"source_identity", FIELD_LINE, "Source identity of the session, such as {{identity.entity.name}} (assumed_role)."},
+    {"revoke_sessions", FIELD_BOOL,
+     "When a lease is revoked, deny its session with an inline policy on the AWS role (assumed_role)."},
     {"external_id", FIELD_LINE, "External ID that the AWS role requires (assumed_role)."},
     {"mfa_serial_number", FIELD_LINE,
      "Serial number or ARN of the MFA device of the server's IAM user (session_token)."},
@@ -161,6 +167,24 @@ static int check_members_know(struct request *req, const json_t *role)
     return json_flag(role, "expires_in_aws", false) ? request_require_format(req, FORMAT_EVENTS, "expires_in_aws") : OK;
 }
 
+/* Fields that a member before version 2.2 would ignore. They are stored only while they are set. */
+static int take_newer_fields(struct request *req, json_t *role)
+{
+    static const char *const names[] = {"ttl", "max_ttl", "source_identity", "revoke_sessions", NULL};
+    int rc = aws_session_check_templates(req);
+    optional_fields_into(req, names, role);
+    for (const char *const *name = names; rc == OK && *name != NULL; name++) {
+        bool is_ignored = json_int(role, *name, 0) != 0 && !aws_role_makes(role, "iam_user");
+        if (is_ignored) /* not refused, as it never was */
+            reply_warn(req, "%s is ignored: sessions have default_sts_ttl and max_sts_ttl", *name);
+        if (is_ignored || !aws_role_has(role, *name))
+            json_object_del(role, *name);
+        else
+            rc = request_require_format(req, FORMAT_2_2, *name);
+    }
+    return rc;
+}
+
 int aws_role_write(struct request *req)
 {
     const char *path = record_path(req, &role_records, capture(req, "name"));
@@ -183,9 +207,12 @@ int aws_role_write(struct request *req)
     rc = take_policy_document(req, role);
     if (rc == OK)
         rc = check_members_know(req, role);
+    if (rc == OK)
+        rc = take_newer_fields(req, role);
     if (rc != OK)
         return rc;
     if (aws_role_check(role, &err) != OK)
         return fail_with(req, &err);
+    aws_role_warn_of_limits(req, role);
     return mount_put(req, path, role);
 }

@@ -42,11 +42,13 @@ static const struct {
     {"default_sts_ttl", STS, "assumed_role, federation_token or session_token"},
     {"max_sts_ttl", STS, "assumed_role, federation_token or session_token"},
     {"session_tags", ASSUMED_ROLE, "assumed_role"},
+    {"source_identity", ASSUMED_ROLE, "assumed_role"},
+    {"revoke_sessions", ASSUMED_ROLE, "assumed_role"},
     {"external_id", ASSUMED_ROLE, "assumed_role"},
     {"mfa_serial_number", SESSION_TOKEN, "session_token"},
 };
 
-static bool has(const json_t *role, const char *part)
+bool aws_role_has(const json_t *role, const char *part)
 {
     const json_t *value = json_object_get(role, part);
     return json_array_size(value) + json_object_size(value) + json_string_length(value) > 0 ||
@@ -93,6 +95,16 @@ static int check_arns(const json_t *role, const char *part, const char *resource
     return OK;
 }
 
+static int check_lifetimes(const json_t *role, const char *usual, const char *longest, struct err *err)
+{
+    int64_t ttl = json_int(role, usual, 0), most = json_int(role, longest, 0);
+    if (ttl < 0 || most < 0)
+        return err_set(err, ERR_INVALID, "%s and %s must not be negative", usual, longest);
+    if (most > 0 && ttl > most)
+        return err_set(err, ERR_INVALID, "%s must not be longer than %s", usual, longest);
+    return OK;
+}
+
 static int check_texts(const json_t *role, struct err *err)
 {
     const char *path = json_str(role, "user_path", ""), *boundary = json_str(role, "permissions_boundary_arn", "");
@@ -101,17 +113,14 @@ static int check_texts(const json_t *role, struct err *err)
         return err_set(err, ERR_INVALID, "user_path must begin and end with a slash");
     if (*boundary != '\0' && !is_arn(boundary, "policy/"))
         return err_set(err, ERR_INVALID, "permissions_boundary_arn is not an ARN of a policy");
-    int64_t ttl = json_int(role, "default_sts_ttl", 0), most = json_int(role, "max_sts_ttl", 0);
-    if (ttl < 0 || most < 0)
-        return err_set(err, ERR_INVALID, "default_sts_ttl and max_sts_ttl must not be negative");
-    if (most > 0 && ttl > most)
-        return err_set(err, ERR_INVALID, "default_sts_ttl must not be longer than max_sts_ttl");
-    return OK;
+    int rc = check_lifetimes(role, "default_sts_ttl", "max_sts_ttl", err);
+    return rc == OK ? check_lifetimes(role, "ttl", "max_ttl", err) : rc;
 }
 
 static int check_needs(const json_t *role, unsigned bits, struct err *err)
 {
-    bool has_policy = has(role, "policy_document") || has(role, "policy_arns") || has(role, "iam_groups");
+    bool has_policy =
+        aws_role_has(role, "policy_document") || aws_role_has(role, "policy_arns") || aws_role_has(role, "iam_groups");
     if ((bits & IAM_USER) && !has_policy)
         return err_set(err, ERR_INVALID,
                        "credential_type iam_user needs a policy: policy_document, policy_arns or iam_groups");
@@ -127,7 +136,7 @@ int aws_role_check(const json_t *role, struct err *err)
     unsigned bits;
     int rc = read_types(role, &bits, err);
     for (size_t i = 0; rc == OK && i < sizeof uses / sizeof uses[0]; i++) {
-        if (has(role, uses[i].part) && (uses[i].allowed & bits) == 0)
+        if (aws_role_has(role, uses[i].part) && (uses[i].allowed & bits) == 0)
             rc = err_set(err, ERR_INVALID, "%s is only valid for credential_type %s", uses[i].part, uses[i].only);
     }
     if (rc == OK)

@@ -1,21 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sts.c — temporary credentials. Nothing is left in AWS that could be removed: they end by themselves, and their
- * lease only says when. So there is no intent, and revoking is nothing.
+ * sts.c — issues sessions. One that nobody receives is harmless and ends by itself, so its lease is recorded after the
+ * call to STS, and needs no intent. sts_lease.c ends it.
  */
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "base/template.h"
+#include "base/secret.h"
 #include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "secrets/aws/aws_private.h"
 
 #define TTL_DEFAULT_S       3600
 #define FEDERATION_NAME_MAX 32
-#define SESSION_NAME_MIN    2
-#define SESSION_NAME_MAX    64
+#define DENY_MARGIN_S       60 /* clocks drift */
 
 struct sts_call {
     const char *action;
@@ -25,7 +24,9 @@ struct sts_call {
     bool wants_user; /* AWS gives it to the key of an IAM user alone */
     bool is_limited; /* by the role's policies */
     int64_t ttl_s;   /* that is asked for */
+    const char *role_arn;
     struct aws_params params;
+    struct aws_answer answer;
 };
 
 static int64_t wanted_ttl_s(struct request *req, const json_t *role)
@@ -46,20 +47,6 @@ static int limit_session(struct request *req, struct aws_client *client, const j
     return OK;
 }
 
-/* The session's name is all that AWS's records say of who asked, so by default it is as long and telling as a user's.
- */
-static int name_session(struct request *req, const json_t *config, const char *name, const char **ret_session)
-{
-    const char *given = field_str(req, "role_session_name", "");
-    if (given[0] == '\0')
-        return aws_name_for(req, config, name, "IAM", ret_session);
-    if (strlen(given) < SESSION_NAME_MIN || strlen(given) > SESSION_NAME_MAX)
-        return fail(req, ERR_INVALID, "role_session_name must have %d to %d characters", SESSION_NAME_MIN,
-                    SESSION_NAME_MAX);
-    *ret_session = template_clean_name(&req->arena, given);
-    return OK;
-}
-
 static int choose_arn(struct request *req, const char *name, const json_t *role, const char **ret_arn)
 {
     const json_t *arns = json_list_at(role, "role_arns");
@@ -74,33 +61,27 @@ static int choose_arn(struct request *req, const char *name, const json_t *role,
     return OK;
 }
 
-static int fill_assume_role(struct request *req, const char *name, const json_t *role, const json_t *config,
-                            struct sts_call *call)
+static int fill_assume_role(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
-    const char *arn = NULL, *session = NULL;
-    int rc = choose_arn(req, name, role, &arn);
+    int rc = choose_arn(req, order->role_name, order->role, &call->role_arn);
     if (rc == OK)
-        rc = name_session(req, config, name, &session);
+        rc = aws_session_add_caller(req, order, &call->params);
     if (rc != OK)
         return rc;
     call->action = "AssumeRole";
     call->result = "AssumeRoleResult";
     call->arn = "AssumedRoleUser/Arn";
     call->doing = "assuming role";
-    aws_param(&call->params, "RoleArn", arn);
-    aws_param(&call->params, "RoleSessionName", session);
-    aws_param(&call->params, "ExternalId", json_str(role, "external_id", ""));
-    aws_param_tags(&call->params, "Tags", json_map_at(role, "session_tags"));
+    aws_param(&call->params, "RoleArn", call->role_arn);
+    aws_param(&call->params, "ExternalId", json_str(order->role, "external_id", ""));
     call->is_limited = true;
     return OK;
 }
 
-static int fill_federation_token(struct request *req, const char *name, const json_t *role, const json_t *config,
-                                 struct sts_call *call)
+static int fill_federation_token(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
     const char *session;
-    (void)role;
-    int rc = aws_name_for(req, config, name, "STS", &session);
+    int rc = aws_name_for(req, order->config, order->role_name, "STS", &session);
     if (rc != OK)
         return rc;
     if (strlen(session) > FEDERATION_NAME_MAX)
@@ -116,13 +97,11 @@ static int fill_federation_token(struct request *req, const char *name, const js
     return OK;
 }
 
-static int fill_session_token(struct request *req, const char *name, const json_t *role, const json_t *config,
-                              struct sts_call *call)
+static int fill_session_token(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
-    const char *serial = json_str(role, "mfa_serial_number", ""), *code = field_str(req, "mfa_code", "");
-    (void)config;
+    const char *serial = json_str(order->role, "mfa_serial_number", ""), *code = field_str(req, "mfa_code", "");
     if (*serial != '\0' && *code == '\0')
-        return fail(req, ERR_INVALID, "role \"%s\" has an MFA device; give its mfa_code", name);
+        return fail(req, ERR_INVALID, "role \"%s\" has an MFA device; give its mfa_code", order->role_name);
     call->action = "GetSessionToken";
     call->result = "GetSessionTokenResult";
     call->wants_user = true;
@@ -132,9 +111,9 @@ static int fill_session_token(struct request *req, const char *name, const json_
     return OK;
 }
 
-static const char *at(struct request *req, const struct aws_answer *answer, const char *result, const char *path)
+static const char *at(struct request *req, const struct sts_call *call, const char *path)
 {
-    return aws_xml_text(answer->xml, arena_printf(&req->arena, "%s/%s", result, path));
+    return aws_xml_text(call->answer.xml, arena_printf(&req->arena, "%s/%s", call->result, path));
 }
 
 /* AWS's clock may be ahead of ours, but no session lasts longer than was asked for. */
@@ -144,44 +123,46 @@ static int64_t given_ttl_s(struct request *req, const struct sts_call *call, int
     return ttl_s < call->ttl_s ? ttl_s : call->ttl_s;
 }
 
-static int reply_session(struct request *req, const struct sts_call *call, const struct aws_answer *answer)
+/* A deny lasts for the time that was asked for, which does not depend on how AWS's clock is set. */
+static json_t *lease_data(struct request *req, const struct aws_session_order *order, const struct sts_call *call,
+                          int64_t ttl_s)
 {
-    const char *token = at(req, answer, call->result, "Credentials/SessionToken");
-    int64_t end_ns = clock_parse_rfc3339(at(req, answer, call->result, "Credentials/Expiration"));
+    json_int_t now_s = request_time_s(req);
+    json_t *data = json_pack("{s:s, s:s, s:I}", "type", "sts", "key", at(req, call, "Credentials/AccessKeyId"),
+                             "expires", now_s + ttl_s);
+    if (*order->suffix != '\0')
+        json_object_update_new(data, json_pack("{s:s, s:s, s:I}", "role_arn", call->role_arn, "suffix", order->suffix,
+                                               "deny_until", now_s + call->ttl_s + DENY_MARGIN_S));
+    return data;
+}
+
+static int reply_session(struct request *req, const struct aws_session_order *order, const struct sts_call *call)
+{
+    const char *token = at(req, call, "Credentials/SessionToken");
+    int64_t end_ns = clock_parse_rfc3339(at(req, call, "Credentials/Expiration"));
     int64_t ttl_s = given_ttl_s(req, call, end_ns);
     if (end_ns < 0 || ttl_s <= 0)
         return fail(req, ERR_UPSTREAM, "Error %s: the response does not say how long the credentials are valid",
                     call->doing);
-    struct lease_terms terms = {.renewable = false, .event_type = "aws/creds-create"};
-    int rc = lease_begin(req, &terms, json_pack("{s:s}", "type", "sts"));
-    if (rc != OK)
-        return rc;
-    lease_set_ttl(req, ttl_s);
-    rc = lease_activate(req);
+    const struct lease_terms terms = {.ttl_s = ttl_s, .is_exact = true, .event_type = "aws/creds-create"};
+    json_t *data = lease_data(req, order, call, ttl_s);
+    if (data == NULL)
+        return fail(req, ERR_UPSTREAM, "Error %s: the access key ID in the response is not UTF-8", call->doing);
+    int rc = lease_record(req, &terms, data);
     if (rc == OK)
-        reply_data(req, json_pack("{s:s, s:s, s:s, s:s, s:s, s:I}", "access_key",
-                                  at(req, answer, call->result, "Credentials/AccessKeyId"), "secret_key",
-                                  at(req, answer, call->result, "Credentials/SecretAccessKey"), "security_token", token,
-                                  "session_token", token, "arn",
-                                  call->arn != NULL ? at(req, answer, call->result, call->arn) : "", "ttl",
-                                  (json_int_t)ttl_s));
+        reply_data(req,
+                   json_pack("{s:s, s:s, s:s, s:s, s:s, s:I}", "access_key", at(req, call, "Credentials/AccessKeyId"),
+                             "secret_key", at(req, call, "Credentials/SecretAccessKey"), "security_token", token,
+                             "session_token", token, "arn", call->arn != NULL ? at(req, call, call->arn) : "", "ttl",
+                             (json_int_t)ttl_s));
     return rc;
 }
 
-static int ask(struct request *req, struct aws_client *client, const struct sts_call *call)
-{
-    struct aws_answer answer;
-    struct err err = {0};
-    int rc = aws_call(client, AWS_STS, call->action, &call->params, 0, &answer, &err);
-    rc = rc == OK ? reply_session(req, call, &answer) : aws_fail(req, call->doing, &err);
-    aws_answer_close(&answer);
-    return rc;
-}
-
-static int send(struct request *req, const json_t *config, const json_t *role, struct sts_call *call)
+static int send(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
     struct aws_client *client;
-    int rc = aws_client_open(req, config, &client);
+    struct err err = {0};
+    int rc = aws_client_open(req, order->config, &client);
     if (rc != OK)
         return rc;
     if (call->wants_user && aws_client_is_temporary(client))
@@ -190,41 +171,70 @@ static int send(struct request *req, const json_t *config, const json_t *role, s
                   "config/root",
                   call->doing, call->action);
     if (rc == OK && call->is_limited)
-        rc = limit_session(req, client, role, call);
-    if (rc == OK)
-        rc = ask(req, client, call);
+        rc = limit_session(req, client, order->role, call);
+    if (rc == OK && aws_call(client, AWS_STS, call->action, &call->params, 0, &call->answer, &err) != OK)
+        rc = aws_fail(req, call->doing, &err);
     aws_client_free(client);
     return rc;
 }
 
-static int fill(struct request *req, const char *name, const json_t *role, const char *credential_type,
-                const json_t *config, struct sts_call *call)
+static int fill(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
     static const struct {
         const char *type;
-        int (*fill)(struct request *req, const char *name, const json_t *role, const json_t *config,
-                    struct sts_call *call);
+        int (*fill)(struct request *req, const struct aws_session_order *order, struct sts_call *call);
     } kinds[] = {{"assumed_role", fill_assume_role},
                  {"federation_token", fill_federation_token},
                  {"session_token", fill_session_token}};
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (credential_type != NULL && strcmp(kinds[i].type, credential_type) == 0)
-            return kinds[i].fill(req, name, role, config, call);
+        if (order->credential_type != NULL && strcmp(kinds[i].type, order->credential_type) == 0)
+            return kinds[i].fill(req, order, call);
     }
-    return fail(req, ERR_INVALID, "role \"%s\" has no credential_type", name);
+    return fail(req, ERR_INVALID, "role \"%s\" has no credential_type", order->role_name);
+}
+
+/* ret_is_denied, always set: AWS did not allow the role to be assumed. */
+static int issue(struct request *req, const struct aws_session_order *order, bool *ret_is_denied)
+{
+    struct sts_call call = {.params = AWS_PARAMS_INIT, .ttl_s = wanted_ttl_s(req, order->role)};
+    aws_param(&call.params, "DurationSeconds", arena_printf(&req->arena, "%lld", (long long)call.ttl_s));
+    int rc = fill(req, order, &call);
+    if (rc == OK)
+        rc = send(req, order, &call);
+    if (rc == OK)
+        rc = reply_session(req, order, &call);
+    *ret_is_denied = call.role_arn != NULL && aws_answer_is(&call.answer, "AccessDenied");
+    aws_answer_close(&call.answer);
+    aws_params_close(&call.params);
+    return rc;
+}
+
+/* The role's trust policy may demand the name that an earlier release made of the same template. */
+static int issue_with_either_name(struct request *req, struct aws_session_order *order)
+{
+    bool is_denied;
+    int rc = issue(req, order, &is_denied);
+    if (!is_denied || !aws_session_name_is_ambiguous(order->config) || *field_str(req, "role_session_name", "") != '\0')
+        return rc;
+    req->err = (struct err){0};
+    order->name_type = "STS";
+    aws_session_name_warn(req);
+    return issue(req, order, &is_denied);
 }
 
 int aws_sts_issue(struct request *req, const char *name, const json_t *role, const char *credential_type)
 {
-    struct sts_call call = {.params = AWS_PARAMS_INIT, .ttl_s = wanted_ttl_s(req, role)};
     json_t *config;
     int rc = aws_config_get(req, &config);
-    if (rc == OK)
-        rc = fill(req, name, role, credential_type, config, &call);
-    if (rc == OK) {
-        aws_param(&call.params, "DurationSeconds", arena_printf(&req->arena, "%lld", (long long)call.ttl_s));
-        rc = send(req, config, role, &call);
-    }
-    aws_params_close(&call.params);
-    return rc;
+    if (rc != OK)
+        return rc;
+    struct aws_session_order order = {
+        .role_name = name,
+        .credential_type = credential_type,
+        .role = role,
+        .config = config,
+        .name_type = strcmp(json_str(config, "session_name_type", ""), "STS") == 0 ? "STS" : "IAM"};
+    if (json_flag(role, "revoke_sessions", false))
+        random_base62(order.suffix, AWS_SUFFIX_LEN);
+    return issue_with_either_name(req, &order);
 }

@@ -4,6 +4,10 @@
  *
  * AWS limits the rate of calls. So what the lease names is deleted without listing it, and the rest is looked for only
  * if the user cannot be deleted.
+ *
+ * The user may have made further keys or sessions, which follow its present policies. Removing a deny before an allow
+ * would give them more than they ever had. So a user with several policies first gets an inline one that denies
+ * everything, and inline policies go last.
  */
 #include <string.h>
 
@@ -12,6 +16,8 @@
 #include "secrets/aws/aws_private.h"
 
 #define DRAIN_ROUNDS 20 /* pages of what hangs on a user */
+#define DENY_ALL                                                                                                       \
+    "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Deny\",\"Action\":\"*\",\"Resource\":\"*\"}]}"
 
 struct hanger {                      /* something that hangs on a user */
     const char *field;               /* of the role that gives it, or NULL: somebody else did */
@@ -25,14 +31,14 @@ static const struct hanger keys = {.list = "ListAccessKeys",
                                    .remove = "DeleteAccessKey",
                                    .param = "AccessKeyId"};
 
-/* All but keys; those that a role gives come first. */
+/* All but keys; those that a role gives come first, and the last of these are the inline policies. */
 static const struct hanger hangers[] = {
-    {"policy_document", "ListUserPolicies", "ListUserPoliciesResult/PolicyNames", NULL, "DeleteUserPolicy",
-     "PolicyName"},
     {"policy_arns", "ListAttachedUserPolicies", "ListAttachedUserPoliciesResult/AttachedPolicies", "PolicyArn",
      "DetachUserPolicy", "PolicyArn"},
     {"iam_groups", "ListGroupsForUser", "ListGroupsForUserResult/Groups", "GroupName", "RemoveUserFromGroup",
      "GroupName"},
+    {"policy_document", "ListUserPolicies", "ListUserPoliciesResult/PolicyNames", NULL, "DeleteUserPolicy",
+     "PolicyName"},
     {NULL, "ListSigningCertificates", "ListSigningCertificatesResult/Certificates", "CertificateId",
      "DeleteSigningCertificate", "CertificateId"},
     {NULL, "ListSSHPublicKeys", "ListSSHPublicKeysResult/SSHPublicKeys", "SSHPublicKeyId", "DeleteSSHPublicKey",
@@ -168,13 +174,62 @@ static int delete_user(struct aws_client *client, const char *user, struct err *
     return refused.code;
 }
 
+/* Replaces the role's inline policy if there is one, because AWS may have no room for another. */
+static int deny_all(struct aws_client *client, const char *user, const json_t *given, struct err *err)
+{
+    const char *name = json_string_value(json_array_get(json_list_at(given, "policy_document"), 0));
+    struct aws_params params = AWS_PARAMS_INIT;
+    struct aws_answer answer;
+    aws_param(&params, "UserName", user);
+    aws_param(&params, "PolicyName", name != NULL ? name : AWS_EXPIRY_POLICY_NAME);
+    aws_param(&params, "PolicyDocument", DENY_ALL);
+    int rc = aws_call(client, AWS_IAM, "PutUserPolicy", &params, 0, &answer, err);
+    aws_answer_close(&answer);
+    aws_params_close(&params);
+    return rc;
+}
+
+static bool has_several_policies(const json_t *given)
+{
+    const json_t *inline_names = json_list_at(given, "policy_document");
+    size_t n_inline = json_array_size(inline_names) - json_list_has(inline_names, AWS_EXPIRY_POLICY_NAME);
+    return n_inline + json_array_size(json_list_at(given, "policy_arns")) +
+               json_array_size(json_list_at(given, "iam_groups")) >
+           1;
+}
+
+static int remove_given_under_deny(struct aws_client *client, const char *user, const json_t *given, struct err *err)
+{
+    int rc = deny_all(client, user, given, err);
+    bool has_added = rc == OK && json_array_size(json_list_at(given, "policy_document")) == 0;
+    if (rc == ERR_INVALID) /* a mount whose roles have no inline policies may lack the permission */
+        rc = drain(client, user, &keys, err);
+    if (rc == OK)
+        rc = remove_given(client, user, given, err);
+    if (rc != OK || !has_added)
+        return rc;
+    rc = aws_call_user(client, "DeleteUserPolicy", user, "PolicyName", AWS_EXPIRY_POLICY_NAME, NULL, err);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* The user stays until the next attempt. Errors are dropped: the one that stopped the clean-up is reported. */
+static void lock_out(struct aws_client *client, const char *user, const json_t *given)
+{
+    struct err ignored = {0};
+    if (drain(client, user, &keys, &ignored) != ERR_UPSTREAM)
+        (void)deny_all(client, user, given, &ignored);
+}
+
 int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, struct err *err)
 {
-    int rc = remove_given(client, name, given, err);
+    int rc = has_several_policies(given) ? remove_given_under_deny(client, name, given, err)
+                                         : remove_given(client, name, given, err);
     if (rc == OK)
         rc = delete_user(client, name, err);
     if (rc == OK)
         (void)failpoint("revoke.after_delete_user");
+    else if (rc == ERR_INVALID || rc == ERR_UPSTREAM || rc == ERR_UPSTREAM_BUSY)
+        lock_out(client, name, given);
     return rc;
 }
 

@@ -5,19 +5,13 @@
  *   "user"            the name
  *   "given"           see aws_user_clean_up()
  *   "key"             the ID of its access key; missing in a lease that never became active, or is of an older version
+ *   "ttl", "max_ttl"  of its role, if that had any
  *   "expires_in_aws"  whether it has AWS_EXPIRY_POLICY
  */
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
 #include "secrets/aws/aws_private.h"
-
-static int open_client(struct request *req, struct aws_client **ret_client)
-{
-    json_t *config;
-    int rc = aws_config_get(req, &config);
-    return rc == OK ? aws_client_open(req, config, ret_client) : rc;
-}
 
 /* A user that is not found may be one that IAM does not show yet. */
 static int deletion_result(struct request *req, int rc, const struct err *err)
@@ -31,7 +25,7 @@ int aws_user_lease_revoke(struct request *req, const json_t *data)
 {
     struct aws_client *client;
     struct err err = {0};
-    int rc = open_client(req, &client);
+    int rc = aws_client_of_mount(req, &client);
     if (rc != OK)
         return rc;
     rc = aws_user_delete_keys(client, json_str(data, "user", ""), json_str(data, "key", NULL), &err);
@@ -47,7 +41,7 @@ int aws_user_lease_clean_up(struct request *req, const json_t *data)
 {
     struct aws_client *client;
     struct err err = {0};
-    int rc = open_client(req, &client);
+    int rc = aws_client_of_mount(req, &client);
     if (rc != OK)
         return rc;
     rc = aws_user_clean_up(client, json_str(data, "user", ""), json_object_get(data, "given"), &err);
@@ -63,10 +57,21 @@ int aws_user_lease_extend(struct request *req, const json_t *data, int64_t until
         return OK;
     int rc = request_waits_outside(req);
     if (rc == OK)
-        rc = open_client(req, &client);
+        rc = aws_client_of_mount(req, &client);
     if (rc != OK)
         return rc;
     rc = aws_user_deny_after(client, json_str(data, "user", ""), until_s, &err);
     aws_client_free(client);
     return rc == OK ? OK : aws_fail(req, "moving the end of the IAM user's rights", &err);
+}
+
+int aws_user_lease_terms(struct request *req, const json_t *own, int64_t *ret_ttl_s, int64_t *ret_max_ttl_s)
+{
+    int64_t ttl_s = json_int(own, "ttl", 0), max_s = json_int(own, "max_ttl", 0);
+    int rc = aws_config_terms(req, ret_ttl_s, ret_max_ttl_s);
+    if (ttl_s > 0)
+        *ret_ttl_s = ttl_s;
+    if (max_s > 0 && (*ret_max_ttl_s == 0 || max_s < *ret_max_ttl_s))
+        *ret_max_ttl_s = max_s;
+    return rc;
 }

@@ -193,10 +193,10 @@ def test_the_auth_method_looks_principals_up_as_its_role(issuer: Node, sts: Veri
     assert root.read("auth/aws/role/app").data["bound_iam_principal_id"] == [ann["UserId"]]
 
 
-def test_a_role_needs_an_audience_and_excludes_a_key(root: Client, unique: str) -> None:
+def test_an_audience_needs_a_role_and_a_role_excludes_a_key(root: Client, unique: str) -> None:
     path, role = f"{unique}/config/root", {"role_arn": "arn:aws:iam::123456789012:role/r", "identity_token_audience": AUDIENCE}
     root.write(f"sys/mounts/{unique}", type="aws").ok(204)
-    root.write(path, role_arn=role["role_arn"]).refused(400, "needs identity_token_audience")
+    root.write(path, role_arn=role["role_arn"], access_key="AKIAX", secret_key="s").refused(400, "needs identity_token_audience")
     root.write(path, identity_token_audience=AUDIENCE).refused(400, "missing required 'role_arn'")
     root.write(path, **{**role, "role_arn": "coffer"}).refused(400, "not an ARN of a role")
     root.write(path, access_key="AKIAX", secret_key="s").ok(204)

@@ -50,6 +50,19 @@ def test_credentials_of_aws_are_two_clicks_away_and_end_when_they_are_revoked(si
     assert not site.root.list("sys/leases/lookup/cloud/creds/deploy").data
 
 
+def test_revoking_an_aws_session_says_that_it_keeps_working(site, inside, moto):
+    site.root.write("sys/mounts/sessions", type="aws").ok()
+    site.root.write("sessions/config/root", **moto.root_config()).ok()
+    site.root.write("sessions/roles/look", credential_type="session_token").ok()
+    visit(inside, "#/secrets/")
+    inside.press("sessions/")
+    inside.press("Get credentials for look")
+    inside.press("Revoke now")
+    inside.confirm("Revoke", "sessions/creds/look")
+    inside.sees("The lease was revoked. Warning:")
+    inside.sees("they keep working until 20")
+
+
 def test_leases_are_found_by_whom_they_are_for_and_revoked(site, inside):
     site.root.write("sys/auth/lessees", type="userpass").ok()
     site.root.write("auth/lessees/users/dora", password="p").ok()

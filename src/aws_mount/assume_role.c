@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * web_identity.c — a mount without a key assumes its role_arn with an identity token of its own.
+ * assume_role.c — a mount without a key assumes its role_arn: with an identity token of its own or, if it has no
+ * audience for one, with the server's credentials.
  * https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
  *
  * The session is kept in memory only (aws/session_cache.h), which a seal wipes.
@@ -29,22 +30,24 @@ static int may_go(void *arg)
     return request_still_leading(arg);
 }
 
-/* One call an hour, so it does not queue with the mount's other calls. */
+/* One call an hour, so it does not queue with the mount's other calls. token may be NULL. */
 static int exchange(struct request *req, struct session *session, const char *token, struct err *err)
 {
     struct aws_account account = *session->account;
     struct aws_params params = AWS_PARAMS_INIT;
     struct aws_answer answer = {0};
     struct aws_client *client = NULL;
-    account.is_unsigned = true;
+    const char *action = token != NULL ? "AssumeRoleWithWebIdentity" : "AssumeRole";
+    account.is_unsigned = token != NULL;
     aws_param(&params, "RoleArn", json_str(session->config, "role_arn", ""));
     aws_param(&params, "RoleSessionName", arena_printf(&req->arena, "coffer-%s", req->mount->accessor));
     aws_param(&params, "WebIdentityToken", token);
+    aws_param(&params, "ExternalId", json_str(session->config, "role_external_id", ""));
     int rc = aws_client_new(&account, may_go, req, &client, err);
     if (rc == OK)
-        rc = aws_call(client, AWS_STS, "AssumeRoleWithWebIdentity", &params, 0, &answer, err);
+        rc = aws_call(client, AWS_STS, action, &params, 0, &answer, err);
     if (rc == OK)
-        session->keys = aws_keys_in(&req->arena, answer.xml, "AssumeRoleWithWebIdentityResult");
+        session->keys = aws_keys_in(&req->arena, answer.xml, arena_join(&req->arena, action, "Result", NULL));
     if (rc == OK && !aws_keys_are_whole(&session->keys)) /* or the server's own would be used */
         rc = err_set(err, ERR_UPSTREAM, "the response contains no keys");
     aws_answer_close(&answer);
@@ -57,13 +60,15 @@ static int fetch(struct request *req, struct session *session)
 {
     int64_t ttl_s = json_int(session->config, "identity_token_ttl", 0);
     struct err err = {0};
-    const char *token;
-    int rc = mount_token_sign(req, json_str(session->config, "identity_token_audience", ""),
-                              ttl_s > 0 ? ttl_s : TOKEN_TTL_S, &token);
+    const char *audience = json_str(session->config, "identity_token_audience", ""), *token = NULL;
+    int rc = *audience != '\0' ? mount_token_sign(req, audience, ttl_s > 0 ? ttl_s : TOKEN_TTL_S, &token) : OK;
     if (rc != OK)
         return rc;
     if (exchange(req, session, token, &err) != OK)
-        return aws_fail(req, "assuming role_arn with the mount's identity token", &err);
+        return aws_fail(req,
+                        token != NULL ? "assuming role_arn with the mount's identity token"
+                                      : "assuming role_arn with the server's credentials",
+                        &err);
     return request_still_leading(req);
 }
 
@@ -95,7 +100,8 @@ static const char *cache_name(struct request *req, const json_t *config, const s
 {
     return arena_join(&req->arena, request_namespace_id(req), " ", req->mount->uuid, " ", account->region, " ",
                       account->sts_region, " ", account->sts_endpoint, " ", json_str(config, "role_arn", ""), "\n",
-                      json_str(config, "identity_token_audience", ""), NULL);
+                      json_str(config, "identity_token_audience", ""), "\n", json_str(config, "role_external_id", ""),
+                      NULL);
 }
 
 static bool is_transient(int rc)

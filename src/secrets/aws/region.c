@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * region.c — the region of a mount that names none.
+ *
+ * As in Vault, it comes from the server's environment. Versions before 2.2 always used us-east-1, and what worked with
+ * that must go on working. So only configurations marked with AWS_REGION_MARK follow the environment.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "aws/partition.h"
+#include "base/format.h"
+#include "base/json.h"
+#include "secrets/aws/aws_private.h"
+
+#define DEFAULT_REGION "us-east-1"
+
+static const char *server_region(struct host_access host)
+{
+    if (!host_lends(host, HOST_ENVIRONMENT) && !host_lends(host, HOST_AWS_IDENTITY))
+        return "";
+    const char *region = getenv("AWS_REGION");
+    if (region == NULL || *region == '\0')
+        region = getenv("AWS_DEFAULT_REGION");
+    return region != NULL ? region : "";
+}
+
+/* Such an endpoint refuses a signature for any other region. */
+static bool is_in_default_region(const char *endpoint)
+{
+    return strstr(endpoint, "//sts.amazonaws.com") != NULL || strstr(endpoint, "." DEFAULT_REGION ".") != NULL;
+}
+
+const char *aws_region_of(struct request *req, const json_t *config)
+{
+    const char *named = json_str(config, "region", ""), *server = server_region(namespace_host_access(req));
+    if (*named != '\0' || is_in_default_region(json_str(config, "sts_endpoint", "")))
+        return named;
+    if (json_flag(config, AWS_REGION_MARK, false))
+        return server;
+    /* The server's own credentials never worked outside of their partition. */
+    bool acts_as_server = *json_str(config, "access_key", "") == '\0' && *json_str(config, "role_arn", "") == '\0';
+    return acts_as_server && aws_partition_of(server) != aws_partition_of(DEFAULT_REGION) ? server : "";
+}
+
+int aws_region_mark_if_new(struct request *req, json_t *config)
+{
+    int rc = mount_has(req, "config/root");
+    if (rc == ERR_NOTFOUND && request_format(req) >= FORMAT_2_2)
+        json_object_set_new(config, AWS_REGION_MARK, json_true());
+    return rc == ERR_NOTFOUND ? OK : rc;
+}

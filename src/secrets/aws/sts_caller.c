@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sts_caller.c — what the session of an assumed role tells AWS about its caller: its name, source identity and tags.
+ */
+#include <string.h>
+
+#include "base/format.h"
+#include "base/json.h"
+#include "base/template.h"
+#include "core/engine/identity.h"
+#include "core/engine/template.h"
+#include "secrets/aws/aws_private.h"
+
+#define SESSION_NAME_MIN 2
+#define SESSION_NAME_MAX 64
+
+/* ---- The name ---- */
+
+static bool depends_on_type(const char *template)
+{
+    return strstr(template, ".Type") != NULL && strcmp(template, aws_template_default) != 0;
+}
+
+bool aws_session_name_is_ambiguous(const json_t *config)
+{
+    return *json_str(config, "session_name_type", "") == '\0' && depends_on_type(aws_config_template(config));
+}
+
+void aws_session_name_warn(struct request *req)
+{
+    reply_warn(
+        req,
+        "earlier versions differ in the .Type with which username_template names sessions of assumed roles, "
+        "so IAM is tried first, and STS if AWS refuses that name; choose one with session_name_type in config/root");
+}
+
+int aws_session_name_configure(struct request *req, json_t *config)
+{
+    const char *type = field_str(req, "session_name_type", json_str(config, "session_name_type", ""));
+    const char *template = field_str(req, "username_template", "");
+    bool is_new = depends_on_type(template) && strcmp(template, aws_config_template(config)) != 0;
+    if (*type == '\0' && (field_given(req, "session_name_type") || is_new) && request_format(req) >= FORMAT_2_2)
+        type = "IAM";
+    if (*type == '\0')
+        return OK;
+    if (strcmp(type, "IAM") != 0 && strcmp(type, "STS") != 0)
+        return fail(req, ERR_INVALID, "session_name_type must be IAM or STS");
+    json_object_set_new(config, "session_name_type", json_string(type));
+    return request_require_format(req, FORMAT_2_2, "session_name_type");
+}
+
+static int choose_name(struct request *req, const struct aws_session_order *order, const char **ret_name)
+{
+    const char *given = field_str(req, "role_session_name", "");
+    if (*given == '\0')
+        return aws_name_for(req, order->config, order->role_name, order->name_type, ret_name);
+    if (strlen(given) < SESSION_NAME_MIN || strlen(given) > SESSION_NAME_MAX)
+        return fail(req, ERR_INVALID, "role_session_name must have %d to %d characters", SESSION_NAME_MIN,
+                    SESSION_NAME_MAX);
+    *ret_name = template_clean_name(&req->arena, given);
+    return OK;
+}
+
+static int add_name(struct request *req, const struct aws_session_order *order, struct aws_params *params)
+{
+    const char *name = NULL;
+    int rc = choose_name(req, order, &name);
+    if (rc != OK)
+        return rc;
+    if (*order->suffix != '\0')
+        name = arena_printf(&req->arena, "%.*s-%s", SESSION_NAME_MAX - 1 - AWS_SUFFIX_LEN, name, order->suffix);
+    aws_param(params, "RoleSessionName", name);
+    return OK;
+}
+
+/* ---- Identity templates ---- */
+
+static bool is_template(const char *text)
+{
+    return strstr(text, "{{") != NULL;
+}
+
+static int any_identity_value(void *arg, const char *name, const char **ret_text)
+{
+    (void)arg;
+    if (strncmp(name, "identity.", strlen("identity.")) == 0)
+        *ret_text = "x";
+    return OK;
+}
+
+static int check_template(struct request *req, const char *field, const char *text)
+{
+    const char *filled;
+    if (!is_template(text))
+        return OK;
+    int rc = template_fill(&req->arena, text, any_identity_value, NULL, &filled);
+    if (rc == OK && filled == NULL)
+        return fail(req, ERR_INVALID, "%s: \"%.200s\" is not an identity template, such as {{identity.entity.name}}",
+                    field, text);
+    return rc == OK ? request_require_format(req, FORMAT_2_2, arena_printf(&req->arena, "a template in %s", field))
+                    : rc;
+}
+
+int aws_session_check_templates(struct request *req)
+{
+    const char *key;
+    json_t *value;
+    int rc = check_template(req, "source_identity", field_str(req, "source_identity", ""));
+    json_object_foreach(field_json(req, "session_tags"), key, value)
+    {
+        if (rc == OK)
+            rc = check_template(req, "session_tags", json_string_value(value));
+    }
+    return rc;
+}
+
+/* Values are not cleaned of characters that AWS refuses: that could give two callers the same one. */
+static int fill(struct request *req, const char *field, const char *text, const char **ret_filled)
+{
+    *ret_filled = text;
+    if (!is_template(text))
+        return OK;
+    int rc = holder_fill(req, text, "", ret_filled);
+    if (rc == OK && (*ret_filled == NULL || **ret_filled == '\0'))
+        return fail(req, ERR_INVALID, "the role's %s needs \"%.200s\", for which this token's identity has no value",
+                    field, text);
+    return rc;
+}
+
+static int add_tags(struct request *req, const json_t *role, struct aws_params *params)
+{
+    const char *key, *filled;
+    json_t *tags = json_object(), *value;
+    request_own(req, tags);
+    json_object_foreach(json_map_at(role, "session_tags"), key, value)
+    {
+        int rc = fill(req, "session_tags", json_string_value(value), &filled);
+        if (rc != OK)
+            return rc;
+        json_object_set_new(tags, key, json_string(filled));
+    }
+    aws_param_tags(params, "Tags", tags);
+    return OK;
+}
+
+int aws_session_add_caller(struct request *req, const struct aws_session_order *order, struct aws_params *params)
+{
+    const char *source;
+    int rc = fill(req, "source_identity", json_str(order->role, "source_identity", ""), &source);
+    if (rc != OK)
+        return rc;
+    aws_param(params, "SourceIdentity", source);
+    rc = add_name(req, order, params);
+    return rc == OK ? add_tags(req, order->role, params) : rc;
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sts_lease.c — ends the lease of a session. Its data, of which older versions stored nothing:
+ *
+ *   "key"       the ID of its access key
+ *   "expires"   when the session ends
+ *   "role_arn", "suffix", "deny_until"    only with revoke_sessions
+ *
+ * AWS cannot delete a session, but it evaluates the role's policies at each call. So a session is revoked by a deny on
+ * its aws:userid, "<role ID>:<session name>", which ends in the random suffix.
+ * https://docs.aws.amazon.com/IAM/latest/UserGuide/id_credentials_temp_control-access_disable-perms.html
+ *
+ * Each session gets an inline policy of its own. A shared one would hold more, but IAM has no conditional write and its
+ * reads may be stale, so one revocation could undo another.
+ */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "core/engine/lease.h"
+#include "secrets/aws/aws_private.h"
+
+#define DENY_POLICY                                                                                                    \
+    "{\"Version\":\"2012-10-17\",\"Statement\":{\"Effect\":\"Deny\",\"Action\":\"*\",\"Resource\":\"*\","              \
+    "\"Condition\":{\"StringLike\":{\"aws:userid\":\"*-%s\"}}}}"
+
+static int64_t session_end_s(const struct request *req, const json_t *data)
+{
+    return json_int(data, "expires", lease_expiry_s(req));
+}
+
+static bool ends_early(const struct request *req, const json_t *data)
+{
+    return lease_due_s(req) < session_end_s(req, data);
+}
+
+static bool is_revocable(const json_t *data)
+{
+    return *json_str(data, "suffix", "") != '\0';
+}
+
+void aws_sts_lease_warn(struct request *req, const json_t *data)
+{
+    if (!is_revocable(data) && ends_early(req, data))
+        lease_warn(
+            req, session_end_s(req, data),
+            "AWS sessions issued without revoke_sessions do not end with their lease. Unless you deny them in IAM "
+            "(for a role: \"Revoke active sessions\" in the console), they keep working");
+}
+
+/* With the time after which anybody may delete it. */
+static const char *policy_name(struct request *req, const json_t *data)
+{
+    return arena_printf(&req->arena, "coffer-revoked-%lld-%s", (long long)json_int(data, "deny_until", 0),
+                        json_str(data, "suffix", ""));
+}
+
+/* Puts the session's policy, or deletes it if document is NULL. ERR_NOSPACE: the role's policies are full. */
+static int set_policy(struct request *req, struct aws_client *client, const json_t *data, const char *document,
+                      struct err *err)
+{
+    const char *slash = strrchr(json_str(data, "role_arn", ""), '/');
+    struct aws_params params = AWS_PARAMS_INIT;
+    struct aws_answer answer;
+    aws_param(&params, "RoleName", slash != NULL ? slash + 1 : "");
+    aws_param(&params, "PolicyName", policy_name(req, data));
+    aws_param(&params, "PolicyDocument", document);
+    int rc =
+        aws_call(client, AWS_IAM, document != NULL ? "PutRolePolicy" : "DeleteRolePolicy", &params, 0, &answer, err);
+    if (aws_answer_is(&answer, "LimitExceeded"))
+        rc = ERR_NOSPACE;
+    aws_answer_close(&answer);
+    aws_params_close(&params);
+    return rc;
+}
+
+/* IAM takes a role by its name alone, and the mount's account may have another role of that name. */
+static int check_account(struct request *req, struct aws_client *client, const char *role_arn, struct err *err)
+{
+    struct aws_answer answer;
+    int rc = aws_call(client, AWS_STS, "GetCallerIdentity", NULL, 0, &answer, err);
+    if (rc == OK) {
+        const char *account = aws_xml_text(answer.xml, "GetCallerIdentityResult/Account");
+        if (strstr(role_arn, arena_printf(&req->arena, ":iam::%s:role/", account)) == NULL)
+            rc = err_set(err, ERR_INVALID, "its role is not in the account that config/root leads to");
+    }
+    aws_answer_close(&answer);
+    return rc;
+}
+
+static int fail_to_deny(struct request *req, const json_t *data, const struct err *err)
+{
+    char time[40];
+    clock_format_rfc3339(clock_ns_of_s(session_end_s(req, data)), time, sizeof time);
+    return aws_fail(req, arena_printf(&req->arena, "revoking a session that works until %s", time), err);
+}
+
+static int deny(struct request *req, struct aws_client *client, const json_t *data)
+{
+    const char *role_arn = json_str(data, "role_arn", "");
+    struct err err = {0};
+    if (check_account(req, client, role_arn, &err) != OK)
+        return fail_to_deny(req, data, &err);
+    int rc = set_policy(req, client, data, arena_printf(&req->arena, DENY_POLICY, json_str(data, "suffix", "")), &err);
+    if (rc == ERR_NOTFOUND) {
+        lease_warn(req, session_end_s(req, data), "IAM does not find %s. Unless it was deleted, its sessions work",
+                   role_arn);
+        lease_not_there(req);
+        return OK;
+    }
+    if (rc == ERR_NOSPACE)
+        err_set(&err, ERR_INVALID,
+                "LimitExceeded: the inline policies of its IAM role have reached AWS's size limit. This is retried; to "
+                "end all sessions of that role now, attach the policy AWSDenyAll to it");
+    if (rc != OK)
+        return fail_to_deny(req, data, &err);
+    if (!lease_revoke_again(req, json_int(data, "deny_until", 0)))
+        lease_warn(req, json_int(data, "deny_until", 0),
+                   "the policies coffer-revoked-* of %s have to be deleted by hand; they are needed", role_arn);
+    return OK;
+}
+
+/* A refusal is not retried: the session is over, and the mount may never have been allowed to deny it. */
+static int remove_deny(struct request *req, struct aws_client *client, const json_t *data)
+{
+    struct err err = {0};
+    int rc = set_policy(req, client, data, NULL, &err);
+    if (rc == ERR_INVALID)
+        lease_warn(req, 0, "the policy %s may be left on %s: %s", policy_name(req, data),
+                   json_str(data, "role_arn", ""), err_text(&err));
+    return rc == OK || rc == ERR_NOTFOUND || rc == ERR_INVALID
+               ? OK
+               : aws_fail(req, "deleting the policy of a revoked session", &err);
+}
+
+int aws_sts_lease_revoke(struct request *req, const json_t *data)
+{
+    struct aws_client *client;
+    if (!is_revocable(data) || !ends_early(req, data))
+        return OK;
+    int rc = aws_client_of_mount(req, &client);
+    if (rc != OK)
+        return rc;
+    rc = request_time_s(req) < json_int(data, "deny_until", 0) ? deny(req, client, data)
+                                                               : remove_deny(req, client, data);
+    aws_client_free(client);
+    return rc;
+}

@@ -1,0 +1,226 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sessions of assumed roles, judged at an STS and IAM that keep AWS's limits."""
+import concurrent.futures
+import datetime
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from lib import strict_iam
+from lib.client import Answer, Client
+from lib.iam_roles import Role, Session
+from lib.moto import ALLOW_ALL
+from lib.node import Node
+from lib.process import wait_for
+from lib.production import Production
+from lib.strict_iam import StrictIam
+
+pytestmark = pytest.mark.coffer_only
+
+OTHER_ACCOUNT = "210987654321"
+MAY_DENY = {"PutRolePolicy", "DeleteRolePolicy"}
+TWO_NAMES = '{{if eq .Type "STS"}}sess-{{random 20}}{{else}}user-{{random 20}}{{end}}'
+
+
+@pytest.fixture
+def iam() -> Iterator[StrictIam]:
+    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
+        yield made
+
+
+@pytest.fixture
+def role(iam: StrictIam) -> Role:
+    return iam.roles.add("deploy", ALLOW_ALL)
+
+
+@pytest.fixture
+def admin(shared_production: Production) -> Client:
+    return shared_production.at_standby(shared_production.admin)
+
+
+def mount(client: Client, path: str, config: dict[str, object], role: Role, **more: object) -> None:
+    client.write(f"sys/mounts/{path}", type="aws").ok(204)
+    client.write(f"{path}/config/root", **config).ok(204)
+    client.write(f"{path}/roles/r", credential_type="assumed_role", role_arns=role.arn, **more).ok(204)
+
+
+def burst(client: Client, path: str, n: int) -> list[Answer]:
+    with concurrent.futures.ThreadPoolExecutor(n) as pool:
+        return list(pool.map(lambda _: client.read(f"{path}/creds/r").ok(200), range(n)))
+
+
+def session_of(iam: StrictIam, answer: Answer) -> Session:
+    return iam.roles.sessions[answer.ok(200).data["access_key"]]
+
+
+def works(iam: StrictIam, answer: Answer) -> bool:
+    with iam.lock:
+        return session_of(iam, answer).may("iam:ListUsers")
+
+
+def names_end(text: str, session: Session) -> bool:
+    return abs(datetime.datetime.fromisoformat(re.search(r"until\s+(\S+Z)", text)[1]).timestamp() - session.expires) <= 30
+
+
+# ---- Issuing ----
+
+@pytest.mark.quick
+def test_each_session_of_a_burst_takes_one_call(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    iam.latency = 0.05
+    mount(admin, unique, iam.root_config(), role)
+    assert all(works(iam, answer) for answer in burst(admin, unique, 40))
+    assert len(iam.calls()) == len(admin.list(f"sys/leases/lookup/{unique}/creds/r").data["keys"]) == 40
+
+
+def test_only_the_first_request_waits_for_an_endpoint_that_hangs(root: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    with StrictIam() as silent, silent.hanging():
+        mount(root, unique, iam.root_config(sts_endpoint=silent.url, sts_fallback_endpoints=[iam.url]), role)
+        assert all(works(iam, root.read(f"{unique}/creds/r")) for _ in range(4))
+        assert silent.connections < 4
+
+
+@pytest.mark.quick
+def test_a_session_names_its_caller_and_nobody_gets_one_without_a_name(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    mount(admin, unique, iam.root_config(), role, source_identity="{{identity.entity.name}}",
+          session_tags={"team": "{{identity.entity.metadata.team}}", "via": "coffer"})
+    admin.write(f"sys/policies/acl/{unique}", policy=f'path "{unique}/creds/r" {{ capabilities = ["read"] }}').ok()
+    admin.write(f"sys/auth/{unique}", type="userpass").ok()
+    admin.write(f"auth/{unique}/users/ann", password="a long password", policies=unique).ok()
+    auth = admin.write(f"auth/{unique}/login/ann", password="a long password").ok(200).auth
+    ann = admin.within(admin.namespace, auth["client_token"])
+    admin.read(f"{unique}/creds/r").refused(400, "source_identity")
+    ann.read(f"{unique}/creds/r").refused(400, "session_tags")
+    assert not iam.calls()
+    admin.write(f"identity/entity/id/{auth['entity_id']}", name="ann@example.com", metadata={"team": "a=b +c"}).ok()
+    session = session_of(iam, ann.read(f"{unique}/creds/r"))
+    assert (session.source_identity, session.tags) == ("ann@example.com", {"team": "a=b +c", "via": "coffer"})
+    for wrong in "{{.DisplayName}}", "{{identity.entity.name":
+        admin.write(f"{unique}/roles/r", source_identity=wrong).refused(400, "not an identity template")
+
+
+@pytest.mark.parametrize(("field", "value"), [
+    ("max_sts_ttl", "10m"), ("default_sts_ttl", "24h"), ("policy_arns", [f"arn:aws:iam::aws:policy/p{n}" for n in range(11)])])
+def test_a_role_that_aws_will_refuse_gets_a_warning(root: Client, unique: str, iam: StrictIam, role: Role, field: str, value: object) -> None:
+    mount(root, unique, iam.root_config(), role)
+    assert field in root.write(f"{unique}/roles/r", **{field: value}).ok(200).warnings[0]
+    root.read(f"{unique}/creds/r").refused(400, "ValidationError")
+
+
+def test_a_mount_works_in_another_account_with_the_servers_credentials(nodes: object, iam: StrictIam) -> None:
+    manager = iam.roles.add("coffer", ALLOW_ALL, account=OTHER_ACCOUNT, external_id="ours")
+    role = iam.roles.add("deploy", ALLOW_ALL, account=OTHER_ACCOUNT)
+    node = nodes.node(env={"AWS_ACCESS_KEY_ID": iam.access_key, "AWS_SECRET_ACCESS_KEY": iam.secret_key})
+    node.start()
+    root = node.ready().root
+    config = {"iam_endpoint": iam.url, "sts_endpoint": iam.url, "role_arn": manager.arn, "role_external_id": "ours"}
+    mount(root, "aws", config, role, revoke_sessions=True)
+    answer, *_ = burst(root, "aws", 5)
+    root.write("sys/leases/revoke", lease_id=answer.lease_id).ok(204)
+    assert not works(iam, answer) and len(iam.roles.sessions) == 1 + 5
+    root.write("sys/namespaces/tenant").ok()
+    mount(root.within("tenant"), "aws", config, role)
+    root.within("tenant").read("aws/creds/r").refused(400, "aws_identity")
+
+
+# ---- Revoking ----
+
+@pytest.mark.quick
+@pytest.mark.parametrize("sync", [True, False])
+def test_revoking_a_session_keeps_its_status_and_says_until_when_it_works(admin: Client, unique: str, iam: StrictIam, role: Role, sync: bool) -> None:
+    mount(admin, unique, iam.root_config(), role)
+    one, longest, _ = (admin.read(f"{unique}/creds/r", ttl=ttl).ok(200) for ttl in ("3h", "2h", "1h"))
+    answer = admin.write("sys/leases/revoke", lease_id=one.lease_id, sync=sync).ok(204 if sync else 202)
+    assert not answer.raw and names_end(answer.headers["X-Coffer-Warning"], session_of(iam, one)) and works(iam, one)
+    wait_for("its lease is gone", lambda: admin.write("sys/leases/lookup", lease_id=one.lease_id).status == 400)
+    [warning] = admin.request("PUT", f"sys/leases/revoke-prefix/{unique}", {"sync": sync}, headers={"Prefer": "return=representation"}).warnings
+    assert names_end(warning, session_of(iam, longest))
+    assert len(admin.list(f"sys/leases/lookup/{unique}/", summary="true", since=-600).ok(200).data["revoke_warnings"]) == 1
+
+
+@pytest.mark.parametrize("flags", ["", "-sync", "-prefix", "-prefix -sync", "-prefix -force"])
+def test_the_command_line_says_until_when_a_session_works(server: Node, unique: str, iam: StrictIam, role: Role, flags: str) -> None:
+    mount(server.root, unique, iam.root_config(), role)
+    answer = server.root.read(f"{unique}/creds/r").ok(200)
+    done = server.cli("lease", "revoke", *flags.split(), unique if "-prefix" in flags else answer.lease_id, token=server.keys.root_token)
+    assert done.returncode == 0 and names_end(done.stderr, session_of(iam, answer))
+
+
+@pytest.mark.quick
+def test_a_revoked_session_stops_working_and_one_of_the_same_name_does_not(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    iam.allowed |= MAY_DENY
+    mount(admin, unique, iam.root_config(), role, revoke_sessions=True)
+    one, other = (admin.read(f"{unique}/creds/r", role_session_name="n" * 64).ok(200) for _ in range(2))
+    assert "X-Coffer-Warning" not in admin.write("sys/leases/revoke", lease_id=one.lease_id).ok(204).headers
+    assert not works(iam, one) and works(iam, other)
+    admin.delete(f"sys/mounts/{unique}").ok(204)
+    assert not works(iam, one) and not works(iam, other)
+
+
+def test_a_deny_is_removed_after_its_session_and_an_expired_session_needs_none(
+        nodes: object, iam: StrictIam, role: Role, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(strict_iam, "CLOCK_SKEW_MAX_S", 3600)
+    iam.allowed |= MAY_DENY
+    node = nodes.node()
+    node.faults.shift_clock(0)
+    node.start()
+    mount(node.ready().root, "aws", iam.root_config(), role, revoke_sessions=True)
+    short, long, _ = (node.root.read("aws/creds/r", ttl=ttl).ok(200) for ttl in ("15m", "1h", "15m"))
+    for answer in short, long:
+        node.root.write("sys/leases/revoke", lease_id=answer.lease_id).ok(204)
+    node.stop()
+    node.faults.shift_clock(1200)
+    node.start()
+    node.unseal()
+    node.wait_active()
+    wait_for("one lease is left", lambda: len(node.root.list("sys/leases/lookup/aws/creds/r").data["keys"]) == 1)
+    assert len(role.inline) == 2 and not works(iam, long)
+    assert [call.action for call in iam.calls() if call.action in MAY_DENY] == ["PutRolePolicy", "PutRolePolicy", "DeleteRolePolicy"]
+
+
+def test_a_full_role_is_reported_and_no_other_session_is_denied(root: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    iam.allowed |= MAY_DENY
+    mount(root, unique, iam.root_config(), role, revoke_sessions=True)
+    *fitting, too_many, bystander = burst(root, unique, 73)
+    for answer in fitting:
+        root.write("sys/leases/revoke", lease_id=answer.lease_id).ok(204)
+    refusal = root.write("sys/leases/revoke", lease_id=too_many.lease_id).refused(400, "size limit")
+    assert names_end(refusal.errors[0], session_of(iam, too_many))
+    assert works(iam, too_many) and works(iam, bystander) and not any(works(iam, answer) for answer in fitting)
+    with iam.lock:
+        role.inline.popitem()
+    wait_for("it is denied once there is room", lambda: not works(iam, too_many), timeout=60)
+
+
+def test_a_role_of_the_same_name_in_the_mounts_account_is_left_alone(root: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    iam.allowed |= MAY_DENY
+    mount(root, unique, iam.root_config(), iam.roles.add(role.name, ALLOW_ALL, account=OTHER_ACCOUNT), revoke_sessions=True)
+    root.write("sys/leases/revoke", lease_id=root.read(f"{unique}/creds/r").ok(200).lease_id).refused(400, "not in the account")
+    assert list(role.inline) == ["own"]
+
+
+# ---- Data of earlier releases ----
+
+@pytest.mark.parametrize(("release", "prefix", "kind"), [("58f3790", "sess", "STS"), ("a75b8110", "sess", "STS"), ("a63f8f64", "user", "IAM")])
+def test_a_trust_policy_on_session_names_is_still_met_after_an_upgrade(nodes: object, iam: StrictIam, release: str, prefix: str, kind: str) -> None:
+    node = nodes.released(release)
+    mount(node.root, "aws", iam.root_config(username_template=TWO_NAMES), iam.roles.add("deploy", ALLOW_ALL, session_names=f"{prefix}-*"))
+    old = node.root.read("aws/creds/r").ok(200)
+    node.upgrade()
+    assert works(iam, node.root.read("aws/creds/r"))
+    assert "session_name_type" in node.root.read("aws/config/root").warnings[0]
+    wait_for("the setting is accepted", lambda: node.root.write("aws/config/root", session_name_type=kind).status == 204)
+    before = len(iam.calls())
+    assert not node.root.read("aws/creds/r").ok(200).warnings and len(iam.calls()) == before + 1
+    assert names_end(node.root.write("sys/leases/revoke", lease_id=old.lease_id).headers["X-Coffer-Warning"], session_of(iam, old))
+
+
+def test_a_new_mount_takes_the_servers_region_and_an_old_one_keeps_its_own(nodes: object, iam: StrictIam, role: Role) -> None:
+    node = nodes.released("a63f8f64", env={"AWS_REGION": "us-gov-west-1"})
+    mount(node.root, "old", iam.root_config(region=""), role)
+    node.upgrade()
+    wait_for("the new format is in use", lambda: node.root.write("old/config/root", session_name_type="IAM").status != 400)
+    mount(node.root, "new", iam.root_config(region=""), role)
+    for path in "old", "new":
+        node.root.read(f"{path}/creds/r").ok(200)
+    assert iam.regions == ["us-east-1", "us-gov-west-1"]
