@@ -316,8 +316,8 @@ const struct upgrade_rule upgrade_rules[] = {
      .needs_action = true,
      .change = "For an `assumed_role`, `.Type` in `username_template` is `IAM` instead of `STS`. The default session "
                "name changes from `vault-<time>-<random>` to `vault-<who>-<role>-<time>-<random>`.",
-     .advice = "If a trust policy tests `sts:RoleSessionName`, set a `username_template` that does not depend on "
-               "`.Type`, or send `role_session_name`.",
+     .advice = "For the old names, write `session_name_type=STS` to `config/root` after the upgrade. Until then, a "
+               "template of your own gives its old name only if AWS refuses the new one.",
      .page = "secrets/aws.md",
      .mount = "aws",
      .path = "roles/",
@@ -343,9 +343,25 @@ const struct upgrade_rule upgrade_rules[] = {
      .advice = "To use that identity, write `access_key=\"\"`."},
     {.id = "aws-web-identity",
      .from = UP_TO_A75B8110,
-     .change = "`role_arn` and `identity_token_audience` were ignored, and now take effect. One without the other, or "
-               "both with an access key, get 400.",
+     .change = "`role_arn` and `identity_token_audience` were ignored, and now take effect. An audience without a "
+               "role, or a role with an access key, gets 400.",
      .advice = "For the old behaviour, leave them out."},
+    {.id = "aws-role-lifetimes",
+     .from = UP_TO_A63F8F64,
+     .change = "`ttl` and `max_ttl` of a role for IAM users were ignored, and now take effect when it is written. A "
+               "role beyond the limits of STS is still stored, but with a warning: 200 instead of 204.",
+     .page = "secrets/aws.md#parameters"},
+    {.id = "aws-default-region",
+     .from = UP_TO_A63F8F64,
+     .change = "A new `aws/config/root` without `region` uses the server's `AWS_REGION`. So does a mount that uses the "
+               "server's credentials in another partition, such as GovCloud.",
+     .advice = "For the old behaviour, write `region=us-east-1`.",
+     .page = "secrets/aws.md#parameters"},
+    {.id = "lease-warnings",
+     .from = UP_TO_A63F8F64,
+     .change = "A lease that outlasts its token comes with a warning, and so does the revocation of an AWS session. "
+               "The error for revoking a static role's lease no longer claims a rotation. The statuses stay.",
+     .page = "leases.md#what-a-revocation-cannot-end"},
     {.id = "root-rotation",
      .from = UP_TO_A75B8110,
      .change = "`rotation_period` and `rotation_schedule` were ignored in the configuration of AWS, databases and "
