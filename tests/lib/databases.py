@@ -169,6 +169,7 @@ class NewerPostgreSQL(PostgreSQL):
 
 class MariaDB(Database):
     kind, plugin = "mariadb", "mysql-database-plugin"
+    connection_admin = "CONNECTION ADMIN"
     creation = "CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON mysql.* TO '{{name}}'@'%';"
     shop = "CREATE DATABASE shop; CREATE TABLE shop.orders (n int)"
     least_rights = on_the_page(r"^-- MariaDB\n(.*?)^```")
@@ -211,7 +212,8 @@ class MariaDB(Database):
 
 class MySQL(MariaDB):
     kind = "mysql"
-    least_rights = MariaDB.least_rights.replace("CONNECTION ADMIN", "CONNECTION_ADMIN")
+    connection_admin = "CONNECTION_ADMIN"
+    least_rights = MariaDB.least_rights.replace(MariaDB.connection_admin, connection_admin)
 
     def _mysqld(self) -> list[str]:
         return [str(conda.install("mysql") / "bin/mysqld"), "--no-defaults", f"--datadir={self.folder}/data", "--skip-log-bin",

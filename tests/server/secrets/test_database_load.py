@@ -118,7 +118,7 @@ def test_no_more_connections_are_opened_than_allowed_and_they_are_kept(root: Cli
     root.write(f"{mount}/config/db", max_open_connections=given).ok(204)
     wait_for("the connection that verified it is closed", lambda: not sessions(database, mount))
     database.do(f'ALTER ROLE "{mount}" NOSUPERUSER CREATEROLE CONNECTION LIMIT {most}' if database.kind == "postgresql" else
-                f"ALTER USER `{mount}` WITH MAX_USER_CONNECTIONS {most}; REVOKE SUPER, CONNECTION ADMIN ON *.* FROM `{mount}`")
+                f"ALTER USER `{mount}` WITH MAX_USER_CONNECTIONS {most}; REVOKE SUPER, {database.connection_admin} ON *.* FROM `{mount}`")
     root.write(f"{mount}/roles/app", creation_statements=database.creation.split(";")[0]).ok(204)
     create(root, mount, n=50)
     kept = sessions(database, mount)

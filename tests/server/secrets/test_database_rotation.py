@@ -16,7 +16,7 @@ from server.secrets.test_database import make_maker, make_user
 
 from lib import released, settings
 from lib.client import Answer, Client, NoAnswer
-from lib.databases import PASSWORD, Database, MariaDB, PostgreSQL
+from lib.databases import KINDS, PASSWORD, Database, PostgreSQL
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import Production
@@ -75,13 +75,13 @@ class GermanPostgreSQL(PostgreSQL):
 
 @pytest.fixture(scope="module")
 def postgresql() -> Iterator[Database]:
-    with contextlib.closing(PostgreSQL()) as made:
+    with contextlib.closing(KINDS[0]()) as made:
         yield made
 
 
 @pytest.fixture(scope="module")
 def mariadb() -> Iterator[Database]:
-    with contextlib.closing(MariaDB()) as made:
+    with contextlib.closing(KINDS[1]()) as made:
         yield made
 
 

@@ -44,7 +44,7 @@ def configure(root, unique):
 
 def require(database, name, client_certificate=False):
     """A user who is let in with TLS alone, or with a certificate alone."""
-    if database.kind == "mariadb":
+    if database.kind != "postgresql":
         database.do(f"CREATE USER {name}@'%' IDENTIFIED BY '{PASSWORD}' REQUIRE {'X509' if client_certificate else 'SSL'}; "
                     f"GRANT ALL ON *.* TO {name}@'%' WITH GRANT OPTION")
         return
@@ -115,7 +115,7 @@ def test_the_name_in_the_certificate_of_a_mysql_server_can_be_another_than_its_a
 
 
 def test_without_tls_ca_the_authorities_that_the_system_knows_count(nodes, database, authority, tmp_path):
-    always = {"postgresql": "?sslmode=verify-full", "mariadb": "?tls=true"}[database.kind]
+    always = "?sslmode=verify-full" if database.kind == "postgresql" else "?tls=true"
     config = {"plugin_name": database.plugin, "username": "admin", "password": PASSWORD,
               "connection_url": database.url.replace("?sslmode=disable", "") + always}
     for known, is_right in ((authority.ca_file, True), (Authority(tmp_path).ca_file, False)):
