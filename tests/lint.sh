@@ -1,9 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # Looks for likely mistakes in the files that are newer than a commit: clang-format and clang-tidy for C, shellcheck for shell,
-# ruff for Python, Biome (from npm) for the web UI's scripts, actionlint for workflows; and mypy, but not for tests.
+# ruff for Python, gofmt and go vet, Biome (from npm) for the web UI's scripts, actionlint for workflows; and mypy,
+# but not for tests.
 #
 #   sh tests/lint.sh COMMIT            once build/test and build/venv are there
+# shellcheck disable=SC2329 # check() calls the linters' functions by name
 set -u
 cd "$(dirname "$0")/.." || exit
 OLD=$1
@@ -34,14 +36,40 @@ check() {
     "$@" $files || STATUS=1
 }
 
+# Also reports what it finds in new headers. Fuzz targets are not in the test build: it infers their flags from other files.
+# The analyzer follows only calls of small functions. Deeper, it takes a quarter of an hour, and assumes that fail() may return OK.
+tidy() {
+    headers=$(new '*.h' | paste -s -d '|')
+    printf '%s\n' "$@" | xargs -n 8 -P "$(nproc)" clang-tidy -p build/test --quiet "--header-filter=/($headers)\$" \
+        --extra-arg=-Wno-unknown-warning-option --extra-arg=-Wno-error --extra-arg=-fno-caret-diagnostics \
+        --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow,max-nodes=20000
+}
+
+shell_scripts() {
+    { new '*.sh' && git grep -lE '^#!(/bin/sh|/usr/bin/env bash)' -- ':!*.md' ':!*.py' | grep -Fx "$ADDED"; } | sort -u
+}
+
+go_format() {
+    ! gofmt -l "$@" | grep .
+}
+
+go_vet() {
+    for folder in $(dirname "$@" | sort -u); do
+        (cd "$folder" && CGO_ENABLED=0 GOTOOLCHAIN=auto go vet .) || return 1
+    done
+}
+
 ADDED=$(added)
 check "$(new '*.c' '*.h')" "$BIN/clang-format" --dry-run --Werror
-check "$(new '*.c' ':!tests/fuzz')" clang-tidy -p build/test --quiet --extra-arg=-Wno-unknown-warning-option
+check "$(new '*.c')" tidy
 check "$(new '*.py')" "$BIN/ruff" check --config tests/ruff.toml
 check "$(new '*.py' ':!tests')" "$BIN/mypy" --strict
-check "$(new '*.sh')" "$BIN/shellcheck"
+check "$(shell_scripts)" "$BIN/shellcheck" -x
+check "$(new '*.go')" go_format
+check "$(new '*.go' ':!tests/clients/external-secrets')" go_vet # that one takes minutes to fetch and compile
 check "$(new 'api/ui/*.js')" npx --yes @biomejs/biome@2.6.11 lint --error-on-warnings
-if PYTHONPATH=tests "$BIN/python" -m lib.conda actionlint && [ -x build/actionlint/bin/actionlint ]; then
+PYTHONPATH=tests "$BIN/python" -m lib.conda actionlint
+if [ -x build/actionlint/bin/actionlint ] || [ -n "${CI:-}" ]; then
     check "$(new '.github/workflows/*')" build/actionlint/bin/actionlint
 fi
 exit $STATUS

@@ -98,7 +98,7 @@ int socket_file_open(struct listener *listener, const struct http_listener *from
     struct sockaddr_un place = {.sun_family = AF_UNIX};
     if (strlen(listener->address) >= sizeof place.sun_path)
         return fail(err, listener->address, "the path is too long");
-    strcpy(place.sun_path, listener->address);
+    memcpy(place.sun_path, listener->address, strlen(listener->address) + 1);
     int rc = remove_stale(&place, err);
     if (rc != OK)
         return rc;

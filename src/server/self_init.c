@@ -95,7 +95,7 @@ static int read_path(struct request *req, const char *text, struct err *err)
     int rc = path_canonical(text + (*text == '/'), path, REQUEST_PATH_MAX, err);
     size_t len = rc == OK ? strlen(path) : 0;
     if (rc == OK && operation_lists(req->operation) && len > 0 && path[len - 1] != '/')
-        strcpy(path + len, "/");
+        memcpy(path + len, "/", sizeof "/");
     req->path = path;
     return rc;
 }

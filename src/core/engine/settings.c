@@ -48,7 +48,7 @@ void settings_warn(struct request *req, const char *fmt, ...)
     const char *text = arena_vprintf(&req->arena, fmt, args);
     va_end(args);
     set_warning_header(req, text);
-    log_warn("core", "%s: %s", request_whole_path(req, req->path), text);
+    log_warn("core", "%s: %s", req->path, text);
 }
 
 static bool is_set(const json_t *value)

@@ -63,7 +63,7 @@ static struct metrics_route *route_of(struct metrics *metrics, const char *name)
     if (route != NULL || atomic_load(&metrics->n_routes) >= ROUTES_MAX)
         return route;
     made = must_have(calloc(1, sizeof *made + strlen(name) + 1));
-    strcpy(made->name, name);
+    memcpy(made->name, name, strlen(name) + 1);
     do {
         route = find(first, name); /* somebody else may have been quicker */
         made->next = first;

@@ -34,7 +34,7 @@
     X(nghttp2_submit_trailer)
 
 extern struct http2_library {
-#define MEMBER(name) __typeof__(name) *name;
+#define MEMBER(name) __typeof__(name) *(name);
     HTTP2_FUNCTIONS(MEMBER)
 #undef MEMBER
 } http2;

@@ -83,7 +83,7 @@ static bool is_truncated(const struct aws_xml *xml, const struct hanger *hanger)
     char path[128] = "";
     size_t len = strcspn(hanger->members, "/");
     memcpy(path, hanger->members, len);
-    strcpy(path + len, "/IsTruncated");
+    memcpy(path + len, "/IsTruncated", sizeof "/IsTruncated");
     return strcmp(aws_xml_text(xml, path), "true") == 0;
 }
 

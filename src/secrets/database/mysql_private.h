@@ -27,7 +27,7 @@
 
 /* Filled by the first connection. */
 extern struct mysql_library {
-#define MEMBER(name) __typeof__(name) *name;
+#define MEMBER(name) __typeof__(name) *(name);
     MYSQL_FUNCTIONS(MEMBER)
 #undef MEMBER
 } my;

@@ -43,7 +43,7 @@
 
 /* Filled by the first connection. */
 extern struct postgresql_library {
-#define MEMBER(name) __typeof__(name) *name;
+#define MEMBER(name) __typeof__(name) *(name);
     POSTGRESQL_FUNCTIONS(MEMBER)
 #undef MEMBER
 } pq;

@@ -303,7 +303,8 @@ int main(void)
         {"a request with a wrong bit has the key that OpenSSL finds, or none", test_damaged_csr, NULL, NULL, NULL},
         {"PEM of any length is written as by OpenSSL", test_pem, NULL, NULL, NULL},
     };
-    if (getenv("KEY_DER_SEED") != NULL)
-        seed = (unsigned)strtoul(getenv("KEY_DER_SEED"), NULL, 10);
+    const char *given = getenv("KEY_DER_SEED");
+    if (given != NULL)
+        seed = (unsigned)strtoul(given, NULL, 10);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

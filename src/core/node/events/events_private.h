@@ -153,8 +153,8 @@ void subscription_free(struct subscription *sub);
 
 /* Visits each of a list; the one that is visited may leave it. */
 #define EACH_SUBSCRIPTION(sub, list, link)                                                                             \
-    for (struct subscription *sub = LIST_FIRST(list), *next_; sub != NULL && (next_ = LIST_NEXT(sub, link), true);     \
-         sub = next_)
+    for (struct subscription * (sub) = LIST_FIRST(list), *next_;                                                       \
+         (sub) != NULL && (next_ = LIST_NEXT(sub, link), true); (sub) = next_)
 
 /* ---- rights.c ---- */
 /* Checks token and policies, once in a round, and updates the index. False: the subscription has ended. */

@@ -131,8 +131,10 @@ const char *namespace_in_path(const char *path, char ret_id[NAMESPACE_ID_MAX + 1
     if (strncmp(rest, "own/", 4) == 0 && (below = take_id(rest + 4, ret_id)) != NULL) {
         rest = below;
         len = NAMESPACE_ID_LENGTH;
+        memcpy(ret_id + len, TOP_OF_REALM, sizeof TOP_OF_REALM);
+    } else {
+        ret_id[0] = '\0';
     }
-    strcpy(ret_id + len, len > 0 ? TOP_OF_REALM : "");
     if (strncmp(rest, "ns/", 3) == 0 && (below = take_id(rest + 3, ret_id + len)) != NULL)
         return below;
     return rest;
