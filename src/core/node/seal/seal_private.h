@@ -115,6 +115,8 @@ int seal_present_unseal_key(struct core *core, uint64_t epoch, const json_t *con
 /* With an automatic seal: a new unseal key, even if no seal decrypts the present one. People must have approved. Waits.
  */
 int seal_auto_rekey(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
+/* After a forced restore: rekeys if no configured seal opens the restored state. */
+int seal_auto_adopt_restored(struct core *core, struct err *err) MUST_CHECK;
 
 /* ---- seal_auto.c ---- */
 

@@ -385,3 +385,27 @@ void seal_catch_up_again(struct core *core)
 {
     pool_run(core->pool, catch_up_if_behind, core);
 }
+
+static bool has_lost_seal(struct core *core)
+{
+    struct err why = {0};
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    json_t *config = seal_config(core);
+    bool is_lost = seal_opens_itself(config) && seal_auto_decrypt(core, config, key, NULL, &why) != OK;
+    json_decref(config);
+    secret_free(key);
+    return is_lost;
+}
+
+/* The cluster's own snapshot from before a change of seals leaves the nodes unsealed, but none could unseal again. */
+int seal_auto_adopt_restored(struct core *core, struct err *err)
+{
+    if (barrier_is_sealed(core->barrier) || !seal_is_auto(core) || !has_lost_seal(core))
+        return OK;
+    uint64_t epoch = core_epoch(core);
+    int rc = epoch != 0 ? seal_auto_rekey(core, epoch, err) : err_set(err, ERR_UNAVAILABLE, "this node is not active");
+    if (rc == OK || !has_lost_seal(core))
+        return OK;
+    return err_wrap(err, "the snapshot was restored, but no configured seal opens it. Restart no node before \"coffer "
+                         "operator rekey\" has succeeded");
+}

@@ -17,9 +17,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "base/secret.h"
 #include "core/node/node_private.h"
-#include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_private.h"
@@ -293,30 +291,6 @@ static int replace_state(struct collecting *collecting, struct err *err)
     return rc;
 }
 
-static bool has_lost_seal(struct core *core)
-{
-    struct err why = {0};
-    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    json_t *config = seal_config(core);
-    bool is_lost = seal_opens_itself(config) && seal_auto_decrypt(core, config, key, NULL, &why) != OK;
-    json_decref(config);
-    secret_free(key);
-    return is_lost;
-}
-
-/* The cluster's own snapshot from before a change of seals leaves the nodes unsealed, but none could unseal again. */
-static int adopt_configured_seals(struct core *core, struct err *err)
-{
-    if (barrier_is_sealed(core->barrier) || !seal_is_auto(core) || !has_lost_seal(core))
-        return OK;
-    uint64_t epoch = core_epoch(core);
-    int rc = epoch != 0 ? seal_auto_rekey(core, epoch, err) : err_set(err, ERR_UNAVAILABLE, "this node is not active");
-    if (rc == OK || !has_lost_seal(core))
-        return OK;
-    return err_wrap(err, "the snapshot was restored, but no configured seal opens it. Restart no node before \"coffer "
-                         "operator rekey\" has succeeded");
-}
-
 int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range *source, bool force, struct err *err)
 {
     struct collecting collecting = {.core = core, .epoch = epoch, .read = read_from_file, .source = source};
@@ -326,7 +300,7 @@ int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range 
     if (rc == OK)
         rc = replace_state(&collecting, err);
     if (rc == OK && force)
-        rc = adopt_configured_seals(core, err);
+        rc = seal_auto_adopt_restored(core, err);
     atomic_store(&core->node->is_restoring, false);
     return rc;
 }

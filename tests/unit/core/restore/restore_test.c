@@ -2,6 +2,7 @@
 /* A restore whose last entry the leader has given up, over a real store; the cluster and the node are those below. */
 #include "base/format.h"
 #include "core/node/node_private.h"
+#include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/snapshot/restore.h"
@@ -102,6 +103,12 @@ void quarantine_put_begin(struct core *core, struct buf *entry)
 }
 
 /* ---- Files, which these tests do not restore from ---- */
+
+int seal_auto_adopt_restored(struct core *core, struct err *err)
+{
+    (void)core, (void)err;
+    abort();
+}
 
 int snapshot_verify(struct core *core, const struct file_range *source, bool force, uint64_t *ret_records,
                     struct err *err)
