@@ -38,9 +38,10 @@ check() {
 
 # Also reports what it finds in new headers. Fuzz targets are not in the test build: it infers their flags from other files.
 # The analyzer follows only calls of small functions. Deeper, it takes a quarter of an hour, and assumes that fail() may return OK.
+# Each file gets its own process: the check of va_list reports false errors from the second file on.
 tidy() {
     headers=$(new '*.h' | paste -s -d '|')
-    printf '%s\n' "$@" | xargs -n 8 -P "$(nproc)" clang-tidy -p build/test --quiet "--header-filter=/($headers)\$" \
+    printf '%s\n' "$@" | xargs -n 1 -P "$(nproc)" clang-tidy -p build/test --quiet "--header-filter=/($headers)\$" \
         --extra-arg=-Wno-unknown-warning-option --extra-arg=-Wno-error --extra-arg=-fno-caret-diagnostics \
         --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow,max-nodes=20000
 }

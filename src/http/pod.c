@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "http/pod.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,7 @@ bool pod_is_name(const char *text)
 static void put_url(struct buf *ret, const char *path)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
+    assert(host != NULL); /* callers ask pod_is_here() first */
     buf_printf(ret, strchr(host, ':') != NULL ? "https://[%s]:%s%s" : "https://%s:%s%s", host,
                getenv("KUBERNETES_SERVICE_PORT"), path);
 }

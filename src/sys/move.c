@@ -37,7 +37,7 @@ static int check_path(struct request *req, const char *field, const char *path)
 
 static bool can_move(const struct mount *mount, const char *path)
 {
-    return mount != NULL && mount->engine != NULL && mount->engine->move != NULL && !mount->is_tainted &&
+    return mount->engine != NULL && mount->engine->move != NULL && !mount->is_tainted &&
            strlen(path) > strlen(mount->path);
 }
 
@@ -51,7 +51,7 @@ static int find_place(struct request *req, const struct acl *acl, const char *fi
     const struct mount *mount = mount_table_find(req->mounts, path);
     if (!acl_touches(acl, request_whole_path(req, mount != NULL ? mount->path : path)))
         return fail(req, ERR_DENIED, "permission denied: this move needs access to %s", path);
-    if (!can_move(mount, path))
+    if (mount == NULL || !can_move(mount, path))
         return fail(req, ERR_INVALID,
                     "%s is not a secret in a kv engine of this namespace; to move within another namespace, send the "
                     "request to that one",

@@ -130,7 +130,7 @@ static void hchacha20(const unsigned char *key, const unsigned char *nonce, unsi
 {
     static const uint32_t constants[] = {0x61707865, 0x3320646e, 0x79622d32, 0x6b206574};
     static const unsigned char zeroes[64];
-    unsigned char block[64];
+    unsigned char block[64] = {0};
     int len;
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     crypto_must(ctx != NULL && EVP_EncryptInit_ex(ctx, EVP_chacha20(), NULL, key, nonce) == 1 &&

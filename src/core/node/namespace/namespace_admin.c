@@ -130,13 +130,13 @@ static int furnish(struct request *req, const char *id)
 static int new_id(struct request *req, const char **ret_id)
 {
     char own[NAMESPACE_ID_LENGTH + 1];
-    json_t *record;
     int rc;
     do {
+        json_t *record = NULL;
         random_base62(own, NAMESPACE_ID_LENGTH);
         *ret_id = arena_join(&req->arena, realm_of(req), own, NULL);
         rc = namespace_has_seal(*ret_id) ? OK : get_record(req, *ret_id, &record);
-        if (rc == OK && !namespace_has_seal(*ret_id))
+        if (rc == OK)
             json_decref(record);
     } while (rc == OK);
     return rc == ERR_NOTFOUND ? OK : rc;

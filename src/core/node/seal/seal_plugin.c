@@ -220,7 +220,7 @@ static int decrypt(const json_t *settings, const json_t *stored, unsigned char r
                  : err_set(err, ERR_CORRUPT, "seal \"%s\": the stored unseal key is damaged", type);
     if (rc == OK && key.len != BARRIER_KEY_SIZE)
         rc = err_set(err, ERR_CORRUPT, "seal \"%s\": what the plugin has decrypted is not an unseal key", type);
-    if (rc == OK)
+    else if (rc == OK)
         memcpy(ret_unseal_key, key.data, BARRIER_KEY_SIZE);
     if (rc == OK && ret_is_old != NULL)
         *ret_is_old = json_string_length(key_id) > 0 && !json_equal(key_id, json_object_get(stored, "key_id"));
