@@ -10,13 +10,12 @@
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 #include "core/pipeline/subject.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 #include "core/records/namespace/namespace_former.h"
-
-#define WARNING_HEADER_MAX 2000
 
 const struct field sys_lease_fields[] = {
     {"lease_id", FIELD_STRING, "The ID of the lease."},
@@ -149,16 +148,13 @@ static int with_warnings(struct request *req, const char *prefix, int rc)
         return rc;
     json_t *warnings =
         lease_warnings(req, &(struct lease_warning_filter){.prefix = prefix, .since_ms = req->started_ms});
-    const char *header = NULL;
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         const char *text = json_string_value(json_array_get(warnings, i));
         if (prefers_body(req))
             reply_warn(req, "%s", text);
         else
-            header = header != NULL ? arena_join(&req->arena, header, "; ", text, NULL) : text;
+            reply_warn_in_header(req, "%s", text);
     }
-    if (header != NULL)
-        reply_header(req, "X-Coffer-Warning", arena_printf(&req->arena, "%.*s", WARNING_HEADER_MAX, header));
     return OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 
 void settings_keep(struct request *req, const json_t *stored)
 {
@@ -28,26 +29,13 @@ int settings_keep_record(struct request *req, const char *path)
     return OK;
 }
 
-/* Replaces an earlier warning: headers stay when a handler runs again after a conflict. */
-static void set_warning_header(struct request *req, const char *text)
-{
-    static const char name[] = "X-Coffer-Warning";
-    for (size_t i = 0; i < req->n_headers; i++) {
-        if (req->headers[i].name == name) {
-            req->headers[i].value = text;
-            return;
-        }
-    }
-    reply_header(req, name, text);
-}
-
 void settings_warn(struct request *req, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
     const char *text = arena_vprintf(&req->arena, fmt, args);
     va_end(args);
-    set_warning_header(req, text);
+    reply_warn_in_header(req, "%s", text);
     log_warn("core", "%s: %s", req->path, text);
 }
 

@@ -103,8 +103,25 @@ def test_a_session_names_its_caller_and_nobody_gets_one_without_a_name(admin: Cl
     ("max_sts_ttl", "10m"), ("default_sts_ttl", "24h"), ("policy_arns", [f"arn:aws:iam::aws:policy/p{n}" for n in range(11)])])
 def test_a_role_that_aws_will_refuse_gets_a_warning(root: Client, unique: str, iam: StrictIam, role: Role, field: str, value: object) -> None:
     mount(root, unique, iam.root_config(), role)
-    assert field in root.write(f"{unique}/roles/r", **{field: value}).ok(200).warnings[0]
+    assert field in root.write(f"{unique}/roles/r", **{field: value}).ok(204).headers["X-Coffer-Warning"]
     root.read(f"{unique}/creds/r").refused(400, "ValidationError")
+
+
+@pytest.mark.quick
+def test_one_warning_does_not_replace_another(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    mount(admin, unique, iam.root_config(), role)
+    tags = {f"t{n}": "v" for n in range(51)}
+    warning = admin.write(f"{unique}/roles/r", max_sts_ttl="10m", session_tags=tags).ok(204).headers["X-Coffer-Warning"]
+    assert "max_sts_ttl" in warning and "session_tags" in warning
+
+
+def test_a_role_arn_cannot_add_a_header_through_a_warning(root: Client, unique: str, iam: StrictIam) -> None:
+    iam.allowed |= MAY_DENY
+    mount(root, unique, iam.root_config(), iam.roles.add("a\r\nX-Added: 1", ALLOW_ALL), revoke_sessions=True)
+    lease = root.read(f"{unique}/creds/r").ok(200).lease_id
+    iam.roles.roles.clear()
+    headers = root.write("sys/leases/revoke", lease_id=lease).ok(204).headers
+    assert "a??X-Added" in headers["X-Coffer-Warning"] and "X-Added" not in headers
 
 
 def test_a_mount_works_in_another_account_with_the_servers_credentials(nodes: object, iam: StrictIam) -> None:

@@ -49,7 +49,7 @@ static const char *with_time(struct request *req, const char *text, int64_t unti
     return arena_join(&req->arena, text, " until ", time, NULL);
 }
 
-/* It may quote a target, and goes into a header and to terminals. */
+/* It may quote a target, and goes into the log and to terminals. */
 static const char *printable(struct request *req, const char *text)
 {
     char *copy = arena_strdup(&req->arena, text);

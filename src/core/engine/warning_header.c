@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/engine/warning_header.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "core/engine/request.h"
+
+#define HEADER    "X-Coffer-Warning"
+#define VALUE_MAX 2000 /* proxies refuse responses with large headers */
+
+static struct request_header *find_or_add(struct request *req)
+{
+    for (size_t i = 0; i < req->n_headers; i++)
+        if (strcmp(req->headers[i].name, HEADER) == 0)
+            return &req->headers[i];
+    reply_header(req, HEADER, "");
+    return &req->headers[req->n_headers - 1];
+}
+
+void reply_warn_in_header(struct request *req, const char *fmt, ...)
+{
+    struct request_header *header = find_or_add(req);
+    va_list args;
+    va_start(args, fmt);
+    const char *text = arena_vprintf(&req->arena, fmt, args);
+    va_end(args);
+    const char *all = arena_join(&req->arena, header->value, *header->value != '\0' ? "; " : "", text, NULL);
+    char *value = arena_strndup(&req->arena, all, strnlen(all, VALUE_MAX));
+    for (char *at = value; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    header->value = value;
+}
