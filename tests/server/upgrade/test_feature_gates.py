@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Features that an a75b8110 member would ignore are refused until it is upgraded."""
+"""Features that an older member would ignore are refused until it is upgraded."""
 import pytest
 
 from lib import released
@@ -23,6 +23,19 @@ FEATURES = [
     ("sys/rotate/batch-tokens", {}),
     ("sys/mounts/plugin", {"type": "scripted"}),
     ("pki/roles/r", {"subject_order": "legacy"}),
+]
+USER = {"credential_type": "iam_user", "iam_groups": "a"}
+SESSION = {"credential_type": "assumed_role", "role_arns": ARN}
+STATIC = {"db_name": "d", "username": "a", "rotation_period": "1h"}
+CREDENTIAL_FIELDS = [
+    ("aws/roles/r", USER, {"ttl": "1h", "max_ttl": "1h"}),
+    ("aws/roles/r", SESSION, {"source_identity": "ann", "revoke_sessions": True, "session_tags": {"a": "{{identity.entity.id}}"}}),
+    ("aws/config/root", {"access_key": "", **ENDPOINTS}, {"session_name_type": "STS", "role_arn": ARN}),
+    ("auth/aws/config/client", ENDPOINTS, {"role_arn": ARN}),
+    ("aws/static-roles/r", {"username": "a"}, {"disable_automated_rotation": True}),
+    ("database/roles/r", {"db_name": "d"}, {"object_owner": "app"}),
+    ("database/static-roles/r", STATIC,
+     {"alternate_username": "b", "skip_import_rotation": True, "verify_password": True, "disable_automated_rotation": True}),
 ]
 
 
@@ -48,3 +61,16 @@ def test_new_features_wait_for_the_last_member(nodes) -> None:
     wait_for("the leader knows of the upgrade", lambda: cluster.wait_leader().root.write("pki/roles/r", subject_order="legacy").status == 200)
     for path, body in FEATURES:
         cluster.wait_leader().root.write(path, **body).ok()
+
+
+def test_new_aws_and_database_fields_are_refused_beside_an_a63f8f64_member(nodes) -> None:
+    cluster = nodes.cluster(1, binary=released.binary("a63f8f64"))
+    new = cluster.add_node("new", binary=cluster.nodes[0].default_binary())
+    cluster.ready().hand_over(new)
+    for path in "mounts/aws", "mounts/database", "auth/aws":
+        cluster.root.write(f"sys/{path}", type=path.split("/")[1]).ok()
+    cluster.root.write("aws/config/root", access_key="AKIAX", secret_key="s", **ENDPOINTS).ok(204)
+    for path, body, fields in CREDENTIAL_FIELDS:
+        for name, value in fields.items():
+            assert name in cluster.root.write(path, **body, **{name: value}).refused(400, "runs an older version").errors[0]
+    cluster.root.write("aws/roles/r", **SESSION, revoke_sessions=False, source_identity="").ok(204)
