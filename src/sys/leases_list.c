@@ -133,7 +133,7 @@ static bool count(void *arg, const struct lease_entry *entry)
     if (!is_wanted(page, entry))
         return true;
     page->counts[entry->status]++;
-    page->locked_out += entry->is_locked_out;
+    page->locked_out += entry->is_locked_out || entry->status == STATUS_ENDED; /* the progress bar's "ended" */
     page->newer += entry->status <= STATUS_ACTIVE && entry->issued_s >= page->since_s;
     if (entry->status == STATUS_FAILING && *page->error == '\0' && may_look_up(page, entry->id))
         page->error = entry->error;

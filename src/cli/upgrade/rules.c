@@ -349,7 +349,7 @@ const struct upgrade_rule upgrade_rules[] = {
     {.id = "aws-role-lifetimes",
      .from = UP_TO_A63F8F64,
      .change = "`ttl` and `max_ttl` of a role for IAM users were ignored, and now take effect when it is written. A "
-               "role beyond the limits of STS is still stored, but with a warning: 200 instead of 204.",
+               "role beyond the limits of STS is still stored, with a warning in a header.",
      .page = "secrets/aws.md#parameters"},
     {.id = "aws-default-region",
      .from = UP_TO_A63F8F64,
@@ -357,6 +357,11 @@ const struct upgrade_rule upgrade_rules[] = {
                "server's credentials in another partition, such as GovCloud.",
      .advice = "For the old behaviour, write `region=us-east-1`.",
      .page = "secrets/aws.md#parameters"},
+    {.id = "aws-locked-out",
+     .from = UP_TO_A63F8F64,
+     .change = "The lease of a revoked IAM user is no longer listed as `locked_out` while a key or session that the "
+               "user has created may still work.",
+     .page = "secrets/aws.md#many-requests-at-once"},
     {.id = "lease-warnings",
      .from = UP_TO_A63F8F64,
      .change = "A lease that outlasts its token comes with a warning, and so does the revocation of an AWS session. "

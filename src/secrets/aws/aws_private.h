@@ -194,9 +194,11 @@ json_t *aws_user_given(const struct aws_user_order *order) MUST_CHECK;
 int aws_user_delete_keys(struct aws_client *client, const char *user, const char *key_id, struct err *err) MUST_CHECK;
 /*
  * Removes the user with everything that hangs on it. given: from aws_user_given(); or a list of the role's fields, as
- * leases of older versions have; or NULL if nothing is known.
+ * leases of older versions have; or NULL if nothing is known. ret_is_denied, always set: the user is left, but with a
+ * policy that denies everything.
  */
-int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, struct err *err) MUST_CHECK;
+int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, bool *ret_is_denied,
+                      struct err *err) MUST_CHECK;
 /* Both: all keys first. */
 int aws_user_delete(struct aws_client *client, const char *name, const json_t *given, struct err *err) MUST_CHECK;
 /* Makes a key for a user, once: when an answer was lost, `forget` removes what it may have made before the next try. */

@@ -213,14 +213,14 @@ static int remove_given_under_deny(struct aws_client *client, const char *user, 
 }
 
 /* The user stays until the next attempt. Errors are dropped: the one that stopped the clean-up is reported. */
-static void lock_out(struct aws_client *client, const char *user, const json_t *given)
+static bool lock_out(struct aws_client *client, const char *user, const json_t *given)
 {
     struct err ignored = {0};
-    if (drain(client, user, &keys, &ignored) != ERR_UPSTREAM)
-        (void)deny_all(client, user, given, &ignored);
+    return drain(client, user, &keys, &ignored) != ERR_UPSTREAM && deny_all(client, user, given, &ignored) == OK;
 }
 
-int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, struct err *err)
+int aws_user_clean_up(struct aws_client *client, const char *name, const json_t *given, bool *ret_is_denied,
+                      struct err *err)
 {
     int rc = has_several_policies(given) ? remove_given_under_deny(client, name, given, err)
                                          : remove_given(client, name, given, err);
@@ -228,13 +228,14 @@ int aws_user_clean_up(struct aws_client *client, const char *name, const json_t 
         rc = delete_user(client, name, err);
     if (rc == OK)
         (void)failpoint("revoke.after_delete_user");
-    else if (rc == ERR_INVALID || rc == ERR_UPSTREAM || rc == ERR_UPSTREAM_BUSY)
-        lock_out(client, name, given);
+    *ret_is_denied =
+        (rc == ERR_INVALID || rc == ERR_UPSTREAM || rc == ERR_UPSTREAM_BUSY) && lock_out(client, name, given);
     return rc;
 }
 
 int aws_user_delete(struct aws_client *client, const char *name, const json_t *given, struct err *err)
 {
+    bool is_denied;
     int rc = aws_user_delete_keys(client, name, NULL, err);
-    return rc == OK ? aws_user_clean_up(client, name, given, err) : rc;
+    return rc == OK ? aws_user_clean_up(client, name, given, &is_denied, err) : rc;
 }

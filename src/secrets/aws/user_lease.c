@@ -11,6 +11,7 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
+#include "core/engine/lease_lockout.h"
 #include "secrets/aws/aws_private.h"
 
 /* A user that is not found may be one that IAM does not show yet. */
@@ -33,6 +34,7 @@ int aws_user_lease_revoke(struct request *req, const json_t *data)
     if (rc == OK) {
         (void)failpoint("revoke.after_delete_keys");
         lease_needs_cleanup(req);
+        lease_set_locked_out(req, false); /* it may have created another key, or a session */
     }
     return deletion_result(req, rc, &err);
 }
@@ -44,7 +46,9 @@ int aws_user_lease_clean_up(struct request *req, const json_t *data)
     int rc = aws_client_of_mount(req, &client);
     if (rc != OK)
         return rc;
-    rc = aws_user_clean_up(client, json_str(data, "user", ""), json_object_get(data, "given"), &err);
+    bool is_denied;
+    rc = aws_user_clean_up(client, json_str(data, "user", ""), json_object_get(data, "given"), &is_denied, &err);
+    lease_set_locked_out(req, is_denied);
     aws_client_free(client);
     return deletion_result(req, rc, &err);
 }

@@ -65,6 +65,27 @@ def test_a_user_whose_policy_cannot_be_detached_has_no_keys_or_permissions(root:
     wait_for("the user is gone", lambda: not iam.users(), timeout=60)
 
 
+@pytest.mark.quick
+def test_a_lease_does_not_say_locked_out_while_a_second_key_works(root: Client, unique: str, iam: StrictIam) -> None:
+    def listed() -> tuple[str, bool]:
+        [entry] = root.list(f"sys/leases/lookup/{unique}/", detailed="true").data["leases"]
+        return entry["state"], entry["locked_out"]
+
+    mount(root, unique, iam.root_config(), policy_arns=[ALLOW])
+    lease = root.read(f"{unique}/creds/r").ok(200).lease_id
+    [user], seen = iam.users(), []
+    second = iam.add_key(user)
+    iam.allowed -= {"ListAccessKeys", "PutUserPolicy"}
+    iam.account.actions["DetachUserPolicy"] = lambda _: seen.append(listed())  # detaches nothing
+    root.write("sys/leases/revoke", lease_id=lease, sync=False).ok(202)
+    wait_for("the clean-up fails", lambda: listed()[0] == "failing")
+    assert list(iam.live_keys()) == [second.id] and may(iam, user, "iam:ListUsers")
+    assert (seen[0], listed()) == (("ended", False), ("failing", False))
+    iam.allowed.add("PutUserPolicy")
+    root.write("sys/leases/revoke", lease_id=lease).refused(400)
+    assert listed() == ("failing", True) and not may(iam, user, "iam:ListUsers")
+
+
 def test_a_role_has_lifetimes_of_its_own_within_the_mounts_maximum(root: Client, unique: str, iam: StrictIam) -> None:
     mount(root, unique, iam.root_config(), policy_document=ALLOW_ALL, ttl="10m", max_ttl="20m")
     root.write(f"{unique}/config/lease", lease="1h", lease_max="2h").ok(204)

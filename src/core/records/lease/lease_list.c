@@ -23,7 +23,7 @@ static enum lease_status status_of(const struct request *req, const struct lease
         return lease->state == LEASE_PENDING ? STATUS_PENDING : STATUS_ACTIVE;
     if (lease->attempts > 0 && *lease->error != '\0')
         return STATUS_FAILING;
-    if (!lease->is_locked_out)
+    if (!lease->is_locked_out && !lease->needs_cleanup)
         return STATUS_REVOKING;
     return lease->filed_s > lease_now_s(req) ? STATUS_VERIFYING : STATUS_ENDED;
 }

@@ -22,6 +22,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "base/failpoint.h"
@@ -29,6 +30,7 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/context/core.h"
+#include "core/engine/lease_lockout.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -93,7 +95,7 @@ struct attempt {
     bool force;
     bool defers_cleanup, defers_rotation;
 
-    bool needs_cleanup;
+    bool needs_cleanup, may_have_access;
     bool is_there, mount_is_gone, comes_round;
     bool is_skipped; /* by force: it is known not to work */
     int64_t again_s; /* it comes round: after so long */
@@ -131,6 +133,7 @@ static int mark(struct request *req, void *arg)
     attempt->is_there = true;
     attempt->calls = lease->calls;
     attempt->needs_cleanup = lease->needs_cleanup;
+    attempt->may_have_access = lease->needs_cleanup && !lease->is_locked_out;
     attempt->comes_round = lease->comes_round;
     attempt->is_skipped |= attempt->force && lease->attempts > 0;
     attempt->mount_is_gone = lease_mount(req, lease->mount_uuid) == NULL;
@@ -208,6 +211,13 @@ void lease_needs_cleanup(struct request *req)
 {
     assert(req->mount->engine->clean_up != NULL);
     req->needs_cleanup = true;
+}
+
+void lease_set_locked_out(struct request *req, bool is_locked_out)
+{
+    assert(req->revocation != NULL && !req->revocation->is_forecast);
+    struct attempt *attempt = (void *)((char *)req->revocation - offsetof(struct attempt, revocation));
+    attempt->may_have_access = !is_locked_out;
 }
 
 void lease_come_again(struct request *req, int64_t in_s)
@@ -323,7 +333,7 @@ static int settle(struct request *req, void *arg)
     if (attempt->force || attempt->mount_is_gone)
         return lease_remove(req, lease);
     lease->needs_cleanup = attempt->needs_cleanup;
-    lease->is_locked_out = attempt->needs_cleanup || attempt->rc == OK;
+    lease->is_locked_out = attempt->needs_cleanup ? !attempt->may_have_access : attempt->rc == OK;
     if (attempt->rc != OK)
         return settle_failed(req, attempt, lease);
     if (attempt->again_s > 0) {
