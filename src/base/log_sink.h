@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-enum log_sink_id { LOG_SINK_STDERR, LOG_SINK_FILE, LOG_SINKS };
+enum log_sink_id { LOG_SINK_STDOUT, LOG_SINK_STDERR, LOG_SINK_FILE, LOG_SINKS };
 
 /* Once, in a process that does not fork. Until then, callers write their lines themselves. */
 void log_sinks_start(void);

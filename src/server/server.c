@@ -164,13 +164,18 @@ static void remove_traces(const struct server *server)
         file_remove_tree(server->data_dir, NULL);
 }
 
+/* A full pipe must not keep the server from stopping. */
+static void announce_stop(const char *line)
+{
+    log_sink_put(LOG_SINK_STDOUT, STDOUT_FILENO, line, strlen(line), 1000);
+}
+
 /* What a loss of power does not harm, this does not either. */
 static void leave(void *arg)
 {
     const struct server *server = arg;
     remove_traces(server);
-    printf("==> Ended at once: nothing was being served\n");
-    fflush(stdout);
+    announce_stop("==> Ended at once: nothing was being served\n");
     _exit(server->code);
 }
 
@@ -439,8 +444,7 @@ static void run(struct server *server, const sigset_t *signals)
             continue;
         }
         server_notify_stopping();
-        printf("==> Coffer shutdown triggered\n");
-        fflush(stdout);
+        announce_stop("==> Coffer shutdown triggered\n");
         return;
     }
 }

@@ -59,6 +59,38 @@ def test_a_stalled_reader_of_both_logs_does_not_stop_a_node_with_a_second_device
         os.close(reader)
 
 
+def test_a_node_stops_although_its_output_is_a_full_pipe(nodes, tmp_path: pathlib.Path) -> None:
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    both_ends = os.open(pipe, os.O_RDWR | os.O_NONBLOCK)
+    node = nodes.node()
+    node.launcher = ["sh", "-c", f'exec "$@" >{pipe} 2>&1', "sh"]
+    try:
+        node.start()
+        node.ready()
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(both_ends, b"x")
+        node.stop()
+    finally:
+        os.close(both_ends)
+
+
+def test_a_write_that_still_hangs_in_a_disabled_audit_device_is_no_fault_of_a_leader(nodes) -> None:
+    cluster = nodes.cluster(2, faults=True).ready()
+    old = cluster.wait_leader()
+    old.enable_audit("file", write_timeout="2s")
+    old.faults.hang("write", "audit.log")
+    assert try_write(cluster, old) in (None, 500)
+    new = cluster.wait_leader(other_than=old)
+    new.root.delete("sys/audit/file").ok()
+    new.root.write("sys/seal").ok()
+    wait_for("the first leader serves again", lambda: try_write(cluster, old) == 204)
+    time.sleep(1)  # several checks of the watchdog
+    wait_for("it passes the check", lambda: balancer_check(old) == 200)
+    old.faults.clear()
+
+
 def test_if_all_audit_files_hang_the_leadership_does_not_go_round(nodes) -> None:
     cluster = nodes.cluster(3, faults=True, env={"COFFER_FAILPOINTS": "watchdog.short_hold=error"}).ready()
     cluster.wait_leader().enable_audit(write_timeout="1s")

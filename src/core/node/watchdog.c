@@ -128,12 +128,20 @@ static void log_health(enum node_health health)
     log_write(health == NODE_HEALTHY ? LOG_INFO : LOG_WARN, "core", "%s", texts[health]);
 }
 
+/* Then no entry will ever show that an audit fault is over. A standby, too, has no device open. */
+static bool serves_without_audit(struct core *core)
+{
+    return !audit_is_enabled(core->audit) && core_epoch(core) != 0;
+}
+
 static int64_t tick(void *arg)
 {
     struct core *core = arg;
     struct watchdog *dog = core->node->watchdog;
     struct cluster_status status;
     cluster_status(core->cluster, &status);
+    if (serves_without_audit(core))
+        watchdog_note_audit(core, true);
     int64_t blocked_ms = (int64_t)stall_sample() * TICK_MS;
     pthread_mutex_lock(&dog->mutex);
     dog->now_ms += TICK_MS;
