@@ -34,6 +34,8 @@ int cluster_files_repair(const char *raft_dir, const char *state_dir, bool is_fo
 /* Whether the files that a running node has open are no longer those in its data directory. Any thread; cheap. */
 struct cluster;
 bool cluster_files_replaced(struct cluster *cluster);
+/* Looks at the files, updates that answer, and logs a change. True if they are in place. Any thread. */
+bool cluster_files_verify(struct cluster *cluster);
 #define CLUSTER_FILES_REPLACED "files in the data directory were deleted or replaced while this node is running"
 
 #endif

@@ -50,7 +50,7 @@ bool cluster_files_replaced(struct cluster *cluster)
     return atomic_load(&cluster->are_files_replaced);
 }
 
-static bool check_files_in_place(struct cluster *cluster)
+bool cluster_files_verify(struct cluster *cluster)
 {
     bool are_replaced = journal_was_replaced(cluster->journal) || store_was_replaced(cluster->options.store);
     bool were_replaced = atomic_exchange(&cluster->are_files_replaced, are_replaced);
@@ -169,7 +169,7 @@ void cluster_scrub_watch(struct cluster *cluster, struct task *tasks)
     (void)tasks;
     while (worker_rest(&cluster->scrubber, (int)(rest < REST_MAX ? rest : REST_MAX))) {
         uint64_t began = cluster_now();
-        if (check_files_in_place(cluster)) {
+        if (cluster_files_verify(cluster)) {
             step_if_due(&scrubber, step_state, &scrubber.state_due);
             step_if_due(&scrubber, step_log, &scrubber.log_due);
         }

@@ -114,7 +114,7 @@ static int write_once(struct cluster *cluster, const struct journal_op *ops, siz
     int64_t began_us = clock_steady_us();
     if (failpoint("raft.before_append"))
         return err_set(err, ERR_NOSPACE, "a test pretends that there is no space left");
-    if (cluster_files_replaced(cluster) || journal_was_replaced(cluster->journal))
+    if (cluster_files_replaced(cluster) || (journal_was_replaced(cluster->journal) && !cluster_files_verify(cluster)))
         return err_set(err, ERR_UNAVAILABLE, CLUSTER_FILES_REPLACED);
     int rc = journal_write(cluster->journal, ops, n, err);
     atomic_store(&cluster->is_log_slow, clock_steady_us() - began_us > SLOW_US);

@@ -271,7 +271,7 @@ static const char *reason_against(const struct driver *driver)
     if (driver->damaged)
         return "the state is damaged";
     if (driver->log_stuck)
-        return "there is no disk space left for the log";
+        return "this node cannot write to its data directory";
     if (holds_others_up(driver))
         return "the disk is slow";
     if (driver->options.non_leader)

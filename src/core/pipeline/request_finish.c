@@ -18,6 +18,7 @@
 #include "core/pipeline/request_private.h"
 #include "core/records/token/lockout.h"
 #include "core/records/token/token.h"
+#include "raft/files.h"
 
 /* What the handler had ready for the caller must not go out with an error, and its lease's secret reaches nobody. */
 static void drop_result(struct request *req)
@@ -194,6 +195,14 @@ static void say_what_is_known(struct request *req)
         fail(req, req->rc, "%.400s; " REQUEST_UNCERTAIN, err_text(&said));
 }
 
+/* A failed commit has only a code, whose usual text blames the disk or the other members. */
+static void explain_failed_commit(struct request *req)
+{
+    if ((req->rc == ERR_NOSPACE || req->rc == ERR_UNAVAILABLE) && cluster_files_replaced(req->core->cluster) &&
+        strcmp(req->err.text, err_default_text(req->rc)) == 0)
+        fail(req, req->rc, "nothing can be committed now: " CLUSTER_FILES_REPLACED);
+}
+
 enum step_result step_respond(struct request *req)
 {
     if (req->rc != OK)
@@ -201,6 +210,7 @@ enum step_result step_respond(struct request *req)
     bool may_be_silent = req->rc == ERR_NOTFOUND || req->rc == ERR_UNSUPPORTED;
     if (req->rc != OK && req->err.text[0] == '\0' && !may_be_silent)
         fail(req, req->rc, "%s", err_default_text(req->rc));
+    explain_failed_commit(req);
     say_what_is_known(req);
     txn_free(req->txn);
     req->txn = NULL;
