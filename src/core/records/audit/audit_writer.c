@@ -151,12 +151,14 @@ static struct buf take_batch(struct audit_writer *writer)
 {
     struct entry *entry = take_entry(writer);
     struct buf text = entry->line;
+    size_t more = 0;
     entry->line = (struct buf)BUF_INIT;
     while (writer->device->takes_batches && !STAILQ_EMPTY(&writer->queued) &&
-           text.len + STAILQ_FIRST(&writer->queued)->line.len <= BATCH_MAX) {
-        entry = take_entry(writer);
+           text.len + more + STAILQ_FIRST(&writer->queued)->line.len <= BATCH_MAX)
+        more += take_entry(writer)->line.len;
+    buf_reserve(&text, more); /* once: each growth copies and wipes the text, while requests wait for the mutex */
+    while ((entry = STAILQ_NEXT(entry, link)) != NULL)
         buf_put(&text, entry->line.data, entry->line.len);
-    }
     return text;
 }
 
