@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft/cluster/cluster_private.h"
 #include "raft/driver/member.h"
 #include "raft/driver/message.h"
 
@@ -22,10 +23,20 @@ static void check_message(const unsigned char *data, size_t size)
     message_close(&message);
 }
 
+/* The node has no network, so it reads the frames and dials nobody. */
+static void check_address_frames(const unsigned char *data, size_t size)
+{
+    static struct cluster cluster = {.n_peers = 1, .peers = {{.node_id = "a", .is_member = true}}};
+    struct reader question = reader_of(data, size), answer = question;
+    cluster_address_asked(&cluster, 1, &question);
+    cluster_address_answered(&cluster, 1, &answer);
+}
+
 int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 {
     struct raft_configuration members;
     check_message(data, size);
+    check_address_frames(data, size);
     if (configuration_decode(data, size, &members) == OK)
         raft_configuration_close(&members);
     return 0;
