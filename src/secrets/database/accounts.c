@@ -16,7 +16,6 @@
 enum { KIND = 2, QUOTED = 5, UNQUOTED = 6, AT_HOST = 7, HOST = 8, GROUPS };
 static regex_t create_user;
 
-/* Names and hosts have no character that needs escaping in SQL. */
 static void compile(void)
 {
     int rc = regcomp(&create_user,

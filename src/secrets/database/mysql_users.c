@@ -21,7 +21,7 @@ static int select_for(struct sql_connection *connection, const char *text, const
                       struct err *err)
 {
     struct buf filled = BUF_INIT;
-    sql_fill(text, (const struct sql_place[]){{"name", username}, {0}}, sql_put_as_is, &filled);
+    sql_fill(text, (const struct sql_place[]){{"name", username}, {0}}, sql_put_escaped, &filled);
     int rc = mysql_each_row(connection, buf_str(&filled), add_row, rows, err);
     buf_close(&filled);
     return rc;
@@ -71,6 +71,15 @@ int mysql_find_user(struct sql_connection *connection, const char *username, enu
     return rc == ERR_DENIED ? OK : rc;
 }
 
+static void add_account(json_t *accounts, const struct sql_user *user)
+{
+    const struct sql_place places[] = {{"name", user->name}, {"host", user->host}, {0}};
+    struct buf account = BUF_INIT;
+    sql_fill("'{{name}}'@'{{host}}'", places, sql_put_escaped, &account);
+    add_row(accounts, buf_str(&account));
+    buf_close(&account);
+}
+
 /* ERR_NOTFOUND: there is none. */
 static int run_for_accounts(struct sql_connection *connection, const char *text, const struct sql_user *user,
                             struct err *err)
@@ -79,7 +88,7 @@ static int run_for_accounts(struct sql_connection *connection, const char *text,
     int rc = list_accounts(connection, user->name, accounts, err);
     bool is_unlisted = rc == ERR_DENIED;
     if (is_unlisted)
-        json_array_append_new(accounts, json_sprintf("'%s'@'%s'", user->name, user->host));
+        add_account(accounts, user);
     if (rc == OK || is_unlisted)
         rc = json_array_size(accounts) > 0 ? OK : ERR_NOTFOUND;
     for (size_t i = 0; rc == OK && i < json_array_size(accounts); i++)

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* postgresql_users.c — PostgreSQL: locking users out and dropping them. */
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "secrets/database/postgresql_private.h"
 
 /* clang-format off */
-#define USER_OID "(SELECT oid FROM pg_roles WHERE rolname = '{{name}}')"
+#define USER_OID "(SELECT oid FROM pg_roles WHERE rolname = {{name}})"
 #define DEPENDS_ON_USER \
     " d.refclassid = 'pg_authid'::regclass AND d.refobjid = " USER_OID \
     " AND d.dbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
@@ -16,17 +17,17 @@
     " IF NOT pg_has_role(" USER_OID ", 'USAGE') THEN" \
     "  FOR r IN SELECT roleid FROM pg_auth_members" \
     "    WHERE member = " USER_OID " AND pg_has_role(roleid, current_user, 'MEMBER') LOOP" \
-    "   EXECUTE format('REVOKE %s FROM \"{{name}}\"', r.roleid::regrole);" \
+    "   EXECUTE format('REVOKE %s FROM %I', r.roleid::regrole, {{name}});" \
     "  END LOOP;" \
-    "  GRANT \"{{name}}\" TO CURRENT_USER;" \
+    "  EXECUTE format('GRANT %I TO CURRENT_USER', {{name}});" \
     " END IF;"
 
 static const char terminate[] =
     "DO $coffer$ DECLARE r record; BEGIN"
     " BEGIN"
-    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{{name}}';"
+    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {{name}};"
     " EXCEPTION WHEN insufficient_privilege THEN" BECOME_MEMBER
-    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '{{name}}';"
+    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {{name}};"
     " END; "
     "END $coffer$";
 
@@ -55,14 +56,28 @@ static const char drop[] =
     "   aclexplode(coalesce(a.attacl, c.relacl)) p"
     "   WHERE d.classid = 'pg_class'::regclass AND d.deptype = 'a' AND" DEPENDS_ON_USER
     "   AND p.grantee = d.refobjid AND p.grantor <> c.relowner AND pg_has_role(p.grantor, 'USAGE') LOOP"
-    "  EXECUTE format('REVOKE %s %s ON %s FROM \"{{name}}\" CASCADE',"
-    "   r.privilege_type, '(' || quote_ident(r.attname) || ')', r.oid::regclass);"
+    "  EXECUTE format('REVOKE %s %s ON %s FROM %I CASCADE',"
+    "   r.privilege_type, '(' || quote_ident(r.attname) || ')', r.oid::regclass, {{name}});"
     " END LOOP;" BECOME_MEMBER
-    " EXECUTE format('REASSIGN OWNED BY \"{{name}}\" TO %I', coalesce(nullif('{{owner}}', ''), current_user::text));"
-    " DROP OWNED BY \"{{name}}\";"
-    " DROP ROLE \"{{name}}\"; "
+    " EXECUTE format('REASSIGN OWNED BY %I TO %I', {{name}},"
+    "  coalesce(nullif({{owner}}, ''), current_user::text));"
+    " EXECUTE format('DROP OWNED BY %I', {{name}});"
+    " EXECUTE format('DROP ROLE %I', {{name}}); "
     "END $coffer$";
 /* clang-format on */
+
+/* A placeholder without quotation marks becomes a string constant, which cannot end a dollar-quoted block either. */
+static void put_value(struct buf *buf, const char *value, char quote)
+{
+    if (quote != '\0') {
+        sql_put_quoted(buf, value, quote);
+        return;
+    }
+    buf_puts(buf, "E'");
+    for (; *value != '\0'; value++)
+        buf_printf(buf, strchr("'\\$", *value) != NULL ? "\\x%02x" : "%c", *value);
+    buf_puts(buf, "'");
+}
 
 /* With this search_path, no function or operator of a user's can take the place of a built-in one. */
 static int run_for(struct sql_connection *connection, const char *text, const struct sql_user *user, struct err *err)
@@ -70,7 +85,7 @@ static int run_for(struct sql_connection *connection, const char *text, const st
     const struct sql_place places[] = {{"name", user->name}, {"owner", user->owner}, {0}};
     struct buf filled = BUF_INIT;
     buf_puts(&filled, "SET LOCAL search_path = pg_catalog, pg_temp;");
-    sql_fill(text, places, sql_put_as_is, &filled);
+    sql_fill(text, places, put_value, &filled);
     int rc = postgresql_run(connection, buf_str(&filled), err);
     buf_close(&filled);
     return rc;
@@ -79,7 +94,7 @@ static int run_for(struct sql_connection *connection, const char *text, const st
 int postgresql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                          struct err *err)
 {
-    int rc = run_for(connection, "SELECT rolcanlogin FROM pg_roles WHERE rolname = '{{name}}'",
+    int rc = run_for(connection, "SELECT rolcanlogin FROM pg_roles WHERE rolname = {{name}}",
                      &(struct sql_user){.name = username}, err);
     if (rc == OK)
         *ret_state = !connection->has_row ? SQL_USER_ABSENT : connection->is_true ? SQL_USER_EXISTS : SQL_USER_LOCKED;
@@ -91,7 +106,7 @@ static int end_sessions(struct sql_connection *connection, const struct sql_user
 {
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
     do {
-        int rc = run_for(connection, "SELECT true FROM pg_stat_activity WHERE usename = '{{name}}' LIMIT 1", user, err);
+        int rc = run_for(connection, "SELECT true FROM pg_stat_activity WHERE usename = {{name}} LIMIT 1", user, err);
         if (rc != OK || !connection->has_row)
             return rc;
         rc = run_for(connection, terminate, user, err);

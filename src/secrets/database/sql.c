@@ -50,6 +50,24 @@ static char quote_after(char quote, char next)
     return next == '\'' || next == '"' || next == '`' ? next : '\0';
 }
 
+void sql_put_quoted(struct buf *buf, const char *value, char quote)
+{
+    for (; *value != '\0'; value++) {
+        if (*value == quote)
+            buf_put_u8(buf, (uint8_t)quote);
+        buf_put_u8(buf, (uint8_t)*value);
+    }
+}
+
+void sql_put_escaped(struct buf *buf, const char *value, char quote)
+{
+    for (; *value != '\0'; value++) {
+        if (*value == quote || (*value == '\\' && quote != '`'))
+            buf_put_u8(buf, (uint8_t)*value);
+        buf_put_u8(buf, (uint8_t)*value);
+    }
+}
+
 void sql_put_as_is(struct buf *buf, const char *value, char quote)
 {
     (void)quote;

@@ -21,7 +21,7 @@
 
 struct sql_connection;
 
-/* These go into SQL as they are, so they must have no quotation mark, backslash or dollar sign. */
+/* Drivers must escape these: the name in an imported lease may have any character. */
 struct sql_user {
     const char *name;
     const char *host;  /* MySQL: used if the accounts cannot be listed */
@@ -31,7 +31,7 @@ struct sql_user {
 /* In ascending order of access. MySQL's locked users count as SQL_USER_EXISTS. */
 enum sql_user_state { SQL_USER_ABSENT, SQL_USER_UNKNOWN, SQL_USER_LOCKED, SQL_USER_EXISTS };
 
-enum sql_failure { SQL_OTHER, SQL_DUPLICATE, SQL_NO_SUCH_USER, SQL_READ_ONLY };
+enum sql_failure { SQL_OTHER, SQL_DUPLICATE, SQL_NO_SUCH_USER, SQL_READ_ONLY, SQL_DENIED };
 
 /* Where a database is, and how both sides show who they are. All but the url may be "". */
 struct sql_target {
@@ -139,6 +139,8 @@ struct sql_place {
 typedef void sql_put(struct buf *buf, const char *value, char quote);
 /* For values that need no escaping. */
 sql_put sql_put_as_is;
+/* Doubles the quotation mark; sql_put_escaped also backslashes, for MySQL. */
+sql_put sql_put_quoted, sql_put_escaped;
 void sql_fill(const char *text, const struct sql_place *places, sql_put *put, struct buf *ret);
 
 #endif

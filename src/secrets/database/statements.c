@@ -9,25 +9,6 @@
 #include "base/json.h"
 #include "secrets/database/database_private.h"
 
-/* What would end the text that a value stands in is written twice. */
-static void put_quoted(struct buf *buf, const char *value, char quote)
-{
-    for (; *value != '\0'; value++) {
-        if (*value == quote)
-            buf_put_u8(buf, (uint8_t)quote);
-        buf_put_u8(buf, (uint8_t)*value);
-    }
-}
-
-static void put_escaped(struct buf *buf, const char *value, char quote)
-{
-    for (; *value != '\0'; value++) {
-        if (*value == quote || (*value == '\\' && quote != '`'))
-            buf_put_u8(buf, (uint8_t)*value);
-        buf_put_u8(buf, (uint8_t)*value);
-    }
-}
-
 /* Clients may send text in base64; what is no text then was none. */
 static char *decode(const char *given)
 {
@@ -117,7 +98,8 @@ char *statements_join(const json_t *statements, struct arena *arena)
     for (size_t i = 0; i < json_array_size(all); i++) {
         buf_puts(&joined, ";");
         sql_fill(json_string_value(json_array_get(all, i)),
-                 (const struct sql_place[]){{"name", "{{name}}"}, {"username", "{{name}}"}, {0}}, put_quoted, &joined);
+                 (const struct sql_place[]){{"name", "{{name}}"}, {"username", "{{name}}"}, {0}}, sql_put_quoted,
+                 &joined);
     }
     char *text = arena_strdup(arena, buf_str(&joined));
     buf_close(&joined);
@@ -185,7 +167,7 @@ static void fill_all(const json_t *statements, const struct statement_values *va
         put_statement(ret, json_string_value(statement), places, put);
         /* It may end in a comment. Only MySQL refuses a semicolon too many. */
         if (i + 1 < json_array_size(all))
-            buf_puts(ret, put != put_escaped || needs_semicolon(buf_str(ret) + start) ? "\n;" : "\n");
+            buf_puts(ret, put != sql_put_escaped || needs_semicolon(buf_str(ret) + start) ? "\n;" : "\n");
     }
     json_decref(all);
 }
@@ -193,7 +175,7 @@ static void fill_all(const json_t *statements, const struct statement_values *va
 static int run(const struct database *database, const json_t *statements, const struct statement_values *values,
                struct err *err)
 {
-    sql_put *put = database->sql->escapes_backslash ? put_escaped : put_quoted;
+    sql_put *put = database->sql->escapes_backslash ? sql_put_escaped : sql_put_quoted;
     struct buf text = BUF_INIT;
     fill_all(statements, values, put, &text);
     int rc = text.len > 0 ? database->sql->run(database->connection, buf_str(&text), err) : OK;
@@ -206,8 +188,8 @@ static int run(const struct database *database, const json_t *statements, const 
 void statements_conceal_as_if_run(struct err *err, const json_t *statements, const struct statement_values *values)
 {
     struct buf text = BUF_INIT;
-    fill_all(statements, values, put_quoted, &text);
-    statements_conceal(err, buf_str(&text), values->password, put_quoted);
+    fill_all(statements, values, sql_put_quoted, &text);
+    statements_conceal(err, buf_str(&text), values->password, sql_put_quoted);
     buf_close(&text);
 }
 

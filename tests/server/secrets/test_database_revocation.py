@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a revocation leaves in the database, with a hosted database's privileges and users who run migrations."""
 import concurrent.futures
+import pathlib
 import socket
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, Database, PgBouncer
+from lib.node import Bao, Node
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -173,9 +176,43 @@ def test_an_account_with_a_host_ends_although_coffer_may_not_list_users(mount: M
     assert name not in mysql.users()
 
 
+def test_imported_users_with_sql_characters_in_their_names_are_dropped(nodes: Any, postgresql: Database, mysql: Database,
+                                                                       tmp_path: pathlib.Path) -> None:
+    def count() -> list[str]:
+        return [*postgresql.do("SELECT count(*) FROM pg_roles WHERE rolname LIKE '%brien%'"),
+                *mysql.do("SELECT count(*) FROM mysql.user WHERE User LIKE '%brien%'")]
+
+    bao = nodes.node(cls=Bao)
+    bao.start()
+    bao.ready()
+    my_user = MY_USER.replace("'{{name}}'", "`{{name}}`")
+    roles = [(postgresql, "hosted", PG_USER, ""), (postgresql, "hosted", PG_USER, 'DROP ROLE "{{name}}"'),
+             (mysql, "hosted", my_user, ""), (mysql, "blind", my_user, "")]
+    leases = [Mount(bao.root, f"db{i}").connect(database, login, username_template=r"o'brien\%s$coffer${{random 8}}")
+              .role(creation, revocation_statements=revocation).user()[2] for i, (database, login, creation, revocation) in enumerate(roles)]
+    (tmp_path / "old.snap").write_bytes(bao.root.read("sys/storage/raft/snapshot").ok(200).raw)
+    bao.stop()
+    coffer = nodes.node()
+    coffer.start()
+    coffer.ready()
+    done = coffer.cli("operator", "import", "-unseal-key", bao.keys.shares[0], tmp_path / "old.snap", token=coffer.keys.root_token)
+    assert done.returncode == 0 and count() == ["2", "2"], done.stderr
+    for lease in leases:
+        coffer.client(bao.keys.root_token).write("sys/leases/revoke", lease_id=lease, sync=True).ok(204)
+    assert count() == ["0", "0"]
+
+
 def test_statements_that_leave_the_user_are_reported(mount: Mount, either: tuple[Database, str]) -> None:
     database, creation = either
     assert "still exists" in mount.revoke(mount.connect(database).role(creation, revocation_statements="SELECT 1").user()[2])
+
+
+@pytest.mark.parametrize("flags", ["-sync", "-prefix -sync"])
+def test_the_command_line_says_that_a_user_stays(server: Node, mount: Mount, postgresql: Database, flags: str) -> None:
+    name, password, lease = mount.connect(postgresql).role(PG_USER, revocation_statements="SELECT 1").user()
+    done = server.cli("lease", "revoke", *flags.split(), mount.path if "-prefix" in flags else lease, token=server.keys.root_token)
+    assert done.returncode == 0 and postgresql.may(name, password)
+    assert f"{name} still exists" in " ".join(done.stderr.split()), done.stdout
 
 
 # ---- Hosted databases ----
