@@ -91,6 +91,16 @@ static int drop_user(struct database *database, const struct leased_user *user, 
     return send_request(database, "/dbplugin.v5.Database/DeleteUser", &request, err);
 }
 
+/* A plugin gives only the database's text. If two transactions race for a name, PostgreSQL names only its index. */
+static bool is_name_taken(const char *error, const char *name)
+{
+    static const char *const phrases[] = {"already exists", "SQLSTATE 42710", "CREATE USER failed", "ORA-01920"};
+    for (size_t i = 0; i < sizeof phrases / sizeof phrases[0]; i++)
+        if (strcasestr(error, phrases[i]) != NULL && strcasestr(error, name) != NULL)
+            return true;
+    return strstr(error, "pg_authid_rolname_index") != NULL;
+}
+
 /* After the plugin has answered with an error. If it alone knows the name, its own rollback has to do. */
 static bool undo(struct database *database, const struct new_user *user)
 {
@@ -115,7 +125,9 @@ static int create_user(struct database *database, struct new_user *user, struct 
     buf_close(&reply);
     if (rc == OK)
         return OK;
-    user->may_exist = rc == ERR_UPSTREAM ? !undo(database, user) : call.was_sent;
+    /* A user that existed already is somebody else's. */
+    user->may_exist =
+        rc == ERR_UPSTREAM ? !is_name_taken(err_text(err), user->name) && !undo(database, user) : call.was_sent;
     statements_conceal_as_if_run(err, json_list_at(user->role, "creation_statements"), &values);
     return err_wrap(err, "cannot create the user in %s", database->name);
 }

@@ -2,6 +2,7 @@
 """Database plugins: Vault's for Redis, which chooses its users' names, and OpenBao's for PostgreSQL, which has a template."""
 import concurrent.futures
 import pathlib
+import string
 import threading
 from collections.abc import Iterator
 from typing import Any
@@ -161,6 +162,15 @@ def test_a_refused_creation_leaves_no_lease_and_tells_no_password(root: Client, 
         root.write(f"{path}/roles/app", creation_statements=statement).ok(204)
         root.read(f"{path}/creds/app").refused(502, reason)
         assert root.list(f"sys/leases/lookup/{path}/creds/app").status == 404
+
+
+def test_a_name_collision_drops_nobody(root: Client, postgresql: PostgreSQL, unique: str) -> None:
+    names = {f"taken_{letter}" for letter in string.ascii_lowercase + string.digits}
+    postgresql.do(";".join(f"CREATE ROLE {name} LOGIN" for name in names))
+    mount_postgresql(root, unique, postgresql, username_template="taken_{{random 1 | lowercase}}")
+    root.read(f"{unique}/creds/app").refused(502, "already exists")
+    assert root.list(f"sys/leases/lookup/{unique}/creds/app").status == 404
+    assert names <= set(postgresql.do("SELECT rolname FROM pg_roles"))
 
 
 def test_a_user_that_was_never_created_and_cannot_be_dropped_is_reported_once(server: Node, postgresql: PostgreSQL, unique: str) -> None:
