@@ -41,6 +41,8 @@ int database_check_role_users(struct request *req, const json_t *config, const c
 
 extern const struct record_kind database_static_records;
 const char *database_static_username(const json_t *role, bool is_alternate);
+/* The warning for a role whose password is not verified, or NULL. */
+const char *database_static_warning(const json_t *role);
 /* Sets or adopts the first password, and stores the role. Commits. */
 int database_static_create(struct request *req, const char *name, json_t *role) MUST_CHECK;
 /* Stores the role, and makes its timer look at it now. */

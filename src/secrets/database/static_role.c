@@ -166,11 +166,19 @@ int database_static_write(struct request *req)
 
 /* ---- Reading and deleting ---- */
 
+const char *database_static_warning(const json_t *role)
+{
+    if (!json_flag(role, "is_unverified", false) || !json_flag(role, "verify_password", true))
+        return NULL;
+    return "the password is not verified: the server could not log in with it. Check rotation_statements, "
+           "or set verify_password=false if this user cannot log in from the server";
+}
+
 static void warn_if_unverified(struct request *req, const json_t *role)
 {
-    if (json_flag(role, "is_unverified", false) && json_flag(role, "verify_password", true))
-        reply_warn(req, "the password is not verified: the server could not log in with it. Check rotation_statements, "
-                        "or set verify_password=false if this user cannot log in from the server");
+    const char *warning = database_static_warning(role);
+    if (warning != NULL)
+        reply_warn(req, "%s", warning);
 }
 
 static json_t *time_text(const json_t *role)

@@ -13,6 +13,7 @@
 #include "core/engine/lease.h"
 #include "core/engine/rotation.h"
 #include "core/engine/schedule.h"
+#include "core/engine/settings.h"
 #include "core/engine/static_index.h"
 #include "secrets/database/rotate.h"
 
@@ -270,13 +271,22 @@ static int report(struct request *req, const char *name, int rc)
     return event_if_failed(req, rc, "database/rotate", "rotate-role/", name);
 }
 
+static int change_for_client(struct request *req, struct change *change, rotation_step *locked)
+{
+    int rc = with_locks(req, change, locked);
+    const char *warning = database_static_warning(change->role);
+    if (rc == OK && warning != NULL)
+        settings_warn(req, "%s", warning);
+    return rc;
+}
+
 int database_static_rotate(struct request *req)
 {
     struct change change = {.name = capture(req, "name")};
     int rc = database_static_get(req, change.name, &change.role);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", change.name) : rc;
-    return report(req, change.name, with_locks(req, &change, rotate));
+    return report(req, change.name, change_for_client(req, &change, rotate));
 }
 
 /* At a time when the password must not change, a rotation is finished only if the old password is gone already. */
@@ -396,7 +406,7 @@ int database_static_create(struct request *req, const char *name, json_t *role)
 {
     struct change change = {.name = name, .role = role, .is_new = true};
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    int rc = with_locks(req, &change, create);
+    int rc = change_for_client(req, &change, create);
     const struct err cause = req->err;
     bool is_pending;
     if (rc != OK && json_object_get(role, "lease") != NULL && lease_is_pending(req, &is_pending) == OK && is_pending)

@@ -187,10 +187,11 @@ def test_a_user_that_cannot_log_in_from_coffer_is_rotated_with_a_warning(mount: 
     mount.database.do(f"ALTER ROLE {mount.user} NOLOGIN")
     mount.static_role(verify_password=True).refused(400, "to verify the password")
     assert mount.client.list(f"sys/leases/lookup/{mount.path}/static-roles").status == 404
-    mount.static_role().ok(204)
-    mount.write("rotate-role/app").ok(204)
+    assert "not verified" in mount.static_role().ok(204).headers["X-Coffer-Warning"]
+    assert "not verified" in mount.write("rotate-role/app").ok(204).headers["X-Coffer-Warning"]
     assert "not verified" in mount.read("static-creds/app").warnings[0]
     mount.static_role(verify_password=False).ok(204)
+    assert "X-Coffer-Warning" not in mount.write("rotate-role/app").ok(204).headers
     mount.database.do(f"ALTER ROLE {mount.user} LOGIN")
     assert mount.database.may(*mount.static()) and not mount.read("static-creds/app").warnings
 
