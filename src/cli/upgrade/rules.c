@@ -300,11 +300,13 @@ const struct upgrade_rule upgrade_rules[] = {
     {.id = "database-requests",
      .from = UP_TO_A63F8F64,
      .change = "`ttl` in a request for a database user, and a PostgreSQL `connect_timeout` below 15 s, were ignored "
-               "and now take effect. A read-only database gives 502 instead of 400."},
+               "and now take effect. A read-only database gives 502 instead of 400. A name collision no longer drops "
+               "the existing user."},
     {.id = "database-fixed-expiration",
      .from = FROM_A63F8F64,
      .change = "Where renewals cannot move `{{expiration}}`, it covers all of them again. Such logins ended before "
-               "their lease."},
+               "their lease. Users that exist already keep their end, and their renewals still fail.",
+     .advice = "Request new credentials, or give the role `renew_statements` that set `{{expiration}}`."},
     {.id = "lease-revoke-prefix",
      .from = UP_TO_A75B8110,
      .change = "Revoking a prefix or disabling a mount continues after a lease that fails, and still reports the "

@@ -115,16 +115,34 @@ bool expiration_needs_database(struct request *req, const struct user_renewal *r
     return database_is_plugin(renewal->config) || has_statements(renewal) || must_move(req, renewal);
 }
 
+/* After a refused move. With any other cause, such as a failover, an earlier renewal may have shortened the login. */
+static bool is_immovable(const struct database *database, const char *username)
+{
+    enum sql_failure failure = database->sql->last_failure(database->connection, username);
+    return failure == SQL_DENIED || failure == SQL_NO_SUCH_USER;
+}
+
+static int add_advice(struct err *err)
+{
+    const struct err why = *err;
+    return err_set(err, ERR_UPSTREAM,
+                   "%s; request new credentials, or give the role renew_statements that set {{expiration}}",
+                   err_text(&why));
+}
+
 /* The role's statements may have a way of their own, such as a function with more privileges. */
 static int move_for(struct database *database, const struct user_renewal *renewal, struct err *err)
 {
     struct request *req = database->req;
     int64_t until_s = follows_lease(renewal) ? renewal->until_s : latest_end_s(req, renewal->role);
-    int rc = move(database, json_str(renewal->data, "username", ""), until_s, err);
-    if (rc == ERR_UPSTREAM && is_covered(req, renewal))
-        return OK;
-    if (rc != ERR_UPSTREAM || !has_statements(renewal))
+    const char *username = json_str(renewal->data, "username", "");
+    int rc = move(database, username, until_s, err);
+    if (rc != ERR_UPSTREAM)
         return rc;
+    if (is_immovable(database, username) && is_covered(req, renewal))
+        return OK;
+    if (!has_statements(renewal))
+        return is_immovable(database, username) ? add_advice(err) : rc;
     reply_warn(req, "the login may expire before its lease, unless the role's renew_statements extend it: %s",
                err_text(err));
     return OK;

@@ -32,7 +32,7 @@ static enum sql_failure failure_of(unsigned number, const char *text)
     case ER_READ_ONLY_MODE:
         return SQL_READ_ONLY;
     default:
-        return SQL_OTHER;
+        return is_denied(number) ? SQL_DENIED : SQL_OTHER;
     }
 }
 

@@ -134,6 +134,8 @@ static enum sql_failure last_failure(const struct sql_connection *connection, co
         return strcasestr(text, username) != NULL || strstr(text, "pg_authid") != NULL ? SQL_DUPLICATE : SQL_OTHER;
     if (failed_with(connection, READ_ONLY_TRANSACTION))
         return SQL_READ_ONLY;
+    if (failed_with(connection, INSUFFICIENT_PRIVILEGE))
+        return SQL_DENIED;
     return failed_with(connection, UNDEFINED_OBJECT) ? SQL_NO_SUCH_USER : SQL_OTHER;
 }
 

@@ -65,3 +65,26 @@ def test_a_user_of_a_function_still_ends_with_its_lease_if_coffer_may_alter_it(n
         assert hours_valid(database, user) == 1
         root.write("sys/leases/renew", lease_id=user.lease_id, increment="5h").ok(200)
         assert hours_valid(database, user) == 5
+
+
+def test_a_user_that_was_issued_for_one_ttl_is_renewed_only_once_the_role_can_extend_it(nodes, database: PostgreSQL) -> None:
+    root, (old, new) = users_across_upgrade(nodes, "a63f8f64", database, "caller", creation_statements=BY_FUNCTION)
+    root.write("sys/leases/renew", lease_id=new.lease_id, increment="5h").ok(200)
+    root.write("sys/leases/renew", lease_id=old.lease_id, increment="5h").refused(502, "renew_statements that set {{expiration}}")
+    assert root.write("sys/leases/lookup", lease_id=old.lease_id).ok(200).data["ttl"] <= HOUR
+    assert (hours_valid(database, old), hours_valid(database, new)) == (1, 24)
+    database.do("""CREATE FUNCTION extend_user(text, text) RETURNS void LANGUAGE plpgsql SECURITY DEFINER AS
+        $$ BEGIN EXECUTE format('ALTER ROLE %I VALID UNTIL %L', $1, $2); END $$""")
+    root.write("db/roles/app", renew_statements="SELECT extend_user('{{name}}', '{{expiration}}')").ok()
+    root.write("sys/leases/renew", lease_id=old.lease_id, increment="5h").ok(200)
+    assert hours_valid(database, old) == 5
+
+
+def test_a_lease_does_not_outlast_its_login_when_the_database_is_read_only(nodes, database: PostgreSQL) -> None:
+    root, users = users_across_upgrade(nodes, "a75b8110", database, "admin", creation_statements=database.creation)
+    for user in users:
+        root.write("sys/leases/renew", lease_id=user.lease_id, increment="2h").ok(200)
+    root.write("db/config/db", connection_url=database.url + "&default_transaction_read_only=on").ok()
+    for user in users:
+        assert hours_valid(database, user) == 2
+        root.write("sys/leases/renew", lease_id=user.lease_id, increment="5h").refused(502, "read-only")
