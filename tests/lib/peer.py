@@ -18,6 +18,7 @@ from typing import Any, Self
 RAFT, READ, READ_ANSWER, LEAVE, LEFT, ALIVE, STATUS, _PART, _WHO, MEMBERS = range(1, 11)
 APPEND, APPEND_RESULT, VOTE, VOTE_RESULT, _SNAPSHOT, TIMEOUT_NOW = range(1, 7)
 FORM = 1
+NOT_MEMBER = struct.pack(">IB", 0, 1)  # a leader sends this frame in place of its hello, and closes the connection
 
 
 class Refused(Exception):
@@ -64,7 +65,8 @@ class Link:
         try:
             self.socket = peer.context.wrap_socket(socket.create_connection(address, timeout=10))
             self._frame(0, struct.pack(">H", 1) + _block(peer.api_addr.encode()))
-            if not self.socket.recv(5):
+            first = self.socket.recv(5)
+            if not first or (first == NOT_MEMBER and not self.socket.recv(1)):
                 raise Refused("it ended the connection")
         except OSError as problem:
             raise _refused(problem) from problem
