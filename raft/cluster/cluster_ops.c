@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the driver stands on in a server: the journal, the store, the net. */
+#include <unistd.h>
+
 #include "base/failpoint.h"
+#include "base/log.h"
 #include "raft/cluster/cluster_private.h"
+
+#define REREAD_MS 100
+#define REREADS   100
 
 static uint64_t op_now(void *ctx)
 {
@@ -9,10 +15,27 @@ static uint64_t op_now(void *ctx)
     return cluster_now();
 }
 
+static bool is_applied(struct cluster *cluster, uint64_t index)
+{
+    struct store_position position;
+    store_position(cluster->options.store, &position, NULL);
+    return index <= position.index;
+}
+
+/* Without an entry that it has yet to apply, the node must exit. Blocking the loop for a while is the lesser harm. */
 static struct entry *op_log_read(void *ctx, uint64_t index)
 {
     struct cluster *cluster = ctx;
-    return journal_read(cluster->journal, index);
+    struct entry *entry = journal_read(cluster->journal, index);
+    if (entry != NULL || is_applied(cluster, index))
+        return entry;
+    log_warn("raft", "cannot read log entry %llu. Retrying for %d s", (unsigned long long)index,
+             REREADS * REREAD_MS / 1000);
+    for (int i = 0; entry == NULL && i < REREADS; i++) {
+        usleep(REREAD_MS * 1000);
+        entry = journal_read(cluster->journal, index);
+    }
+    return entry;
 }
 
 static bool op_log_read_head(void *ctx, uint64_t index, struct entry_head *ret)
