@@ -213,7 +213,7 @@ def database_static_role(world: World) -> Case:
     mount = world.engine("database", "config/db", world.database_config())
     world.postgresql.do("CREATE ROLE billing LOGIN PASSWORD 'old'")
     return Case({"db_name": "db", "username": "billing", "rotation_period": "1h"}, {"rotation_schedule": "0 0 1 1 *"},
-                f"{mount}/static-roles/walk", linked=(ROTATION,), fixed=("username", "db_name"))
+                f"{mount}/static-roles/walk", linked=(ROTATION,), fixed=("username", "db_name"), secrets=("password",))
 
 
 def pki_issuers(world: World) -> Case:

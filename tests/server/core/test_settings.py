@@ -184,6 +184,16 @@ def test_the_password_and_the_key_for_a_database_are_kept(world: World, is_one_p
     world.root.write(f"{mount}/reset/db").ok()  # it connects
 
 
+def test_the_adopted_password_of_a_static_role_is_kept(world: World) -> None:
+    mount = world.engine("database", "config/db", world.database_config())
+    world.postgresql.do("CREATE ROLE adopted LOGIN PASSWORD 'present'")
+    world.root.write(f"{mount}/static-roles/app", db_name="db", username="adopted", rotation_period="1h",
+                     skip_import_rotation=True, password="present").ok()
+    world.root.write(f"{mount}/static-roles/app", rotation_period="2h").ok()
+    assert world.root.read(f"{mount}/static-creds/app").ok(200).data["password"] == "present"
+    assert world.postgresql.may("adopted", "present")
+
+
 def test_the_key_of_the_aws_engine_is_kept(world: World) -> None:
     mount = world.engine("aws", "config/root", world.moto.root_config())
     world.root.write(f"{mount}/config/root", max_retries=2).ok()
