@@ -55,6 +55,7 @@ function(pinned_raft source)
     file(GLOB files ${source}/src/*.c)
     list(FILTER files EXCLUDE REGEX "/(uv[a-z_]*|compress|fixture|syscall)\\.c$")
     target_sources(raft PRIVATE ${files})
+    target_compile_definitions(raft PRIVATE NDEBUG) # as in its own release build: it asserts on what peers send
 endfunction()
 
 # Without the handlers that Coffer does not register.

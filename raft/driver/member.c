@@ -99,7 +99,7 @@ static bool is_within(const unsigned char *data, size_t len)
         return false;
     size_t at = 9;
     for (uint64_t i = 0; i < count; i++) {
-        if (len - at < 8 + 2)
+        if (len - at < 8 + 2 || memcmp(data + at, &(uint64_t){0}, 8) == 0) /* libraft assumes that no ID is 0 */
             return false;
         at += 8;
         const unsigned char *nul = memchr(data + at, '\0', len - at);
@@ -120,7 +120,7 @@ int configuration_decode(const void *data, size_t len, struct raft_configuration
     if (raft_configuration_decode(&buffer, &configuration) != 0)
         return ERR_CORRUPT;
     for (unsigned i = 0; i < configuration.n; i++) {
-        if (configuration.servers[i].id == 0 || member_parse(configuration.servers[i].address, &member) != OK) {
+        if (member_parse(configuration.servers[i].address, &member) != OK) {
             raft_configuration_close(&configuration);
             return ERR_CORRUPT;
         }

@@ -383,7 +383,7 @@ void node_start(void)
                                    .node_id = "fuzz",
                                    .engines = builtin_engines,
                                    .audit_devices = builtin_audit_devices};
-    char address[32];
+    static char address[32]; /* the core borrows its options */
     json_setup();
     log_divert(ignore_log, NULL);
     leave_network();
