@@ -31,12 +31,14 @@ static const char terminate[] =
     " END; "
     "END $coffer$";
 
+#define OWNED_OBJECTS "SELECT true FROM pg_shdepend d WHERE d.deptype = 'o' AND" DEPENDS_ON_USER
+
 /*
  * Whether it owns anything but what is known never to run with its owner's privileges. A table can: by its rules, by
  * the expressions that ANALYZE evaluates, and by whatever a cascading foreign key sets off.
  */
 static const char owns_code[] =
-    "SELECT true FROM pg_shdepend d WHERE d.deptype = 'o' AND" DEPENDS_ON_USER
+    OWNED_OBJECTS
     " AND d.classid NOT IN ('pg_namespace'::regclass, 'pg_default_acl'::regclass, 'pg_largeobject'::regclass)"
     " AND NOT EXISTS (SELECT FROM pg_type t"
     "  WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid AND t.typtype IN ('e', 'c'))"
@@ -138,7 +140,9 @@ int postgresql_lock_out(struct sql_connection *connection, const struct sql_user
 
 static int check_owns_no_code(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
-    int rc = run_for(connection, owns_code, user, err);
+    int rc = run_for(connection, OWNED_OBJECTS " LIMIT 1", user, err);
+    if (rc == OK && connection->has_row) /* most users own nothing, and this query is slow to plan */
+        rc = run_for(connection, owns_code, user, err);
     if (rc != OK || !connection->has_row)
         return rc;
     return err_set(err, ERR_EXISTS,
