@@ -4,7 +4,7 @@
 #
 #   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
-#   sh tests/run.sh all           everything: about 45 minutes on two cores, as root. Says first what it will install.
+#   sh tests/run.sh all           everything: about 55 minutes on two cores, as root. Says first what it will install.
 #   sh tests/run.sh unit server   some parts: lint tour unit chaos cluster released server asan tsan sim fuzz
 #
 # Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
