@@ -364,6 +364,11 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "The lease of a revoked IAM user is no longer listed as `locked_out` while a key or session that the "
                "user has created may still work.",
      .page = "secrets/aws.md#many-requests-at-once"},
+    {.id = "alias-move",
+     .from = UP_TO_A63F8F64,
+     .change = "In a namespace, moving an alias to another entity needs `update` on that namespace's "
+               "`identity/entity/merge`, and no longer on the root namespace's.",
+     .page = "identity.md"},
     {.id = "lease-warnings",
      .from = UP_TO_A63F8F64,
      .change = "A lease that outlasts its token comes with a warning, and so does the revocation of an AWS session. "
