@@ -315,7 +315,8 @@ def test_an_unsealed_cluster_whose_only_seal_is_lost_gets_a_new_one_by_a_rekey(n
     cluster.wait_level()
     for node in cluster.nodes:
         node.restart()
-    assert cluster.wait_leader().root.read("cubbyhole/a").ok(200).data == {"x": "1"}
+        wait_for(f"{node.name} has unsealed itself", lambda node=node: not node.status()["sealed"])
+    assert cluster.read_after_election("cubbyhole/a").ok(200).data == {"x": "1"}
 
 
 def test_a_snapshot_from_before_a_change_of_seals_is_restored_for_the_present_seal(nodes: Any, seals: Seals) -> None:

@@ -7,7 +7,7 @@
 """
 import functools
 
-from .client import NoAnswer
+from .client import Answer, NoAnswer
 from .node import node_class
 from .process import wait_for
 
@@ -75,6 +75,13 @@ class Cluster:
     @property
     def root(self):
         return self.wait_leader().client(self.root_token)
+
+    def read_after_election(self, path: str) -> Answer:
+        """The first response that is not a 503. Right after a restart, the node that leads may be about to lose the lead."""
+        def served() -> Answer | None:
+            answer = self.root.read(path)
+            return None if answer.status == 503 else answer
+        return wait_for(f"a leader serves {path}", served)
 
     def members(self):
         """{node_id: {"voter": …, "leader": …, …}} as the leader says."""
