@@ -27,6 +27,7 @@ struct mount;
 struct names;
 struct external_engines;
 struct importer;
+struct policy_source;
 struct target_caller;
 
 /* OP_SCAN lists what lies in the directories below, too. */
@@ -196,6 +197,7 @@ struct engine {
 
     const struct type_alias *aliases;
     const struct unsupported *unsupported;
+    const struct policy_source *policy_sources; /* of an auth method: see policy_source.h */
     enum lockout_names lockout;
     const char
         *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */

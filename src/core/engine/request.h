@@ -166,6 +166,8 @@ struct request {
     bool has_sudo;              /* on this path */
     const char *granted_by;     /* the policy that allowed it */
     const char *names_filter;   /* how it wants a list filtered; or NULL */
+    const char *denial_reason;  /* for the audit log, if the request ends with ERR_DENIED; or NULL */
+    json_t *denial_rule;        /* likewise, the rule that decided; given to request_own(); or NULL */
 
     /* From the handler. */
     int rc;
