@@ -23,6 +23,7 @@
 
 struct request;
 struct core;
+struct credential_store;
 struct mount;
 struct names;
 struct external_engines;
@@ -235,6 +236,10 @@ struct engine {
      */
     int (*extend)(struct request *req, const json_t *data, int64_t until_s);
     bool no_leases_by_renew; /* leases of this engine cannot be renewed */
+    /* The members of its leases' data that identify a credential and are not secret: PARAMETERS("username"). */
+    const char *const *credential_names;
+    /* Credentials that it stores without a lease: credential_store.h. */
+    const struct credential_store *credential_store;
     /*
      * Of a login, or of what begins one, before it is let in: the name of the role that it asks for, for quotas; any
      * other code than OK: of none that there is. NULL: the method has no roles, or knows them too late.

@@ -64,6 +64,7 @@ struct token_order {
     const char *display_name;
     const char *role;
     const char *entity_id; /* or NULL */
+    json_t *created_by;    /* see core/records/identity/origin.h; or NULL */
     json_t *policies;      /* final; sorted and deduped here */
     json_t *meta, *internal, *bound_cidrs;
     const struct mount *mount; /* whose limits hold; NULL: auth/token/'s */
