@@ -160,8 +160,9 @@ struct cluster_member {
     bool voter;
     bool non_voter; /* and is not to become one */
     bool non_leader;
-    bool slow;    /* cluster_is_slow(), as it last said */
-    bool damaged; /* cluster_is_damaged(), as it last said */
+    bool slow;     /* cluster_is_slow(), as it last said */
+    bool damaged;  /* cluster_is_damaged(), as it last said */
+    bool degraded; /* cluster_set_degraded(), as it last said */
     bool leader;
     bool self;
     bool sealed;           /* as it last said */
@@ -222,6 +223,8 @@ void cluster_disk_marks(uint64_t size, struct cluster_marks *ret);
  * the active node): another leads, if one can. Cheap when nothing changes.
  */
 void cluster_set_hindered(struct cluster *cluster, bool is_hindered);
+/* This node could serve most requests, but not all: among nodes that are otherwise as fit, another leads. */
+void cluster_set_degraded(struct cluster *cluster, bool is_degraded);
 
 /*
  * Whether this node's disk is far slower than a majority's, or hangs, or did so a moment ago. Such a node hands

@@ -185,6 +185,7 @@ int cluster_start_driver(struct cluster *cluster, struct err *err)
         driver_set_sealed(cluster->driver, cluster->sealed);
         driver_set_autopilot(cluster->driver, &cluster->autopilot);
         driver_set_cramped(cluster->driver, cluster->cramped);
+        driver_set_degraded(cluster->driver, cluster->degraded);
     }
     buf_close(&members);
     return rc;

@@ -151,13 +151,15 @@ static void forget_strangers(struct cluster *cluster)
 #define TRAIT_SLOW       8
 #define TRAIT_DAMAGED    16
 #define TRAIT_COMPARES   32
+#define TRAIT_DEGRADED   128
 
 /* Older versions know nothing of damage, but prefer others to a node that is cramped. */
 static uint8_t own_traits(struct cluster *cluster)
 {
     return (cluster->sealed ? TRAIT_SEALED : 0) | (cluster->options.non_leader ? TRAIT_NON_LEADER : 0) |
            (cluster->cramped ? TRAIT_CRAMPED : 0) | (atomic_load(&cluster->is_slow) ? TRAIT_SLOW : 0) |
-           (cluster_is_damaged(cluster) ? TRAIT_DAMAGED | TRAIT_CRAMPED : 0) | TRAIT_COMPARES;
+           (cluster_is_damaged(cluster) ? TRAIT_DAMAGED | TRAIT_CRAMPED : 0) | TRAIT_COMPARES |
+           (cluster->degraded ? TRAIT_DEGRADED : 0);
 }
 
 static void tell(struct cluster *cluster, const char *node_id)
@@ -226,6 +228,7 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->traits = (struct driver_traits){.sealed = (traits & TRAIT_SEALED) != 0,
                                           .non_leader = (traits & TRAIT_NON_LEADER) != 0,
                                           .cramped = (traits & TRAIT_CRAMPED) != 0,
+                                          .degraded = (traits & TRAIT_DEGRADED) != 0,
                                           .slow = (traits & TRAIT_SLOW) != 0,
                                           .damaged = (traits & TRAIT_DAMAGED) != 0};
     told->compares = (traits & TRAIT_COMPARES) != 0;
@@ -255,7 +258,7 @@ static bool is_news(const struct cluster_peer *before, const struct cluster_peer
            strcmp(before->api_addr, now->api_addr) != 0 || before->traits.sealed != now->traits.sealed ||
            before->traits.non_leader != now->traits.non_leader || before->traits.cramped != now->traits.cramped ||
            before->traits.slow != now->traits.slow || before->traits.damaged != now->traits.damaged ||
-           before->traits.format != now->traits.format;
+           before->traits.degraded != now->traits.degraded || before->traits.format != now->traits.format;
 }
 
 /* Another disk under a member's name is another node: its turn comes when it is added. */

@@ -250,7 +250,7 @@ struct cluster {
     uint64_t applied_at_once; /* the last of the entries that the driver is yet to be told of; 0: none */
     uint64_t given;           /* the last entry that the driver has had applied */
     bool owes_note;           /* of them, in the file that says how far the state is (cluster_replay.c) */
-    bool sealed, cramped;
+    bool sealed, cramped, degraded;
     uint64_t sealed_since; /* or unsealed */
     struct cluster_autopilot autopilot;
     struct cluster_peer peers[CLUSTER_PEERS_MAX];

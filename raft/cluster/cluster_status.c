@@ -51,6 +51,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed_for_ms = age_of(cluster->sealed_since);
         ret->non_leader = cluster->options.non_leader;
         ret->slow = driver_is_slow(cluster->driver);
+        ret->degraded = cluster->degraded;
         ret->damaged = cluster_is_damaged(cluster);
         ret->clock_skew_ms = cluster_clock_skew_ms(cluster);
     } else if (peer != NULL && peer->id == server->id) {
@@ -61,6 +62,7 @@ static void describe_node(struct cluster *cluster, const struct raft_server *ser
         ret->sealed_for_ms = age_of(peer->sealed_since);
         ret->non_leader = peer->traits.non_leader;
         ret->slow = peer->traits.slow;
+        ret->degraded = peer->traits.degraded;
         ret->damaged = peer->traits.damaged;
         if (peer->has_clock)
             ret->clock_skew_ms = (clock_boot_ns() + peer->clock_ns - cluster_time_ns(cluster)) / 1000000;

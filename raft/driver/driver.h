@@ -192,6 +192,7 @@ struct driver_traits {
     bool sealed;
     bool non_leader;
     bool cramped;   /* can hardly write any more */
+    bool degraded;  /* driver_set_degraded() */
     bool slow;      /* driver_is_slow() */
     bool damaged;   /* driver_set_damaged() */
     uint8_t format; /* the newest that it reads (base/format.h); 0 until it said */
@@ -210,6 +211,8 @@ void driver_set_autopilot(struct driver *driver, const struct cluster_autopilot 
  * one that is fitter, and it stands for election only when none of the others has.
  */
 void driver_set_cramped(struct driver *driver, bool is_cramped);
+/* The least of the reasons to hand over. It delays no election. */
+void driver_set_degraded(struct driver *driver, bool is_degraded);
 /*
  * Whether this node's state cannot be trusted. Meanwhile it takes no requests, hands leadership over, and neither
  * stands nor votes. It goes on writing its log and trims none of it: the state that replaces its own may be older.

@@ -153,10 +153,11 @@ bool driver_is_online(const struct driver *driver, uint64_t id)
  */
 static unsigned unfitness(const struct driver_traits *traits)
 {
-    return 16u * traits->damaged + 8u * traits->sealed + 4u * traits->slow + 2u * traits->non_leader + traits->cramped;
+    return 32u * traits->damaged + 16u * traits->sealed + 8u * traits->slow + 4u * traits->non_leader +
+           2u * traits->cramped + traits->degraded;
 }
 
-#define UNFIT_MOST 15 /* of a successor: never a damaged one */
+#define UNFIT_MOST 31 /* of a successor: never a damaged one */
 
 /* A leader asks this node to take over, which ends its rest: the leader found nobody better. */
 void driver_lead_offered(struct driver *driver, uint64_t leader)
@@ -262,6 +263,7 @@ static struct driver_traits own_traits(const struct driver *driver)
     return (struct driver_traits){.sealed = driver->sealed,
                                   .non_leader = driver->options.non_leader,
                                   .cramped = driver->cramped,
+                                  .degraded = driver->degraded,
                                   .slow = holds_others_up(driver)};
 }
 
@@ -278,7 +280,9 @@ static const char *reason_against(const struct driver *driver)
         return "this node is configured not to lead";
     if (driver->sealed)
         return "this node is sealed";
-    return driver->cramped ? "the disk is almost full, requests make no progress, or no audit device can log" : NULL;
+    if (driver->cramped)
+        return "the disk is almost full, requests make no progress, or no audit device can log";
+    return driver->degraded ? "this node cannot serve all mounts" : NULL;
 }
 
 /* Another leads, if one can that is fitter. */
@@ -320,6 +324,13 @@ void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_
 void driver_set_cramped(struct driver *driver, bool is_cramped)
 {
     driver->cramped = is_cramped;
+    if (driver->raft.state == RAFT_LEADER)
+        hand_over(driver);
+}
+
+void driver_set_degraded(struct driver *driver, bool is_degraded)
+{
+    driver->degraded = is_degraded;
     if (driver->raft.state == RAFT_LEADER)
         hand_over(driver);
 }

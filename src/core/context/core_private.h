@@ -34,6 +34,7 @@ struct core {
     struct lease_quotas *lease_quotas;
     struct storage_quotas *storage_quotas;
     struct in_flight *in_flight;
+    struct plugin_monitor *plugin_monitor;
     struct pool *pool;       /* each mount's share of it is its own: base/pool.h */
     struct pool *login_pool; /* of logins, which anybody may ask for: they hold up nobody else */
     /* Of requests that would hold up others, in turn for each client: request_long.c. */

@@ -260,6 +260,8 @@ struct engine {
     void (*forget)(void);
     /* Takes over what OpenBao or Vault has stored under a mount of this type: import/import.h. */
     const struct importer *import;
+    /* Adds the plugins that the mount's records name to `uses`, with plugin_note_use() of plugin_lookup.h. */
+    int (*list_plugins)(struct request *req, json_t *uses);
     /* Set in the two engines that stand for all plugins: external.h. */
     const struct external_engines *external;
 };

@@ -62,6 +62,8 @@ struct mount_work {
 };
 /* Waits. Returns work->rc. */
 int mount_work_on_all(struct core *core, uint64_t epoch, struct mount_work *work);
+/* The same for the mounts of one namespace. */
+int mount_work_within(struct core *core, uint64_t epoch, const char *namespace_id, struct mount_work *work);
 /* For a thread of the pool, with the core: has the engines of all mounts tidy(). */
 void mount_tidy_all(void *core);
 /* Whether a mount is on its way into the request's namespace, or out of it: ERR_INVALID, said. */

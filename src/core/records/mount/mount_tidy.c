@@ -66,6 +66,12 @@ int mount_work_on_all(struct core *core, uint64_t epoch, struct mount_work *work
     return work->rc;
 }
 
+int mount_work_within(struct core *core, uint64_t epoch, const char *namespace_id, struct mount_work *work)
+{
+    run_within(core, epoch, namespace_id, work);
+    return work->rc;
+}
+
 static bool can_tidy(const struct mount *mount)
 {
     return mount->engine != NULL && mount->engine->tidy != NULL;
