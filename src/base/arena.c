@@ -96,9 +96,8 @@ size_t arena_size(const struct arena *arena)
     return size;
 }
 
-static struct arena_chunk *chunk_new(struct arena *arena, size_t size)
+static struct arena_chunk *chunk_new(struct arena *arena, size_t room)
 {
-    size_t room = size > CHUNK_SIZE ? size : CHUNK_SIZE;
     bool has_spare = room == CHUNK_SIZE && spares != NULL && spares->n > 0;
     struct arena_chunk *chunk = has_spare ? spares->chunks[--spares->n] : malloc(sizeof *chunk + room);
     if (chunk == NULL)
@@ -116,6 +115,11 @@ static size_t aligned(size_t size)
     return (size + align - 1) / align * align;
 }
 
+void arena_reserve(struct arena *arena, size_t size)
+{
+    chunk_new(arena, aligned(size));
+}
+
 void *arena_alloc(struct arena *arena, size_t size)
 {
     if (size > SIZE_MAX / 2)
@@ -123,7 +127,7 @@ void *arena_alloc(struct arena *arena, size_t size)
     size = aligned(size);
     struct arena_chunk *chunk = arena->chunks;
     if (chunk == NULL || chunk->size - chunk->used < size)
-        chunk = chunk_new(arena, size);
+        chunk = chunk_new(arena, size > CHUNK_SIZE ? size : CHUNK_SIZE);
     void *memory = (char *)chunk->data + chunk->used;
     chunk->used += size;
     return memset(memory, 0, size);

@@ -23,6 +23,9 @@ void arena_init(struct arena *arena);
 /* Wipes and frees everything that was allocated; the arena can be used again. */
 void arena_close(struct arena *arena);
 
+/* Gives an empty arena a first chunk of this size: for small, long-lived arenas, of which there may be thousands. */
+void arena_reserve(struct arena *arena, size_t size);
+
 /* How much memory it has. */
 size_t arena_size(const struct arena *arena);
 

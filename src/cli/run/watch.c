@@ -33,9 +33,9 @@ static const struct engine_events {
      false,
      "static-creds/",
      "database*",
-     "operation == `static-creds-create`",
+     "operation == `static-creds-create` or operation == `static-role-delete`",
      {"database/static-creds-create"}},
-    {"aws", false, "static-creds/", "aws*", "operation == rotate", {"aws/rotate"}},
+    {"aws", false, "static-creds/", "aws*", "operation == rotate or operation == `static-role-delete`", {"aws/rotate"}},
 };
 _Static_assert(sizeof engines / sizeof *engines == WATCH_ENGINES, "one subscription for each");
 
@@ -62,11 +62,18 @@ bool watch_covers(const struct secret *secret)
 
 /* ---- Events ---- */
 
-/* Its namespace may be the start of `path`, or lie above that. To take another secret for it costs only a read. */
+/* The secret's name: what follows the mount and the route, such as "destroy/". kv version 1 has no routes. */
+static const char *name_of(const json_t *data)
+{
+    const char *path = json_str(json_map_at(json_map_at(data, "event"), "metadata"), "path", "");
+    path += strnlen(path, strlen(json_str(json_map_at(data, "plugin_info"), "mount_path", "")));
+    return glob_fits("kv-v1/*", json_str(data, "event_type", "")) ? path : path + strcspn(path, "/");
+}
+
+/* To take another secret of the same name for it costs only a read. */
 static bool is_about(const json_t *data, const char *path)
 {
-    const json_t *metadata = json_map_at(json_map_at(data, "event"), "metadata");
-    const char *changed = json_str(metadata, "data_path", json_str(metadata, "path", ""));
+    const char *changed = name_of(data);
     size_t len = strlen(path), changed_len = strlen(changed);
     return changed_len <= len && strcmp(path + len - changed_len, changed) == 0;
 }
@@ -93,10 +100,10 @@ static size_t add_data_paths(json_t *data_paths, const struct secret *secret)
 /* NULL if no filter can say it: then the server sends more events than necessary. */
 static const char *filter_of(struct cli *cli, const json_t *data_paths)
 {
-    const char *filter = "";
+    const char *filter = "data_path is empty"; /* as in all deletions */
     for (size_t i = 0; i < json_array_size(data_paths); i++) {
         const char *path = cli_text(json_array_get(data_paths, i));
-        filter = cli_printf(cli, "%s%sdata_path == `%s`", filter, i > 0 ? " or " : "", path);
+        filter = cli_printf(cli, "%s or data_path == `%s`", filter, path);
         if (strchr(path, '`') != NULL || i == FILTER_PATHS_MAX || strlen(filter) > FILTER_BYTES_MAX)
             return NULL;
     }

@@ -69,7 +69,7 @@ enum route_flag {
     ROUTE_INJECT = 1 << 5, /* the data stands at the envelope's top level too */
     ROUTE_LOGIN = 1 << 6,  /* a login: req->auth becomes a token that has no parent */
     ROUTE_NO_AUDIT = 1 << 7,
-    ROUTE_FREES = 1 << 8,     /* makes room, sooner or later: is let in on a disk that is nearly full, as deleting is */
+    ROUTE_FREES = 1 << 8,     /* makes room or takes access away: like deleting, it needs no room; see room.h */
     ROUTE_RESCUES = 1 << 9,   /* takes this node out of service: an audit log that cannot be written is no hindrance */
     ROUTE_FINAL = 1 << 10,    /* cannot be undone, nor its answer be had again: that is given though it cannot be on
                                * record, as when the node is sealed by then */
@@ -199,6 +199,7 @@ struct engine {
     const struct type_alias *aliases;
     const struct unsupported *unsupported;
     const struct policy_source *policy_sources; /* of an auth method: see policy_source.h */
+    const struct event_effect *event_effects; /* event.h */
     enum lockout_names lockout;
     const char
         *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */

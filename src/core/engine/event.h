@@ -38,6 +38,16 @@ struct event_draft {
 };
 
 /*
+ * Events of this type, about `route` and a name, change what a read of `read_route` and that name returns. So they also
+ * go to whoever may subscribe to that path.
+ */
+struct event_effect {
+    const char *type;       /* "kv-v2/destroy"; NULL ends a table */
+    const char *route;      /* "destroy/" */
+    const char *read_route; /* "data/" */
+};
+
+/*
  * Adds the event to the request's transaction. It is told if and when that commits: never for a request that fails, and
  * once for a request that runs again. Events are told in the order in which they were added.
  *

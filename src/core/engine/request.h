@@ -175,6 +175,7 @@ struct request {
     bool called_nothing;   /* of ROUTE_BLOCKS: it says that it has done nothing outside */
     bool is_parked;        /* it has been queued for its target */
     bool client_is_gone;   /* set by the front when it resumes such a request */
+    bool only_caches;      /* see request_only_caches() */
     bool begins_upgrade;   /* of a mount's data */
     int http_status;       /* of a request that succeeds; 0: by data */
     int error_status;      /* of a request that fails, set after fail(); 0: by rc */
