@@ -24,7 +24,7 @@ for library in new_sessions client_certificate; do
 done
 bench=bench
 case ${1:-} in
-all | cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | shares | \
+all | audit-search | cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | shares | \
     migration | namespaces | many-namespaces | first-page | events)
     bench=$(echo "$1" | tr - _)
     shift

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
 
+#include "cli/audit/search.h"
 #include "cli/client/api.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
@@ -104,5 +105,12 @@ const struct command audit_commands[] = {
      "Lists the enabled audit devices. With -detailed, also shows their options.\n\n"
      "$ coffer audit list -detailed\n",
      NULL, 0, 0, COMMAND_FORMAT | COMMAND_DETAILED},
+    {"audit search", audit_search, "Search audit files", "FILE...",
+     "Shows who did what, which secrets must be rotated, or which are unused. Name the files of all nodes, in any "
+     "order, rotated and compressed ones too; \"-\" is standard input. It ends with the period that they cover, and "
+     "its gaps.\n\n"
+     "$ coffer audit search -path=secret/payments -since=30d node*/audit.log*\n"
+     "$ coffer audit search -entity=alice -to-rotate node*/audit.log*\n",
+     audit_search_options, 1, ARGS_ANY, COMMAND_FORMAT},
     {0},
 };

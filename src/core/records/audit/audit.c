@@ -84,6 +84,7 @@ static struct open_device *open_device(struct audit *audit, const char *path, js
     open->path = must_have(strdup(path));
     open->record = json_incref(record);
     open->format = audit_format_new(json_str(record, "salt", ""), json_map_at(record, "options"));
+    audit_format_start_sequence(open->format, audit->core->options.node_id, path);
     const struct audit_device *device = audit_device_find(audit->core, json_str(record, "type", ""));
     if (device != NULL)
         open->writer = audit_writer_start(device, path, json_map_at(record, "options"), NULL);

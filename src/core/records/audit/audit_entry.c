@@ -368,6 +368,16 @@ static void add_response(const struct audit_format *format, struct buf *out, con
 
 /* ---- Entries ---- */
 
+static void add_sequence(struct audit_sequence *sequence, struct buf *out)
+{
+    if (sequence == NULL)
+        return;
+    json_put_name(out, "sequence");
+    buf_put(out, sequence->before.data, sequence->before.len);
+    json_put_int(out, ++sequence->last);
+    buf_put(out, sequence->after.data, sequence->after.len);
+}
+
 static void finish(struct buf *out, const char *type)
 {
     char now[40];
@@ -394,6 +404,7 @@ static void put_entry(const struct audit_format *format, const json_t *header_ru
     add_request(format, out, header_rules, req);
     if (strcmp(type, "response") == 0)
         add_response(format, out, req);
+    add_sequence(format->sequence, out);
     finish(out, type);
 }
 

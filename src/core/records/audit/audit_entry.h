@@ -24,6 +24,8 @@ struct audit_format;
  * prefix count. */
 struct audit_format *audit_format_new(const char *salt, const json_t *options);
 void audit_format_free(struct audit_format *format);
+/* Before its first use: has the entries numbered from 1, so that a reader of the log notices missing ones. */
+void audit_format_start_sequence(struct audit_format *format, const char *node_id, const char *device);
 
 /*
  * Appends the line of an entry, with its '\n'. header_rules: which headers of the request are in it, by their names in

@@ -30,10 +30,30 @@ struct audit_format *audit_format_new(const char *salt, const json_t *options)
     return format;
 }
 
+void audit_format_start_sequence(struct audit_format *format, const char *node_id, const char *device)
+{
+    struct audit_sequence *sequence = must_have(calloc(1, sizeof *sequence));
+    char hash[AUDIT_HASH_SIZE], now[40];
+    audit_entry_hash(format, "key_id", hash); /* tells a reader whether two hashes can be compared */
+    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
+    buf_puts(&sequence->before, "{");
+    json_add_text(&sequence->before, "device", device);
+    buf_printf(&sequence->before, ",\"key_id\":\"%.8s\"", hash + strlen("hmac-sha256:"));
+    json_add_text(&sequence->before, "node", node_id);
+    json_put_name(&sequence->before, "number");
+    buf_printf(&sequence->after, ",\"start\":\"%s\"}", now);
+    format->sequence = sequence;
+}
+
 void audit_format_free(struct audit_format *format)
 {
     if (format == NULL)
         return;
+    if (format->sequence != NULL) {
+        buf_close(&format->sequence->before);
+        buf_close(&format->sequence->after);
+        free(format->sequence);
+    }
     hmac_free(format->hmac);
     free(format->prefix);
     free(format);

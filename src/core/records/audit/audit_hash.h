@@ -14,7 +14,13 @@
 #include "core/records/audit/audit_entry.h"
 #include "storage/barrier/crypto.h"
 
+struct audit_sequence {
+    struct buf before, after; /* the JSON text around the number */
+    _Atomic int64_t last;
+};
+
 struct audit_format {
+    struct audit_sequence *sequence; /* or NULL */
     bool is_raw;
     bool keeps_accessors;
     bool elides_lists;

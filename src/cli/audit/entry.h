@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* entry.h — what a search needs of a line of the audit log. Building a JSON tree for each line would be too slow. */
+#ifndef COFFER_CLI_AUDIT_ENTRY_H
+#define COFFER_CLI_AUDIT_ENTRY_H
+
+#include "base/arena.h"
+#include "base/json.h"
+#include "base/json_walk.h"
+
+/* Strings are UTF-8, and "" if absent. Spans point into the line. A zeroed entry is ready for log_entry_parse(). */
+struct log_entry {
+    struct arena arena; /* freed with the entry, and by the next parse */
+    struct json_span text, request_data, response_data;
+    const char *type, *time, *error;
+    int64_t time_ns;
+    const char *entity_id, *display_name, *token, *accessor, *address;
+    const char *operation, *namespace, *local_path;
+    const char *path, *mount; /* with the namespace */
+    const char *mount_type, *mount_accessor;
+    const char *lease_id, *new_token, *new_entity_id, *wrapping_token, *wrapped_accessor;
+    struct {
+        const char *node, *device, *start, *key_id;
+        int64_t number; /* 0 in logs of older versions */
+    } sequence;
+    bool follows_torn; /* the line begins with a part of another entry */
+};
+
+/* False if the line has no whole entry. A prefix, such as syslog's, is skipped. */
+bool log_entry_parse(struct log_entry *entry, const char *line, size_t len);
+void log_entry_close(struct log_entry *entry);
+
+/* Whether it is the response to a request that succeeded. */
+bool log_entry_succeeded(const struct log_entry *entry);
+/* Whether it is the first entry of a newly enabled device. */
+bool log_entry_is_device_test(const struct log_entry *entry);
+
+/* A member of an object; empty if there is none. */
+struct json_span log_span_member(struct json_span object, const char *name);
+/* A new reference; NULL if the span is no valid JSON. */
+json_t *log_span_parse(struct json_span span);
+
+#endif

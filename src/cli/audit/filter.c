@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/audit/filter.h"
+
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/duration.h"
+#include "base/glob.h"
+#include "base/json_text.h"
+#include "cli/client/api.h"
+#include "cli/options.h"
+#include "cli/prompt.h"
+
+#define HASH_PREFIX     "hmac-sha256:"
+#define VALUE_BYTES_MAX (1 << 20)
+
+static bool starts_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* ---- When ---- */
+
+/* time_of_day: what a date alone stands for. */
+static int read_time(struct cli *cli, const char *option, const char *time_of_day, int64_t *time_ns)
+{
+    const char *text = option_text(cli, option);
+    int64_t ago_ns;
+    if (text == NULL)
+        return EXIT_OK;
+    /* Digits alone could be seconds, a year or a Unix time. */
+    if (text[strspn(text, "0123456789")] != '\0' && duration_parse_ns(text, &ago_ns) == OK && ago_ns >= 0)
+        *time_ns = clock_wall_ns() - ago_ns;
+    else
+        *time_ns = clock_parse_rfc3339(strchr(text, 'T') != NULL ? text : cli_printf(cli, "%sT%sZ", text, time_of_day));
+    if (*time_ns == -1)
+        return cli_mistake("-%s=%s is not a time. Write 36h, 30d, 2026-01-31 or 2026-01-31T14:00:00Z.", option, text);
+    return EXIT_OK;
+}
+
+/* ---- Who ---- */
+
+/* An ID needs no server: the entity may be deleted, or the server down. */
+static int add_entity(struct log_filter *filter, const char *text)
+{
+    struct cli *cli = filter->cli;
+    bool is_id = strlen(text) >= 36 && strspn(text, "0123456789abcdef-") == 36;
+    const char *path = cli_printf(cli, "identity/entity/%s/%s", is_id ? "id" : "name", text);
+    json_t *reply = NULL;
+    int rc = is_id && *api_token(cli) == '\0' ? ERR_DENIED : api_read(cli, path, NULL, &reply);
+    const json_t *data = json_map_at(reply, "data");
+    if (!is_id && rc != OK)
+        return cli_fail(cli, "Error looking up the entity %s (its ID needs no lookup)", text);
+    if (!is_id && data == NULL)
+        return cli_refuse("No entity is named \"%s\". Give its ID, or a login such as -display-name=userpass-%s.", text,
+                          text);
+    if (data == NULL)
+        coverage_warn(filter->coverage, "could not look up %s, so entities that were merged into it are not included",
+                      text);
+    json_array_append_new(filter->entities, json_string(json_str(data, "id", text)));
+    json_array_extend(filter->entities, json_list_at(data, "merged_entity_ids"));
+    return EXIT_OK;
+}
+
+static bool matches_client(struct log_filter *filter, const struct log_entry *entry)
+{
+    if (json_array_size(filter->entities) + json_array_size(filter->display_names) == 0)
+        return true;
+    if (!json_list_has(filter->entities, entry->entity_id) &&
+        !json_list_has(filter->display_names, entry->display_name) &&
+        json_object_get(filter->tokens, entry->token) == NULL &&
+        json_object_get(filter->tokens, entry->accessor) == NULL)
+        return false;
+    const char *created = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
+    if (*created != '\0' && starts_with(entry->local_path, "auth/token/create") &&
+        !json_list_has(filter->entities, entry->new_entity_id))
+        json_object_set(filter->tokens, created, json_true());
+    return true;
+}
+
+/* ---- Where ---- */
+
+static int add_path(struct log_filter *filter, const char *text)
+{
+    const char *path = cli_trim_path(filter->cli, text);
+    json_array_append_new(filter->patterns, json_sprintf("%s%s", filter->namespace, path));
+    json_array_append_new(filter->patterns,
+                          json_sprintf("%s%s%s", filter->namespace, path, *path != '\0' ? "/*" : "*"));
+    return EXIT_OK;
+}
+
+static bool fits(const struct log_filter *filter, const char *name)
+{
+    return name != NULL && (glob_list_fits(filter->patterns, name) || json_object_get(filter->moved, name) != NULL);
+}
+
+static bool matches_path(struct log_filter *filter, const struct log_entry *entry, const struct kv_access *access)
+{
+    if (json_array_size(filter->patterns) == 0)
+        return starts_with(entry->namespace, filter->namespace);
+    if (access->action == KV_MOVE && fits(filter, access->name))
+        json_object_set(filter->moved, access->destination, json_true());
+    return fits(filter, entry->path) || fits(filter, access->name) || fits(filter, access->destination);
+}
+
+/* ---- What ---- */
+
+static void add_needle(struct log_filter *filter, const char *text, size_t len)
+{
+    struct buf quoted = BUF_INIT;
+    json_put_string(&quoted, text, len);
+    json_array_append_new(filter->needles, json_string(buf_str(&quoted)));
+    buf_close(&quoted);
+}
+
+static int add_literal(struct log_filter *filter, const char *text, size_t len)
+{
+    json_t *value = cli_keep(filter->cli, json_stringn(text, len));
+    if (value == NULL || len == 0 || len > VALUE_BYTES_MAX)
+        return cli_mistake("-value must be UTF-8 text of at most 1 MiB, and not empty");
+    if (!starts_with(text, HASH_PREFIX))
+        json_array_append(filter->values, value);
+    add_needle(filter, text, len);
+    return EXIT_OK;
+}
+
+static int read_value(struct cli *cli, struct buf *ret)
+{
+    struct err err = {0};
+    for (int i = 0; i < cli->argc; i++)
+        if (strcmp(cli->argv[i], "-") == 0)
+            return cli_mistake("Standard input cannot hold both the value and the log");
+    if (prompt_is_possible(cli))
+        return prompt_value("Value (will be hidden): ", ret, &err) == OK ? EXIT_OK : cli_mistake("%s", err_text(&err));
+    buf_reserve(ret, VALUE_BYTES_MAX + 2);
+    ret->len = fread(ret->data, 1, VALUE_BYTES_MAX + 1, stdin);
+    return EXIT_OK;
+}
+
+/* A last line break may come from echo, or belong to a PEM file: both forms are searched for. */
+static int add_value(struct log_filter *filter, const char *text)
+{
+    struct buf input = BUF_INIT;
+    if (strcmp(text, "-") != 0)
+        return add_literal(filter, text, strlen(text));
+    int code = read_value(filter->cli, &input);
+    size_t len = input.len;
+    while (len > 0 && (input.data[len - 1] == '\n' || input.data[len - 1] == '\r'))
+        len--;
+    if (code == EXIT_OK)
+        code = add_literal(filter, buf_str(&input), len);
+    if (code == EXIT_OK && len < input.len)
+        code = add_literal(filter, buf_str(&input), input.len);
+    buf_close(&input);
+    return code;
+}
+
+/* NULL if the call fails. */
+static const char *hash_with(struct cli *cli, const char *device, const char *text)
+{
+    json_t *reply;
+    if (api_post(cli, cli_printf(cli, "sys/audit-hash/%s", device), json_pack("{s:s}", "input", text), &reply) != OK)
+        return NULL;
+    return json_str(json_map_at(reply, "data"), "hash", "");
+}
+
+static int hash_values(struct log_filter *filter, const struct log_entry *entry)
+{
+    struct cli *cli = filter->cli;
+    const char *device = option_text(cli, "device"), *key_id = entry->sequence.key_id;
+    if (device == NULL || *entry->sequence.device != '\0')
+        device = *entry->sequence.device != '\0' ? entry->sequence.device : "file";
+    if (strstr(device, "..") != NULL) /* a forged log must not send the value to another path */
+        return cli_mistake("The log names an invalid audit device");
+    json_object_set(filter->key_ids, key_id, json_true());
+    json_object_set_new(cli->options, "namespace", json_string("")); /* devices are in the root namespace */
+    const char *hash = hash_with(cli, cli_trim_path(cli, device), "key_id");
+    if (*key_id != '\0' &&
+        (hash != NULL ? !starts_with(hash, cli_printf(cli, HASH_PREFIX "%s", key_id)) : cli->status == 400)) {
+        coverage_warn(filter->coverage,
+                      "-value cannot be found in the log of %s from %s on: the server does not have its HMAC key",
+                      device, entry->time);
+        return EXIT_OK;
+    }
+    for (size_t i = 0; hash != NULL && i < json_array_size(filter->values); i++) {
+        hash = hash_with(cli, cli_trim_path(cli, device), cli_text(json_array_get(filter->values, i)));
+        if (hash != NULL)
+            add_needle(filter, hash, strlen(hash));
+    }
+    return hash != NULL
+               ? EXIT_OK
+               : cli_fail(cli, "Error hashing the value%s", *key_id == '\0' ? " (-device names the audit device)" : "");
+}
+
+static bool matches_value(const struct log_filter *filter, const struct log_entry *entry)
+{
+    json_t *needle;
+    size_t i;
+    json_array_foreach(filter->needles, i, needle)
+    {
+        if (memmem(entry->text.text, entry->text.len, json_string_value(needle), json_string_length(needle)) != NULL)
+            return !starts_with(entry->path, "sys/audit-hash/"); /* earlier searches */
+    }
+    return json_array_size(filter->needles) == 0;
+}
+
+/* ---- All together ---- */
+
+static int add_each(struct log_filter *filter, const char *option,
+                    int (*add)(struct log_filter *filter, const char *text))
+{
+    const json_t *texts = option_list(filter->cli, option);
+    int code = EXIT_OK;
+    for (size_t i = 0; code == EXIT_OK && i < json_array_size(texts); i++) {
+        const char *text = cli_text(json_array_get(texts, i));
+        code = *text != '\0' ? add(filter, text) : cli_mistake("-%s must not be empty", option);
+    }
+    return code;
+}
+
+static int read_options(struct log_filter *filter)
+{
+    if (read_time(filter->cli, "since", "00:00:00", &filter->since_ns) != EXIT_OK ||
+        read_time(filter->cli, "until", "23:59:59.999999999", &filter->until_ns) != EXIT_OK ||
+        add_each(filter, "path", add_path) != EXIT_OK || add_each(filter, "value", add_value) != EXIT_OK)
+        return EXIT_LOCAL;
+    if (filter->since_ns > filter->until_ns)
+        return cli_mistake("-since is later than -until");
+    return add_each(filter, "entity", add_entity);
+}
+
+int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage *coverage)
+{
+    const char *given = option_text(cli, "namespace"), *namespace = cli_mount_path(cli, given != NULL ? given : "");
+    *filter = (struct log_filter){.cli = cli,
+                                  .coverage = coverage,
+                                  .namespace =
+                                      strcmp(namespace, "/") == 0 || strcmp(namespace, "root/") == 0 ? "" : namespace,
+                                  .until_ns = INT64_MAX,
+                                  .takes_requests = option_flag(cli, "requests"),
+                                  .entities = cli_keep(cli, json_array()),
+                                  .display_names = option_list(cli, "display-name"),
+                                  .tokens = cli_keep(cli, json_object()),
+                                  .patterns = cli_keep(cli, json_array()),
+                                  .moved = cli_keep(cli, json_object()),
+                                  .values = cli_keep(cli, json_array()),
+                                  .needles = cli_keep(cli, json_array()),
+                                  .key_ids = cli_keep(cli, json_object())};
+    return read_options(filter);
+}
+
+int log_filter_test(struct log_filter *filter, const struct log_entry *entry, const struct kv_access *access,
+                    bool *ret_is_match)
+{
+    *ret_is_match = false;
+    if ((!filter->takes_requests && strcmp(entry->type, "request") == 0) || log_entry_is_device_test(entry))
+        return EXIT_OK;
+    bool is_client = matches_client(filter, entry), is_path = matches_path(filter, entry, access);
+    if (!is_client || !is_path || entry->time_ns < filter->since_ns || entry->time_ns > filter->until_ns)
+        return EXIT_OK;
+    bool needs_hashes =
+        json_array_size(filter->values) > 0 && json_object_get(filter->key_ids, entry->sequence.key_id) == NULL;
+    int code = needs_hashes ? hash_values(filter, entry) : EXIT_OK;
+    *ret_is_match = code == EXIT_OK && matches_value(filter, entry);
+    return code;
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * An entry does not name the version of the engine, and in version 1 "config" or "data/x" are secrets like any other.
+ * So the shape of the data decides.
+ */
+#include "cli/audit/kv_access.h"
+
+/* The routes of version 2 that carry no values, and the members by which they are recognized. */
+static const struct {
+    const char *prefix, *members[6];
+} other_routes[] = {
+    {"config", {"max_versions", "cas_required", "delete_version_after", "metadata_cas_required"}},
+    {"metadata/", {"max_versions", "cas_required", "delete_version_after", "metadata_cas_required", "custom_metadata"}},
+    {"subkeys/", {"subkeys"}},
+    {"delete/", {"versions"}},
+    {"undelete/", {"versions"}},
+    {"destroy/", {"versions"}},
+};
+
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+static enum kv_action action_of(const struct log_entry *entry)
+{
+    static const struct {
+        const char *operation;
+        enum kv_action action;
+    } actions[] = {
+        {"read", KV_READ}, {"create", KV_WRITE}, {"update", KV_WRITE}, {"patch", KV_PATCH}, {"delete", KV_DELETE}};
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
+        if (strcmp(entry->operation, actions[i].operation) == 0)
+            return log_entry_succeeded(entry) ? actions[i].action : KV_NONE;
+    return KV_NONE;
+}
+
+/* What follows the prefix of such a route; NULL if it is none. */
+static const char *key_of_other_route(const char *key, const struct kv_access *access)
+{
+    for (size_t i = 0; i < sizeof other_routes / sizeof *other_routes; i++) {
+        const char *rest = after(key, other_routes[i].prefix);
+        if (rest == NULL || (rest[-1] != '/' && *rest != '\0'))
+            continue;
+        if (rest[-1] == '/' && (access->action == KV_NONE || access->action == KV_DELETE))
+            return rest;
+        for (const char *const *member = other_routes[i].members; *member != NULL; member++)
+            if (log_span_member(access->fields, *member).len > 0)
+                return rest;
+    }
+    return NULL;
+}
+
+/* Whether the entry is of the route data/ of version 2; then it sets fields and version. */
+static bool read_versioned(const struct log_entry *entry, struct kv_access *access)
+{
+    struct json_span metadata =
+        access->action == KV_READ ? log_span_member(entry->response_data, "metadata") : entry->response_data;
+    struct json_span version = log_span_member(metadata, "version");
+    struct json_walk walk = json_walk_of(version.text, version.len);
+    if (version.len == 0 && *entry->wrapping_token == '\0' && access->action != KV_NONE && access->action != KV_DELETE)
+        return false;
+    access->version = json_walk_int(&walk);
+    access->fields = log_span_member(access->fields, "data");
+    if (json_span_is(access->fields, "null")) /* a deleted version */
+        access->action = KV_NONE;
+    return true;
+}
+
+static const char *moved_name(struct log_entry *entry, const char *member)
+{
+    json_t *value = log_span_parse(log_span_member(entry->request_data, member));
+    const char *text = json_is_string(value) && json_is_plain(value) ? json_string_value(value) : "";
+    const char *name = arena_join(&entry->arena, entry->namespace, text + strspn(text, "/"), NULL);
+    json_decref(value);
+    return name;
+}
+
+bool kv_access_is_kv_mount(const char *type)
+{
+    return strcmp(type, "kv") == 0 || strcmp(type, "generic") == 0;
+}
+
+struct kv_access kv_access_of(struct log_entry *entry)
+{
+    struct kv_access access = {.action = action_of(entry), .name = entry->path};
+    const char *key = after(entry->path, entry->mount);
+    if (access.action == KV_WRITE && strcmp(entry->local_path, "sys/kv/move") == 0)
+        return (struct kv_access){
+            .action = KV_MOVE, .name = moved_name(entry, "from"), .destination = moved_name(entry, "to")};
+    if (key == NULL || !kv_access_is_kv_mount(entry->mount_type))
+        return (struct kv_access){0};
+    access.fields = access.action == KV_READ ? entry->response_data : entry->request_data;
+    const char *rest = key_of_other_route(key, &access);
+    if (rest != NULL && access.action != KV_DELETE)
+        access.action = KV_NONE;
+    if (after(key, "data/") != NULL && read_versioned(entry, &access))
+        rest = after(key, "data/");
+    if (access.action == KV_READ && access.fields.len == 0 && *entry->wrapping_token == '\0')
+        access.action = KV_NONE;
+    if (rest != NULL)
+        access.name = arena_join(&entry->arena, entry->mount, rest, NULL);
+    return access;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kv_access.h — what an audit entry did to a kv secret. */
+#ifndef COFFER_CLI_AUDIT_KV_ACCESS_H
+#define COFFER_CLI_AUDIT_KV_ACCESS_H
+
+#include "cli/audit/entry.h"
+
+enum kv_action { KV_NONE, KV_READ, KV_WRITE, KV_PATCH, KV_DELETE, KV_MOVE };
+
+/* It lives as long as the entry. */
+struct kv_access {
+    enum kv_action action;
+    const char *name;        /* as in kv commands, with the namespace; NULL if the entry names no secret */
+    const char *destination; /* of a move */
+    struct json_span fields; /* empty for a wrapped read */
+    int64_t version;         /* 0: unknown, or version 1 of the engine */
+};
+
+bool kv_access_is_kv_mount(const char *type);
+/* A request that failed has a name, but no action. */
+struct kv_access kv_access_of(struct log_entry *entry);
+
+#endif

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A file is open only while the merge is within its period, so years of rotated files need no more memory than one. */
+#include "cli/audit/merge.h"
+
+#include "cli/audit/lines.h"
+
+struct source {
+    const char *path;
+    struct lines *lines; /* NULL: not open */
+    struct log_entry entry;
+    int64_t line, reported_line;
+    int64_t next_ns; /* the time of its next entry; 0 at its end */
+};
+
+static bool close_source(struct source *source)
+{
+    bool is_whole = source->lines == NULL || lines_close(source->lines);
+    log_entry_close(&source->entry);
+    source->lines = NULL;
+    source->line = 0;
+    return is_whole;
+}
+
+static void advance(struct source *source, struct coverage *coverage)
+{
+    const char *line;
+    size_t len;
+    while (lines_next(source->lines, &line, &len)) {
+        bool is_entry = log_entry_parse(&source->entry, line, len), is_empty = len == 0 || (len == 1 && *line == '\r');
+        if (++source->line > source->reported_line && (is_entry ? source->entry.follows_torn : !is_empty)) {
+            coverage_skip_line(coverage, source->path, source->line);
+            source->reported_line = source->line;
+        }
+        if (is_entry) {
+            source->next_ns = source->entry.time_ns;
+            return;
+        }
+    }
+    source->next_ns = 0;
+    if (!close_source(source))
+        coverage_warn(coverage, "%s is cut off or damaged, and was not read to its end", source->path);
+}
+
+static int open_source(struct source *source, struct coverage *coverage, struct err *err)
+{
+    int64_t expected_ns = source->next_ns;
+    int rc = lines_open(source->path, &source->lines, err);
+    if (rc != OK)
+        return rc;
+    advance(source, coverage);
+    if (expected_ns != 0 && source->next_ns != expected_ns)
+        return err_set(err, ERR_IO, "%s was rotated during the search; run it again", source->path);
+    return OK;
+}
+
+/* The source with the oldest entry, or NULL. ret_until_ns: when it is another one's turn. */
+static struct source *oldest(struct source *sources, size_t n, int64_t *ret_until_ns)
+{
+    struct source *best = NULL;
+    *ret_until_ns = INT64_MAX;
+    for (struct source *source = sources; source < sources + n; source++)
+        if (source->next_ns != 0 && (best == NULL || source->next_ns < best->next_ns))
+            best = source;
+    for (struct source *source = sources; source < sources + n; source++)
+        if (source->next_ns != 0 && source != best && source->next_ns < *ret_until_ns)
+            *ret_until_ns = source->next_ns;
+    return best;
+}
+
+static int merge(struct source *sources, size_t n, struct coverage *coverage, merge_visit_fn *visit, void *arg,
+                 struct err *err)
+{
+    int64_t until_ns;
+    struct source *source = oldest(sources, n, &until_ns);
+    if (source == NULL)
+        return err_set(err, ERR_INVALID, "the files have no audit entries; expected one JSON object a line, in UTF-8");
+    for (; source != NULL; source = oldest(sources, n, &until_ns)) {
+        int rc = source->lines == NULL ? open_source(source, coverage, err) : OK;
+        if (rc != OK)
+            return rc;
+        for (; source->next_ns != 0 && source->next_ns <= until_ns; advance(source, coverage))
+            if (coverage_add(coverage, &source->entry, source->path) && !visit(&source->entry, arg))
+                return OK;
+    }
+    return OK;
+}
+
+int merge_logs(char *const *paths, size_t n, struct coverage *coverage, merge_visit_fn *visit, void *arg,
+               struct err *err)
+{
+    struct source *sources = must_have(calloc(n, sizeof *sources));
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < n; i++) {
+        sources[i].path = paths[i];
+        rc = open_source(&sources[i], coverage, err);
+        if (sources[i].lines != NULL && lines_can_reopen(sources[i].lines))
+            close_source(&sources[i]);
+    }
+    if (rc == OK)
+        rc = merge(sources, n, coverage, visit, arg, err);
+    for (size_t i = 0; i < n; i++)
+        close_source(&sources[i]);
+    free(sources);
+    return rc;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* report.h — what `audit search` prints for people. Nothing in a log can steer the terminal or forge a line. */
+#ifndef COFFER_CLI_AUDIT_REPORT_H
+#define COFFER_CLI_AUDIT_REPORT_H
+
+#include "cli/audit/entry.h"
+#include "cli/cli_private.h"
+
+/* Entries are printed as they are found, so the columns have fixed widths. */
+void log_report_entry(const struct log_entry *entry, const char *path, bool is_first);
+void log_report_exposed(struct cli *cli, const json_t *secrets);
+void log_report_unused(struct cli *cli, const json_t *secrets);
+/* To standard error. coverage: of coverage_report(). */
+void log_report_coverage(const json_t *coverage, const char *namespace, int64_t matches);
+
+#endif

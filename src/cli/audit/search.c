@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One pass over all files: merge → filter → print, or collect for -to-rotate or -unused. */
+#include "cli/audit/search.h"
+
+#include "base/text.h"
+#include "cli/audit/exposure.h"
+#include "cli/audit/filter.h"
+#include "cli/audit/merge.h"
+#include "cli/audit/report.h"
+#include "cli/audit/unused.h"
+#include "cli/client/api.h"
+#include "cli/options.h"
+#include "cli/output/output.h"
+
+struct search {
+    struct cli *cli;
+    struct coverage *coverage;
+    struct log_filter filter;
+    struct exposure *exposure; /* with -to-rotate */
+    struct unused *unused;     /* with -unused */
+    int64_t matches;
+    int code;
+};
+
+/* The path as other commands take it in this namespace. */
+static const char *relative(const struct search *search, const char *path)
+{
+    size_t len = strlen(search->filter.namespace);
+    return strncmp(path, search->filter.namespace, len) == 0 ? path + len : path;
+}
+
+static void print_json(const char *before, const json_t *value, const char *after)
+{
+    char *text = json_format(value);
+    printf("%s%s%s", before, text, after);
+    json_text_free(text);
+}
+
+/* The JSON document is written piece by piece; it is valid YAML too. */
+static void print_entry(const struct search *search, const struct log_entry *entry)
+{
+    if (search->cli->format == FORMAT_TABLE) {
+        log_report_entry(entry, relative(search, entry->path), search->matches == 0);
+        return;
+    }
+    json_t *value = log_span_parse(entry->text);
+    if (value == NULL) /* damaged, or nested too deeply: that must not hide the request */
+        value = json_pack("{s:s, s:s, s:o}", "time", entry->time, "type", entry->type, "unparsed_base64",
+                          text_base64(entry->text.text, entry->text.len));
+    print_json(search->matches == 0 ? "{\"entries\": [\n" : ",\n", value, "");
+    json_decref(value);
+}
+
+static bool visit(struct log_entry *entry, void *arg)
+{
+    struct search *search = arg;
+    struct kv_access access = kv_access_of(entry);
+    bool is_match;
+    search->code = log_filter_test(&search->filter, entry, &access, &is_match);
+    if (search->exposure != NULL)
+        exposure_add(search->exposure, entry, &access, is_match);
+    else if (search->unused != NULL)
+        unused_add(search->unused, entry, &access, is_match);
+    else if (is_match)
+        print_entry(search, entry);
+    search->matches += is_match;
+    return search->code == EXIT_OK && !ferror(stdout);
+}
+
+static int print_secrets(const struct search *search, json_t *coverage)
+{
+    struct cli *cli = search->cli;
+    json_t *secrets =
+        cli_keep(cli, search->unused != NULL ? unused_report(search->unused) : exposure_report(search->exposure));
+    json_t *secret;
+    size_t i;
+    json_array_foreach(secrets, i, secret)
+    {
+        json_object_set_new(secret, "path", json_string(relative(search, json_str(secret, "path", ""))));
+    }
+    if (cli->format != FORMAT_TABLE)
+        return output_value(cli, cli_keep(cli, json_pack("{s:O, s:O}", "secrets", secrets, "coverage", coverage)));
+    (search->unused != NULL ? log_report_unused : log_report_exposed)(cli, secrets);
+    return EXIT_OK;
+}
+
+static int run(struct search *search)
+{
+    struct cli *cli = search->cli;
+    struct err err = {0};
+    if (merge_logs(cli->argv, (size_t)cli->argc, search->coverage, visit, search, &err) != OK)
+        return cli_mistake("Error reading the audit log: %s", err_text(&err));
+    if (search->code != EXIT_OK || ferror(stdout))
+        return search->code;
+    json_t *coverage = cli_keep(cli, coverage_report(search->coverage));
+    if (search->exposure != NULL || search->unused != NULL)
+        search->code = print_secrets(search, coverage);
+    else if (cli->format != FORMAT_TABLE)
+        print_json(search->matches == 0 ? "{\"entries\": [], \"coverage\": " : "\n], \"coverage\": ", coverage, "}\n");
+    log_report_coverage(coverage, search->filter.namespace, search->matches);
+    return search->code;
+}
+
+int audit_search(struct cli *cli)
+{
+    const char *folder = option_text(cli, "unused");
+    bool to_rotate = option_flag(cli, "to-rotate");
+    if (folder != NULL && (to_rotate || option_is_set(cli, "path") || option_is_set(cli, "value")))
+        return cli_mistake("-unused cannot be combined with -to-rotate, -path or -value");
+    struct search search = {.cli = cli, .coverage = coverage_new(), .exposure = to_rotate ? exposure_new() : NULL};
+    api_stop_wrapping(cli);
+    int code = log_filter_init(&search.filter, cli, search.coverage);
+    if (code == EXIT_OK && folder != NULL)
+        code = unused_open(cli, search.filter.namespace, folder, &search.unused);
+    if (code == EXIT_OK && !cli->is_dry_run)
+        code = run(&search);
+    exposure_free(search.exposure);
+    coverage_free(search.coverage);
+    return code;
+}
+
+const struct option_def audit_search_options[] = {
+    {"entity", OPTION_LIST, "Only requests of this entity (ID or name), and of the tokens that it created.", NULL,
+     NULL},
+    {"display-name", OPTION_LIST, "The same for a login's display name, such as userpass-alice.", NULL, NULL},
+    {"path", OPTION_LIST, "Only this API path or kv secret, and what is below it. * stands for any text.", NULL, NULL},
+    {"since", OPTION_TEXT, "Only from this time on: 36h or 30d ago, a date in UTC, or an RFC 3339 time.", NULL, NULL},
+    {"until", OPTION_TEXT, "Only up to this time, or to the end of this date.", NULL, NULL},
+    {"value", OPTION_LIST, "Only entries with this whole value, or hash. \"-\" reads it from standard input.", NULL,
+     NULL},
+    {"device", OPTION_TEXT, "The audit device that hashes -value, for entries that name none. The default is file.",
+     NULL, NULL},
+    {"requests", OPTION_FLAG, "Show the entries of requests too, not only those of responses.", NULL, NULL},
+    {"to-rotate", OPTION_FLAG, "List the secrets that were read or written, and have not changed since.", NULL, NULL},
+    {"unused", OPTION_TEXT, "List the secrets of this kv engine or folder that were not read.", NULL, NULL},
+    {0},
+};

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* unused.h — the kv secrets of a folder that the audit log shows no read of. All memory is the command's. */
+#ifndef COFFER_CLI_AUDIT_UNUSED_H
+#define COFFER_CLI_AUDIT_UNUSED_H
+
+#include "cli/audit/kv_access.h"
+#include "cli/cli_private.h"
+
+struct unused;
+
+/* Lists the folder on the server. namespace: the command's, "" or with a last slash. Returns an exit code. */
+int unused_open(struct cli *cli, const char *namespace, const char *folder, struct unused **ret_unused) MUST_CHECK;
+/* Takes all entries, oldest first. Only reads with is_match count. */
+void unused_add(struct unused *unused, struct log_entry *entry, const struct kv_access *access, bool is_match);
+/* A new reference to [{"path", "last_written"}], sorted by path. */
+json_t *unused_report(const struct unused *unused);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Any bytes as the lines of an audit log. Gaps must be positive, whatever the order of the numbers. */
+#include "cli/audit/coverage.h"
+#include "cli/audit/exposure.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_gaps(const struct coverage *coverage)
+{
+    json_t *report = must_have(coverage_report(coverage)), *gap;
+    size_t i;
+    json_array_foreach(json_list_at(report, "gaps"), i, gap)
+    {
+        if (json_int(gap, "missing_entries", 1) < 1)
+            abort();
+    }
+    json_decref(report);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct coverage *coverage = coverage_new();
+    struct exposure *exposure = exposure_new();
+    struct log_entry entry = {0};
+    for (size_t at = 0, len; at < size; at += len + 1) {
+        const uint8_t *end = memchr(data + at, '\n', size - at);
+        len = (end != NULL ? (size_t)(end - data) : size) - at;
+        if (!log_entry_parse(&entry, (const char *)data + at, len) || !coverage_add(coverage, &entry, "file"))
+            continue;
+        struct kv_access access = kv_access_of(&entry);
+        exposure_add(exposure, &entry, &access, *entry.entity_id != '\0');
+    }
+    check_gaps(coverage);
+    json_decref(exposure_report(exposure));
+    log_entry_close(&entry);
+    exposure_free(exposure);
+    coverage_free(coverage);
+    return 0;
+}
