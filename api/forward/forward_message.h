@@ -25,7 +25,14 @@
 #define FORWARD_HEAD_MAX (256u << 10)
 #define FORWARD_BODY_MAX (64u << 20)
 
-enum forward_frame { FORWARD_REQUEST = 1, FORWARD_REPLY, FORWARD_BODY };
+/* The types of frames (mux.h). The last two have no payload. */
+enum forward_frame {
+    FORWARD_REQUEST = 1,
+    FORWARD_REPLY,
+    FORWARD_BODY,
+    FORWARD_CANCEL, /* from the standby: the client of this stream has hung up */
+    FORWARD_GOAWAY, /* from the active node, as its last frame: no request without a reply was started */
+};
 
 enum forward_outcome {
     FORWARD_NOT_TAKEN, /* nothing of it was done: another node may be asked */

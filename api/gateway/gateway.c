@@ -341,6 +341,7 @@ static void gateway_free(struct gateway *gateway)
         free(gateway->headers[i]);
     free(gateway->headers);
     forward_free(gateway->forward);
+    forward_serve_free(gateway->forward_server);
     probe_stop(gateway->probe);
     free(gateway->forwarded_for);
     free(gateway);
@@ -395,13 +396,12 @@ static int listen_all(struct gateway *gateway, struct err *err)
 int gateway_start(struct core *core, const struct config *config, struct gateway **ret_gateway, struct err *err)
 {
     struct gateway *gateway = gateway_new(core, config);
-    gateway->forward_server = forward_serve(core);
     int rc = listen_all(gateway, err);
     if (rc != OK) {
-        forward_serve_stop(gateway->forward_server, 0);
         gateway_free(gateway);
         return rc;
     }
+    gateway->forward_server = forward_serve(core, gateway->server);
     core_set_connections(core, count_connections, gateway);
     *ret_gateway = gateway;
     return OK;
@@ -418,8 +418,7 @@ void gateway_stop(struct gateway *gateway, int idle_ms, int drain_ms)
         return;
     core_set_connections(gateway->core, NULL, NULL);
     end_tls_watches(gateway);
-    bool is_clean = http_server_stop(gateway->server, idle_ms, drain_ms);
-    forward_serve_stop(gateway->forward_server, drain_ms);
-    if (is_clean)
+    forward_serve_stop(gateway->forward_server);
+    if (http_server_stop(gateway->server, idle_ms, drain_ms))
         gateway_free(gateway);
 }

@@ -177,14 +177,6 @@ static void call_begin(struct message *message)
         call_free(call);
 }
 
-static uint64_t token_of(const struct http_call *call)
-{
-    const char *token = http_call_header(call, "x-vault-token");
-    if (token == NULL)
-        token = http_call_header(call, "authorization");
-    return token != NULL ? (uint32_t)turns_client(token) : 0;
-}
-
 /* Whoever asks only whether the server is well does not wait for anybody: it would be taken for ill. */
 static bool is_probe(const struct http_call *call)
 {
@@ -203,7 +195,7 @@ static struct call *call_new(struct conn *conn, h2o_req_t *req)
     copy_head(&call->pub, &call->arena, req, conn);
     body_take(call, req, conn);
     call->pub.arrived_ms = clock_steady_ms();
-    call->token = token_of(&call->pub);
+    call->token = turns_token_of(&call->pub);
     call->client = turns_client_of(conn->worker, call);
     call->req = req;
     call->guard = h2o_mem_alloc_shared(&req->pool, sizeof *call->guard, on_request_gone);
@@ -381,23 +373,8 @@ void http_take_time(struct http_call *pub)
     H2O_STRUCT_FROM_MEMBER(struct call, pub, pub)->takes_time = true;
 }
 
-struct posted {
-    struct message message;
-    void (*fn)(void *arg);
-    void *arg;
-};
-
-static void run_posted(struct message *message)
-{
-    struct posted *posted = H2O_STRUCT_FROM_MEMBER(struct posted, message, message);
-    posted->fn(posted->arg);
-    free(posted);
-}
-
 void http_post(struct http_call *pub, void (*fn)(void *arg), void *arg)
 {
-    struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
-    struct posted *posted = must_have(calloc(1, sizeof *posted));
-    *posted = (struct posted){.message = {.run = run_posted, .call = call}, .fn = fn, .arg = arg};
-    worker_send(call->worker, &posted->message);
+    const struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
+    loop_post(call->worker, call->client, fn, arg);
 }

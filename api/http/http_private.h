@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 #include "api/http/http.h"
+#include "api/http/loop.h"
 #include "base/arena.h"
 #include "base/file.h"
 #include "base/turns.h"
@@ -36,7 +37,6 @@
 #define HTTP_SLOW_REPLY_MS      3600000
 #define HTTP_MEMORY_MAX         (65u << 20) /* a request that needs more is a file, if it may be at all */
 #define HTTP_CONNS_MAX          16384
-#define HTTP_THREADS_MAX        64
 #define HTTP_BACKLOG            1024 /* of a listener */
 #define HTTP_KNOWN_TOKENS       1024
 #define HTTP_SMALL              (16 << 10) /* a request: larger ones are read in pieces */
@@ -178,6 +178,8 @@ struct worker {
     int64_t busy_since_us;             /* when the first message came since h2o has looked for more; 0: none has */
     uint64_t known[HTTP_KNOWN_TOKENS]; /* that were good lately, each in its place */
     atomic_int n_senders;              /* threads that are just sending a message: as long, the queue must stay */
+    atomic_int n_posted;               /* calls of loop_post() that have not run yet */
+    LIST_HEAD(, loop_task) tasks;
     int64_t swept_ms;
     bool is_stopping; /* has begun to stop */
     bool is_clean;    /* ended with nothing left over */
@@ -233,7 +235,6 @@ void worker_close(struct worker *worker);
 /* The thread's function; posts the server's `ready`, and ends some time after its stop_at_ms was set. */
 void *worker_run(void *worker);
 void worker_send(struct worker *worker, struct message *message);
-bool worker_is_current(const struct worker *worker);
 /* From now on uses this TLS context. */
 void worker_set_tls(struct worker *worker, size_t listener, SSL_CTX *ssl);
 struct conn *conn_of(h2o_req_t *req);
@@ -250,7 +251,13 @@ void conn_kill(struct conn *conn);
 /* In the log, why it is closed: one line for each kind of trouble and port, as what strangers do must not fill it. */
 void conn_complain(struct conn *conn, bool *has_complained, const char *why);
 
+/* ---- http_loop.c ---- */
+/* Returns wait_ms, or less if a task is due sooner. */
+int worker_run_tasks(struct worker *worker, int64_t now_ms, int wait_ms);
+
 /* ---- http_turns.c ---- */
+/* A hash of the call's token; 0 if it has none. */
+uint64_t turns_token_of(const struct http_call *call);
 /* Whoever shows a good token is a client of his own; all others of an address are one. */
 uint64_t turns_client_of(const struct worker *worker, const struct call *call);
 void worker_know(struct worker *worker, const struct call *call);

@@ -13,11 +13,34 @@
 
 #define SLICE_US 100 /* until h2o looks again: some short requests */
 
+uint64_t turns_token_of(const struct http_call *call)
+{
+    const char *token = http_call_header(call, "x-vault-token");
+    if (token == NULL)
+        token = http_call_header(call, "authorization");
+    return token != NULL ? (uint32_t)turns_client(token) : 0;
+}
+
+static uint64_t client_of(const struct worker *worker, uint64_t token, const char *remote_addr)
+{
+    uint64_t known = worker->known[token % HTTP_KNOWN_TOKENS];
+    return token != 0 && known - TURNS_TENANT_OF(known) == token ? known : turns_client(remote_addr);
+}
+
 uint64_t turns_client_of(const struct worker *worker, const struct call *call)
 {
-    uint64_t known = worker->known[call->token % HTTP_KNOWN_TOKENS];
-    return call->token != 0 && known - TURNS_TENANT_OF(known) == call->token ? known
-                                                                             : turns_client(call->pub.remote_addr);
+    return client_of(worker, call->token, call->pub.remote_addr);
+}
+
+uint64_t loop_client(const struct worker *worker, const struct http_call *call)
+{
+    return client_of(worker, turns_token_of(call), call->remote_addr);
+}
+
+void loop_know_client(struct worker *worker, const struct http_call *call, uint64_t tenant)
+{
+    uint64_t token = turns_token_of(call);
+    worker->known[token % HTTP_KNOWN_TOKENS] = tenant | token;
 }
 
 void worker_know(struct worker *worker, const struct call *call)

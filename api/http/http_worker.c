@@ -297,7 +297,8 @@ static bool has_ended(struct worker *worker, int64_t now_ms)
         worker->ctx.shutdown_requested = 1; /* replies say "Connection: close" */
         close_ports(worker);
     }
-    worker->is_clean = worker->n_conns == 0 && worker->n_calls == 0 && atomic_load(&worker->n_senders) == 0;
+    worker->is_clean = worker->n_conns == 0 && worker->n_calls == 0 && LIST_EMPTY(&worker->tasks) &&
+                       atomic_load(&worker->n_posted) == 0 && atomic_load(&worker->n_senders) == 0;
     if (now_ms >= stop_at_ms)
         kill_all(worker);
     return worker->is_clean || now_ms >= stop_at_ms + STOP_KILL_MS;
@@ -313,6 +314,7 @@ void *worker_run(void *arg)
     while (!has_ended(worker, now_ms)) {
         sync_ports(worker);
         int wait_ms = worker_take_turns(worker) ? 0 : worker->is_stopping ? STOP_WAIT_MS : WAIT_MS;
+        wait_ms = worker_run_tasks(worker, now_ms, wait_ms);
         /* It returns -1 on any trouble of epoll; there is nothing to do but to go on. */
         (void)h2o_evloop_run(worker->ctx.loop, wait_ms);
         gate_read_nexts(worker);

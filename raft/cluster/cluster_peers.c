@@ -349,6 +349,12 @@ bool cluster_hears_leader(struct cluster *cluster)
     return cluster_now() < atomic_load(&cluster->hears_leader_until);
 }
 
+bool cluster_leader_is_silent(struct cluster *cluster)
+{
+    uint64_t limit_ms = (uint64_t)cluster->options.election_ms * 2 / 3;
+    return cluster_now() + CONTACT_MS > atomic_load(&cluster->hears_leader_until) + limit_ms;
+}
+
 bool cluster_was_refused(struct cluster *cluster)
 {
     return cluster_now() < atomic_load(&cluster->refused_until);

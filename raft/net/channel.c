@@ -1,24 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/net/channel.h"
 
+#include <assert.h>
+#include <errno.h>
 #include <netdb.h>
-#include <poll.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/secret.h"
 #include "raft/identity/identity.h"
 #include "raft/net/net_private.h"
 #include "raft/net/net_stream.h"
 
 #define STALLED_MS   10000 /* nothing acknowledged for so long */
 #define HANDSHAKE_MS 3000
+#define READ_SIZE    (64 << 10)
+#define UNSENT_MAX   (128 << 10)
 
 struct channel {
     struct stream stream;
     char node_id[NET_NODE_ID_MAX];
     char key[IDENTITY_KEY_SIZE];
     bool is_signed;
+    struct buf output; /* ciphertext */
+    size_t n_sent;     /* of it */
 };
 
 static int channel_new(const char *node_id, struct channel **ret_channel, struct err *err)
@@ -34,6 +41,14 @@ static int channel_new(const char *node_id, struct channel **ret_channel, struct
 }
 
 /* ---- Opening ---- */
+
+/* A small message cannot overtake what is in the kernel's queue, so that is kept short. */
+static struct channel *limit_queue(struct channel *channel)
+{
+    static const int limit = UNSENT_MAX;
+    (void)setsockopt(channel->stream.fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit);
+    return channel;
+}
 
 /* The first of the name's addresses that takes the connection. */
 static int connect_to(struct channel *channel, const struct addr_parts *parts, struct err *err)
@@ -64,7 +79,7 @@ static int prove(struct channel *channel, const char *identity_dir, struct err *
     if (rc != OK)
         return rc;
     addr_tune(channel->stream.fd, STALLED_MS);
-    rc = stream_handshake(&channel->stream, context, NET_ALPN_CALL, HANDSHAKE_MS, err);
+    rc = stream_handshake(&channel->stream, context, NET_ALPN_MUX NET_ALPN_CALL, HANDSHAKE_MS, err);
     SSL_CTX_free(context);
     if (rc == OK)
         rc = identity_peer(channel->stream.tls.ssl, named, sizeof named, &channel->is_signed, err);
@@ -87,7 +102,7 @@ int channel_dial(const char *identity_dir, const char *node_id, const char *addr
     if (rc == OK)
         rc = prove(channel, identity_dir, err);
     if (rc == OK)
-        *ret_channel = channel;
+        *ret_channel = limit_queue(channel);
     else
         channel_close(channel);
     return rc;
@@ -103,7 +118,7 @@ int channel_accept(struct link *link, struct channel **ret_channel, struct err *
     channel->is_signed = link->is_signed;
     rc = link_detach(link, &channel->stream, STALLED_MS, err);
     if (rc == OK)
-        *ret_channel = channel;
+        *ret_channel = limit_queue(channel);
     else
         channel_close(channel);
     return rc;
@@ -121,37 +136,64 @@ bool channel_fits(const struct channel *channel, const char *key)
     return key[0] == '\0' ? channel->is_signed : strcmp(channel->key, key) == 0;
 }
 
-int channel_send(struct channel *channel, uint8_t type, const void *payload, size_t len, int timeout_ms,
-                 struct err *err)
+bool channel_is_multiplexed(const struct channel *channel)
 {
-    return stream_send(&channel->stream, type, payload, len, timeout_ms, err);
+    return tls_speaks(&channel->stream.tls, NET_ALPN_MUX);
 }
 
-int channel_receive(struct channel *channel, uint32_t max, int timeout_ms, uint8_t *ret_type, const void **ret_payload,
-                    size_t *ret_len, struct err *err)
+int channel_fd(const struct channel *channel)
 {
-    struct frame_reader *reader = &channel->stream.reader;
-    reader->max = max;
-    int rc = stream_receive(&channel->stream, timeout_ms, err);
-    if (rc != OK)
-        return rc;
-    *ret_type = reader->type;
-    *ret_payload = reader->payload;
-    *ret_len = reader->len;
+    return channel->stream.fd;
+}
+
+int channel_read(struct channel *channel, int (*take)(void *ctx, const void *bytes, size_t len), void *ctx)
+{
+    struct tls *tls = &channel->stream.tls;
+    unsigned char bytes[READ_SIZE];
+    struct err err = {0};
+    ssize_t n = recv(channel->stream.fd, bytes, sizeof bytes, MSG_DONTWAIT);
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
+        return ERR_UNAVAILABLE;
+    if (n > 0)
+        tls_feed(tls, bytes, (size_t)n);
+    int rc = OK;
+    while (rc == OK && (BIO_ctrl_pending(tls->in) > 0 || SSL_has_pending(tls->ssl))) {
+        size_t len = 0;
+        enum tls_state state = tls_read(tls, bytes, sizeof bytes, &len, &err);
+        if (state != TLS_OK)
+            return state == TLS_AGAIN ? OK : err.code;
+        rc = take(ctx, bytes, len);
+        secret_wipe(bytes, len);
+    }
+    return rc;
+}
+
+int channel_write(struct channel *channel, const void *bytes, size_t len)
+{
+    struct tls *tls = &channel->stream.tls;
+    struct err err = {0};
+    assert(channel_is_flushed(channel));
+    if (tls_write(tls, bytes, len, &err) != TLS_OK)
+        return err.code;
+    channel->output.len = channel->n_sent = 0;
+    buf_reserve(&channel->output, tls_pending(tls));
+    channel->output.len = tls_take(tls, channel->output.data, channel->output.cap);
     return OK;
 }
 
-bool channel_wait(const struct channel *channel, int ms)
+void channel_flush(struct channel *channel)
 {
-    struct pollfd fds[] = {{.fd = channel->stream.stop_fd, .events = POLLIN},
-                           {.fd = channel->stream.fd, .events = POLLIN}};
-    return SSL_has_pending(channel->stream.tls.ssl) == 1 || BIO_ctrl_pending(channel->stream.tls.in) > 0 ||
-           poll(fds, 2, ms) > 0;
+    ssize_t n = send(channel->stream.fd, channel->output.data + channel->n_sent, channel->output.len - channel->n_sent,
+                     MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (n >= 0)
+        channel->n_sent += (size_t)n;
+    else if (errno != EAGAIN && errno != EINTR)
+        (void)shutdown(channel->stream.fd, SHUT_RDWR);
 }
 
-void channel_stop(struct channel *channel)
+bool channel_is_flushed(const struct channel *channel)
 {
-    stream_stop(&channel->stream);
+    return channel->n_sent == channel->output.len;
 }
 
 void channel_close(struct channel *channel)
@@ -159,5 +201,6 @@ void channel_close(struct channel *channel)
     if (channel == NULL)
         return;
     stream_close(&channel->stream);
+    buf_close(&channel->output);
     free(channel);
 }

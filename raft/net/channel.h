@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * channel.h — a connection of its own between two nodes, for threads that may wait: what one asks of another besides
- * Raft. The same port and the same mutual TLS as a link (ALPN "coffer-call/1"); frames go both ways.
+ * channel.h — a connection of its own between two nodes: what one asks of another besides Raft. The same port and the
+ * same mutual TLS as a link (ALPN "coffer-call/2" or "/1"). Once it is open, nothing blocks.
  *
- * A channel belongs to one thread at a time; only channel_stop() may come from others. Errors: ERR_TIMEOUT,
- * ERR_UNAVAILABLE (ended, or stopped), ERR_DENIED (TLS, or another node than was meant), ERR_INVALID (no frame).
+ * A channel belongs to one thread at a time. Errors: ERR_TIMEOUT, ERR_UNAVAILABLE (ended), ERR_DENIED (TLS, or another
+ * node than was meant).
  */
 #ifndef COFFER_RAFT_CHANNEL_H
 #define COFFER_RAFT_CHANNEL_H
@@ -33,16 +33,17 @@ const char *channel_node_id(const struct channel *channel);
 bool channel_fits(const struct channel *channel, const char *key);
 /* Whether that is a member now; cheap. */
 bool cluster_knows(struct cluster *cluster, const struct channel *channel);
-/* timeout_ms: without any progress. */
-int channel_send(struct channel *channel, uint8_t type, const void *payload, size_t len, int timeout_ms,
-                 struct err *err) MUST_CHECK;
-/* The next frame, of at most max bytes; it stays where it is until the next call. */
-int channel_receive(struct channel *channel, uint32_t max, int timeout_ms, uint8_t *ret_type, const void **ret_payload,
-                    size_t *ret_len, struct err *err) MUST_CHECK;
-/* Whether, within ms, something has come in, or the other end has ended it. Only between frames. */
-bool channel_wait(const struct channel *channel, int ms);
-/* Whoever waits on it is woken with ERR_UNAVAILABLE, from now on. */
-void channel_stop(struct channel *channel);
+/* Whether both ends speak "coffer-call/2". */
+bool channel_is_multiplexed(const struct channel *channel);
+/* For an event loop to watch. */
+int channel_fd(const struct channel *channel);
+/* Reads from the socket once, and passes all plaintext to take(), whose error it returns. */
+int channel_read(struct channel *channel, int (*take)(void *ctx, const void *bytes, size_t len), void *ctx) MUST_CHECK;
+/* Encrypts bytes for channel_flush(). Only while the channel is flushed. */
+int channel_write(struct channel *channel, const void *bytes, size_t len) MUST_CHECK;
+/* Sends what the socket takes. A failure is reported by channel_read(), after the input that came before it. */
+void channel_flush(struct channel *channel);
+bool channel_is_flushed(const struct channel *channel);
 /* NULL is fine. */
 void channel_close(struct channel *channel);
 

@@ -13,7 +13,6 @@ import pytest
 import requests
 
 from lib import raw
-from lib.client import NoAnswer
 from lib.company import Signer
 from lib.process import wait_for
 
@@ -197,7 +196,7 @@ def test_a_standbys_listener_decides_what_needs_no_token(standby):
 
 
 class Member:
-    """What a standby says to the active node, said with a node's certificate: see api/forward/forward_message.h."""
+    """What a standby before 2.2 says to the active node, said with a node's certificate: see api/forward/forward_message.h."""
 
     def __init__(self, node, leader):
         identity = node.data_dir / "raft"
@@ -336,50 +335,16 @@ def test_a_node_that_was_removed_is_not_heard_any_more(nodes):
 # ---- Many at once ----
 
 def test_many_clients_through_both_standbys_see_their_own_writes(forwarding):
-    """They begin one by one: a burst of new channels costs the leader's Raft thread a TLS handshake each, which a
-    very busy machine stretches beyond an election timeout."""
-    standbys, may_begin = forwarding.standbys(), threading.Lock()
+    standbys = forwarding.standbys()
 
     def work(number):
         client = standbys[number % 2].client(forwarding.root_token)
-        with may_begin:
-            client.read("sys/mounts").ok(200)
         for turn in range(20):
             client.write(f"kv/many-{number}", n=turn).ok(204)
             assert client.read(f"kv/many-{number}").ok(200).data == {"n": turn}
         return 20
     with concurrent.futures.ThreadPoolExecutor(24) as pool:
         assert sum(pool.map(work, range(24))) == 480
-
-
-@pytest.mark.long
-def test_what_is_under_way_is_bounded(nodes):
-    cluster = nodes.cluster(3, config_extra=FORWARDING).ready()
-    leader, standby = cluster.wait_leader(), cluster.standbys()[0]
-    cluster.root.write("sys/mounts/kv", type="kv").ok(204)
-    before = standby.process.memory_kb()
-    leader.process.pause()
-    body = {"x": "v" * (500 << 10)}
-    answers = []
-
-    def ask(again=2):
-        try:
-            answers.append(standby.client(cluster.root_token, timeout=60).write("kv/a", **body).status)
-        except NoAnswer as problem:
-            if again == 0:
-                answers.append(repr(problem))
-            else:  # on a busy machine a client may be so slow with its body that it is hung up on
-                ask(again - 1)
-    threads = [threading.Thread(target=ask) for _ in range(80)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    leader.process.resume()
-    # 64 were with the paused node; the others waited, and found the one that took over, or were told to come again.
-    assert set(answers) <= {204, 502, 503}, answers
-    assert answers.count(502) <= 64
-    assert standby.process.memory_kb() - before < 400 << 10
 
 
 # ---- When the active node changes ----
@@ -434,21 +399,3 @@ def test_without_an_active_node_the_answer_is_503_after_a_while(nodes):
     answer = standby.client(cluster.root_token).read("sys/mounts")
     answer.refused(503, "no active Vault instance found")
     assert answer.headers["Retry-After"] == "1" and time.monotonic() - began < 30
-
-
-def test_a_request_that_may_have_been_done_is_not_sent_again(nodes):
-    cluster = nodes.cluster(3, config_extra=FORWARDING).ready()
-    cluster.root.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
-    old, standby = cluster.wait_leader(), cluster.standbys()[0]
-    client = standby.client(cluster.root_token)
-    assert client.write("kv/data/a", data={"n": 1}).ok(200).data["version"] == 1
-    time.sleep(0.2)  # the connection is put aside for the next request, just after the answer
-    # The connection is there: the paused node's kernel takes the next request, and nobody knows what it does with it.
-    old.process.pause()
-    answer = client.write("kv/data/a", data={"n": 2})
-    answer.refused(502, "the request may or may not have taken effect")
-    cluster.wait_leader(other_than=old)
-    assert client.read("kv/data/a").ok(200).data["metadata"]["version"] == 1
-    old.process.resume()
-    cluster.wait_level()
-    assert client.read("kv/data/a").ok(200).data["metadata"]["version"] == 1

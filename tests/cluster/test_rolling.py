@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The short form of rolling.py, which is a command of its own for the long one."""
+import pathlib
 import shutil
 
 import pytest
 
 from cluster.rolling import Rolling
+from lib import released
+from lib.certs import Authority
 
 pytestmark = [pytest.mark.coffer_only,
               pytest.mark.skipif(shutil.which("haproxy") is None, reason="haproxy is not installed")]
@@ -13,7 +16,15 @@ pytestmark = [pytest.mark.coffer_only,
 @pytest.mark.long
 @pytest.mark.parametrize("options", [{}, {"forwarding": True}, {"active": True}], ids=["redirects", "forwarding", "active"])
 def test_a_rolling_restart_behind_haproxy_fails_no_request(tmp_path, authority, options):
-    rolling = Rolling(tmp_path, authority, **options)
+    restart_under_load(Rolling(tmp_path, authority, **options))
+
+
+@pytest.mark.long
+def test_a_rolling_upgrade_with_forwarding_fails_no_request(tmp_path: pathlib.Path, authority: Authority) -> None:
+    restart_under_load(Rolling(tmp_path, authority, forwarding=True, first_binary=released.binary(released.NEWEST)))
+
+
+def restart_under_load(rolling: Rolling) -> None:
     try:
         rolling.ready()
         with rolling.load(4) as load:

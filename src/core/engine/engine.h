@@ -87,6 +87,9 @@ enum route_flag {
     /* Needs a token, but no rule for its own path unless one forbids it: it asks request_would_be_allowed(). */
     ROUTE_CHECKS_RIGHTS = 1 << 19,
     ROUTE_PUBLIC_FIELDS = 1 << 20, /* its fields are paths: the audit log does not hash them */
+    /* A standby repeats reads and lists after a failover, except with ROUTE_BLOCKS or ROUTE_LOGIN. Other exceptions: */
+    ROUTE_MUTATES = 1 << 21,   /* a read that changes something, and is not repeated */
+    ROUTE_READ_ONLY = 1 << 22, /* an update that changes nothing, and is repeated */
 };
 
 enum field_type {

@@ -27,6 +27,11 @@ char *request_body(struct request *req, int *ret_status);
  */
 bool request_was_untouched(const struct request *req);
 /*
+ * Whether executing it changes nothing, by its route and its token in this node's state; false in doubt. For a request
+ * that is filled in and will not be started. Works on a standby.
+ */
+bool request_is_repeatable(struct request *req);
+/*
  * Whether a request would get as far as its handler: 0, or the status of its refusal; with 307, where to go instead (of
  * the arena). Leaves nothing behind; a token's use is not counted.
  */

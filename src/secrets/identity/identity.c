@@ -279,7 +279,7 @@ static const struct route routes[] = {
      "Read a provider's OpenID Connect discovery document.", NULL, NULL},
     {PROVIDER "/.well-known/keys", OP_READ, provider_jwks, ROUTE_UNAUTH | ROUTE_PLAIN,
      "Read the public keys for verifying a provider's tokens.", NULL, NULL},
-    {PROVIDER "/authorize", OP_READ, provider_authorize, ROUTE_PLAIN,
+    {PROVIDER "/authorize", OP_READ, provider_authorize, ROUTE_PLAIN | ROUTE_MUTATES,
      "Get an authorization code that logs the caller in to a client.", authorize_fields, NULL},
     {PROVIDER "/authorize", OP_UPDATE, provider_authorize, ROUTE_PLAIN,
      "Get an authorization code that logs the caller in to a client.", authorize_fields, NULL},

@@ -15,7 +15,7 @@ from . import damage, plugin_mount, subscribers
 from . import load as clients
 from .machine import ship_audit_log
 from .targets import role_of
-from .world import BUILT
+from .world import BUILT, World
 
 AGREE = "users and leases agree"
 ACTIVE = re.compile(r"this node is active, epoch (\d+)")
@@ -44,6 +44,14 @@ def nothing_lost(world, load):
         assert lines, f"{name} is empty"
         if lost:
             world.violated("no acknowledged write is lost", f"{len(lost)} lines of {name}, such as {sorted(lost)[:5]}")
+
+
+def written_once(world: World, load: clients.Load) -> None:
+    """The lines whose outcome was unknown; the others were checked when they were acknowledged."""
+    for line in load.unsure_lines:
+        answer = world.cluster.root.read(f"kv/metadata/ledger/{line}").ok(200, 404)
+        if answer.status == 200:
+            clients.check_written_once(load, line, answer.data["current_version"])
 
 
 def leases(world, load):
@@ -96,6 +104,9 @@ def compare_under_load(world, load, target):
         return False
     leased = {key.rstrip("/") for key in reply.json["data"]["keys"]} if reply.status == 200 else set()
     users = target.users()
+    twice = [role for role, times in collections.Counter(map(role_of, before | users)).items() if times > 1]
+    if twice:  # each role is asked for once
+        world.violated(clients.ONCE, f"{target.name}: roles with several users: {sorted(twice)}")
     lasting = {one.name for one in given if one.ends_at > time.monotonic()}
     for what, names in (("users without a lease", {user for user in before & users if role_of(user) not in leased}),
                         ("roles whose lease is gone early", lasting - leased),
@@ -154,6 +165,16 @@ def audited(world, load):
         world.violated("each answer is in the audit log once", f"{len(missing)} not at all, such as {missing[:3]}")
 
 
+def forwarded(world: World, _load: clients.Load) -> None:
+    """Otherwise the history of the registers would say nothing about forwarding."""
+    count = 0
+    for file in (node.audit_file for node in world.nodes if node.audit_file.exists()):
+        with open(file, encoding="utf-8") as lines:
+            count += sum('"forwarded_from"' in line and '"kv/data/r' in line and '"type":"response"' in line for line in lines)
+    print(f"  {count} operations on registers were forwarded", flush=True)
+    assert count > 0 or not world.forwards, "none was forwarded"
+
+
 def request_of(line):
     """Without reading all of the JSON: the request's id is the first that is a UUID after "request"."""
     found = RESPONSE_ID.search(line, line.find('"request"'))
@@ -163,6 +184,7 @@ def request_of(line):
 CHECKS = (
     ("registers and policies are linearizable", linearizable, ("coffer", "bao")),
     ("acknowledged writes are there", nothing_lost, ("coffer", "bao")),
+    ("no write has happened twice", written_once, ("coffer", "bao")),
     ("events", subscribers.check, ("coffer",)),
     ("leases and users", leases, ("coffer", "bao")),
     ("the plugin's mount", plugin_mount.check_ledger, ("coffer",)),
@@ -171,6 +193,7 @@ CHECKS = (
     ("repairs", damage.check_repairs, ("coffer",)),
     ("epochs", epochs, ("coffer",)),
     ("audit logs", audited, ("coffer", "bao")),
+    ("registers were used through standbys", forwarded, ("coffer",)),
 )
 
 

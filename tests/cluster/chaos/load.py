@@ -28,6 +28,7 @@ from .targets import LEASE_S, Aws, Postgres
 
 NOTHING_DONE = ("no active Vault instance found", "Vault is sealed")
 UNCERTAIN = "may have been done"  # Coffer: without these words a 503 did nothing
+ONCE = "no request is executed twice"
 CAS_REFUSED = "check-and-set parameter did not match"
 WRONG_CLOCK = "Signature expired"  # IAM, to a node whose clock is an hour off
 LATE_S = 30  # after the end and after healing
@@ -119,6 +120,7 @@ class Load:
         self.registers = [Register(f"r{number}-0") for number in range(5)]
         self.left_registers, self.subscribers = [], []
         self.ledger, self.go_ledger, self.credentials = set(), set(), []
+        self.unsure_lines = set()  # of the ledger
         self.plugin_ledger, self.plugin_refused = set(), set()
         workers = WORKERS[world.server]
         self.turns = [threading.Lock() for _ in workers]  # each worker's own, for a step
@@ -274,9 +276,17 @@ def keep_ledger(load, session, _number):
         reply = session.ask("POST", f"kv/data/ledger/{line}", {"data": {"line": line}})
         if reply.outcome == "ok" and reply.status == 200:
             load.ledger.add(line)
+            check_written_once(load, line, reply.json["data"]["version"])
+        elif reply.outcome == "unknown":
+            load.unsure_lines.add(line)
         elif reply.outcome == "ok":
             load.odd("writing into the ledger", reply)
         yield 0.05
+
+
+def check_written_once(load: Load, line: str, version: int) -> None:
+    if version != 1:
+        load.world.violated(ONCE, f"line {line} of the ledger has {version} versions")
 
 
 def keep_ledger_in_go(load: Load, session: Session, _number: int) -> Iterator[float]:

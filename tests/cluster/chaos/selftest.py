@@ -40,6 +40,7 @@ PLANTED = (
             ("no lease is revoked early", "no lease is revoked late")),
     Planted("a second redirect", "bug.second_redirect=error", "step-down,restart-leader", ("no acknowledged write is lost",),
             ("--redirects",)),
+    Planted("a request is forwarded twice", "bug.forwarded_twice=error", "kill-leader,pause-leader", ("no request is executed twice",)),
     Planted("a dead voter holds up promotions", "bug.RULE_REPLACE=error", "machine-replaced", (operations.REPLACED,)),
     Planted("a slow disk goes unnoticed", "bug.RULE_SLOW=error", "disk-crawls-leader", (disks.SERVES,)),
     Planted("lost entries go unnoticed", "bug.RULE_LOST=error", "older-disk", (copies.CATCHES_UP,)),

@@ -101,15 +101,20 @@ void forward_free(struct forward *forward)
     (void)forward;
 }
 
-struct forward_server *forward_serve(struct core *core)
+struct forward_server *forward_serve(struct core *core, struct http_server *http)
 {
-    (void)core;
+    (void)core, (void)http;
     return NULL;
 }
 
-void forward_serve_stop(struct forward_server *server, int drain_ms)
+void forward_serve_stop(struct forward_server *server)
 {
-    (void)server, (void)drain_ms;
+    (void)server;
+}
+
+void forward_serve_free(struct forward_server *server)
+{
+    (void)server;
 }
 
 /* ---- The rest of the pipeline ---- */
