@@ -10,8 +10,8 @@ coffer_layer(coffer_storage
             salvage/losses.c salvage/merge.c
             snapshot/import.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_read.c
             state/apply.c state/change.c state/compact.c state/env.c state/former.c state/move.c state/position.c
-            state/damage.c state/lookup.c state/scrub.c state/slice.c
+            state/damage.c state/dir_watch.c state/lookup.c state/scrub.c state/slice.c
             state/scan.c state/store.c state/memtable.c state/version.c state/view.c
             txn/basis.c txn/entry.c txn/idmap.c txn/kept.c txn/leaves.c txn/names.c txn/path.c txn/path_keys.c txn/txn.c txn/txn_clear.c txn/txn_seal.c
-            txn/txn_event.c txn/txn_tree.c txn/txn_write.c txn/window.c
+            txn/name_cache.c txn/name_index.c txn/txn_event.c txn/txn_tree.c txn/txn_write.c txn/window.c
     LINK coffer_base lmdb)

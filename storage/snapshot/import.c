@@ -165,6 +165,7 @@ static void adopt(struct store *store, struct store_import *import)
     version->position = import->position;
     buf_put(&version->configuration, import->members.data, import->members.len);
     changed_note_all(&store->changed, import->position.index);
+    dir_watches_invalidate(&store->watches);
     take_place(store, import->env, version);
     store->file = (struct file_position){.at = import->position};
     atomic_store(&store->needed_index, 0);

@@ -64,14 +64,16 @@ static int refuse(const struct store_entry *entry, int rc, struct err *err)
 /* ---- To memory ---- */
 
 struct applying {
-    struct changed *changed;
+    struct store *store;
     struct version *version;
 };
 
 static int apply_op(void *arg, const struct entry_op *op)
 {
     const struct applying *applying = arg;
-    changed_note(applying->changed, op->key, applying->version->position.index);
+    changed_note(&applying->store->changed, op->key, applying->version->position.index);
+    if (!op->is_delete)
+        dir_watches_note_put(&applying->store->watches, op->key, applying->version->position.index);
     if (op->is_delete)
         memtable_delete(&applying->version->records, op->key);
     else
@@ -79,8 +81,7 @@ static int apply_op(void *arg, const struct entry_op *op)
     return OK;
 }
 
-static int apply_entry(struct changed *changed, struct version *version, const struct store_entry *entry,
-                       struct err *err)
+static int apply_entry(struct store *store, struct version *version, const struct store_entry *entry, struct err *err)
 {
     int rc = follow(&version->position, entry, err);
     if (rc != OK || entry->kind == STORE_ENTRY_NOTHING)
@@ -89,7 +90,7 @@ static int apply_entry(struct changed *changed, struct version *version, const s
         note_command(&version->position, entry);
         if (failpoint("store.lose_entry")) /* so that this node's state differs from the others' */
             return OK;
-        rc = entry_walk(entry->data, entry->len, apply_op, &(struct applying){changed, version});
+        rc = entry_walk(entry->data, entry->len, apply_op, &(struct applying){store, version});
         return rc == OK ? OK : refuse(entry, rc, err);
     }
     if (entry->kind == STORE_ENTRY_KEYED_CONFIGURATION)
@@ -108,7 +109,7 @@ static int apply_to_memory(struct store *store, const struct store_entry *entrie
     int rc = OK;
     for (size_t i = 0; i < n && rc == OK; i++)
         if (entries[i].index > next->position.index)
-            rc = apply_entry(&store->changed, next, &entries[i], err);
+            rc = apply_entry(store, next, &entries[i], err);
     if (rc == OK)
         store_publish(store, next);
     else
@@ -146,6 +147,7 @@ static int write_restore(struct change *change, void *arg, struct err *err)
         change->version = version_ref(restoring->next);
         change->live = step.live;
         changed_note_all(&store->changed, entry->index);
+        dir_watches_invalidate(&store->watches);
     }
     change->code = position_write(change->txn, change->env, store->checksum, &file, &restoring->next->configuration);
     return change->code == 0 ? OK : ERR_IO;

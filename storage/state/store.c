@@ -22,6 +22,7 @@
 #include "storage/lmdb/open.h"
 #include "storage/snapshot/restore.h"
 #include "storage/snapshot/restore_private.h"
+#include "storage/txn/name_cache.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
 
@@ -208,6 +209,8 @@ static int open_store(const char *dir, bool even_damaged, struct store **ret_sto
     pthread_mutex_init(&store->lock, NULL);
     pthread_mutex_init(&store->apply_lock, NULL);
     pthread_mutex_init(&store->disk_lock, NULL);
+    pthread_mutex_init(&store->watches.lock, NULL);
+    store->name_cache = name_cache_new();
     struct err why = {0};
     int rc = open_state(store, &why);
     if (rc != OK && !(rc == ERR_CORRUPT && even_damaged && stand_in(store, &why))) {
@@ -248,6 +251,8 @@ void store_close(struct store *store)
     version_unref(store->moving);
     version_unref(store->version);
     EVP_MAC_CTX_free(store->checksum);
+    name_cache_free(store->name_cache);
+    pthread_mutex_destroy(&store->watches.lock);
     pthread_mutex_destroy(&store->lock);
     pthread_mutex_destroy(&store->apply_lock);
     pthread_mutex_destroy(&store->disk_lock);

@@ -24,6 +24,7 @@
 #include "base/thread_slot.h"
 #include "storage/lmdb/cursor.h"
 #include "storage/state/changed.h"
+#include "storage/state/dir_watch.h"
 #include "storage/state/store.h"
 #include "storage/state/version.h"
 
@@ -149,6 +150,8 @@ struct store {
     atomic_ullong needed_index; /* before that is applied the file holds no state of one index */
     atomic_ullong complete_at;  /* losses.c */
     struct changed changed;
+    struct dir_watches watches;
+    struct name_cache *name_cache;
     _Atomic uint64_t intact_keys[INTACT_KEYS]; /* fingerprints: filed_check_key() */
     struct spare spares[THREAD_SLOTS];
 };

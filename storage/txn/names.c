@@ -107,6 +107,16 @@ void names_add(struct names *names, const char *name)
         names_sort(names);
 }
 
+const char *names_after(const struct names *names)
+{
+    return names->after != NULL ? names->after : "";
+}
+
+size_t names_limit(const struct names *names)
+{
+    return names->limit;
+}
+
 size_t names_count(const struct names *names)
 {
     return names->count;

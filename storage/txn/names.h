@@ -24,6 +24,9 @@ void names_add(struct names *names, const char *name);
 void names_sort(struct names *names);
 /* Drops those of which keep() says false. After names_sort(). */
 void names_keep(struct names *names, bool (*keep)(void *arg, const char *name), void *arg);
+/* What names_new() was given; "" for no `after`. */
+const char *names_after(const struct names *names);
+size_t names_limit(const struct names *names);
 size_t names_count(const struct names *names);
 /* Valid until names_free(). */
 const char *names_at(const struct names *names, size_t i);

@@ -90,6 +90,19 @@ int txn_remove(struct txn *txn, struct path path, bool *ret_removed) MUST_CHECK;
 /* After something went from path's directory: deletes its marker if it is empty now, and so on upwards. */
 int txn_prune(struct txn *txn, struct path path) MUST_CHECK;
 
+/* A directory that is being listed. */
+struct txn_dir {
+    struct txn *txn;
+    struct store_view *view;
+    struct barrier *barrier;
+    const char *path;
+    unsigned char key[STORE_DIR_SIZE];
+};
+
+/* Replaces the contents of ret_name with the name of a record in the directory. */
+int txn_decrypt_name(const struct txn_dir *dir, const unsigned char *key, const void *value, size_t len,
+                     struct buf *ret_name) MUST_CHECK;
+
 /* Before a record is looked at: whether it may be, by txn_set_bound(). */
 static inline bool txn_may_look(struct txn *txn)
 {

@@ -5,13 +5,15 @@
 
 #include "storage/txn/batch_private.h"
 #include "storage/state/integrity.h"
+#include "storage/txn/name_cache.h"
 #include "storage/txn/txn_private.h"
 
 /* Names on their way from a directory. */
 struct scan {
     struct txn *txn;
-    struct barrier *barrier; /* of the directory */
     const char *dir;
+    struct txn_dir opened; /* by begin_scan() */
+    bool may_use_index;
     struct names *names;
     size_t stop_at;  /* end when there are so many; 0: never */
     size_t *others;  /* not NULL: counts what is no directory, instead of adding it */
@@ -32,6 +34,21 @@ static void add_name(struct scan *scan, const char *name)
         names_add(scan->names, name);
 }
 
+int txn_decrypt_name(const struct txn_dir *dir, const unsigned char *key, const void *value, size_t len,
+                     struct buf *ret_name)
+{
+    int rc;
+    uint64_t generation;
+    do {
+        generation = barrier_generation(dir->barrier);
+        buf_clear(ret_name);
+        rc = barrier_decrypt_name(dir->barrier, dir->path, key, value, len, ret_name);
+    } while (rc == ERR_CORRUPT && txn_has_followed(dir->txn, dir->barrier, generation));
+    if (rc == ERR_CORRUPT)
+        store_view_verify(dir->view, key); /* so that the store learns of it, if its file is the cause */
+    return rc;
+}
+
 /* A record of the snapshot. What this transaction has written itself is added by read_names(). */
 static int visit_record(void *arg, const unsigned char *key, const void *value, size_t len)
 {
@@ -40,15 +57,7 @@ static int visit_record(void *arg, const unsigned char *key, const void *value, 
         return ERR_BUSY;
     if (txn_find_write(scan->txn, key) != NULL)
         return OK;
-    int rc;
-    uint64_t generation;
-    do {
-        generation = barrier_generation(scan->barrier);
-        buf_clear(&scan->name);
-        rc = barrier_decrypt_name(scan->barrier, scan->dir, key, value, len, &scan->name);
-    } while (rc == ERR_CORRUPT && txn_has_followed(scan->txn, scan->barrier, generation));
-    if (rc == ERR_CORRUPT)
-        store_view_verify(scan->txn->view, key); /* so that the store learns of it, if its file is the cause */
+    int rc = txn_decrypt_name(&scan->opened, key, value, len, &scan->name);
     if (rc != OK)
         return rc;
     add_name(scan, buf_str(&scan->name));
@@ -56,27 +65,38 @@ static int visit_record(void *arg, const unsigned char *key, const void *value, 
     return is_enough(scan) ? ERR_BUSY : OK; /* ends the scan */
 }
 
-static int begin_scan(struct scan *scan, unsigned char ret_dir[STORE_DIR_SIZE])
+/* The transaction relies on the directory from then on. */
+static int begin_scan(struct scan *scan)
 {
-    int rc = txn_barrier(scan->txn, scan->dir, strlen(scan->dir), &scan->barrier);
-    return rc == OK ? barrier_dir_key(scan->barrier, scan->dir, ret_dir) : rc;
+    struct txn_dir *dir = &scan->opened;
+    *dir = (struct txn_dir){.txn = scan->txn, .path = scan->dir};
+    int rc = txn_barrier(dir->txn, dir->path, strlen(dir->path), &dir->barrier);
+    if (rc == OK)
+        rc = barrier_dir_key(dir->barrier, dir->path, dir->key);
+    if (rc != OK)
+        return rc;
+    txn_note_read(dir->txn, dir->key);
+    return txn_view(dir->txn, &dir->view);
 }
 
-/* Adds what is in the directory as the transaction sees it; the transaction relies on it from then on. */
+static int read_snapshot(struct scan *scan)
+{
+    int rc = scan->may_use_index ? name_cache_read(&scan->opened, scan->names) : ERR_NOTFOUND;
+    return rc == ERR_NOTFOUND ? store_view_scan(scan->opened.view, scan->opened.key, NULL, visit_record, scan) : rc;
+}
+
+/* Adds what is in the directory as the transaction sees it. */
 static int read_names(struct scan *scan)
 {
     struct txn *txn = scan->txn;
-    unsigned char dir[STORE_DIR_SIZE];
-    int rc = begin_scan(scan, dir);
+    int rc = begin_scan(scan);
     if (rc != OK)
         return rc;
-    txn_note_read(txn, dir);
     for (size_t i = 0; i < txn->n_writes && !is_enough(scan); i++)
-        if (write_is_put(txn->writes[i]) && memcmp(txn->writes[i]->key, dir, sizeof dir) == 0)
+        if (write_is_put(txn->writes[i]) && memcmp(txn->writes[i]->key, scan->opened.key, STORE_DIR_SIZE) == 0)
             add_name(scan, txn->writes[i]->name);
-    struct store_view *view;
-    if (!is_enough(scan) && (rc = txn_view(txn, &view)) == OK)
-        rc = store_view_scan(view, dir, NULL, visit_record, scan);
+    if (!is_enough(scan))
+        rc = read_snapshot(scan);
     buf_close(&scan->name);
     return rc == ERR_BUSY && is_enough(scan) ? OK : rc;
 }
@@ -91,7 +111,7 @@ static int collect(struct scan *scan)
 
 int txn_names(struct txn *txn, const char *dir, struct names *names)
 {
-    return collect(&(struct scan){.txn = txn, .dir = dir, .names = names});
+    return collect(&(struct scan){.txn = txn, .dir = dir, .names = names, .may_use_index = true});
 }
 
 int txn_dirs(struct txn *txn, const char *dir, struct names *dirs, size_t *ret_others)
@@ -139,22 +159,17 @@ int txn_list_some(struct txn *txn, const char *dir, size_t max, json_t **ret_nam
 
 int txn_list_next(struct txn *txn, const char *dir, const char *after, size_t max, json_t **ret_names)
 {
-    unsigned char dir_key[STORE_DIR_SIZE], after_key[STORE_KEY_SIZE];
+    unsigned char after_key[STORE_KEY_SIZE];
     struct scan scan = {.txn = txn, .names = names_new(NULL, 0), .stop_at = max};
-    struct store_view *view;
     struct path path = {0};
     int rc = txn_path_dir(txn, dir, &path);
     scan.dir = path.text;
     if (rc == OK)
-        rc = begin_scan(&scan, dir_key);
+        rc = begin_scan(&scan);
     if (rc == OK && after != NULL)
-        rc = barrier_record_key(scan.barrier, path.text, after, after_key);
+        rc = barrier_record_key(scan.opened.barrier, path.text, after, after_key);
     if (rc == OK)
-        rc = txn_view(txn, &view);
-    if (rc == OK) {
-        txn_note_read(txn, dir_key);
-        rc = store_view_scan(view, dir_key, after != NULL ? after_key : NULL, visit_record, &scan);
-    }
+        rc = store_view_scan(scan.opened.view, scan.opened.key, after != NULL ? after_key : NULL, visit_record, &scan);
     buf_close(&scan.name);
     return to_json(rc == ERR_BUSY && is_enough(&scan) ? OK : rc, scan.names, ret_names);
 }

@@ -39,6 +39,7 @@
 #include "core/node/version.h"
 #include "core/records/request/request_run.h"
 #include "crypto/key_cache.h"
+#include "storage/txn/name_cache.h"
 #include "http/keep_alive.h"
 #include "plugin/host.h"
 #include "target/target.h"
@@ -277,6 +278,7 @@ void core_drop_caches(struct core *core)
     policy_cache_clear();
     shared_fetch_clear();
     key_cache_drop_all();
+    name_cache_drop_all(core->store);
     target_disconnect("");
     keep_alive_close_all();
     for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
@@ -342,6 +344,7 @@ static void *lifecycle(void *arg)
             trusted_ms = clock_steady_ms();
             join_trust_again(core);
             key_cache_drop_unused(trusted_ms - KEY_CACHE_IDLE_MS);
+            name_cache_drop_unused(core->store, trusted_ms - NAME_CACHE_IDLE_MS);
         }
         wait_for_change(core, !settled || holds_key);
     }

@@ -16,7 +16,7 @@ if(COFFER_FAILPOINTS AND TARGET test_storage_integrity)
     set_tests_properties(storage_integrity_notices PROPERTIES WILL_FAIL TRUE TIMEOUT 60 LABELS unit
                          ENVIRONMENT COFFER_FAILPOINTS=bug.miss_unchecked=error)
 endif()
-foreach(test barrier store damage compact memtable)
+foreach(test barrier store damage compact memtable paging)
     coffer_unit_test(storage_${test} SOURCES test_${test}.c LINK storage_fixture)
 endforeach()
 set_tests_properties(storage_damage PROPERTIES COST 100) # it begins early: nobody waits for it in the end

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * name_cache.h — the name indexes of the large directories that are being paged through (docs/decisions/0047).
+ * Each store has one. Threads: any.
+ */
+#ifndef COFFER_STORAGE_NAME_CACHE_H
+#define COFFER_STORAGE_NAME_CACHE_H
+
+#include "storage/state/store.h"
+#include "storage/txn/names.h"
+
+#define NAME_CACHE_IDLE_MS 60000
+
+struct name_cache;
+struct txn_dir;
+
+struct name_cache *name_cache_new(void);
+void name_cache_free(struct name_cache *cache);
+
+/*
+ * Fills a page as name_index_read() does, and builds an index first if that is worthwhile. ERR_NOTFOUND: the caller has
+ * to scan the directory. ERR_BUSY: the transaction has hit its bound.
+ */
+int name_cache_read(const struct txn_dir *dir, struct names *page) MUST_CHECK;
+
+/* Wipes every index; one that is in use, when that use ends. */
+void name_cache_drop_all(struct store *store);
+/* The same for those that were last used before this time of the steady clock. */
+void name_cache_drop_unused(struct store *store, int64_t before_ms);
+
+#endif
