@@ -9,9 +9,10 @@
 #define METHODS   "DELETE,GET,OPTIONS,POST,PUT,LIST,SCAN,PATCH"
 #define MAX_AGE_S "300"
 
+/* Browsers allow HEAD although METHODS does not name it. */
 static bool is_method(const char *method)
 {
-    static const char *const methods[] = {"DELETE", "GET", "OPTIONS", "POST", "PUT", "LIST", "SCAN", "PATCH"};
+    static const char *const methods[] = {"DELETE", "GET", "OPTIONS", "POST", "PUT", "LIST", "SCAN", "PATCH", "HEAD"};
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
         if (strcmp(methods[i], method) == 0)
             return true;

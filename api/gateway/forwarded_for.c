@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "api/gateway/forwarded_cert.h"
 #include "base/cidr.h"
 
 #define HEADER "x-forwarded-for"
@@ -88,11 +89,40 @@ static int take_address(const struct forwarded_rules *rules, struct http_call *c
     return OK;
 }
 
+static size_t count_headers(const struct http_call *call, const char *name)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < call->n_headers; i++)
+        n += strcmp(call->headers[i].name, name) == 0;
+    return n;
+}
+
+/* A certificate is public, so the header is as good as a login. The proxy's own certificate is never a client's. */
+static int take_certificate(const struct forwarded_rules *rules, struct http_call *call, struct arena *arena,
+                            struct refusal *refusal)
+{
+    const struct config_client_cert *config = &rules->client_cert;
+    const char *header = http_call_header(call, config->header), *chain = "";
+    if (count_headers(call, config->header) > 1)
+        return refuse(refusal, "too many values for client certificate header");
+    http_call_set_header(call, arena, config->header, NULL);
+    if (!is_authorized(rules, call->remote_addr))
+        return OK;
+    if (header != NULL && (config->keep_not_forwarded || http_call_header(call, HEADER) != NULL))
+        chain = forwarded_cert_decode(config->decoders, header, arena);
+    if (chain == NULL)
+        return refuse(refusal, "error decoding client certificate header: see x_forwarded_for_client_cert_decoders");
+    http_call_set_header(call, arena, CLIENT_CERTS, chain[0] != '\0' ? chain : NULL);
+    return OK;
+}
+
 int forwarded_for(const struct forwarded_rules *rules, struct http_call *call, struct arena *arena,
                   struct refusal *ret_refusal)
 {
     if (rules->n_authorized == 0)
         return OK;
+    if (rules->client_cert.header != NULL && take_certificate(rules, call, arena, ret_refusal) != OK)
+        return ERR_INVALID;
     if (http_call_header(call, HEADER) == NULL)
         return rules->reject_not_present
                    ? refuse(ret_refusal, "missing x-forwarded-for header and configured to reject when not present")

@@ -15,6 +15,7 @@
 #include "api/gateway/outcome.h"
 #include "api/gateway/probe.h"
 #include "api/gateway/redirect.h"
+#include "api/gateway/restrictions.h"
 #include "api/gateway/second_stop.h"
 #include "api/gateway/subprotocol.h"
 #include "api/gateway/subscribe.h"
@@ -144,6 +145,7 @@ static void on_done(struct request *req)
             warn_of_shared_address(front->gateway);
         forward_call(front->gateway->forward, front->call, req->opened);
     } else {
+        restrictions_redact(&front->gateway->config->listeners[front->call->listener], req);
         send_outcome(req, front->call, stop);
     }
     request_free(req);
@@ -180,12 +182,19 @@ static bool may_redirect_upload(const struct gateway *gateway, const struct http
            (stop == SECOND_STOP_FORMER_LEADER && redirect_is_loop(head->host, core_options(gateway->core)->api_addr));
 }
 
-/* Both for whom they are asked, as on_call() does. */
+/* What on_call() will do once the body has arrived. */
+static int admit_head(const struct gateway *gateway, struct http_call *head, struct arena *arena,
+                      struct refusal *refusal)
+{
+    int rc = restrictions_apply(&gateway->config->listeners[head->listener], head, arena, refusal);
+    return rc == OK ? forwarded_for(&gateway->forwarded_for[head->listener], head, arena, refusal) : rc;
+}
+
 static int may_upload(void *ctx, struct http_call *head, size_t size, struct arena *arena, const char **ret_location)
 {
     const struct gateway *gateway = ctx;
     struct refusal refusal;
-    int rc = forwarded_for(&gateway->forwarded_for[head->listener], head, arena, &refusal);
+    int rc = admit_head(gateway, head, arena, &refusal);
     const char *location = NULL;
     int status = rc == OK ? upload_ask(gateway->core, head, size, arena, &location) : refusal.status;
     if (status == 307 && !may_redirect_upload(gateway, head, location))
@@ -198,7 +207,7 @@ static int may_be_large(void *ctx, struct http_call *head, struct arena *arena)
 {
     const struct gateway *gateway = ctx;
     struct refusal refusal;
-    int rc = forwarded_for(&gateway->forwarded_for[head->listener], head, arena, &refusal);
+    int rc = admit_head(gateway, head, arena, &refusal);
     return rc == OK ? upload_ask_large(gateway->core, head) : refusal.status;
 }
 
@@ -235,20 +244,22 @@ static void on_call(void *ctx, struct http_call *call)
     struct gateway *gateway = ctx;
     const char *namespace = http_call_header(call, "x-vault-namespace");
     struct refusal refusal = {0};
-    struct arena arena;
+    struct arena *arena = http_call_arena(call);
     probe_note(gateway->probe, call);
     if (namespace != NULL && namespace[0] != '\0')
         http_call_add_header(call, "X-Vault-Namespace", namespace); /* is given back */
+    if (restrictions_apply(&gateway->config->listeners[call->listener], call, arena, &refusal) != OK) {
+        call_refuse(call, &refusal);
+        return;
+    }
     if (cors_answer(gateway->core, call))
         return;
     if (gateway->config->ui && ui_answer(gateway->core, !gateway->config->request_forwarding, call))
         return;
-    arena_init(&arena);
-    if (forwarded_for(&gateway->forwarded_for[call->listener], call, &arena, &refusal) == OK)
+    if (forwarded_for(&gateway->forwarded_for[call->listener], call, arena, &refusal) == OK)
         serve(gateway, call);
     else
         call_refuse(call, &refusal);
-    arena_close(&arena);
 }
 
 /* ---- Starting and stopping ---- */
@@ -270,6 +281,7 @@ static struct forwarded_rules to_rules(const struct config_listener *from)
         .hop_skips = from->x_forwarded_for_hop_skips,
         .reject_not_authorized = from->x_forwarded_for_reject_not_authorized,
         .reject_not_present = from->x_forwarded_for_reject_not_present,
+        .client_cert = from->client_cert,
     };
 }
 
@@ -315,6 +327,7 @@ static struct http_listener to_listener(const struct config_listener *from, cons
         .max_version = from->tls_max_version,
         .client_ca_file = from->tls_client_ca_file,
         .ciphers = from->tls_cipher_suites,
+        .groups = from->tls_groups,
         .require_client_cert = from->tls_require_and_verify_client_cert,
         .no_client_certs = from->tls_disable_client_certs,
         .max_request_size = from->max_request_size < 0 ? HTTP_BODY_MAX : (size_t)from->max_request_size,

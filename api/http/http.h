@@ -57,6 +57,7 @@ struct http_listener {
     const char *cert_file, *key_file;
     const char *min_version, *max_version; /* "tls12", "tls13"; NULL: those */
     const char *ciphers;                   /* of TLS 1.2, by their names in the standard, "A,B"; NULL: the usual */
+    const char *groups;                    /* for key exchange, by OpenSSL's names, "A:B"; NULL: its default */
     const char *client_ca_file;
     bool require_client_cert; /* one of that authority's; otherwise it may be anybody's, or none */
     bool no_client_certs;     /* nobody is asked for one */
@@ -95,6 +96,10 @@ struct http_call {
 };
 
 const char *http_call_header(const struct http_call *call, const char *lower_name);
+/* Memory that lives as long as a call that the handler was given. On the call's thread. */
+struct arena *http_call_arena(struct http_call *call);
+/* Replaces the request's headers of this name; a NULL value removes them. Both texts are borrowed. */
+void http_call_set_header(struct http_call *call, struct arena *arena, const char *lower_name, const char *value);
 /* A header that the answer will have, whoever gives it. Copies both. At most HTTP_ADDED_MAX. */
 void http_call_add_header(struct http_call *call, const char *name, const char *value);
 #define HTTP_ADDED_MAX 8

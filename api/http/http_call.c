@@ -306,6 +306,24 @@ const char *http_call_header(const struct http_call *call, const char *lower_nam
     return NULL;
 }
 
+struct arena *http_call_arena(struct http_call *pub)
+{
+    return &H2O_STRUCT_FROM_MEMBER(struct call, pub, pub)->arena;
+}
+
+void http_call_set_header(struct http_call *call, struct arena *arena, const char *lower_name, const char *value)
+{
+    struct http_header *headers = arena_alloc(arena, (call->n_headers + 1) * sizeof *headers);
+    size_t n = 0;
+    for (size_t i = 0; i < call->n_headers; i++)
+        if (strcmp(call->headers[i].name, lower_name) != 0)
+            headers[n++] = call->headers[i];
+    if (value != NULL)
+        headers[n++] = (struct http_header){lower_name, value};
+    call->headers = headers;
+    call->n_headers = n;
+}
+
 void http_call_add_header(struct http_call *pub, const char *name, const char *value)
 {
     struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);

@@ -70,7 +70,7 @@ struct listener {
     char *address;
     int file_fd; /* of a socket in the file system, which all workers share; or -1 */
     bool is_tls, require_client_cert, no_client_certs;
-    char *cert_file, *key_file, *min_version, *max_version, *client_ca_file, *ciphers;
+    char *cert_file, *key_file, *min_version, *max_version, *client_ca_file, *ciphers, *groups;
     size_t body_max;
     int64_t reply_ms;
     enum http_proxy proxy;

@@ -33,6 +33,7 @@ static int listener_init(struct listener *listener, const struct http_listener *
     listener->max_version = copy_text(from->max_version);
     listener->client_ca_file = copy_text(from->client_ca_file);
     listener->ciphers = copy_text(from->ciphers);
+    listener->groups = copy_text(from->groups);
     listener->body_max = from->max_request_size > 0 ? from->max_request_size : HTTP_BODY_MAX_DEFAULT;
     listener->proxy = from->proxy;
     listener->status_headers = from->status_headers;
@@ -60,6 +61,7 @@ static void listener_close(struct listener *listener)
     free(listener->max_version);
     free(listener->client_ca_file);
     free(listener->ciphers);
+    free(listener->groups);
     for (size_t i = 0; i < listener->n_proxy_authorized; i++)
         free(listener->proxy_authorized[i]);
     free(listener->proxy_authorized);

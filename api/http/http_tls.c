@@ -125,6 +125,26 @@ static int set_ciphers(SSL_CTX *ssl, const struct listener *listener, struct err
     return rc;
 }
 
+/* Tries the groups one by one, since OpenSSL refuses a whole list for one that it lacks. */
+static int set_groups(SSL_CTX *ssl, const struct listener *listener, struct err *err)
+{
+    struct buf names = BUF_INIT;
+    char *list = must_have(strdup(listener->groups)), *rest = list, *group;
+    while ((group = strtok_r(rest, ":", &rest)) != NULL) {
+        size_t len = names.len;
+        buf_printf(&names, "%s%s", len > 0 ? ":" : "", group);
+        if (SSL_CTX_set1_groups_list(ssl, buf_str(&names)) == 1)
+            continue;
+        log_warn("http", "listener %s: the key exchange %s is unavailable or repeated", listener->address, group);
+        names.len = len;
+    }
+    bool is_set = names.len > 0 && SSL_CTX_set1_groups_list(ssl, buf_str(&names)) == 1;
+    ERR_clear_error();
+    free(list);
+    buf_close(&names);
+    return is_set ? OK : err_set(err, ERR_INVALID, "this OpenSSL has none of tls_key_exchange_preferences");
+}
+
 /* ---- Certificates of clients ---- */
 
 static bool put_certificate(struct buf *text, X509 *certificate)
@@ -296,6 +316,8 @@ int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct e
     SSL_CTX_set_num_tickets(ssl, 0); /* but not with TLS 1.3: there a ticket costs more than its use would save */
     SSL_CTX_set_info_callback(ssl, on_state);
     rc = set_ciphers(ssl, listener, err);
+    if (rc == OK && listener->groups != NULL)
+        rc = set_groups(ssl, listener, err);
     if (rc == OK)
         rc = set_versions(ssl, listener, err);
     if (rc == OK)

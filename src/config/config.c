@@ -430,6 +430,10 @@ static void free_listener(struct config_listener *listener)
     free(listener->tls_max_version);
     free(listener->tls_client_ca_file);
     free(listener->tls_cipher_suites);
+    free(listener->tls_groups);
+    free(listener->metrics_path);
+    free(listener->chroot_namespace);
+    free(listener->client_cert.header);
     free(listener->proxy_protocol_behavior);
     free_blocks(&listener->proxy_protocol_authorized_addrs);
     free_blocks(&listener->x_forwarded_for_authorized_addrs);

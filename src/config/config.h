@@ -24,6 +24,23 @@ struct config_header {
     char *name, *value;
 };
 
+/* The steps from a proxy's header to certificates in base64. */
+enum cert_decoder {
+    CERT_DECODER_END,
+    CERT_DECODER_URL,
+    CERT_DECODER_PEM,
+    CERT_DECODER_RFC9440,
+    CERT_DECODER_ENVOY,
+    CERT_DECODER_BASE64
+};
+#define CERT_DECODERS_MAX 8
+
+struct config_client_cert {
+    char *header; /* in lower case; NULL: certificates come from TLS only */
+    enum cert_decoder decoders[CERT_DECODERS_MAX + 1];
+    bool keep_not_forwarded; /* the header counts without X-Forwarded-For, too */
+};
+
 struct config_listener {
     bool is_unix;                                   /* a socket in the file system, clear if it has no certificate */
     char *address;                                  /* "127.0.0.1:8200", or the path of that socket */
@@ -32,10 +49,15 @@ struct config_listener {
     bool tls_disable;
     char *tls_cert_file, *tls_key_file, *tls_min_version, *tls_max_version, *tls_client_ca_file, *tls_cipher_suites;
     bool tls_require_and_verify_client_cert, tls_disable_client_certs;
+    char *tls_groups; /* tls_key_exchange_preferences by OpenSSL's names, "A:B"; or NULL */
     bool tls_auto_reload;
     int64_t tls_auto_reload_interval_s;             /* 0: the default */
     bool unauthenticated_metrics_access;            /* of its telemetry stanza */
     bool unauthenticated_in_flight_requests_access; /* of its inflight_requests_logging stanza */
+    bool metrics_only, disallow_metrics;
+    char *metrics_path, *chroot_namespace; /* or NULL */
+    bool redact_addresses, redact_cluster_name, redact_version, disable_replication_status_endpoints;
+    struct config_client_cert client_cert;
     /* Both true if not given. */
     bool disable_unauthed_rekey_endpoints, disable_unauthed_generate_root_endpoints;
     int64_t max_request_size;  /* 0: the usual; -1: none */

@@ -46,6 +46,9 @@ const struct config_key config_listener_keys[] = {
     {"tls_cipher_suites", KEY_TEXT, LISTENER(tls_cipher_suites), NULL, "all strong ones",
      "Cipher suites for TLS 1.2, separated by commas, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Weak ones are "
      "ignored."},
+    {"tls_key_exchange_preferences", KEY_TEXTS, 0, NULL, "those of OpenSSL",
+     "The only key exchanges to accept: `X25519`, `CurveP256`, `CurveP384`, `CurveP521`, and with OpenSSL 3.5 "
+     "`X25519MLKEM768`, `SecP256r1MLKEM768`, `SecP384r1MLKEM1024`. At least one must be available."},
     {"tls_client_ca_file", KEY_TEXT, LISTENER(tls_client_ca_file), NULL, NULL,
      "File with the CA certificates that verify client certificates."},
     {"tls_require_and_verify_client_cert", KEY_BOOL, LISTENER(tls_require_and_verify_client_cert), NULL, "`false`",
@@ -77,6 +80,23 @@ const struct config_key config_listener_keys[] = {
      "`false`", "Refuse requests with `X-Forwarded-For` from other addresses, instead of ignoring the header."},
     {"x_forwarded_for_reject_not_present", KEY_BOOL, LISTENER(x_forwarded_for_reject_not_present), NULL, "`false`",
      "Refuse requests without `X-Forwarded-For`."},
+    {"x_forwarded_for_client_cert_header", KEY_TEXT, LISTENER(client_cert.header), NULL, NULL,
+     "Header in which those load balancers send the [client's "
+     "certificate](../listeners.md#client-certificates-from-a-proxy)."},
+    {"x_forwarded_for_client_cert_decoders", KEY_TEXTS, 0, NULL, "none: DER in base64",
+     "How to decode that header, in order: `URL`, `PEM`, `RFC9440`, `Envoy`. Vault's `DER` and `BASE64` work too."},
+    {"x_forwarded_for_client_cert_keep_not_forwarded", KEY_BOOL, LISTENER(client_cert.keep_not_forwarded), NULL,
+     "`false`", "Use that header also in requests without `X-Forwarded-For`."},
+    {"x_forwarded_for_client_cert_keep_unauthorized", KEY_WARN, 0, NULL, NULL, NULL},
+    {"chroot_namespace", KEY_TEXT, LISTENER(chroot_namespace), NULL, NULL,
+     "Namespace that all requests are [relative to](../listeners.md#a-port-for-one-namespace)."},
+    {"redact_addresses", KEY_BOOL, LISTENER(redact_addresses), NULL, "`false`",
+     "Return empty addresses from `sys/leader`. Redirects still name the leader."},
+    {"redact_cluster_name", KEY_BOOL, LISTENER(redact_cluster_name), NULL, "`false`",
+     "Return an empty `cluster_name` from `sys/health`, `sys/seal-status` and `sys/unseal`."},
+    {"redact_version", KEY_BOOL, LISTENER(redact_version), NULL, "`false`", "The same for `version` and `build_date`."},
+    {"disable_replication_status_endpoints", KEY_BOOL, LISTENER(disable_replication_status_endpoints), NULL, "`false`",
+     "Answer requests below `sys/replication` with 404."},
     /* The limits on slow clients are fixed, and stricter than these usually are. */
     {"http_idle_timeout", KEY_OTHER, 0, NULL, NULL, NULL},
     {"http_read_header_timeout", KEY_OTHER, 0, NULL, NULL, NULL},
@@ -91,7 +111,8 @@ const struct config_key config_listener_keys[] = {
      "`true`", "Require a token for [generating a root token](../keys.md)."},
     {"telemetry", KEY_BLOCK, 0, NULL, NULL,
      "`unauthenticated_metrics_access = true`: serve [metrics](../metrics.md) without a token, also on a sealed node. "
-     "Default: `false`."}, /* config_telemetry.c */
+     "`metrics_only`, `metrics_path` and `disallow_metrics` give them [a port of their "
+     "own](../listeners.md#a-port-for-metrics). All are off by default."}, /* config_access.c */
     {"profiling", KEY_OTHER, 0, NULL, NULL, NULL},
     {"inflight_requests_logging", KEY_BLOCK, 0, NULL, NULL,
      "`unauthenticated_in_flight_requests_access = true`: serve `sys/in-flight-req` without a token. Default: "
@@ -167,26 +188,6 @@ static void raise_least_tls(const char *file, int line, struct config_listener *
     strcpy(least, "tls12");
 }
 
-static int read_openings(const char *file, const struct hcl_body *body, struct config_listener *listener,
-                         struct err *err)
-{
-    const struct {
-        const char *stanza, *flag;
-        bool *is_open;
-    } openings[] = {
-        {"telemetry", "unauthenticated_metrics_access", &listener->unauthenticated_metrics_access},
-        {"inflight_requests_logging", "unauthenticated_in_flight_requests_access",
-         &listener->unauthenticated_in_flight_requests_access},
-    };
-    int rc = OK;
-    for (size_t i = 0; rc == OK && i < sizeof openings / sizeof *openings; i++) {
-        const struct hcl_item *item = hcl_find(body, openings[i].stanza);
-        if (item != NULL)
-            rc = config_read_opening(file, item, openings[i].flag, openings[i].is_open, err);
-    }
-    return rc;
-}
-
 /* What is known of it as it was written, to be shown. */
 static json_t *stated_settings(const struct hcl_body *body)
 {
@@ -229,7 +230,7 @@ int config_read_listener(const char *file, const struct hcl_item *item, struct c
                            "listener type \"%.64s\" is not supported; there are \"tcp\" and \"unix\"", type);
     int rc = config_read_keys(file, item->body, config_listener_keys, listener, err);
     if (rc == OK)
-        rc = read_openings(file, item->body, listener, err);
+        rc = config_read_access(file, item, listener, err);
     const struct hcl_item *headers = hcl_find(item->body, "custom_response_headers");
     if (rc == OK && headers != NULL)
         rc = config_read_headers(file, headers, listener, err);

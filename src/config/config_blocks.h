@@ -36,8 +36,9 @@ int config_read_registration(const char *file, const struct hcl_item *item, stru
                              struct err *err) MUST_CHECK;
 void config_free_registration(struct config_registration *registration);
 void config_free_telemetry(struct config_telemetry *telemetry);
-int config_read_opening(const char *file, const struct hcl_item *item, const char *flag, bool *ret_is_open,
-                        struct err *err) MUST_CHECK;
+/* Reads a listener's lists and inner blocks, after config_listener_keys. */
+int config_read_access(const char *file, const struct hcl_item *block, struct config_listener *listener,
+                       struct err *err) MUST_CHECK;
 /* Sets the listener's headers. */
 int config_read_headers(const char *file, const struct hcl_item *item, struct config_listener *listener,
                         struct err *err) MUST_CHECK;

@@ -16,6 +16,16 @@ static const struct config_listener *first_tcp(const struct config *config)
     return NULL;
 }
 
+/* Redirects must not lead to a port that serves only metrics. */
+static const struct config_listener *first_api(const struct config *config)
+{
+    for (size_t i = 0; i < config->n_listeners; i++) {
+        if (!config->listeners[i].is_unix && !config->listeners[i].metrics_only)
+            return &config->listeners[i];
+    }
+    return first_tcp(config);
+}
+
 static void cut_slashes(char *url)
 {
     size_t len = strlen(url);
@@ -30,7 +40,7 @@ bool config_has_place(const struct config *config)
 
 void config_find_api_addr(const struct config *config, char *ret, size_t size)
 {
-    const struct config_listener *listener = first_tcp(config);
+    const struct config_listener *listener = first_api(config);
     if (config->api_addr != NULL || listener == NULL)
         snprintf(ret, size, "%s", config->api_addr != NULL ? config->api_addr : "");
     else

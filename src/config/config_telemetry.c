@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * config_telemetry.c — the server's telemetry stanza, and a listener's that open paths to everybody.
+ * config_telemetry.c — the server's telemetry stanza.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -79,25 +79,5 @@ int config_read_telemetry(const char *file, const struct hcl_item *item, struct 
     config->prometheus_disable = telemetry.prometheus_retention_s == 0;
     config_free_telemetry(&config->telemetry);
     config->telemetry = telemetry.push;
-    return rc;
-}
-
-/* A listener's stanza is a block in HCL and a value in JSON. */
-int config_read_opening(const char *file, const struct hcl_item *item, const char *flag, bool *ret_is_open,
-                        struct err *err)
-{
-    const char *name;
-    json_t *value, *settings = config_stanza(item);
-    int rc = OK;
-    if (settings == NULL)
-        rc = config_fail(err, file, item->line, "write it as %s { … }, once", item->key);
-    json_object_foreach(settings, name, value)
-    {
-        if (strcmp(name, flag) != 0)
-            config_warn(file, item->line, "%s: \"%.64s\" has no effect here", item->key, name);
-        else if (!config_read_flag(value, ret_is_open))
-            rc = config_fail(err, file, item->line, "\"%s\" must be true or false", flag);
-    }
-    json_decref(settings);
     return rc;
 }

@@ -553,6 +553,13 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A recovery with `peers.json` puts expired leases in quarantine instead of revoking them.",
      .advice = "For the old behaviour, add `coffer operator raft quarantine revoke` to your procedure.",
      .page = "recovery.md"},
+    {.id = "listener-restrictions",
+     .from = UP_TO_A63F8F64,
+     .change = "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, "
+               "`tls_key_exchange_preferences`, `chroot_namespace`, `redact_*`, `disable_replication_status_endpoints` "
+               "and `x_forwarded_for_client_cert_*`. They were ignored with a warning.",
+     .advice = "If the log warns of one of these at the start, check that you want it.",
+     .page = "listeners.md"},
     {.id = "health-codes",
      .from = UP_TO_A63F8F64,
      .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "

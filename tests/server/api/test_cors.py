@@ -67,3 +67,8 @@ def test_what_cannot_stand_in_a_header_is_refused(root, body):
 def test_a_page_may_patch(server: Node, allowed: Client) -> None:
     answer = ask(server.client(), "OPTIONS", "secret/data/a", **{"Access-Control-Request-Method": "PATCH"}).ok(200)
     assert "PATCH" in answer.headers["Access-Control-Allow-Methods"].split(",")
+
+
+def test_a_page_may_ask_for_head(allowed, server):
+    answer = ask(server.client(), "OPTIONS", "sys/health", **{"Access-Control-Request-Method": "HEAD"}).ok(200)
+    assert answer.headers["Access-Control-Allow-Origin"] == ORIGIN

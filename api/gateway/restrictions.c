@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/gateway/restrictions.h"
+
+#include <string.h>
+
+#include "api/gateway/path.h"
+#include "base/url.h"
+
+#define METRICS "/v1/sys/metrics"
+
+static int refuse(struct refusal *refusal, int status, const char *text)
+{
+    *refusal = (struct refusal){.status = status, .text = text};
+    return ERR_DENIED;
+}
+
+/* Compares the path as the router will see it. One that cannot be decoded is refused later. */
+static bool is_under(const struct http_call *call, const char *prefix)
+{
+    char path[REQUEST_PATH_MAX + 1];
+    return strncmp(call->path, "/v1/", 4) == 0 && path_canonical(call->path + 4, path, sizeof path, NULL) == OK &&
+           url_is_among(path, (const char *const[]){prefix, NULL});
+}
+
+/* False if the header leads out of the root. */
+static bool prefix_namespace(struct http_call *call, const char *header, const char *root, struct arena *arena)
+{
+    const char *asked = call_namespace(http_call_header(call, header), arena);
+    http_call_set_header(call, arena, header, arena_join(arena, call_namespace(root, arena), asked, NULL));
+    return strstr(arena_join(arena, "/", asked, NULL), "/../") == NULL;
+}
+
+static bool enter_chroot(struct http_call *call, const char *root, struct arena *arena)
+{
+    static const char of_login[] = "x-vault-inline-auth-namespace";
+    if (strcmp(call->path, "/v1/sys/health") == 0) /* load balancers need it, and no namespace has it */
+        return true;
+    return prefix_namespace(call, "x-vault-namespace", root, arena) &&
+           (http_call_header(call, of_login) == NULL || prefix_namespace(call, of_login, root, arena));
+}
+
+int restrictions_apply(const struct config_listener *listener, struct http_call *call, struct arena *arena,
+                       struct refusal *ret_refusal)
+{
+    if (listener->metrics_only) {
+        if (strcmp(call->path, listener->metrics_path != NULL ? listener->metrics_path : METRICS) != 0)
+            return refuse(ret_refusal, 404, "this listener only serves the metrics endpoint");
+        if (http_call_header(call, "x-vault-inline-auth-path") != NULL)
+            return refuse(ret_refusal, 403, "this listener only serves the metrics endpoint, and no logins");
+        call->path = METRICS;
+    }
+    if (listener->disallow_metrics && is_under(call, "sys/metrics"))
+        return refuse(ret_refusal, 403, "metrics endpoint is disabled for this listener");
+    if (listener->disable_replication_status_endpoints && is_under(call, "sys/replication"))
+        return refuse(ret_refusal, 404, NULL);
+    if (listener->chroot_namespace != NULL && !enter_chroot(call, listener->chroot_namespace, arena))
+        return refuse(ret_refusal, 404, "namespace not found");
+    return OK;
+}
+
+void restrictions_redact(const struct config_listener *listener, struct request *req)
+{
+    static const char *const paths[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal", NULL};
+    const struct {
+        const char *name;
+        bool is_redacted;
+    } fields[] = {
+        {"leader_address", listener->redact_addresses},  {"leader_cluster_address", listener->redact_addresses},
+        {"cluster_name", listener->redact_cluster_name}, {"version", listener->redact_version},
+        {"build_date", listener->redact_version},
+    };
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        if (fields[i].is_redacted && url_is_among(req->path, paths) &&
+            json_object_get(req->reply, fields[i].name) != NULL)
+            json_object_set_new(req->reply, fields[i].name, json_string(""));
+}

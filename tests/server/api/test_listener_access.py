@@ -1,0 +1,233 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a listener serves, and whose certificate a request has. Only a forwarding standby has these listeners."""
+import base64
+import shutil
+import socket
+import ssl
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import pytest
+import urllib3
+
+from lib import settings
+from lib.client import Answer, Client
+from lib.process import Process, wait_for
+
+pytestmark = [pytest.mark.coffer_only, pytest.mark.quick]
+
+FORWARDED = ("X-Forwarded-For", "192.0.2.1")
+
+
+def behind_proxy(decoders: str, address: str = "127.0.0.1") -> str:
+    return (f'x_forwarded_for_authorized_addrs = "{address}"\nx_forwarded_for_client_cert_header = "Client-Cert"\n'
+            f"x_forwarded_for_client_cert_decoders = {decoders}")
+
+
+LISTENERS = {
+    "metrics": "telemetry { unauthenticated_metrics_access = true }\ntelemetry { metrics_only = true }",
+    "metrics-path": 'telemetry {\nmetrics_only = true\nmetrics_path = "/metrics"\n}',
+    "no-metrics": "telemetry { disallow_metrics = true }",
+    "groups": 'tls_key_exchange_preferences = ["X25519MLKEM768", "CurveP384"]',
+    "chroot": 'chroot_namespace = "team"',
+    "redacted": "redact_addresses = true\nredact_cluster_name = true\nredact_version = true\ndisable_replication_status_endpoints = true",
+    "pem": behind_proxy('["URL", "PEM"]'),
+    "vault": behind_proxy('"URL,DER"') + "\nx_forwarded_for_client_cert_keep_not_forwarded = true",
+    "envoy": behind_proxy('["Envoy", "PEM"]'),
+    "rfc9440": behind_proxy('["RFC9440"]'),
+    "elsewhere": behind_proxy('["URL", "PEM"]', "192.0.2.0/24"),
+}
+
+
+class Site:
+    def __init__(self, nodes: Any) -> None:
+        self.ca_file = nodes.authority.ca_file
+        self.files = {name: nodes.authority.issue(name) for name in ("app", "proxy")}
+        self.ports = {name: settings.free_port() for name in LISTENERS}
+        cluster = nodes.cluster(1).ready()
+        self.root = cluster.root
+        self.standby = cluster.add_node("standby", config_extra="ui = true\nrequest_forwarding = true\n" + self.listeners())
+        cluster.join(self.standby, non_voter=True)
+        self.root.write("sys/auth/cert", type="cert").ok(204)
+        self.root.write("auth/cert/certs/any", certificate=Path(self.ca_file).read_text()).ok()
+        wait_for("the standby forwards", lambda: self.client("pem").read("sys/mounts").status == 200)
+
+    def listeners(self) -> str:
+        cert, key = self.files["proxy"]
+        return "".join(f'listener "tcp" {{\naddress = "127.0.0.1:{self.ports[name]}"\ntls_cert_file = "{cert}"\n'
+                       f'tls_key_file = "{key}"\n{text}\n}}\n' for name, text in LISTENERS.items())
+
+    def client(self, listener: str, anonymous: bool = False) -> Client:
+        return Client(f"https://127.0.0.1:{self.ports[listener]}", self.ca_file, None if anonymous else self.root.token)
+
+    def escaped(self, name: str = "app") -> str:
+        return quote(Path(self.files[name][0]).read_text(), safe="")
+
+    def login(self, listener: str, *headers: tuple[str, str], shows: str | None = "proxy", curve: str | None = None) -> Answer:
+        context = ssl.create_default_context(cafile=self.ca_file)
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        if shows:
+            context.load_cert_chain(*self.files[shows])
+        if curve:
+            context.set_ecdh_curve(curve)
+        with urllib3.HTTPSConnectionPool("127.0.0.1", self.ports[listener], ssl_context=context, retries=False, timeout=60) as pool:
+            return Answer("login", pool.urlopen("POST", "/v1/auth/cert/login", headers=urllib3.HTTPHeaderDict(headers)))
+
+
+@pytest.fixture(scope="module")
+def site(shared_nodes: Any) -> Site:
+    return Site(shared_nodes)
+
+
+def name_of(login: Answer) -> str:
+    return login.ok(200).auth["metadata"]["common_name"]
+
+
+# ---- Restrictions ----
+
+def test_a_port_for_metrics_serves_nothing_else(site: Site) -> None:
+    site.client("metrics", anonymous=True).read("sys/metrics").ok(200)
+    for path in ("sys/mounts", "sys/health", "/ui/", "/", "sys/metrics/../mounts"):
+        site.client("metrics").read(path).refused(404, "only serves the metrics")
+    site.client("metrics").request("GET", "sys/metrics", headers={"X-Vault-Inline-Auth-Path": "auth/cert/login"}).refused(403)
+
+
+def test_metrics_at_another_path_still_need_a_token(site: Site) -> None:
+    assert b"# TYPE" in site.client("metrics-path").read("/metrics", format="prometheus").ok(200).raw
+    site.client("metrics-path", anonymous=True).read("/metrics").refused(403)
+    site.client("metrics-path").read("sys/metrics").refused(404)
+
+
+def test_disallowed_metrics_are_refused_however_the_path_is_spelled(site: Site) -> None:
+    client = site.client("no-metrics")
+    client.read("sys/mounts").ok(200)
+    for path in ("sys/metrics", "sys/metrics/", "sys/%6detrics", "sys%2fmetrics"):
+        client.read(path).refused(403, "metrics endpoint is disabled")
+    client.read("root/sys/metrics").refused(404)
+    client.within("sys").read("metrics").refused(404)
+
+
+def test_only_the_listed_key_exchanges_are_accepted(site: Site) -> None:
+    site.login("groups", curve="secp384r1").ok(200)
+    with pytest.raises(urllib3.exceptions.SSLError):
+        site.login("groups", curve="prime256v1")
+
+
+@pytest.mark.parametrize("setting", ["tls_key_exchange_preferences", "x_forwarded_for_client_cert_decoders"])
+def test_an_unknown_name_in_a_list_keeps_the_server_from_starting(nodes: Any, setting: str) -> None:
+    node = nodes.node(listener_extra=f'{setting} = ["Rot13"]', start=False)
+    node.config_file.write_text(node.config())
+    done = node.cli("operator", "validate-config", f"-config={node.config_file}")
+    assert done.returncode != 0
+    assert '"Rot13" is not supported' in done.stdout + done.stderr
+
+
+def test_requests_stay_below_a_listeners_namespace(site: Site) -> None:
+    site.root.write("sys/namespaces/team").ok(200)
+    client = site.client("chroot")
+    client.write("sys/namespaces/inner").ok(200)
+    client.within("inner").write("sys/mounts/mine", type="kv").ok(204)
+    assert "mine/" in site.root.within("team/inner").read("sys/mounts").ok(200).data
+    assert "cert/" not in client.within("root").read("sys/auth").ok(200).data
+    for namespace in ("..", "inner/../..", "a../../.."):
+        client.within(namespace).read("sys/auth").refused(404)
+    client.read("sys/storage/raft/configuration").refused(400)
+    client.read("sys/health", standbyok="true").ok(200)
+
+
+@pytest.mark.parametrize(("path", "fields"), [("sys/health", "version cluster_name"), ("sys/seal-status", "version build_date cluster_name"),
+                                              ("sys/leader", "leader_address leader_cluster_address")])
+def test_a_listener_redacts_the_status(site: Site, path: str, fields: str) -> None:
+    for field in fields.split():
+        assert site.client("redacted", anonymous=True).read(path).json[field] == ""
+    assert site.client("pem", anonymous=True).read(path).json[fields.split()[0]] != ""
+    site.client("redacted").read("sys/replication/status").refused(404)
+
+
+# ---- Certificates in headers ----
+
+def test_the_certificate_in_each_kind_of_header_logs_in(site: Site) -> None:
+    pem, ca = Path(site.files["app"][0]).read_text(), Path(site.ca_file).read_text()
+    for listener, header in (("pem", quote(pem + ca, safe="+=/")),  # an ALB
+                             ("vault", site.escaped()),
+                             ("rfc9440", f":{base64.b64encode(ssl.PEM_cert_to_DER_cert(pem)).decode()}:"),
+                             ("envoy", f'Hash=00;Cert="{quote(pem)}";Subject="CN=a,O=\\";Cert=x";URI=spiffe://a/b'),
+                             ("envoy", f'Cert="{quote(pem)}";Chain="{quote(pem + ca)}"')):
+        assert name_of(site.login(listener, FORWARDED, ("Client-Cert", header))) == "app"
+
+
+def test_a_proxys_own_certificate_is_not_the_clients(site: Site) -> None:
+    for headers in ([], [FORWARDED], [FORWARDED, ("Client-Cert", "")]):
+        site.login("pem", *headers).refused(400)
+
+
+def test_the_header_needs_x_forwarded_for_unless_the_listener_waives_it(site: Site) -> None:
+    site.login("pem", ("Client-Cert", site.escaped())).refused(400)
+    assert name_of(site.login("vault", ("Client-Cert", site.escaped()))) == "app"
+
+
+@pytest.mark.parametrize("listener", ["elsewhere", "no-metrics"])
+def test_the_header_of_anybody_but_a_proxy_is_ignored(site: Site, listener: str) -> None:
+    assert name_of(site.login(listener, FORWARDED, ("Client-Cert", site.escaped()))) == "proxy"
+
+
+def test_an_ambiguous_or_malformed_header_is_refused(site: Site) -> None:
+    app, other = site.escaped(), site.escaped("proxy")
+    site.login("pem", FORWARDED, ("Client-Cert", app), ("Client-Cert", app)).refused(400, "too many values")
+    for listener, header in (("pem", "%zz"), ("pem", app[:-30]), ("pem", f"{app},{app}"), ("pem", app * 11), ("rfc9440", ":"),
+                             ("envoy", f'Cert="{app}",Hash=00'), ("envoy", f'Cert="{app}";Cert="{other}"'),
+                             ("envoy", f'Cert="{app}";URI=a;Chain={other}'), ("envoy", f'Cert="{app}')):
+        site.login(listener, FORWARDED, ("Client-Cert", header)).refused(400, "error decoding client certificate header")
+
+
+NGINX = """daemon off; master_process off; pid nginx.pid; events {{}}
+http {{
+  access_log off; client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .; scgi_temp_path .;
+  server {{
+    listen 127.0.0.1:{port} ssl; ssl_certificate {bundle}; ssl_certificate_key {bundle};
+    ssl_verify_client optional_no_ca;
+    location / {{
+      proxy_pass https://127.0.0.1:{pem}; proxy_ssl_certificate {bundle}; proxy_ssl_certificate_key {bundle};
+      proxy_set_header X-Forwarded-For $remote_addr;
+      proxy_set_header Client-Cert $ssl_client_escaped_cert;
+    }}
+  }}
+}}
+"""
+HAPROXY = """global
+  maxconn 50
+listen coffer
+  mode http
+  bind 127.0.0.1:{port} ssl crt {bundle} verify optional ca-file {ca}
+  option forwardfor
+  http-request set-header Client-Cert :%[ssl_c_der,base64]:
+  server standby 127.0.0.1:{rfc9440} ssl ca-file {ca} crt {bundle}
+"""
+
+
+@pytest.fixture(params=["nginx", "haproxy"])
+def proxy(request: pytest.FixtureRequest, site: Site, tmp_path: Path) -> Iterator[str]:
+    name, bundle, config = request.param, tmp_path / "bundle.pem", tmp_path / "proxy.conf"
+    if not shutil.which(name):
+        pytest.skip(f"{name} is not installed")
+    port = settings.free_port()
+    bundle.write_text("".join(Path(file).read_text() for file in site.files["proxy"]))
+    config.write_text((NGINX if name == "nginx" else HAPROXY).format(port=port, bundle=bundle, ca=site.ca_file, **site.ports))
+    options = ["-e", "stderr", "-p", tmp_path, "-c"] if name == "nginx" else ["-db", "-f"]
+    process = Process([name, *options, config], tmp_path / "proxy.log")
+    site.ports[name] = port
+    yield name
+    process.kill()
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def test_a_client_logs_in_through_a_proxy_that_terminates_tls(site: Site, proxy: str) -> None:
+    wait_for("the proxy listens", lambda: is_listening(site.ports[proxy]))
+    assert name_of(site.login(proxy, shows="app")) == "app"
+    site.login(proxy, ("Client-Cert", site.escaped()), shows=None).refused(400, "client certificate")
