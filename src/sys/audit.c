@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "core/engine/field.h"
 #include "core/records/audit/audit.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
@@ -38,7 +39,10 @@ int sys_audit_list(struct request *req)
 
 int sys_audit_write(struct request *req)
 {
-    return audit_enable(req, device_path(req), request_data(req));
+    json_t *params = json_copy(request_data(req));
+    request_own(req, params);
+    json_object_set_new(params, "options", field_to_map(json_object_get(params, "options")));
+    return audit_enable(req, device_path(req), params);
 }
 
 int sys_audit_delete(struct request *req)

@@ -197,11 +197,25 @@ json_t *field_to_ints(const json_t *value)
     return ints;
 }
 
-static json_t *to_map(const json_t *value)
+static json_t *to_object(const json_t *value)
 {
     if (json_is_object(value))
         return json_incref((json_t *)value);
     return json_is_null(value) ? json_object() : NULL;
+}
+
+json_t *field_to_map(const json_t *value)
+{
+    if (!json_is_array(value))
+        return to_object(value);
+    json_t *map = json_object();
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (json_object_update(map, json_array_get(value, i)) != 0) {
+            json_decref(map);
+            return NULL;
+        }
+    }
+    return map;
 }
 
 static bool add_pair(json_t *map, const char *pair)
@@ -231,7 +245,7 @@ static json_t *kv_of_pairs(json_t *pairs)
 
 static json_t *to_kv(const json_t *value)
 {
-    json_t *source = to_map(value), *map, *item;
+    json_t *source = field_to_map(value), *map, *item;
     if (source == NULL)
         return kv_of_pairs(to_strings(value));
     map = json_object();
@@ -284,8 +298,8 @@ static const struct {
     [FIELD_TIME] = {field_to_text, "a time", "string", true, true},
     [FIELD_LIST] = {to_list, "a list of strings", "array", false, true},
     [FIELD_STRINGS] = {to_strings, "a list of strings", "array", false, true},
-    [FIELD_MAP] = {to_map, "an object", "object", false, false},
-    [FIELD_KEPT] = {to_map, "an object", "object", false, true},
+    [FIELD_MAP] = {field_to_map, "an object", "object", false, false},
+    [FIELD_KEPT] = {to_object, "an object", "object", false, true},
     [FIELD_KV] = {to_kv, "an object of strings", "object", false, true},
     [FIELD_KV_TEXT] = {to_kv_text, "an object of strings, as a JSON string", "string", false, true},
     [FIELD_INTS] = {field_to_ints, "a list of numbers", "array", false, false},

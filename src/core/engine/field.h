@@ -24,6 +24,8 @@ json_t *field_to_bool(const json_t *value);
 json_t *field_to_list(const json_t *value);
 /* The same of numbers; one alone is a list, too. */
 json_t *field_to_ints(const json_t *value);
+/* An object, or a list of objects merged in order, as HCL writes a map: a new reference; NULL when it is neither. */
+json_t *field_to_map(const json_t *value);
 /* "string", "boolean", …: the type in the OpenAPI document. */
 const char *field_type_name(enum field_type type);
 

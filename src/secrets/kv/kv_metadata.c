@@ -184,9 +184,8 @@ static int take_custom(struct request *req, struct kv_key *key, bool is_patch)
         key->custom = NULL;
         return OK;
     }
-    if (!json_is_object(sent))
-        return fail(req, ERR_INVALID,
-                    "error converting input for field \"custom_metadata\": expected an object of strings");
+    sent = must_have(field_to_map(sent)); /* unlike the converted field, it has numbers as they were written */
+    request_own(req, sent);
     json_t *custom = is_patch && key->custom != NULL ? kv_key_custom(key) : json_object();
     int rc = merge_custom(req, custom, sent);
     kv_key_set_custom(key, custom);

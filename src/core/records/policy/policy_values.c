@@ -220,7 +220,8 @@ static bool contains(const json_t *listed, const json_t *value, leaf_matcher *ma
 /* "k=v" and a list of such stand for an object. A new reference. */
 static json_t *as_object(const struct field *field, const json_t *value)
 {
-    json_t *object = json_is_object(value) ? NULL : field_interpret(has_pairs(field) ? field->type : FIELD_KV, value);
+    bool has_objects = json_is_object(value) || json_is_object(json_array_get(value, 0));
+    json_t *object = has_objects ? NULL : field_interpret(has_pairs(field) ? field->type : FIELD_KV, value);
     if (json_object_size(object) > 0)
         return object;
     json_decref(object);
@@ -233,7 +234,8 @@ static bool is_denied_inside(const json_t *listed, const struct field *field, co
         return json_is_object(listed) && contains(listed, value, matches_as_sent);
     if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_ANY)
         return false;
-    json_t *entry = as_object(field, listed), *object = as_object(field, value);
+    json_t *merged = field->type != FIELD_ANY && json_is_array(value) ? field_to_map(value) : NULL;
+    json_t *entry = as_object(field, listed), *object = merged != NULL ? merged : as_object(field, value);
     bool is_denied = contains(entry, object, matches_as_any_type);
     json_decref(entry);
     json_decref(object);
