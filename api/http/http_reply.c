@@ -20,6 +20,7 @@ static const char *reason_of(int status)
         {200, "OK"},
         {202, "Accepted"},
         {204, "No Content"},
+        {304, "Not Modified"},
         {307, "Temporary Redirect"},
         {400, "Bad Request"},
         {403, "Forbidden"},
@@ -169,7 +170,7 @@ void reply_send(h2o_req_t *req, const struct reply *reply)
     req->res.status = reply->status;
     req->res.reason = reason_of(reply->status);
     bool is_stream = reply->file.fd >= 0 && reply->file.size == FILE_SIZE_PIPE;
-    if (reply->status != 204 && !is_stream)
+    if (reply->status != 204 && reply->status != 304 && !is_stream)
         req->res.content_length =
             reply->file.fd >= 0 ? (size_t)reply->file.size : len; /* else h2o ends the connection */
     /* With 204, too: clients have always seen it there. */
@@ -185,7 +186,7 @@ void reply_send(h2o_req_t *req, const struct reply *reply)
     if (reply->body != NULL) {
         h2o_mem_link_shared(&req->pool, reply->body);
         h2o_mem_release_shared(reply->body);
-        if (reply->status != 204 && !is_head(req))
+        if (reply->status != 204 && reply->status != 304 && !is_head(req))
             body = h2o_iovec_init(reply->body->bytes, len);
     }
     conn->is_sending = true;

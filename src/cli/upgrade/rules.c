@@ -553,6 +553,18 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A recovery with `peers.json` puts expired leases in quarantine instead of revoking them.",
      .advice = "For the old behaviour, add `coffer operator raft quarantine revoke` to your procedure.",
      .page = "recovery.md"},
+    {.id = "pki-malformed",
+     .from = UP_TO_A63F8F64,
+     .change = "`pki` refuses to sign a URI, name constraint, subject, key or extension that Go or Python cannot "
+               "parse. It drops repeated policies, and repeated or empty values in a subject.",
+     .advice = "To reissue a CA whose subject has such values, rotate it instead: the new subject differs.",
+     .page = "secrets/pki.md#storage-long-crls-and-limits"},
+    {.id = "pki-revocation",
+     .from = UP_TO_A63F8F64,
+     .change =
+         "OCSP responses use the issuer's hash and omit the reason `unspecified`. A full CRL names its delta CRLs. A "
+         "retired issuer has the CRL of its reissue. Mounts that pass `If-Modified-Since` may return 304.",
+     .page = "secrets/pki.md"},
     {.id = "listener-restrictions",
      .from = UP_TO_A63F8F64,
      .change = "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, "

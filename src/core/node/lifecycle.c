@@ -192,7 +192,7 @@ static void activate(struct core *core, uint64_t epoch)
     }
     if (core->options.external != NULL)
         core->options.external->activate(core, epoch);
-    atomic_store(&core->node->active_since_ns, clock_wall_ns());
+    atomic_store(&core->active_since_ns, clock_wall_ns());
     plugin_host_activate(epoch);
     atomic_store(&core->epoch, epoch);
     core->node->expiry = expiry_start(core, epoch);

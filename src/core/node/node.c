@@ -46,7 +46,7 @@
 
 int64_t core_active_since_ns(struct core *core)
 {
-    return atomic_load(&core->node->active_since_ns);
+    return atomic_load(&core->active_since_ns);
 }
 
 void core_reload(struct core *core)

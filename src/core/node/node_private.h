@@ -25,7 +25,6 @@ struct node {
     const json_t *_Atomic seal_stanzas;   /* as core_options.seals, since the last reload */
     json_t *reloaded_seals;               /* owns the stanzas of all reloads: other threads may still use former ones */
     struct seal_peers *seal_peers;
-    atomic_int_least64_t active_since_ns;
     atomic_int_least64_t led_recently_until_ms; /* steady clock; cluster/leadership.h */
     atomic_int draining;                        /* enum core_drain */
     atomic_bool is_restoring;                   /* restore.c */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/secret.h"
+#include "crypto/x509_lint.h"
 #include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 
@@ -61,14 +62,19 @@ static bool add_part(X509_NAME *name, int nid, const char *text, bool is_first)
     return text[0] == '\0' || X509_NAME_add_entry_by_NID(name, nid, type, bytes, -1, -1, is_first ? 0 : -1) == 1;
 }
 
-/* is_one: several values are one part of the name. */
+/* is_one: several values are one RDN, which is a set. */
 static bool add_parts(X509_NAME *name, int nid, const json_t *texts, bool is_one)
 {
+    json_t *added = json_object();
     bool is_added = true;
-    json_t *text;
-    size_t i;
-    json_array_foreach(texts, i, text) is_added =
-        is_added && add_part(name, nid, json_string_value(text), i == 0 || !is_one);
+    for (size_t i = 0; is_added && i < json_array_size(texts); i++) {
+        const char *text = json_string_value(json_array_get(texts, i));
+        if (text[0] == '\0' || json_object_get(added, text) != NULL)
+            continue;
+        is_added = add_part(name, nid, text, json_object_size(added) == 0 || !is_one);
+        json_object_set_new(added, text, json_true());
+    }
+    json_decref(added);
     return is_added;
 }
 
@@ -130,6 +136,24 @@ static int failed(struct request *req, const char *what)
     return rc;
 }
 
+static int refuse_malformed(struct request *req, const struct err *why)
+{
+    ERR_clear_error();
+    return fail(req, ERR_INVALID, "common verifiers could not parse the certificate: %s", err_text(why));
+}
+
+static int check_and_sign(struct request *req, X509 *certificate, EVP_MD_CTX *context)
+{
+    struct err why = {0};
+    for (int i = 0; i < X509_get_ext_count(certificate); i++) { /* one that was copied may have this flag in BER */
+        X509_EXTENSION *extension = X509_get_ext(certificate, i);
+        X509_EXTENSION_set_critical(extension, X509_EXTENSION_get_critical(extension));
+    }
+    if (x509_lint_certificate(certificate, &why) != OK)
+        return refuse_malformed(req, &why);
+    return X509_sign_ctx(certificate, context) > 0 ? OK : failed(req, "unable to sign certificate");
+}
+
 int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X509 **ret_certificate)
 {
     EVP_PKEY *signer = order->ca != NULL ? order->ca->key : key;
@@ -145,8 +169,10 @@ int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X5
     X509 *certificate = X509_new();
     EVP_MD_CTX *context = context_of(order, signer);
     if (certificate == NULL || context == NULL || !fill(order, key, certificate) ||
-        !extensions_put(req, order, urls, certificate) || X509_sign_ctx(certificate, context) <= 0)
+        !extensions_put(req, order, urls, certificate))
         rc = failed(req, "unable to create certificate");
+    else
+        rc = check_and_sign(req, certificate, context);
     EVP_MD_CTX_free(context);
     if (rc == OK && order->ca != NULL)
         rc = chain_check(req, order, certificate);
@@ -165,6 +191,7 @@ int certificate_request(struct request *req, const struct order *order, EVP_PKEY
     int rc = EVP_PKEY_is_a(key, "RSA") ? request_takes_time(req) : OK;
     if (rc != OK)
         return rc;
+    struct err why = {0};
     X509_REQ *csr = X509_REQ_new();
     EVP_MD_CTX *context = context_of(order, key);
     ERR_clear_error();
@@ -173,6 +200,8 @@ int certificate_request(struct request *req, const struct order *order, EVP_PKEY
         !extensions_put_in_csr(order, field_bool(req, "add_basic_constraints", false), csr) ||
         X509_REQ_sign_ctx(csr, context) <= 0)
         rc = failed(req, "unable to create certificate request");
+    else if (x509_lint_csr(csr, &why) != OK)
+        rc = refuse_malformed(req, &why);
     EVP_MD_CTX_free(context);
     if (rc == OK)
         *ret_csr = csr;
@@ -191,8 +220,10 @@ int certificate_sign_again(struct request *req, const struct ca *ca, X509 *certi
         return rc;
     EVP_MD_CTX *context = signing_context(ca->key, 0, false);
     if (context == NULL || X509_set_issuer_name(certificate, X509_get_subject_name(ca->certificate)) != 1 ||
-        !extensions_put_issuer(ca, urls, certificate) || X509_sign_ctx(certificate, context) <= 0)
+        !extensions_put_issuer(ca, urls, certificate))
         rc = failed(req, "error signing self-issued certificate");
+    else
+        rc = check_and_sign(req, certificate, context);
     EVP_MD_CTX_free(context);
     return rc;
 }

@@ -180,6 +180,8 @@ int pki_config_issuers_write(struct request *req)
         json_object_set_new(config, "default_follows_latest_issuer",
                             json_boolean(field_bool(req, "default_follows_latest_issuer", false)));
     rc = mount_put(req, issuer_items.config, config);
+    if (rc == OK)
+        rc = issuers_note_change(req);
     return rc == OK ? pki_config_issuers_read(req) : rc;
 }
 

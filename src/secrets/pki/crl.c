@@ -165,17 +165,17 @@ static bool put_times(X509_CRL *crl, int64_t now_s, int64_t next_s)
 }
 
 /* revocation_signature_algorithm: "SHA384WithRSAPSS" */
-static EVP_MD_CTX *context_of(const struct ca *ca)
+EVP_MD_CTX *revocation_context(const struct ca *ca, bool allows_pss)
 {
     const char *algorithm = json_str(ca->issuer, "revocation_signature_algorithm", "");
     int64_t bits = strstr(algorithm, "384") != NULL ? 384 : strstr(algorithm, "512") != NULL ? 512 : 256;
-    return signing_context(ca->key, bits, strstr(algorithm, "PSS") != NULL);
+    return signing_context(ca->key, bits, allows_pss && strstr(algorithm, "PSS") != NULL);
 }
 
 int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *terms, X509_CRL *crl,
              struct buf *ret_der)
 {
-    EVP_MD_CTX *context = context_of(ca);
+    EVP_MD_CTX *context = revocation_context(ca, true);
     unsigned char *der = NULL;
     bool is_signed = context != NULL && X509_CRL_set_version(crl, X509_CRL_VERSION_2) == 1 &&
                      X509_CRL_set_issuer_name(crl, X509_get_subject_name(ca->certificate)) == 1 &&
@@ -244,6 +244,23 @@ static int store(struct request *req, const struct ca *ca, const json_t *config,
     return rc;
 }
 
+/* Where the delta CRLs are (RFC 5280, 5.2.6). A template that cannot be filled in must not hold up revocations. */
+static int put_freshest(struct request *req, const struct ca *ca, X509_CRL *crl)
+{
+    json_t *urls;
+    X509_EXTENSION_free(X509_CRL_delete_ext(crl, X509_CRL_get_ext_by_NID(crl, NID_freshest_crl, -1)));
+    int rc = issuer_urls(req, ca->issuer, &urls);
+    if (rc == ERR_INVALID)
+        req->err = (struct err){0};
+    if (rc != OK)
+        return rc == ERR_INVALID ? OK : rc;
+    CRL_DIST_POINTS *points = distribution_points(json_list_at(urls, "delta_crl_distribution_points"));
+    bool is_put = sk_DIST_POINT_num(points) == 0 ||
+                  X509_CRL_add1_ext_i2d(crl, NID_freshest_crl, points, 0, X509V3_ADD_DEFAULT) == 1;
+    CRL_DIST_POINTS_free(points);
+    return is_put ? OK : fail(req, ERR_INTERNAL, "delta_crl_distribution_points cannot be put on the list");
+}
+
 /* disable: a list on which there is nothing. It takes time by what stands on it, whatever signs it. */
 static int make(struct request *req, const struct ca *ca, const json_t *config, const json_t *last, json_t **ret_list)
 {
@@ -261,6 +278,8 @@ static int make(struct request *req, const struct ca *ca, const json_t *config, 
     (void)failpoint("pki.amid_listing");
     if (rc == OK)
         rc = check_entries(req, config, crl);
+    if (rc == OK)
+        rc = put_freshest(req, ca, crl);
     if (rc == OK && !is_disabled)
         rc = each(req, unlisted_dir(req, ca), NULL, NULL, &n_unlisted);
     if (rc == OK && n_unlisted > 0 && is_to_keep(req))
@@ -347,6 +366,20 @@ static int get_delta(struct request *req, const struct ca *ca, const json_t *con
     return rc == OK || rc == ERR_NOTFOUND ? make_delta(req, ca, config, base, ret_list) : rc;
 }
 
+/* The certificates of a retired issuer still point to its CRL. Any issuer with the same name and key can sign that. */
+static int open_equivalent(struct request *req, const json_t *retired, struct ca *ret_ca)
+{
+    json_t *issuers;
+    int rc = item_all(req, &issuer_items, &issuers);
+    for (size_t i = 0; rc == OK && i < json_array_size(issuers); i++) {
+        const json_t *issuer = json_array_get(issuers, i);
+        if (issuer_may(issuer, USAGE_CRL) &&
+            json_equal(json_object_get(issuer, "authority"), json_object_get(retired, "authority")))
+            return ca_open_item(req, issuer, USAGE_CRL, ret_ca);
+    }
+    return rc == OK ? ERR_INVALID : rc;
+}
+
 /* Clients look for "unable to find" in what is said, and pass such an issuer over. */
 static int open_issuer(struct request *req, const char *ref, struct ca *ret_ca)
 {
@@ -354,13 +387,14 @@ static int open_issuer(struct request *req, const char *ref, struct ca *ret_ca)
     int rc = ref_find(req, &issuer_items, ref, &issuer);
     if (rc != OK)
         return rc;
-    rc = ca_open_item(req, issuer, USAGE_CRL, ret_ca);
+    rc = issuer_may(issuer, USAGE_CRL) ? ca_open_item(req, issuer, USAGE_CRL, ret_ca)
+                                       : open_equivalent(req, issuer, ret_ca);
     return rc == ERR_INVALID
                ? fail(req, rc, "unable to find CRL for issuer: id:%s/ref:%.128s", json_str(issuer, "id", ""), ref)
                : rc;
 }
 
-int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret_der)
+int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret_der, int64_t *ret_made_s)
 {
     struct ca ca;
     json_t *config, *list;
@@ -374,6 +408,8 @@ int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret
         rc = get_delta(req, &ca, config, &list);
     if (rc == OK && !text_bytes(json_str(list, "der", ""), ret_der))
         rc = fail(req, ERR_CORRUPT, "the list of revoked certificates is damaged");
+    if (rc == OK)
+        *ret_made_s = json_int(list, "made_s", 0);
     ca_close(&ca);
     return rc;
 }

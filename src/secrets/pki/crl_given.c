@@ -11,6 +11,7 @@
 #include "base/encoding.h"
 #include "crypto/x509_text.h"
 #include "core/engine/field.h"
+#include "crypto/x509_lint.h"
 #include "secrets/pki/pki_private.h"
 
 /* ---- For both ---- */
@@ -64,6 +65,8 @@ static int answer_list(struct request *req, fill_fn *fill)
         return rc;
     X509_CRL *crl = X509_CRL_new();
     rc = fill(req, &ca, crl);
+    if (rc == OK)
+        rc = x509_lint_crl(crl, &req->err);
     if (rc == OK)
         rc = crl_sign(req, &ca, &terms, crl, &der);
     if (rc == OK)

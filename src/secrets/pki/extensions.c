@@ -86,6 +86,8 @@ static bool put_usage(const struct order *order, X509 *certificate)
     for (int i = 0; i < (int)(sizeof usage_bits / sizeof usage_bits[0]); i++) {
         bool is_set =
             order->is_ca ? i == 5 || i == 6 || (i == 0 && has(list, usage_bits[0])) : has(list, usage_bits[i]);
+        if (i >= 7 && is_any && !has(list, "KeyAgreement")) /* the last two only narrow that usage */
+            break;
         is_any = is_any || is_set;
         if (is_set && ASN1_BIT_STRING_set_bit(usage, i, 1) != 1)
             abort();

@@ -2,6 +2,7 @@
 /* fetch.c — what anybody may read: authorities, lists, certificates. As JSON, or as the bytes that others want. */
 #include <string.h>
 
+#include "core/engine/conditional.h"
 #include "secrets/pki/pki_private.h"
 
 #define TYPE_CERTIFICATE "application/pkix-cert"
@@ -31,6 +32,18 @@ static int reply_der(struct request *req, const char *media_type, const json_t *
     (void)text_bytes(json_string_value(base64), &der);
     int rc = reply_bytes(req, media_type, &der);
     buf_close(&der);
+    return rc;
+}
+
+/* After the reply is set. It also changes with the issuers, since a name or "default" may then stand for another. */
+static int apply_condition(struct request *req, int64_t made_s)
+{
+    int64_t changed_s;
+    if (!conditional_is_enabled(req))
+        return OK;
+    int rc = issuers_changed_s(req, &changed_s);
+    if (rc == OK)
+        conditional_reply(req, made_s > changed_s ? made_s : changed_s);
     return rc;
 }
 
@@ -80,7 +93,7 @@ int pki_fetch_ca(struct request *req)
     json_decref(chain);
     json_decref(text);
     ca_close(&ca);
-    return rc;
+    return rc == OK ? apply_condition(req, 0) : rc;
 }
 
 static json_t *joined(const json_t *pems)
@@ -127,7 +140,8 @@ int pki_fetch_crl(struct request *req)
     bool is_json = strncmp(req->mount_relative, "cert/", 5) == 0 ||
                    (is_of_issuer && (ends_in(req, "/crl") || ends_in(req, "/delta")));
     struct buf der = BUF_INIT;
-    int rc = crl_get(req, json_str(req->captures, "issuer_ref", "default"), is_delta, &der);
+    int64_t made_s = 0;
+    int rc = crl_get(req, json_str(req->captures, "issuer_ref", "default"), is_delta, &der, &made_s);
     if ((rc == ERR_INVALID || rc == ERR_MISSING) && !is_json &&
         !is_of_issuer) { /* nobody is there who could sign one */
         req->err = (struct err){0};
@@ -144,7 +158,7 @@ int pki_fetch_crl(struct request *req)
         rc = wants_pem ? reply_pem(req, TYPE_CRL_PEM, pem) : reply_bytes(req, TYPE_CRL, &der);
     json_decref(pem);
     buf_close(&der);
-    return rc;
+    return rc == OK && made_s != 0 ? apply_condition(req, made_s) : rc;
 }
 
 /* ---- Certificates ---- */

@@ -232,7 +232,8 @@ const struct field pki_issuer_fields[] = {
     {"leaf_not_after_behavior", FIELD_STRING,
      "What to do if a certificate would outlive the issuer: err to refuse it (default), truncate to shorten it, or "
      "permit."},
-    {"revocation_signature_algorithm", FIELD_STRING, "Signature algorithm for CRLs, such as SHA256WithRSAPSS."},
+    {"revocation_signature_algorithm", FIELD_STRING,
+     "Signature algorithm for CRLs, such as SHA256WithRSAPSS. OCSP uses its hash."},
     {"manual_chain", FIELD_LIST,
      "Issuers in the chain to the root, starting with this one; default: determined automatically."},
     {"issuing_certificates", FIELD_LIST, "URLs of the issuer's certificate, for the certificates it issues."},

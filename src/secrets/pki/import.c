@@ -94,6 +94,8 @@ static int keep_issuer(struct request *req, X509 *certificate, json_t *data)
         rc = key_of_certificate(req, certificate, &key);
     if (rc == OK && key != NULL)
         rc = item_make_default(req, &issuer_items, issuer, true);
+    if (rc == OK)
+        rc = issuers_note_change(req);
     if (rc != OK)
         return rc;
     note(data, "issuers", issuer, is_new);

@@ -150,7 +150,21 @@ int issuer_link_all(struct request *req)
         if (rc != OK)
             return rc;
     }
-    return OK;
+    return issuers_note_change(req);
+}
+
+int issuers_note_change(struct request *req)
+{
+    return mount_put_new(req, "issuers-changed", json_integer(request_clock_s(req)));
+}
+
+int issuers_changed_s(struct request *req, int64_t *ret_s)
+{
+    json_t *time = NULL;
+    int rc = mount_get(req, "issuers-changed", &time);
+    *ret_s = json_integer_value(time);
+    json_decref(time);
+    return rc == ERR_NOTFOUND ? OK : rc;
 }
 
 int issuer_chain(struct request *req, const json_t *issuer, json_t **ret_pems)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* names.c — whom a certificate is for: the names asked for, in a CSR or beside it, held against a role. */
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "base/cidr.h"
@@ -118,8 +119,20 @@ static void keep_once(json_t *list)
     json_decref(seen);
 }
 
+/* "::ffff:192.0.2.1" is an IPv4 address, for the role and in the certificate. */
+static void unmap_addresses(json_t *ips)
+{
+    struct in6_addr address;
+    char text[INET_ADDRSTRLEN];
+    for (size_t i = 0; i < json_array_size(ips); i++)
+        if (inet_pton(AF_INET6, json_string_value(json_array_get(ips, i)), &address) == 1 &&
+            IN6_IS_ADDR_V4MAPPED(&address))
+            json_array_set_new(ips, i, json_string(inet_ntop(AF_INET, &address.s6_addr[12], text, sizeof text)));
+}
+
 static int settle(struct request *req, const struct order *order)
 {
+    unmap_addresses(order->ips);
     json_t *const lists[] = {order->dns, order->emails, order->ips, order->uris, order->others, order->user_ids};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         if (json_array_size(lists[i]) > NAMES_MAX)

@@ -65,8 +65,10 @@ static int add_status(struct request *req, const struct ca *ca, const json_t *co
     ASN1_TIME *revoked = ASN1_GENERALIZEDTIME_set(NULL, json_int(record, "time_ns", 0) / 1000000000);
     ASN1_TIME *now = ASN1_GENERALIZEDTIME_set(NULL, now_s);
     ASN1_TIME *next = good_s > 0 ? ASN1_GENERALIZEDTIME_set(NULL, now_s + good_s) : NULL;
-    bool is_added = OCSP_basic_add1_status(basic, id, status, (int)json_int(record, "reason", CRL_REASON_UNSPECIFIED),
-                                           revoked, now, next) != NULL;
+    int reason = (int)json_int(record, "reason", CRL_REASON_UNSPECIFIED);
+    if (reason == CRL_REASON_UNSPECIFIED)
+        reason = OCSP_REVOKED_STATUS_NOSTATUS; /* omitted, as on the CRL */
+    bool is_added = OCSP_basic_add1_status(basic, id, status, reason, revoked, now, next) != NULL;
     ASN1_TIME_free(revoked);
     ASN1_TIME_free(now);
     ASN1_TIME_free(next);
@@ -81,7 +83,7 @@ static int fill(struct request *req, const struct ca *ca, OCSP_REQUEST *asked, O
         rc = add_status(req, ca, config, OCSP_onereq_get0_id(OCSP_request_onereq_get0(asked, i)), basic);
     if (rc != OK)
         return rc;
-    EVP_MD_CTX *context = signing_context(ca->key, 256, false);
+    EVP_MD_CTX *context = revocation_context(ca, false); /* Go's OCSP client cannot verify PSS */
     (void)OCSP_copy_nonce(basic, asked);
     bool is_signed = context != NULL && OCSP_basic_sign_ctx(basic, ca->certificate, context, NULL, OCSP_NOCERTS) == 1;
     EVP_MD_CTX_free(context);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* order.c — a certificate that is asked for, and the key that it is for. */
+#include <openssl/core_names.h>
 #include <string.h>
 
 #include "secrets/pki/pki_private.h"
@@ -25,6 +26,16 @@ static int check_key(struct request *req, const struct order *order)
     return X509_REQ_verify(order->csr, key) == 1 ? OK : fail(req, ERR_INVALID, "request signature invalid");
 }
 
+/* A CSR may have explicit parameters or a compressed point. The certificate gets the same key in the usual form. */
+static void normalize_key(EVP_PKEY *key)
+{
+    if (EVP_PKEY_get_base_id(key) != EVP_PKEY_EC)
+        return;
+    (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, OSSL_PKEY_EC_ENCODING_GROUP);
+    (void)EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,
+                                         OSSL_PKEY_EC_POINT_CONVERSION_FORMAT_UNCOMPRESSED);
+}
+
 static json_t *list_new(struct request *req)
 {
     json_t *list = json_array();
@@ -39,6 +50,8 @@ int order_take(struct request *req, struct order *order)
         rc = name_constraints_check(req);
     if (rc == OK && order->csr != NULL)
         rc = check_key(req, order);
+    if (rc == OK && order->csr != NULL)
+        normalize_key(order->csr_key);
     order->dns = list_new(req);
     order->emails = list_new(req);
     order->ips = list_new(req);

@@ -13,6 +13,7 @@
  *   keys/<id>                      {"id", "name", "type", "private" (PKCS #8), "public"}, in base64
  *   key-of/<hash>                  the id of the key with this public one
  *   issuers/<id>                   see issuer.c
+ *   issuers-changed                see issuers_note_change()
  *   roles/<name>                   as clients see it
  *   config/…                       likewise; of keys and issuers: the default one
  *   certs/<serial>                 {"der", "authority"}
@@ -120,6 +121,9 @@ int issuer_keep(struct request *req, X509 *certificate, const char *id, const ch
                 bool *ret_is_new) MUST_CHECK;
 /* Which certificates lead from each issuer to its root: after any came, went or had its manual_chain changed. */
 int issuer_link_all(struct request *req) MUST_CHECK;
+/* For If-Modified-Since: when an issuer, or which one is the default, changed last. 0 if that was never noted. */
+int issuers_note_change(struct request *req) MUST_CHECK;
+int issuers_changed_s(struct request *req, int64_t *ret_s) MUST_CHECK;
 /* By what a certificate is signed: "SHA256WithRSAPSS". The arena's. */
 const char *signature_name(struct request *req, X509 *certificate);
 /* Itself and those that lead to its root: an array of PEMs, a new reference. */
@@ -275,7 +279,7 @@ int revoked_load(struct request *req, const char *serial, json_t **ret_record) M
  * The list of an issuer, in DER, appended: made anew if anything was revoked since, or its time is up. is_delta: the
  * one of what was revoked since.
  */
-int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret_der) MUST_CHECK;
+int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret_der, int64_t *ret_made_s) MUST_CHECK;
 /* Every list is made anew, from all that was revoked, when somebody asks for it next. */
 int crl_forget(struct request *req) MUST_CHECK;
 
@@ -290,6 +294,8 @@ struct crl_terms {
  * is unspecified. Borrowed; NULL for what is no number or time.
  */
 X509_REVOKED *crl_add(X509_CRL *crl, const char *serial, int64_t time_s, int reason);
+/* signing_context() by the issuer's revocation_signature_algorithm. */
+EVP_MD_CTX *revocation_context(const struct ca *ca, bool allows_pss);
 /* Signs it and appends it, in DER. */
 int crl_sign(struct request *req, const struct ca *ca, const struct crl_terms *terms, X509_CRL *crl,
              struct buf *ret_der) MUST_CHECK;

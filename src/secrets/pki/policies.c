@@ -86,21 +86,37 @@ static void qualify(POLICYINFO *policy, int nid, const char *text)
         info->d.usernotice->exptext = string;
 }
 
+/* A policy may appear only once, so one that a role repeats gets all its qualifiers. positions: by encoded OID. */
+static POLICYINFO *find_or_add(CERTIFICATEPOLICIES *policies, json_t *positions, const char *text)
+{
+    ASN1_OBJECT *oid = OBJ_txt2obj(text, 1);
+    const char *key = (const char *)OBJ_get0_data(oid);
+    const json_t *position = json_object_getn(positions, key, OBJ_length(oid));
+    if (position != NULL) {
+        ASN1_OBJECT_free(oid);
+        return sk_POLICYINFO_value(policies, (int)json_integer_value(position));
+    }
+    json_object_setn_new_nocheck(positions, key, OBJ_length(oid), json_integer(sk_POLICYINFO_num(policies)));
+    POLICYINFO *info = POLICYINFO_new();
+    if (info == NULL || sk_POLICYINFO_push(policies, info) <= 0)
+        abort();
+    info->policyid = oid;
+    return info;
+}
+
 CERTIFICATEPOLICIES *policies_of(const json_t *role)
 {
-    json_t *one;
+    json_t *one, *positions = json_object();
     size_t i;
     CERTIFICATEPOLICIES *policies = sk_POLICYINFO_new_null();
     json_array_foreach(json_list_at(role, "policy_identifiers"), i, one)
     {
-        POLICYINFO *info = POLICYINFO_new();
         json_t *policy = read_policy(json_string_value(one));
-        if (info == NULL || sk_POLICYINFO_push(policies, info) <= 0)
-            abort();
-        info->policyid = OBJ_txt2obj(json_str(policy, "oid", ""), 1);
+        POLICYINFO *info = find_or_add(policies, positions, json_str(policy, "oid", ""));
         qualify(info, NID_id_qt_unotice, json_str(policy, "notice", ""));
         qualify(info, NID_id_qt_cps, json_str(policy, "cps", ""));
         json_decref(policy);
     }
+    json_decref(positions);
     return policies;
 }

@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "base/json.h"
+#include "crypto/key_import.h"
 #include "crypto/key_parts.h"
 #include "crypto/pem.h"
 #include "core/engine/request.h"
@@ -136,8 +137,7 @@ static int take_private(struct request *req, const struct key_type *type, json_t
         if (material_of_bytes(type, &bytes, request_time_ns(req), ret_version, &err) != OK)
             rc = fail_with(req, &err);
     } else if (rc == OK) {
-        const unsigned char *at = bytes.data;
-        EVP_PKEY *key = d2i_AutoPrivateKey(NULL, &at, (long)bytes.len);
+        EVP_PKEY *key = key_import_der(bytes.data, bytes.len);
         if (key == NULL)
             rc = fail(req, ERR_INVALID, "error parsing asymmetric key: it is not PKCS #8");
         else if (!key_signs_for(key, key)) /* what the public part encrypts, nobody could decrypt */

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"log"
@@ -20,6 +21,11 @@ type issued struct {
 }
 
 func check(one issued) error {
+	if one.PrivateKey == "" { // it only has to parse
+		block, _ := pem.Decode([]byte(one.Certificate))
+		_, err := x509.ParseCertificate(block.Bytes)
+		return err
+	}
 	// It derives the public key from the private one, and compares it with the certificate's.
 	pair, err := tls.X509KeyPair([]byte(one.Certificate), []byte(one.PrivateKey))
 	if err != nil {

@@ -117,7 +117,7 @@ def test_only_the_listed_key_exchanges_are_accepted(site: Site) -> None:
 
 @pytest.mark.parametrize("setting", ["tls_key_exchange_preferences", "x_forwarded_for_client_cert_decoders"])
 def test_an_unknown_name_in_a_list_keeps_the_server_from_starting(nodes: Any, setting: str) -> None:
-    node = nodes.node(listener_extra=f'{setting} = ["Rot13"]', start=False)
+    node = nodes.node(listener_extra=f'{setting} = ["Rot13"]')
     node.config_file.write_text(node.config())
     done = node.cli("operator", "validate-config", f"-config={node.config_file}")
     assert done.returncode != 0

@@ -555,3 +555,20 @@ def test_each_item_of_a_batch_has_its_own_key_and_nonce_whatever_came_before_it(
     opened = root.write(f"{transit}/decrypt/k", batch_input=forged).ok(400).data["batch_results"]
     assert [("error" in one, one["plaintext"]) for one in opened] == [
         (True, "") if i % 4 == 1 else (False, item["plaintext"]) for i, item in enumerate(items)]
+
+
+def test_an_rsa_pss_key_is_imported_as_an_rsa_key(root, transit):
+    pem = subprocess.check_output(["openssl", "genpkey", "-quiet", "-algorithm", "RSA-PSS", "-pkeyopt", "rsa_keygen_bits:2048"])
+    der = base64.b64decode(b"".join(pem.splitlines()[1:-1]))
+    root.write(f"{transit}/keys/pss/import", type="rsa-2048", ciphertext=wrap(root, transit, der)).ok(204)
+    public = root.read(f"{transit}/keys/pss").data["keys"]["1"]["public_key"]
+    assert serialization.load_pem_public_key(public.encode()) == serialization.load_pem_private_key(pem, None).public_key()
+    root.write(f"{transit}/sign/pss", input=TEXT).ok(200)
+
+
+def test_an_ed25519_key_is_imported_from_version_2_of_pkcs8(root, transit):
+    key = ed25519.Ed25519PrivateKey.generate()
+    public = key.public_key().public_bytes_raw()
+    der = bytes.fromhex("3051020101300506032b657004220420") + key.private_bytes_raw() + bytes.fromhex("812100") + public
+    root.write(f"{transit}/keys/v2/import", type="ed25519", ciphertext=wrap(root, transit, der)).ok(204)
+    assert root.read(f"{transit}/keys/v2").data["keys"]["1"]["public_key"] == b64(public)
