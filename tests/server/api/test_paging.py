@@ -39,6 +39,7 @@ def test_pages_follow_writes_and_a_restore(large: Node) -> None:
     assert page(root, NAMES[200]) == NAMES[201:451]
 
 
+@pytest.mark.needs_root
 def test_the_names_of_later_pages_are_in_memory_until_the_node_is_sealed(large: Node) -> None:
     later = {name.encode() for name in NAMES[1000::500]}
     large.restart()
