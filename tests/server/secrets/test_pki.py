@@ -119,7 +119,7 @@ def test_an_operator_sets_up_an_authority_with_hvac(server, root, unique):
     pki = client.secrets.pki
     pki.set_urls({"issuing_certificates": ["https://ca.example.com/ca"]}, mount_point=unique)
     pki.generate_root("exported", "Example", {"key_type": "ec"}, mount_point=unique)
-    pki.create_or_update_role("web", {"allow_any_name": True, "key_type": "ec"}, mount_point=unique)
+    pki.create_or_update_role("web", {"allow_any_name": True, "key_type": "ec", "ttl": "1h"}, mount_point=unique)
     issued = pki.generate_certificate("web", "a.example.com", mount_point=unique)["data"]
     assert pki.read_certificate(issued["serial_number"], mount_point=unique)["data"]["certificate"] == issued["certificate"]
     assert pki.list_certificates(mount_point=unique)["data"]["keys"]
