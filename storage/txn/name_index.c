@@ -69,12 +69,12 @@ static void merge(struct name_index *index)
     size_t n = index->count - index->n_sorted, end = index->n_sorted;
     if (n == 0)
         return;
-    struct entry **entries = index->entries, **added = must_have(calloc(n, sizeof *added));
-    memcpy(added, entries + end, n * sizeof *added);
-    qsort(added, n, sizeof *added, compare_entries);
+    struct entry **entries = index->entries, **added = must_have(calloc(n, sizeof(struct entry *)));
+    memcpy(added, entries + end, n * sizeof(struct entry *));
+    qsort(added, n, sizeof(struct entry *), compare_entries);
     for (; n > 0; n--) {
         size_t at = upper_bound(entries, end, added[n - 1]->name);
-        memmove(entries + at + n, entries + at, (end - at) * sizeof *entries);
+        memmove(entries + at + n, entries + at, (end - at) * sizeof(struct entry *));
         entries[at + n - 1] = added[n - 1];
         end = at;
     }
@@ -100,7 +100,7 @@ static void append(struct name_index *index, const unsigned char *key, const cha
     memcpy(entry->name, name, strlen(name) + 1);
     if (index->count == index->capacity) {
         index->capacity = index->capacity > 0 ? index->capacity * 2 : 1024;
-        index->entries = must_have(reallocarray(index->entries, index->capacity, sizeof *index->entries));
+        index->entries = must_have(reallocarray(index->entries, index->capacity, sizeof(struct entry *)));
     }
     index->entries[index->count++] = entry;
     index->bytes += entry_size(name) + ENTRY_OVERHEAD;
