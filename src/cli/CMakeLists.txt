@@ -15,6 +15,7 @@ coffer_layer(coffer_cli
             audit/report.c audit/search.c audit/unused.c
             run/aws_cache.c run/aws_credentials.c run/child.c run/descendants.c run/environment.c run/files.c
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
+            run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c
             client/event_stream.c command/events.c run/watch.c
             upgrade/check.c upgrade/detect.c upgrade/rules.c upgrade/scan.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML PkgConfig::ZLIB)

@@ -97,7 +97,7 @@ int editor_edit(struct cli *cli, const char *extension, struct buf *text, struct
 {
     const char *dir = NULL;
     struct cleaner cleaner = {0};
-    int rc = tmpfs_make_dir(&cli->arena, "coffer-edit", &dir, err);
+    int rc = tmpfs_make_dir(&cli->arena, "coffer-edit", false, &dir, err);
     if (rc != OK)
         return rc;
     rc = cleaner_start(dir, &cleaner, err);

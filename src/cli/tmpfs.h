@@ -3,13 +3,17 @@
 #ifndef COFFER_CLI_TMPFS_H
 #define COFFER_CLI_TMPFS_H
 
+#include <stdbool.h>
+
 #include "base/arena.h"
 #include "base/err.h"
 
 /*
  * Creates a directory PREFIX.XXXXXX with mode 0700 on the first writable tmpfs among the usual places. Its absolute
- * path is owned by the arena; the caller removes the directory. ERR_UNAVAILABLE.
+ * path is owned by the arena; the caller removes the directory. is_shared: other users can pass through it, to files of
+ * their own. ERR_UNAVAILABLE.
  */
-int tmpfs_make_dir(struct arena *arena, const char *prefix, const char **ret_path, struct err *err) MUST_CHECK;
+int tmpfs_make_dir(struct arena *arena, const char *prefix, bool is_shared, const char **ret_path,
+                   struct err *err) MUST_CHECK;
 
 #endif

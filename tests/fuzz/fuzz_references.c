@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "cli/data/dotenv.h"
-#include "cli/run/reference.h"
+#include "cli/run/expand.h"
+#include "cli/run/template.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -44,10 +45,28 @@ static void check_value(const char *value)
     arena_close(&arena);
 }
 
+static void check_template(const uint8_t *data, size_t size)
+{
+    json_t *variables = json_pack("{s:s, s:s}", "A", "a#?%/ {{ coffer://b#c }}", "E", "");
+    struct arena arena = {0};
+    struct buf text = BUF_INIT;
+    struct err err = {0};
+    struct segment *segment;
+    if (template_file_parse(&arena, data, size, &segment, &err) == OK &&
+        expand_references(&arena, segment, variables, &err) == OK)
+        for (; segment != NULL && expand_text(&text, segment->text, variables, &err) == OK; segment = segment->next)
+            if (segment->source != NULL)
+                check_source(&arena, segment->source);
+    buf_close(&text);
+    arena_close(&arena);
+    json_decref(variables);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct err err = {0};
     json_t *values;
+    check_template(data, size);
     if (dotenv_parse(data, size, &values, &err) != OK)
         return 0;
     for (void *at = json_object_iter(values); at != NULL; at = json_object_iter_next(values, at))

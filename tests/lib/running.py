@@ -28,12 +28,12 @@ def is_alive(pid: int) -> bool:
 
 
 class Run:
-    def __init__(self, env: dict[str, str], *options: str, program: tuple[str, ...] = ("sh",)) -> None:
+    def __init__(self, env: dict[str, str], *options: str, program: tuple[str, ...] = ("sh",), launcher: tuple[str, ...] = ()) -> None:
         self.log = pathlib.Path(env["HOME"]) / "run.log"
+        command = ["env", "--default-signal", *launcher, settings.coffer_bin(), "run", *options, "--", *program]
         with self.log.open("w") as log:
-            self.process = subprocess.Popen(["env", "--default-signal", settings.coffer_bin(), "run", *options, "--", *program], env=env,
-                                            cwd=env["HOME"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0,
-                                            start_new_session=True)
+            self.process = subprocess.Popen(command, env=env, cwd=env["HOME"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log,
+                                            bufsize=0, start_new_session=True)
 
     def __enter__(self) -> Self:
         return self

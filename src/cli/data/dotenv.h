@@ -25,6 +25,18 @@
  */
 int dotenv_parse(const void *text, size_t len, json_t **ret_values, struct err *err) MUST_CHECK;
 
+/* Extensions of the format. `lists` and `expand` may be NULL. */
+struct dotenv_dialect {
+    const char *const *lists; /* names whose values add up, with a line break between them; NULL ends it */
+    /* Sees each $NAME and ${NAME} first, with the values so far. Returns whether it has appended the expansion. */
+    bool (*expand)(void *arg, const json_t *values, const char *name, const char *fallback, struct buf *out);
+    void *arg;
+    const char *unset_message;
+};
+
+int dotenv_parse_dialect(const struct dotenv_dialect *dialect, const void *text, size_t len, json_t **ret_values,
+                         struct err *err) MUST_CHECK;
+
 /*
  * Appends one assignment for each member, sorted by name. A POSIX shell and dotenv_parse() read back exactly the same
  * text. Lists and objects are written as JSON, null as empty text. ERR_INVALID, and nothing is appended, if a name is

@@ -16,6 +16,7 @@
 #define USE_QUOTES      "put the value in single quotes to keep it as it is"
 
 struct parser {
+    const struct dotenv_dialect *dialect;
     const char *text; /* NUL-terminated */
     const char *at;
     const char *entry; /* where the current assignment begins */
@@ -81,19 +82,40 @@ size_t dotenv_variable_length(const char *text)
 
 /* ---- References to earlier names ---- */
 
+static int check_expanded_size(const struct parser *parser)
+{
+    return parser->expanded_bytes <= EXPANDED_BYTES_MAX
+               ? OK
+               : refuse(parser, "the ${NAME} references expand to more than 16 MiB");
+}
+
 static int put_expansion(struct parser *parser, const char *text, size_t len)
 {
     parser->expanded_bytes += len;
-    if (parser->expanded_bytes > EXPANDED_BYTES_MAX)
-        return refuse(parser, "the ${NAME} references expand to more than 16 MiB");
     buf_put(&parser->value, text, len);
-    return OK;
+    return check_expanded_size(parser);
+}
+
+static bool dialect_expands(struct parser *parser, const char *name, const char *fallback, size_t fallback_len)
+{
+    size_t name_len = dotenv_variable_length(name), before = parser->value.len;
+    if (parser->dialect->expand == NULL || name_len == 0)
+        return false;
+    char *name_text = must_have(strndup(name, name_len));
+    char *fallback_text = fallback != NULL ? must_have(strndup(fallback, fallback_len)) : NULL;
+    bool is_expanded =
+        parser->dialect->expand(parser->dialect->arg, parser->values, name_text, fallback_text, &parser->value);
+    parser->expanded_bytes += parser->value.len - before;
+    free(name_text);
+    free(fallback_text);
+    return is_expanded;
 }
 
 /* After "${". */
 static int read_reference(struct parser *parser)
 {
-    size_t name_len = dotenv_variable_length(parser->at);
+    const char *name = parser->at;
+    size_t name_len = dotenv_variable_length(name);
     const json_t *known = json_object_getn(parser->values, parser->at, name_len);
     parser->at += name_len;
     const char *fallback = skip(parser, ":-") ? parser->at : NULL;
@@ -101,10 +123,12 @@ static int read_reference(struct parser *parser)
     parser->at += fallback_len;
     if (name_len == 0 || !skip(parser, "}"))
         return refuse(parser, "\"${\" begins neither ${NAME} nor ${NAME:-default}; " USE_QUOTES);
+    if (dialect_expands(parser, name, fallback, fallback_len))
+        return check_expanded_size(parser);
     if (fallback != NULL && json_string_length(known) == 0)
         return put_expansion(parser, fallback, fallback_len);
     if (known == NULL)
-        return refuse(parser, "${NAME} refers to a name that no earlier line sets; set it, or " USE_QUOTES);
+        return refuse(parser, parser->dialect->unset_message);
     return put_expansion(parser, json_string_value(known), json_string_length(known));
 }
 
@@ -114,6 +138,10 @@ static int read_expanding(struct parser *parser)
     if (skip(parser, "${"))
         return read_reference(parser);
     const char *name = parser->at + 1;
+    if (*parser->at == '$' && dialect_expands(parser, name, NULL, 0)) {
+        parser->at = name + dotenv_variable_length(name);
+        return check_expanded_size(parser);
+    }
     if (*parser->at == '$' && json_object_getn(parser->values, name, dotenv_variable_length(name)) != NULL)
         return refuse(parser, "some tools expand $NAME and others do not; write ${NAME}, or " USE_QUOTES);
     buf_put_u8(&parser->value, (uint8_t)*parser->at++);
@@ -299,9 +327,19 @@ static int read_value(struct parser *parser, bool is_exported, bool is_spaced)
     return *start == '"' || *start == '\'' ? read_quoted(parser) : read_unquoted(parser, is_exported);
 }
 
+/* The earlier value of a list; NULL if there is none, or the name is no list's. */
+static const char *list_so_far(const struct parser *parser, const char *name, size_t len)
+{
+    for (const char *const *list = parser->dialect->lists; list != NULL && *list != NULL; list++)
+        if (strlen(*list) == len && starts_with(name, *list))
+            return json_str(parser->values, *list, NULL);
+    return NULL;
+}
+
 static int store(struct parser *parser, const char *name, size_t len)
 {
-    json_t *value = json_stringn(buf_str(&parser->value), parser->value.len);
+    const char *earlier = list_so_far(parser, name, len), *text = buf_str(&parser->value);
+    json_t *value = earlier != NULL ? json_sprintf("%s\n%s", earlier, text) : json_stringn(text, parser->value.len);
     if (value == NULL)
         return refuse(parser, "the value " UNICODE_ADVICE);
     json_object_setn_new(parser->values, name, len, value);
@@ -348,10 +386,11 @@ static int read_lines(struct parser *parser)
     return rc;
 }
 
-static int parse_utf8(struct buf *text, json_t *values, struct err *err)
+static int parse_utf8(const struct dotenv_dialect *dialect, struct buf *text, json_t *values, struct err *err)
 {
     const char *start = buf_str(text);
-    struct parser parser = {.text = start, .at = start, .entry = start + strlen(start), .values = values, .err = err};
+    struct parser parser = {
+        .dialect = dialect, .text = start, .at = start, .entry = start + strlen(start), .values = values, .err = err};
     if (strlen(start) < text->len)
         return refuse(&parser, "there is a NUL byte; the file is not text, or mixes UTF-8 and UTF-16");
     int rc = read_lines(&parser);
@@ -361,11 +400,19 @@ static int parse_utf8(struct buf *text, json_t *values, struct err *err)
 
 int dotenv_parse(const void *text, size_t len, json_t **ret_values, struct err *err)
 {
+    static const struct dotenv_dialect plain = {
+        .unset_message = "${NAME} refers to a name that no earlier line sets; set it, or " USE_QUOTES};
+    return dotenv_parse_dialect(&plain, text, len, ret_values, err);
+}
+
+int dotenv_parse_dialect(const struct dotenv_dialect *dialect, const void *text, size_t len, json_t **ret_values,
+                         struct err *err)
+{
     struct buf utf8 = BUF_INIT;
     json_t *values = json_object();
     int rc = unicode_to_utf8(text, len, &utf8, err);
     if (rc == OK)
-        rc = parse_utf8(&utf8, values, err);
+        rc = parse_utf8(dialect, &utf8, values, err);
     if (rc == OK)
         *ret_values = json_incref(values);
     json_decref(values);

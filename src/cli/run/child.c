@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "cli/cli_private.h"
 
 static const int relayed_signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
@@ -17,6 +18,7 @@ static const int relayed_signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1,
 static atomic_int relay_socket = -1;
 static atomic_int pending_signal;
 static atomic_bool is_terminating;
+static _Atomic int64_t interrupted_ms; /* of the last SIGINT; 0: none */
 
 static void send_order(int socket, int order)
 {
@@ -42,6 +44,8 @@ static void handle_signal(int number, siginfo_t *info, void *context)
     (void)context;
     if (number == SIGTERM)
         is_terminating = true;
+    if (number == SIGINT)
+        interrupted_ms = clock_steady_ms();
     if (socket < 0)
         record_signal(number);
     else if (!is_from_terminal(number, info))
@@ -67,6 +71,8 @@ void child_catch_signals(void)
     for (size_t i = 0; i < sizeof relayed_signals / sizeof *relayed_signals; i++)
         catch_unless_ignored(relayed_signals[i], handle_signal);
     catch_unless_ignored(SIGPIPE, ignore_signal); /* a closed standard error must not prevent the revocation */
+    if (getpid() == 1)
+        catch_unless_ignored(SIGCHLD, ignore_signal); /* ends a wait, so that the orphan is reaped */
 }
 
 int child_pending_signal(void)
@@ -74,9 +80,9 @@ int child_pending_signal(void)
     return pending_signal;
 }
 
-bool child_is_terminating(void)
+bool child_is_terminating(const struct child *child)
 {
-    return is_terminating;
+    return is_terminating || (interrupted_ms != 0 && clock_steady_ms() - interrupted_ms < child->kill_timeout_ms);
 }
 
 /* Signals are blocked meanwhile, so that none is handled in the new process or lost between the two. */
@@ -105,6 +111,8 @@ int child_start(struct child *child, const struct launch *launch, struct err *er
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) != 0)
         return err_set(err, ERR_UNAVAILABLE, "cannot run %s: %s", launch->argv[0], strerror(errno));
     child->has_terminal = tcgetattr(STDIN_FILENO, &child->terminal) == 0;
+    child->was_foreground = tcgetpgrp(STDIN_FILENO) == getpgrp();
+    child->kill_timeout_ms = launch->kill_timeout_ms;
     pid_t pid = fork_guardian(sockets, launch);
     int error = errno;
     close(sockets[1]);
@@ -122,12 +130,38 @@ bool child_is_running(const struct child *child)
     return child->guardian != 0;
 }
 
+/* A shell with job control takes the terminal for a process group of its own, and cannot return it if it is killed. */
+static void take_terminal_back(const struct child *child)
+{
+    pid_t group = tcgetpgrp(STDIN_FILENO);
+    if (!child->was_foreground || group <= 0 || kill(-group, 0) == 0 || errno != ESRCH)
+        return;
+    void (*before)(int) = signal(SIGTTOU, SIG_IGN);
+    tcsetpgrp(STDIN_FILENO, getpgrp());
+    signal(SIGTTOU, before);
+}
+
+/* Process 1 inherits the orphans of everything in its container. The guardian is left to collect_status(). */
+static void reap_orphans(const struct child *child)
+{
+    for (;;) {
+        siginfo_t info = {0};
+        if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0 ||
+            info.si_pid == child->guardian)
+            return;
+        waitpid(info.si_pid, NULL, 0);
+    }
+}
+
 /* A guardian that sends no status could not start the program, or was killed, and the program with it. */
 static void collect_status(struct child *child)
 {
     int status;
     relay_socket = -1;
     bool is_sent = recv(child->socket, &status, sizeof status, MSG_WAITALL) == sizeof status;
+    /* Launchers such as npm end before their children. When process 1 ends, the kernel kills all without a SIGTERM. */
+    if (child_is_terminating(child) || getpid() == 1)
+        send_order(child->socket, GUARDIAN_STOP);
     send_order(child->socket, GUARDIAN_EXIT);
     shutdown(child->socket, SHUT_WR);
     child->status = SIGKILL;
@@ -136,6 +170,7 @@ static void collect_status(struct child *child)
         child->status = status;
     close(child->socket);
     child->guardian = 0;
+    take_terminal_back(child);
 }
 
 void child_wait(struct child *child, int timeout_ms)
@@ -143,6 +178,7 @@ void child_wait(struct child *child, int timeout_ms)
     struct pollfd event = {.fd = child_is_running(child) ? child->socket : -1, .events = POLLIN};
     if (poll(&event, 1, timeout_ms) > 0)
         collect_status(child);
+    reap_orphans(child);
 }
 
 void child_signal(const struct child *child, int signal_number)

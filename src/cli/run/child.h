@@ -18,7 +18,8 @@ struct child {
     pid_t guardian; /* 0 while no program runs */
     int socket;
     int status; /* the wait status, once it has ended */
-    bool has_terminal;
+    int64_t kill_timeout_ms;
+    bool has_terminal, was_foreground;
     struct termios terminal; /* the settings before its start */
 };
 
@@ -29,8 +30,9 @@ struct child {
 void child_catch_signals(void);
 /* That signal, or 0. */
 int child_pending_signal(void);
-/* Whether a SIGTERM was passed on to the program. */
-bool child_is_terminating(void);
+/* Whether the program has got a SIGTERM, or within its kill timeout a SIGINT: programs such as psql survive that one.
+ */
+bool child_is_terminating(const struct child *child);
 
 /* ERR_UNAVAILABLE. A command that cannot be executed ends with the status 126 or 127 instead. */
 int child_start(struct child *child, const struct launch *launch, struct err *err) MUST_CHECK;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/run/environment.h"
 
+#include <assert.h>
 #include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +11,8 @@
 #include "base/url.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
+#include "cli/run/aws_profile.h"
+#include "cli/run/expand.h"
 
 #define VARIABLE_BYTES_MAX (128u << 10) /* Linux's MAX_ARG_STRLEN, with the name */
 
@@ -52,22 +55,39 @@ static bool is_credential(const char *name)
     return matches_any(name, prefixes) && matches_any(strchr(name, '_') + 1, credentials);
 }
 
-void environment_set(struct environment *environment, const char *name, const char *value)
+static void environment_set(struct environment *environment, const char *name, const char *value)
 {
     json_object_set_new_nocheck(environment->variables, name, json_string_nocheck(value));
 }
 
-static void inherit(struct cli *cli, struct environment *environment)
+json_t *environment_inherited(struct cli *cli)
 {
+    struct environment environment = {.variables = cli_keep(cli, json_object())};
     for (char **entry = environ; *entry != NULL; entry++) {
         const char *name = arena_strndup(&cli->arena, *entry, strcspn(*entry, "=")), *equals = strchr(*entry, '=');
         if (equals != NULL && !is_credential(name))
-            environment_set(environment, name, equals + 1);
+            environment_set(&environment, name, equals + 1);
     }
-    if (option_flag(cli, "pass-token")) {
-        environment_set(environment, "VAULT_TOKEN", api_token(cli));
-        environment_set(environment, "VAULT_ADDR", api_address(cli));
+    return environment.variables;
+}
+
+/* An inherited COFFER_ or BAO_ form would win over the VAULT_ form. */
+static void pass_setting(struct cli *cli, struct environment *environment, const char *setting, const char *value)
+{
+    static const char *const prefixes[] = {"VAULT_", "BAO_", "COFFER_"};
+    for (size_t i = 0; value != NULL && i < sizeof prefixes / sizeof *prefixes; i++) {
+        const char *name = cli_printf(cli, "%s%s", prefixes[i], setting);
+        if (i == 0 || json_object_get(environment->variables, name) != NULL)
+            environment_set(environment, name, value);
     }
+}
+
+static void pass_token(struct cli *cli, struct environment *environment)
+{
+    environment_set(environment, "VAULT_TOKEN", api_token(cli));
+    environment_set(environment, "VAULT_ADDR", api_address(cli));
+    pass_setting(cli, environment, "NAMESPACE", option_text(cli, "namespace"));
+    pass_setting(cli, environment, "CACERT", option_text(cli, "ca-cert"));
 }
 
 static int set_variable(struct environment *environment, const char *name, struct buf *value, struct err *err)
@@ -90,6 +110,20 @@ static void put_field(struct buf *out, const json_t *value)
 }
 
 /* ---- Whole secrets ---- */
+
+/* If AWS_PROFILE was removed. Some SDKs read AWS_REGION, others AWS_DEFAULT_REGION. */
+static void keep_aws_region(struct cli *cli, struct environment *environment)
+{
+    const char *profile = getenv("AWS_PROFILE");
+    if (profile == NULL || json_object_get(environment->variables, "AWS_PROFILE") != NULL ||
+        *json_str(environment->variables, "AWS_DEFAULT_REGION", "") != '\0')
+        return;
+    const char *region = aws_profile_region(cli, profile);
+    if (region != NULL)
+        environment_set(environment, "AWS_DEFAULT_REGION", region);
+    if (region != NULL && *json_str(environment->variables, "AWS_REGION", "") == '\0')
+        environment_set(environment, "AWS_REGION", region);
+}
 
 /* Returns whether the engine has any. */
 static bool apply_conventions(struct environment *environment, const struct secret *secret)
@@ -156,7 +190,11 @@ static int put_filtered(struct buf *out, const json_t *value, unsigned filters, 
 {
     struct buf bytes = BUF_INIT;
     int rc = OK;
-    if (!(filters & FILTER_BASE64))
+    if ((filters & FILTER_JSON) && (filters & FILTER_BASE64))
+        rc = err_set(err, ERR_INVALID, "the filters base64 and json cannot be combined");
+    else if (filters & FILTER_JSON)
+        json_put(&bytes, value);
+    else if (!(filters & FILTER_BASE64))
         put_field(&bytes, value);
     else if (!json_is_string(value) || text_decode(cli_text(value), false, &bytes) != OK)
         rc = err_set(err, ERR_INVALID, "the field is not base64");
@@ -170,45 +208,95 @@ static int put_filtered(struct buf *out, const json_t *value, unsigned filters, 
     return rc;
 }
 
-static int put_segment(struct buf *out, const struct segment *segment, const struct secrets *secrets, struct err *err)
+static int put_reference(struct buf *out, const struct segment *segment, const struct secrets *secrets, struct err *err)
 {
-    buf_puts(out, segment->text);
-    if (segment->source == NULL)
-        return OK;
     const struct secret *secret = secrets_find(secrets, segment->source);
+    assert(secret != NULL);
     const json_t *value = json_object_get(secret->data, segment->field);
+    if (value == NULL && strcmp(segment->field, "*") == 0)
+        value = secret->data;
     return value != NULL ? put_filtered(out, value, segment->filters, err) : refuse_field(secret, segment->field, err);
 }
 
+static int put_value(struct buf *out, const struct variable *variable, const struct secrets *secrets,
+                     const json_t *visible, struct err *err)
+{
+    int rc = OK;
+    for (const struct segment *segment = variable->value; segment != NULL && rc == OK; segment = segment->next) {
+        if (variable->has_placeholders)
+            rc = expand_text(out, segment->text, visible, err);
+        else
+            buf_puts(out, segment->text);
+        if (rc == OK && segment->source != NULL)
+            rc = put_reference(out, segment, secrets, err);
+    }
+    return rc;
+}
+
 static int add_variable(struct environment *environment, const struct variable *variable, const struct secrets *secrets,
-                        struct err *err)
+                        const json_t *visible, struct err *err)
 {
     struct buf value = BUF_INIT;
-    int rc = OK;
-    for (const struct segment *segment = variable->value; segment != NULL && rc == OK; segment = segment->next)
-        rc = put_segment(&value, segment, secrets, err);
-    if (rc == OK && variable->is_file)
-        json_object_set_new(environment->files, variable->name, json_stringn_nocheck(buf_str(&value), value.len));
+    int rc = put_value(&value, variable, secrets, visible, err);
+    if (rc == OK && variable->file_name != NULL)
+        json_object_set_new_nocheck(environment->files, variable->file_name,
+                                    json_stringn_nocheck(buf_str(&value), value.len));
     else if (rc == OK)
         rc = set_variable(environment, variable->name, &value, err);
     buf_close(&value);
     return rc;
 }
 
-int environment_build(struct cli *cli, const struct manifest *manifest, const struct secrets *secrets,
-                      struct environment *ret)
+static void warn_of_unexpanded(json_t *unexpanded, const json_t *variables)
 {
-    struct environment environment = {cli_keep(cli, json_object()), cli_keep(cli, json_object())};
+    const char *name;
+    json_t *used;
+    void *next;
+    json_object_foreach_safe(unexpanded, next, name, used)
+    {
+        if (*json_str(variables, name, "") == '\0' || json_equal(json_object_get(variables, name), used))
+            continue;
+        cli_mistake(
+            "coffer run: %s is set, but $%s in the env file does not get that value. To expand it, begin the file "
+            "with COFFER_EXPAND=true.",
+            name, name);
+        json_object_del(unexpanded, name);
+    }
+}
+
+/* Either the templates or all others. Their placeholders see the variables as they were before this call. */
+static int add_variables(struct cli *cli, struct environment *environment, const struct manifest *manifest,
+                         const struct secrets *secrets, bool are_templates)
+{
+    const json_t *visible = cli_keep(cli, json_copy(environment->variables));
     struct err err = {0};
-    inherit(cli, &environment);
+    warn_of_unexpanded(manifest->unexpanded, visible);
+    for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
+        if (variable->is_template == are_templates && add_variable(environment, variable, secrets, visible, &err) != OK)
+            return cli_mistake("coffer run: %s: %s", variable->name, err_text(&err));
+    }
+    return EXIT_OK;
+}
+
+int environment_build(struct cli *cli, const struct manifest *manifest, const struct secrets *secrets,
+                      const char *files_dir, struct environment *ret)
+{
+    struct environment environment = {environment_inherited(cli), cli_keep(cli, json_object())};
+    if (option_flag(cli, "pass-token"))
+        pass_token(cli, &environment);
     for (size_t i = 0; i < json_array_size(manifest->whole); i++)
         add_whole_secret(&environment, secrets_find(secrets, cli_text(json_array_get(manifest->whole, i))));
     for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
-        if (add_variable(&environment, variable, secrets, &err) != OK)
-            return cli_mistake("coffer run: %s: %s", variable->name, err_text(&err));
+        if (variable->file_name != NULL)
+            environment_set(&environment, variable->name, cli_printf(cli, "%s/%s", files_dir, variable->file_name));
     }
-    *ret = environment;
-    return EXIT_OK;
+    int code = add_variables(cli, &environment, manifest, secrets, false);
+    keep_aws_region(cli, &environment);
+    if (code == EXIT_OK)
+        code = add_variables(cli, &environment, manifest, secrets, true);
+    if (code == EXIT_OK)
+        *ret = environment;
+    return code;
 }
 
 char **environment_as_array(struct cli *cli, const struct environment *environment)

@@ -6,16 +6,17 @@
 #include "cli/run/manifest.h"
 #include "cli/run/secrets.h"
 
-/* Objects of byte strings by the name of the variable; owned by the command. */
+/* Objects of byte strings by the name of the variable or file; owned by the command. */
 struct environment {
     json_t *variables;
     json_t *files;
 };
 
+/* The variables of this process, without the credentials for Coffer; owned by the command. */
+json_t *environment_inherited(struct cli *cli);
 /* Prints the error and returns its exit code. */
 int environment_build(struct cli *cli, const struct manifest *manifest, const struct secrets *secrets,
-                      struct environment *ret) MUST_CHECK;
-void environment_set(struct environment *environment, const char *name, const char *value);
+                      const char *files_dir, struct environment *ret) MUST_CHECK;
 /* For execve(); owned by the command. */
 char **environment_as_array(struct cli *cli, const struct environment *environment);
 

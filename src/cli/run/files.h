@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* files.h — the program's secret files: in a directory in memory that only its user can enter. */
+/* files.h — the program's secret files: in memory, and readable only by their owner. */
 #ifndef COFFER_CLI_RUN_FILES_H
 #define COFFER_CLI_RUN_FILES_H
 
+#include <sys/types.h>
+
 #include "cli/run/environment.h"
 
-/* A zeroed one has no directory yet. */
+/* A zeroed one has no directory. */
 struct files {
     char *dir;
+    bool has_owner;
+    uid_t owner;
 };
 
-/*
- * Replaces each of the environment's files atomically, and sets its variable to the path, which stays the same. Prints
- * the error and returns its exit code.
- */
-int files_write(struct cli *cli, struct files *files, struct environment *environment) MUST_CHECK;
+/* Both print their errors, and return exit codes. Creates the directory, if the manifest has any file. */
+int files_open(struct cli *cli, struct files *files, const struct manifest *manifest) MUST_CHECK;
+/* Replaces each of the environment's files atomically. */
+int files_write(struct cli *cli, const struct files *files, const struct environment *environment) MUST_CHECK;
 void files_remove(struct files *files);
 
 #endif

@@ -135,6 +135,33 @@ void lease_maintain(struct cli *cli, struct failover *failover, struct lease *le
     }
 }
 
+/* A lease whose revocation is still under way has no time left. */
+static bool is_revoked(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    json_t *reply = NULL;
+    if (call(cli, lease, "sys/leases/lookup", json_pack("{s:s}", "lease_id", lease->id), &reply) == OK)
+        return json_int(json_map_at(reply, "data"), "ttl", 1) <= 0 && lease->expires_ms - lease_now_ms() > 1000;
+    const char *why = reason(cli);
+    if (strstr(why, "invalid lease") != NULL || has_ended(cli, why))
+        return true;
+    lease->cannot_poll = !failover_may_help(cli);
+    if (lease->cannot_poll)
+        cli_mistake("coffer run: only a renewal will show if %s is revoked; sys/leases/lookup: %s", lease->name, why);
+    else
+        failover_next(failover, cli);
+    return false;
+}
+
+void lease_poll(struct cli *cli, struct failover *failover, struct lease *lease)
+{
+    if (lease->id == NULL || lease->ttl_s == 0 || lease->cannot_poll || lease_ends_ms(lease) <= lease_now_ms() ||
+        !is_revoked(cli, failover, lease))
+        return;
+    cli_mistake("coffer run: %s was revoked", lease->name);
+    lease->is_renewable = false;
+    lease->expires_ms = lease_now_ms();
+}
+
 /* The policy "default" does not allow revoking a lease, but it allows renewing it for one second. */
 static int request_revocation(struct cli *cli, const struct lease *lease)
 {

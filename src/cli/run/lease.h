@@ -15,12 +15,13 @@
 /* A zeroed one never expires. */
 struct lease {
     const char *name; /* for messages */
-    const char *id;   /* NULL for the token in use */
+    const char *id;   /* NULL for the token in use, and for a certificate */
     int64_t ttl_s;    /* what a renewal asks for; 0 if it does not expire */
     int64_t expires_ms;
     int64_t margin_ms; /* how long before its expiry it should be replaced */
     int64_t renew_ms;  /* the next renewal */
     bool is_renewable;
+    bool cannot_poll;
     int failures; /* renewals in a row that the server did not answer */
 };
 
@@ -36,6 +37,9 @@ int64_t lease_ends_ms(const struct lease *lease);
 int64_t lease_next_ms(const struct lease *lease);
 /* Renews it if that is due. A failure is printed if it lasts, and the next call tries another node. */
 void lease_maintain(struct cli *cli, struct failover *failover, struct lease *lease);
+
+/* Asks the server whether a lease with an ID was revoked, and then lets it end now. */
+void lease_poll(struct cli *cli, struct failover *failover, struct lease *lease);
 
 /* Asks the server whether the token in use has expired or was revoked. */
 bool lease_token_is_invalid(struct cli *cli);

@@ -7,121 +7,229 @@
 #include "base/file.h"
 #include "cli/data/dotenv.h"
 #include "cli/options.h"
+#include "cli/run/env_file.h"
+#include "cli/run/environment.h"
+#include "cli/run/expand.h"
+#include "cli/run/template.h"
 
-#define DEFAULT_FILE   "coffer.env"
-#define WHOLE_SECRETS  "COFFER_SECRETS" /* in a file, what -secret is on the command line */
-#define FILE_BYTES_MAX (1u << 20)
+#define DEFAULT_FILE       "coffer.env"
+#define TEMPLATE_BYTES_MAX (1u << 20)
 
-static int add_whole(struct cli *cli, struct manifest *manifest, const char *text, struct err *err)
+struct loader {
+    struct cli *cli;
+    struct manifest manifest;
+    struct env_files files;
+    json_t *inherited;
+    json_t *templates; /* name → path; they are read last, as they may use any variable */
+    const char *dir;   /* of the file being read, with its slash; or "" */
+    struct err err;
+};
+
+typedef int add_one(struct loader *loader, const char *text);
+
+static int add_whole(struct loader *loader, const char *text)
 {
-    const char *source;
-    int rc = reference_parse_source(&cli->arena, text, &source, err);
+    struct arena *arena = &loader->cli->arena;
+    int rc = loader->files.expands ? expand_source(arena, &text, loader->inherited, &loader->err)
+                                   : reference_parse_source(arena, text, &text, &loader->err);
     if (rc == OK)
-        json_array_append_new(manifest->whole, json_string(source));
+        json_array_append_new(loader->manifest.whole, json_string(text));
     return rc;
 }
 
-static int add_whole_list(struct cli *cli, struct manifest *manifest, const char *list, struct err *err)
-{
-    static const char separators[] = ", \t\n";
-    int rc = OK;
-    for (list += strspn(list, separators); *list != '\0' && rc == OK; list += strspn(list, separators)) {
-        size_t len = strcspn(list, separators);
-        rc = add_whole(cli, manifest, arena_strndup(&cli->arena, list, len), err);
-        list += len;
-    }
-    return rc != OK ? err_wrap(err, WHOLE_SECRETS) : OK;
-}
-
 /* Replaces an earlier one of that name, whose secret is then not read. */
-static int add_variable(struct cli *cli, struct manifest *manifest, const char *name, const char *text, bool is_file,
-                        struct err *err)
+static int put_variable(struct loader *loader, struct variable variable)
 {
-    struct variable **link = &manifest->variables;
-    struct segment *value;
-    if (reference_parse_value(&cli->arena, text, &value, err) != OK)
-        return err_wrap(err, "%s", name);
-    is_file = is_file || (value->filters & FILTER_FILE);
-    if (*name == '\0' || (is_file && dotenv_variable_length(name) != strlen(name)))
-        return err_set(err, ERR_INVALID, "\"%s\" is not the name of a variable", name);
+    struct variable **link = &loader->manifest.variables;
+    const char *name = variable.name;
+    if (*name == '\0' || (variable.file_name != NULL && dotenv_variable_length(name) != strlen(name)))
+        return err_set(&loader->err, ERR_INVALID, "\"%s\" is not the name of a variable", name);
     while (*link != NULL && strcmp((*link)->name, name) != 0)
         link = &(*link)->next;
-    if (*link == NULL)
-        *link = arena_alloc(&cli->arena, sizeof **link);
-    **link = (struct variable){arena_strdup(&cli->arena, name), value, is_file, (*link)->next};
+    variable.next = *link != NULL ? (*link)->next : NULL;
+    *link = arena_dup(&loader->cli->arena, &variable, sizeof variable);
     return OK;
 }
 
-static int add_variables(struct cli *cli, struct manifest *manifest, json_t *values, bool is_file, struct err *err)
+/* Removes a "| file" that follows text with references. */
+static bool take_file_filter(struct cli *cli, struct segment *first)
 {
+    struct segment *last = first;
+    while (last->next != NULL)
+        last = last->next;
+    const char *bar = strrchr(last->text, '|');
+    if (last == first || last->source != NULL || bar == NULL || bar == last->text || bar[-1] != ' ' ||
+        strcmp(cli_trim(cli, bar + 1, ""), "file") != 0)
+        return (first->filters & FILTER_FILE) != 0;
+    last->text = arena_strndup(&cli->arena, last->text, (size_t)(bar - 1 - last->text));
+    return true;
+}
+
+static int add_variable(struct loader *loader, const char *name, const char *text, bool is_file)
+{
+    struct arena *arena = &loader->cli->arena;
+    struct segment *value;
+    if (is_file && text[0] == '@' && file_exists(text + 1))
+        return err_set(&loader->err, ERR_INVALID, "-file does not read files; write -template=%s=%s", name, text + 1);
+    if (reference_parse_value(arena, text, &value, &loader->err) != OK ||
+        (loader->files.expands && expand_references(arena, value, loader->inherited, &loader->err) != OK))
+        return err_wrap(&loader->err, "%s", name);
+    name = arena_strdup(arena, name);
+    json_object_del(loader->templates, name);
+    return put_variable(loader,
+                        (struct variable){.name = name,
+                                          .value = value,
+                                          .file_name = take_file_filter(loader->cli, value) || is_file ? name : NULL,
+                                          .has_placeholders = loader->files.expands});
+}
+
+/* The variables that are known before any secret is read. */
+static json_t *literal_variables(struct loader *loader)
+{
+    json_t *values = cli_keep(loader->cli, json_object());
+    for (const struct variable *variable = loader->manifest.variables; variable != NULL; variable = variable->next) {
+        struct buf text = BUF_INIT;
+        if (variable->file_name == NULL && variable->value->source == NULL &&
+            expand_text(&text, variable->value->text, loader->inherited, NULL) == OK)
+            json_object_set_new(values, variable->name, json_string(buf_str(&text)));
+        buf_close(&text);
+    }
+    return values;
+}
+
+/* ---- Templates ---- */
+
+/* NAME=FILE */
+static int note_template(struct loader *loader, const char *text)
+{
+    size_t len = dotenv_variable_length(text);
+    struct buf path = BUF_INIT;
+    if (len == 0 || text[len] != '=')
+        return err_set(&loader->err, ERR_INVALID,
+                       "a template is given as NAME=FILE; the program finds the result in $NAME");
+    int rc = expand_text(&path, text + len + 1, loader->inherited, &loader->err);
+    const char *dir = *buf_str(&path) == '/' ? "" : loader->dir;
+    json_object_setn_new(loader->templates, text, len,
+                         json_string_nocheck(cli_printf(loader->cli, "%s%s", dir, buf_str(&path))));
+    buf_close(&path);
+    return rc;
+}
+
+static int add_template(struct loader *loader, const char *name, const char *path, const json_t *variables)
+{
+    struct arena *arena = &loader->cli->arena;
+    struct buf text = BUF_INIT;
+    struct segment *value = NULL;
+    int rc = file_read(path, TEMPLATE_BYTES_MAX, &text, &loader->err);
+    if (rc == OK && (template_file_parse(arena, buf_str(&text), text.len, &value, &loader->err) != OK ||
+                     expand_references(arena, value, variables, &loader->err) != OK))
+        rc = err_wrap(&loader->err, "%s", path);
+    buf_close(&text);
+    const struct variable variable = {.name = name,
+                                      .value = value,
+                                      .file_name = arena_join(arena, name, template_file_extension(arena, path), NULL),
+                                      .is_template = true,
+                                      .has_placeholders = true};
+    return rc != OK ? rc : put_variable(loader, variable);
+}
+
+static int add_templates(struct loader *loader)
+{
+    json_t *variables = literal_variables(loader), *path;
     const char *name;
-    json_t *value;
-    json_object_foreach(values, name, value)
+    json_object_update_missing(variables, loader->inherited);
+    json_object_foreach(loader->templates, name, path)
     {
-        int rc = strcmp(name, WHOLE_SECRETS) == 0 ? add_whole_list(cli, manifest, cli_text(value), err)
-                                                  : add_variable(cli, manifest, name, cli_text(value), is_file, err);
+        int rc = add_template(loader, name, cli_text(path), variables);
         if (rc != OK)
             return rc;
     }
     return OK;
 }
 
-/* A failed export leaves an empty file, and the program would start without its secrets. */
-static int add_file_variables(struct cli *cli, struct manifest *manifest, json_t *values, struct err *err)
+/* ---- Files and options ---- */
+
+static int add_list(struct loader *loader, const char *name, const char *list, add_one *add)
 {
-    if (json_object_size(values) == 0)
-        return err_set(err, ERR_INVALID, "it contains no variables");
-    return add_variables(cli, manifest, values, false, err);
+    static const char separators[] = ", \t\n";
+    int rc = OK;
+    for (list += strspn(list, separators); *list != '\0' && rc == OK; list += strspn(list, separators)) {
+        size_t len = strcspn(list, separators);
+        rc = add(loader, arena_strndup(&loader->cli->arena, list, len));
+        list += len;
+    }
+    return rc != OK ? err_wrap(&loader->err, "%s", name) : OK;
 }
 
-static int add_env_file(struct cli *cli, struct manifest *manifest, const char *path, struct err *err)
+static int add_variables(struct loader *loader, json_t *values, bool is_file)
 {
-    struct buf text = BUF_INIT;
+    const char *name;
+    json_t *value;
+    json_object_foreach(values, name, value)
+    {
+        add_one *add = strcmp(name, ENV_FILE_SECRETS) == 0     ? add_whole
+                       : strcmp(name, ENV_FILE_TEMPLATES) == 0 ? note_template
+                                                               : NULL;
+        int rc = add != NULL ? add_list(loader, name, cli_text(value), add)
+                             : add_variable(loader, name, cli_text(value), is_file);
+        if (rc != OK)
+            return rc;
+    }
+    return OK;
+}
+
+static int add_env_file(struct loader *loader, const char *path)
+{
+    const char *slash = strrchr(path, '/');
     json_t *values;
-    int rc = file_read(path, FILE_BYTES_MAX, &text, err);
-    if (rc == OK && (dotenv_parse(buf_str(&text), text.len, &values, err) != OK ||
-                     add_file_variables(cli, manifest, cli_keep(cli, values), err) != OK))
-        rc = err_wrap(err, "%s", path);
-    buf_close(&text);
+    loader->dir = arena_strndup(&loader->cli->arena, path, slash != NULL ? (size_t)(slash + 1 - path) : 0);
+    int rc = env_file_read(&loader->files, path, &values, &loader->err);
+    if (rc == OK && add_variables(loader, values, false) != OK)
+        rc = err_wrap(&loader->err, "%s", path);
+    loader->dir = "";
+    loader->files.expands = false;
     return rc;
 }
 
 /* Only on request: an inherited variable may hold a stranger's text, such as the title of a pull request. */
-static int add_inherited(struct cli *cli, struct manifest *manifest, struct err *err)
+static int add_inherited(struct loader *loader)
 {
     int rc = OK;
-    for (char **entry = environ; *entry != NULL && rc == OK && option_flag(cli, "resolve-env"); entry++) {
+    for (char **entry = environ; *entry != NULL && rc == OK && option_flag(loader->cli, "resolve-env"); entry++) {
         const char *equals = strchr(*entry, '=');
         if (equals != NULL && reference_is_in(equals + 1))
-            rc = add_variable(cli, manifest, arena_strndup(&cli->arena, *entry, (size_t)(equals - *entry)), equals + 1,
-                              false, err);
+            rc = add_variable(loader, arena_strndup(&loader->cli->arena, *entry, (size_t)(equals - *entry)), equals + 1,
+                              false);
     }
     return rc;
 }
 
-typedef int add_one(struct cli *cli, struct manifest *manifest, const char *text, struct err *err);
-
-static int add_each(struct cli *cli, struct manifest *manifest, const char *option, add_one *add, struct err *err)
+static int add_each(struct loader *loader, const char *option, add_one *add)
 {
-    const json_t *list = option_list(cli, option);
+    const json_t *list = option_list(loader->cli, option);
     int rc = OK;
     for (size_t i = 0; i < json_array_size(list) && rc == OK; i++)
-        rc = add(cli, manifest, cli_text(json_array_get(list, i)), err);
+        rc = add(loader, cli_text(json_array_get(list, i)));
     return rc;
 }
 
-static int add_default_file(struct cli *cli, struct manifest *manifest, struct err *err)
+static int add_default_file(struct loader *loader)
 {
-    static const char *const options[] = {"secret", "env", "file", "env-file", "resolve-env", NULL};
-    for (int i = 0; options[i] != NULL; i++) {
-        if (option_is_set(cli, options[i]))
-            return OK;
-    }
-    if (file_exists(DEFAULT_FILE))
-        return add_env_file(cli, manifest, DEFAULT_FILE, err);
-    if (option_flag(cli, "pass-token"))
+    static const char *const options[] = {"secret", "env", "file", "resolve-env", NULL};
+    struct cli *cli = loader->cli;
+    const char *const *option = options;
+    while (*option != NULL && !option_is_set(cli, *option))
+        option++;
+    if (option_is_set(cli, "env-file"))
         return OK;
-    return err_set(err, ERR_INVALID,
+    if (file_exists(DEFAULT_FILE) && *option == NULL)
+        return add_env_file(loader, DEFAULT_FILE);
+    if (file_exists(DEFAULT_FILE))
+        cli_mistake("coffer run: with -%s, " DEFAULT_FILE " is not read; add -env-file=" DEFAULT_FILE " for both",
+                    *option);
+    if (*option != NULL || option_flag(cli, "pass-token") || option_is_set(cli, "template"))
+        return OK;
+    return err_set(&loader->err, ERR_INVALID,
                    "no secret is named, and there is no file " DEFAULT_FILE " here\n\n"
                    "Hint: coffer run -secret=PATH -- COMMAND. For references in the environment, add -resolve-env.");
 }
@@ -142,18 +250,37 @@ static void list_sources(struct manifest *manifest)
     }
 }
 
+static int load(struct loader *loader)
+{
+    struct cli *cli = loader->cli;
+    if (add_inherited(loader) || add_default_file(loader) || add_each(loader, "env-file", add_env_file))
+        return ERR_INVALID;
+    const json_t *settings = literal_variables(loader);
+    if (add_each(loader, "secret", add_whole) || add_variables(loader, option_map(cli, "env"), false) ||
+        add_variables(loader, option_map(cli, "file"), true) || add_each(loader, "template", note_template) ||
+        add_templates(loader))
+        return ERR_INVALID;
+    list_sources(&loader->manifest);
+    env_file_apply_settings(cli, settings, loader->manifest.sources);
+    return OK;
+}
+
 int manifest_load(struct cli *cli, struct manifest *ret)
 {
-    struct manifest manifest = {.whole = cli_keep(cli, json_array()), .sources = cli_keep(cli, json_array())};
-    struct err err = {0};
-    if (add_inherited(cli, &manifest, &err) || add_default_file(cli, &manifest, &err) ||
-        add_each(cli, &manifest, "env-file", add_env_file, &err) ||
-        add_each(cli, &manifest, "secret", add_whole, &err) ||
-        add_variables(cli, &manifest, option_map(cli, "env"), false, &err) ||
-        add_variables(cli, &manifest, option_map(cli, "file"), true, &err))
-        return cli_mistake("coffer run: %s", err_text(&err));
-    list_sources(&manifest);
-    *ret = manifest;
+    json_t *unexpanded = cli_keep(cli, json_object());
+    struct loader loader = {
+        .cli = cli,
+        .manifest = {.whole = cli_keep(cli, json_array()),
+                     .sources = cli_keep(cli, json_array()),
+                     .unexpanded = unexpanded},
+        .files = {.cli = cli, .earlier = cli_keep(cli, json_object()), .unexpanded = unexpanded},
+        .inherited = environment_inherited(cli),
+        .templates = cli_keep(cli, json_object()),
+        .dir = "",
+    };
+    if (load(&loader) != OK)
+        return cli_mistake("coffer run: %s", err_text(&loader.err));
+    *ret = loader.manifest;
     return EXIT_OK;
 }
 
@@ -161,7 +288,7 @@ bool manifest_puts_in_variable(const struct manifest *manifest, const char *sour
 {
     for (const struct variable *variable = manifest->variables; variable != NULL; variable = variable->next) {
         for (const struct segment *segment = variable->value; segment != NULL; segment = segment->next) {
-            if (!variable->is_file && segment->source != NULL && strcmp(segment->source, source) == 0)
+            if (variable->file_name == NULL && segment->source != NULL && strcmp(segment->source, source) == 0)
                 return true;
         }
     }

@@ -9,7 +9,9 @@
 struct variable {
     const char *name;
     const struct segment *value;
-    bool is_file; /* the value goes into a file, and the variable names that file */
+    const char *file_name; /* if the value goes into a file, whose path the variable has; else NULL */
+    bool is_template;      /* its placeholders see all other variables */
+    bool has_placeholders; /* expand.h */
     struct variable *next;
 };
 
@@ -18,6 +20,7 @@ struct manifest {
     json_t *whole;              /* the sources of which every field becomes a variable, in the order given */
     struct variable *variables; /* each name once */
     json_t *sources;            /* all that must be read, each once */
+    json_t *unexpanded;         /* env_file.h; each is removed once it has been warned of */
 };
 
 /* Calls no server. Prints the error and returns its exit code. */

@@ -12,7 +12,7 @@
 static const struct {
     const char *name;
     enum filter filter;
-} filters[] = {{"base64", FILTER_BASE64}, {"url", FILTER_URL}, {"file", FILTER_FILE}};
+} filters[] = {{"base64", FILTER_BASE64}, {"url", FILTER_URL}, {"json", FILTER_JSON}, {"file", FILTER_FILE}};
 
 static bool has_scheme(const char *text)
 {
@@ -84,7 +84,7 @@ static int add_filter(struct segment *segment, const char *name, struct err *err
             return OK;
         }
     }
-    return err_set(err, ERR_INVALID, "there is no filter \"%s\"; the filters are base64, url and file", name);
+    return err_set(err, ERR_INVALID, "there is no filter \"%s\"; the filters are base64, url, json and file", name);
 }
 
 /* FIELD [| FILTER]... */

@@ -17,6 +17,7 @@ enum filter {
     FILTER_BASE64 = 1, /* decode the field */
     FILTER_URL = 2,    /* percent-encode it */
     FILTER_FILE = 4,   /* put it into a file; only if the reference is the whole value */
+    FILTER_JSON = 8,   /* write it as a JSON value, which YAML and TOML read too */
 };
 
 /* A value is a list of these: literal text, then a reference. */

@@ -10,6 +10,9 @@
 #include "cli/run/supervisor.h"
 
 #define KILL_TIMEOUT_MS 10000
+#define WAIT_MS         15000
+#define POLL_MS         5000
+#define POLL_MIN_MS     1000
 
 static const struct {
     const char *name;
@@ -35,7 +38,12 @@ static int parse_reaction(struct cli *cli, const char *option, const char *fallb
 
 static int run(struct cli *cli)
 {
-    struct run_settings settings = {.kill_timeout_ms = option_duration_ms(cli, "kill-timeout", KILL_TIMEOUT_MS)};
+    struct run_settings settings = {.kill_timeout_ms = option_duration_ms(cli, "kill-timeout", KILL_TIMEOUT_MS),
+                                    .wait_ms = option_duration_ms(cli, "wait", WAIT_MS),
+                                    .poll_ms = option_duration_ms(cli, "poll", POLL_MS),
+                                    .splay_ms = option_duration_ms(cli, "splay", 0)};
+    if (settings.poll_ms != 0 && settings.poll_ms < POLL_MIN_MS)
+        return cli_mistake("-poll must be at least 1s, or 0 for never");
     int code = parse_reaction(cli, "on-expiry", "stop", &settings.on_expiry);
     if (code == EXIT_OK)
         code = parse_reaction(cli, "on-change", "ignore", &settings.on_change);
@@ -49,7 +57,8 @@ static int run(struct cli *cli)
 
 static const struct option_def run_options[] = {
     {"secret", OPTION_LIST,
-     "Path of a secret whose fields become variables. AWS credentials become AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY "
+     "Path of a secret whose fields become variables, or FOLDER/* for all kv secrets in a folder. AWS credentials "
+     "become AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY "
      "and AWS_SESSION_TOKEN; a database login becomes DB_USERNAME and DB_PASSWORD, and PGUSER and PGPASSWORD.",
      NULL, NULL},
     {"env", OPTION_MAP,
@@ -58,9 +67,14 @@ static const struct option_def run_options[] = {
      NULL, NULL},
     {"file", OPTION_MAP, "Like -env, but the value is put into a file in memory, and NAME is set to its path.", NULL,
      NULL},
-    {"env-file", OPTION_LIST,
-     "File of NAME=VALUE lines, as for -env. The default is coffer.env, if no other option names a secret.", NULL,
+    {"template", OPTION_LIST,
+     "Configuration file to fill in, as NAME=FILE. The result is a file in memory, and NAME is set to its path.", NULL,
      NULL},
+    {"file-owner", OPTION_TEXT, "User who owns the files, for a program that gives up root.", NULL, NULL},
+    {"env-file", OPTION_LIST,
+     "File of NAME=VALUE lines, as for -env. The default is coffer.env, unless -secret, -env, -file or -resolve-env is "
+     "given.",
+     NULL, NULL},
     {"resolve-env", OPTION_FLAG, "Also replace references in inherited variables.", NULL, NULL},
     {"method", OPTION_TEXT,
      "Auth method to log in with, such as approle, kubernetes, jwt or aws. The default is to use your token.", NULL,
@@ -69,7 +83,8 @@ static const struct option_def run_options[] = {
      "Argument of the login, as for \"coffer login\": K=V or K=@FILE. COFFER_ROLE_ID, COFFER_SECRET_ID, COFFER_JWT and "
      "the token of a pod are found without it.",
      NULL, NULL},
-    {"pass-token", OPTION_FLAG, "Give the program the token too, in VAULT_TOKEN.", NULL, NULL},
+    {"pass-token", OPTION_FLAG, "Give the program the token too, in VAULT_TOKEN, with the address and the namespace.",
+     NULL, NULL},
     {"on-expiry", OPTION_TEXT,
      "What to do when a credential can be renewed no further: stop the program, restart it with new secrets, ignore "
      "it, or replace the files and send SIGHUP, SIGUSR1 or SIGUSR2. The default is stop.",
@@ -80,6 +95,14 @@ static const struct option_def run_options[] = {
      NULL, NULL},
     {"kill-timeout", OPTION_DURATION,
      "Time between SIGTERM and SIGKILL when the program is stopped or restarted. The default is 10s.", NULL, NULL},
+    {"splay", OPTION_DURATION,
+     "Longest random delay before a restart or a signal, so that the copies of a service take turns.", NULL, NULL},
+    {"poll", OPTION_DURATION,
+     "How often to check for revoked leases, if -on-expiry replaces them or this option is given, and for rotated "
+     "static roles of plugins. The default is 5s; 0 means never.",
+     NULL, NULL},
+    {"wait", OPTION_DURATION,
+     "How long to wait at the start for a server that is unreachable or sealed. The default is 15s.", NULL, NULL},
     IAM_WAIT_OPTION,
     {0},
 };

@@ -5,9 +5,12 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/clock.h"
+#include "base/glob.h"
 #include "base/url.h"
 #include "cli/client/api.h"
 #include "cli/options.h"
+#include "cli/run/folder.h"
 #include "cli/run/reference.h"
 
 #define IAM_WAIT_MS 10000
@@ -75,25 +78,91 @@ static void start_lease(struct secrets *secrets, struct secret *secret, const js
     lease_start(&secret->lease, asked_ms, json_int(reply, "lease_duration", 0), json_flag(reply, "renewable", false));
 }
 
-int secrets_read(struct cli *cli, struct secrets *secrets, const char *source)
+/* ---- Certificates ---- */
+
+static bool issues_certificates(const struct location *location)
+{
+    const char *route = location->path + location->mount_len;
+    return strcmp(location->engine, "pki") == 0 &&
+           (glob_fits("issue/*", route) || glob_fits("issuer/*/issue/*", route));
+}
+
+/* What a TLS server presents. */
+static void add_full_chain(json_t *data)
+{
+    const json_t *chain = json_list_at(data, "ca_chain");
+    struct buf pem = BUF_INIT;
+    buf_printf(&pem, "%s\n", json_str(data, "certificate", ""));
+    for (size_t i = 0; i < json_array_size(chain); i++)
+        buf_printf(&pem, "%s\n", cli_text(json_array_get(chain, i)));
+    json_object_set_new(data, "full_chain", json_string(buf_str(&pem)));
+    buf_close(&pem);
+}
+
+static int take_certificate(struct secret *secret)
+{
+    int64_t expires_s = json_int(secret->data, "expiration", 0), now_ms = clock_wall_ms();
+    if (expires_s <= now_ms / 1000)
+        return cli_mistake("coffer run: by this machine's clock, the certificate from %s has expired already",
+                           secret->path);
+    add_full_chain(secret->data);
+    secret->is_certificate = true;
+    secret->lease.name = secret->source;
+    lease_start(&secret->lease, lease_now_ms() - now_ms % 1000, expires_s - now_ms / 1000, false);
+    return EXIT_OK;
+}
+
+/* ---- Folders ---- */
+
+static bool may_be_folder(const char *source, const struct location *location)
+{
+    const char *slash = strrchr(source, '/');
+    return strcmp(location->engine, "kv") == 0 && slash != NULL && strcmp(slash, "/*") == 0 &&
+           strchr(source, '?') == NULL;
+}
+
+static int read_folder(struct cli *cli, struct secrets *secrets, const char *source, const struct location *location)
+{
+    const char *path = reference_path(&cli->arena, source), *key = path + location->mount_len;
+    const struct kv_place folder = {.mount = arena_strndup(&cli->arena, path, location->mount_len),
+                                    .key = cli_trim_path(cli, arena_strndup(&cli->arena, key, strlen(key) - 1)),
+                                    .version = location->is_versioned ? 2 : 1};
+    json_t *fields = cli_keep(cli, json_object());
+    int code = cli->is_dry_run ? EXIT_OK : folder_read(cli, &folder, fields);
+    if (option_flag(cli, "output-policy"))
+        folder_print_rule(cli, &folder);
+    if (code == EXIT_OK)
+        add(secrets, source, location, fields);
+    return code;
+}
+
+/* ---- Any secret ---- */
+
+static int read_at(struct cli *cli, struct secrets *secrets, const char *source, const struct location *location)
 {
     const char *path = reference_path(&cli->arena, source);
-    struct location location = {0};
-    json_t *reply = NULL;
-    int code = locate(cli, path, &location);
-    if (code != EXIT_OK || location.path == NULL)
-        return code;
     int64_t asked_ms = lease_now_ms();
-    if (api_read(cli, location.path, query_of(source), &reply) != OK) {
-        if (cli->is_dry_run)
-            add(secrets, source, &location, NULL);
+    json_t *reply = NULL;
+    int rc = (issues_certificates(location) ? api_write : api_read)(cli, location->path, query_of(source), &reply);
+    json_t *data = json_map_at(location->is_versioned ? json_map_at(reply, "data") : reply, "data");
+    if (data == NULL && may_be_folder(source, location) && !failover_may_help(cli)) /* no secret has the name "*" */
+        return read_folder(cli, secrets, source, location);
+    if (cli->is_dry_run)
+        add(secrets, source, location, NULL);
+    if (rc != OK)
         return cli_fail(cli, "Error reading %s", path);
-    }
-    json_t *data = json_map_at(location.is_versioned ? json_map_at(reply, "data") : reply, "data");
     if (data == NULL)
-        return refuse_missing(path, &location);
-    start_lease(secrets, add(secrets, source, &location, data), reply, asked_ms);
-    return EXIT_OK;
+        return refuse_missing(path, location);
+    struct secret *secret = add(secrets, source, location, data);
+    start_lease(secrets, secret, reply, asked_ms);
+    return issues_certificates(location) ? take_certificate(secret) : EXIT_OK;
+}
+
+int secrets_read(struct cli *cli, struct secrets *secrets, const char *source)
+{
+    struct location location = {0};
+    int code = locate(cli, reference_path(&cli->arena, source), &location);
+    return code != EXIT_OK || location.path == NULL ? code : read_at(cli, secrets, source, &location);
 }
 
 const struct secret *secrets_find(const struct secrets *secrets, const char *source)
@@ -101,8 +170,17 @@ const struct secret *secrets_find(const struct secrets *secrets, const char *sou
     const struct secret *secret = secrets->first;
     while (secret != NULL && strcmp(secret->source, source) != 0)
         secret = secret->next;
-    assert(secret != NULL);
     return secret;
+}
+
+/* The field "ttl" of a static role counts down, which is no change. */
+static bool differs_only_in_ttl(const struct secret *secret, json_t *data)
+{
+    json_t *copy = json_copy(data);
+    json_object_set(copy, "ttl", json_object_get(secret->data, "ttl"));
+    bool is_same = secret_is_static_credential(secret) && json_equal(copy, secret->data);
+    json_decref(copy);
+    return is_same;
 }
 
 void secrets_swap_data(struct secrets *all, struct secrets *some)
@@ -110,6 +188,9 @@ void secrets_swap_data(struct secrets *all, struct secrets *some)
     for (struct secret *one = some->first; one != NULL; one = one->next) {
         struct secret *other = (struct secret *)secrets_find(all, one->source);
         json_t *data = one->data;
+        assert(other != NULL);
+        if (differs_only_in_ttl(other, data))
+            continue;
         one->data = other->data;
         other->data = data;
     }
@@ -118,17 +199,25 @@ void secrets_swap_data(struct secrets *all, struct secrets *some)
 bool secrets_have_lease(const struct secrets *secrets)
 {
     for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (secret->lease.ttl_s != 0)
+        if (secret->lease.id != NULL && secret->lease.ttl_s != 0)
             return true;
     }
     return false;
+}
+
+bool secrets_have_certificate(const struct secrets *secrets)
+{
+    const struct secret *secret = secrets->first;
+    while (secret != NULL && !secret->is_certificate)
+        secret = secret->next;
+    return secret != NULL;
 }
 
 /* AWS cannot revoke a session, so there is nothing to do for one. */
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets)
 {
     for (struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (secret->lease.ttl_s != 0 && secret_aws_session_token(secret->data) == NULL)
+        if (secret->lease.id != NULL && secret->lease.ttl_s != 0 && secret_aws_session_token(secret->data) == NULL)
             lease_revoke(cli, failover, &secret->lease);
     }
 }
@@ -145,6 +234,12 @@ const char *secret_aws_session_token(const json_t *data)
 {
     const char *token = json_str(data, "session_token", json_str(data, "security_token", ""));
     return *token != '\0' ? token : NULL;
+}
+
+bool secret_is_static_credential(const struct secret *secret)
+{
+    return secret->lease.id == NULL && strcmp(secret->engine, "kv") != 0 &&
+           glob_fits("static-cred*/*", secret->path + secret->mount_len);
 }
 
 bool secret_is_new_iam_user(const struct secret *secret)

@@ -9,12 +9,13 @@
 #include "cli/run/lease.h"
 
 struct secret {
-    const char *source; /* see reference.h */
-    const char *engine; /* the type of its mount; "" if the server does not say */
-    const char *path;   /* as the API knows it */
-    size_t mount_len;   /* how much of that is the mount's */
-    bool is_versioned;  /* kv version 2 */
-    json_t *data;       /* NULL in a dry run */
+    const char *source;  /* see reference.h */
+    const char *engine;  /* the type of its mount; "" if the server does not say */
+    const char *path;    /* as the API knows it; that of a folder ends in "*" */
+    size_t mount_len;    /* how much of that is the mount's */
+    bool is_versioned;   /* kv version 2 */
+    bool is_certificate; /* issued for this run; it expires, with or without a lease ID */
+    json_t *data;        /* NULL in a dry run */
     struct lease lease;
     struct secret *next;
 };
@@ -27,15 +28,18 @@ struct secrets {
 
 /* Reads a secret and adds it. Prints the error and returns its exit code. */
 int secrets_read(struct cli *cli, struct secrets *secrets, const char *source) MUST_CHECK;
-/* The source must have been read. */
+/* NULL if it has not been read. */
 const struct secret *secrets_find(const struct secrets *secrets, const char *source);
 /* Swaps the data of each secret in `some` with that of the same source in `all`. */
 void secrets_swap_data(struct secrets *all, struct secrets *some);
 bool secrets_have_lease(const struct secrets *secrets);
+bool secrets_have_certificate(const struct secrets *secrets);
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets);
 /* Wipes them; the set is empty again. */
 void secrets_close(struct secrets *secrets);
 
+/* Whether it is the password of a static role: reading it again creates nothing. */
+bool secret_is_static_credential(const struct secret *secret);
 /* Whether it is the access key of an IAM user that was just created. */
 bool secret_is_new_iam_user(const struct secret *secret);
 /* The session token of AWS credentials; NULL if they have none. */

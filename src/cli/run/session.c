@@ -98,6 +98,7 @@ static void take_token(struct cli *cli, struct session *session, const json_t *a
 {
     api_set_token(cli, json_str(auth, "client_token", ""));
     session->is_revocable = *json_str(auth, "accessor", "") != '\0'; /* a batch token has none */
+    session->has_limited_uses = json_int(auth, "num_uses", 0) > 0;
     session->lease = (struct lease){.name = TOKEN_NAME};
     lease_start(&session->lease, asked_ms, json_int(auth, "lease_duration", 0), json_flag(auth, "renewable", false));
 }
@@ -123,7 +124,8 @@ static int log_in(struct cli *cli, struct session *session)
 int session_open(struct cli *cli, struct session *session)
 {
     const char *method = option_text(cli, "method");
-    *session = (struct session){.parameters = json_object()};
+    if (session->parameters == NULL)
+        session->parameters = json_object();
     session->method = method != NULL && strcmp(method, "token") != 0 ? method : NULL;
     api_stop_wrapping(cli);
     /* Leases belong to one token, so a later "coffer login" must not change it unnoticed. */
@@ -142,6 +144,7 @@ static void look_up_token(struct cli *cli, struct session *session)
     if (api_read(cli, "auth/token/lookup-self", NULL, &secret) != OK)
         return;
     const json_t *token = json_map_at(secret, "data");
+    session->has_limited_uses = json_int(token, "num_uses", 0) > 0;
     if (!json_is_string(json_object_get(token, "expire_time")))
         return;
     lease_start(&session->lease, asked_ms, MAX(1, json_int(token, "ttl", 0)), json_flag(token, "renewable", false));

@@ -13,11 +13,13 @@ struct session {
     const char *method; /* NULL: the user's token, which is renewed but never revoked */
     json_t *parameters; /* of the last login */
     bool is_revocable;  /* the login gave a service token that has not been revoked */
+    bool has_limited_uses;
     struct lease lease; /* of the token */
     struct failover failover;
 };
 
-/* Logs in, if the options say how. Call session_close() whatever it returns. */
+/* Logs in, if the options say how. It takes a zeroed session, and may be repeated. Call session_close() whatever it
+ * returns. */
 int session_open(struct cli *cli, struct session *session) MUST_CHECK;
 /* Prepares for a long run: learns when the token expires, and the addresses of the other nodes. */
 void session_keep_alive(struct cli *cli, struct session *session);

@@ -2,12 +2,10 @@
 #include "cli/run/watch.h"
 
 #include <poll.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "base/glob.h"
-#include "base/json_text.h"
 #include "cli/client/api.h"
 #include "cli/run/reference.h"
 #include "http/websocket.h"
@@ -19,14 +17,7 @@
 #define FILTER_PATHS_MAX 60
 
 /* The path of each of these events is the one that the secret is read from. */
-static const struct engine_events {
-    const char *engine;
-    bool is_versioned;
-    const char *dir;     /* below the mount */
-    const char *pattern; /* as in the policies that are usual for Vault's operator */
-    const char *filter;  /* NULL: by data_path */
-    const char *types[3];
-} engines[] = {
+static const struct engine_events engines[] = {
     {"kv", true, "", "kv*", NULL, {"kv-v2/data-write", "kv-v2/data-patch"}},
     {"kv", false, "", "kv*", NULL, {"kv-v1/write"}},
     {"database",
@@ -45,7 +36,7 @@ static bool is_pinned(const struct secret *secret)
     return version != NULL && atoi(version + strlen("version=")) > 0;
 }
 
-static const struct engine_events *events_of(const struct secret *secret)
+const struct engine_events *watch_events_of(const struct secret *secret)
 {
     for (size_t i = 0; i < WATCH_ENGINES && !is_pinned(secret); i++) {
         if (strcmp(secret->engine, engines[i].engine) == 0 && secret->is_versioned == engines[i].is_versioned &&
@@ -57,7 +48,12 @@ static const struct engine_events *events_of(const struct secret *secret)
 
 bool watch_covers(const struct secret *secret)
 {
-    return events_of(secret) != NULL;
+    return watch_events_of(secret) != NULL;
+}
+
+bool watch_needs_polling(const struct secret *secret)
+{
+    return !watch_covers(secret) && secret_is_static_credential(secret);
 }
 
 /* ---- Events ---- */
@@ -75,6 +71,8 @@ static bool is_about(const json_t *data, const char *path)
 {
     const char *changed = name_of(data);
     size_t len = strlen(path), changed_len = strlen(changed);
+    if (path[len - 1] == '*') /* a folder: the filter has selected the event */
+        return true;
     return changed_len <= len && strcmp(path + len - changed_len, changed) == 0;
 }
 
@@ -103,7 +101,10 @@ static const char *filter_of(struct cli *cli, const json_t *data_paths)
     const char *filter = "data_path is empty"; /* as in all deletions */
     for (size_t i = 0; i < json_array_size(data_paths); i++) {
         const char *path = cli_text(json_array_get(data_paths, i));
-        filter = cli_printf(cli, "%s or data_path == `%s`", filter, path);
+        int len = (int)strlen(path);
+        bool is_folder = path[len - 1] == '*';
+        filter =
+            cli_printf(cli, "%s or data_path %s `%.*s`", filter, is_folder ? "contains" : "==", len - is_folder, path);
         if (strchr(path, '`') != NULL || i == FILTER_PATHS_MAX || strlen(filter) > FILTER_BYTES_MAX)
             return NULL;
     }
@@ -116,7 +117,7 @@ static void add_stream(struct cli *cli, struct watch *watch, const struct engine
     json_t *data_paths = cli_keep(cli, json_array());
     bool may_be_below = false;
     for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (events_of(secret) != engine)
+        if (watch_events_of(secret) != engine)
             continue;
         json_array_append_new(watch->paths, json_string(secret->path));
         may_be_below |= add_data_paths(data_paths, secret) > 1;
@@ -127,84 +128,6 @@ static void add_stream(struct cli *cli, struct watch *watch, const struct engine
     json_t *query = json_pack("{s:s*, s:s*}", "filter", filter, "namespaces", may_be_below ? "*" : NULL);
     watch->streams[watch->n_streams++] = (struct event_stream){
         .pattern = engine->pattern, .query = cli_keep(cli, query), .on_event = take_event, .arg = watch};
-}
-
-/* ---- The policy ---- */
-
-static const char *route_of(struct cli *cli, const struct secret *secret)
-{
-    return cli_printf(cli, "sys/events/subscribe/%s", events_of(secret)->pattern);
-}
-
-/* `rules` is a set: a JSON object. */
-static void add_route_rule(struct cli *cli, json_t *rules, const struct secret *secret)
-{
-    const char *rule = cli_printf(cli, "path \"%s\" {\n  capabilities = [\"read\"]\n}\n", route_of(cli, secret));
-    json_object_set_new(rules, rule, json_true());
-}
-
-static void add_secret_rule(struct cli *cli, json_t *rules, const struct secret *secret)
-{
-    struct buf rule = BUF_INIT;
-    buf_puts(&rule, "path ");
-    json_put(&rule, cli_keep(cli, json_string(secret->path)));
-    buf_printf(&rule,
-               " {\n  capabilities          = [\"read\", \"subscribe\"]\n  subscribe_event_types = [\"%s\"]\n}\n",
-               events_of(secret)->pattern);
-    json_object_set_new(rules, buf_str(&rule), json_true());
-    buf_close(&rule);
-}
-
-static void print_rules(FILE *stream, json_t *rules)
-{
-    for (void *rule = json_object_iter(rules); rule != NULL; rule = json_object_iter_next(rules, rule))
-        fputs(json_object_iter_key(rule), stream);
-}
-
-void watch_print_policy(struct cli *cli, const struct secrets *secrets)
-{
-    json_t *rules = cli_keep(cli, json_object());
-    for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (watch_covers(secret)) {
-            add_route_rule(cli, rules, secret);
-            add_secret_rule(cli, rules, secret);
-        }
-    }
-    print_rules(stdout, rules);
-}
-
-static bool allows_all(const json_t *patterns, const char *const *types)
-{
-    while (*types != NULL && glob_list_fits(patterns, *types))
-        types++;
-    return *types == NULL;
-}
-
-/* Any other error is left to the subscription itself to report. */
-static void add_missing_rules(struct cli *cli, json_t *rules, const struct secret *secret)
-{
-    json_t *reply = NULL;
-    int rc = api_call(cli, "GET", route_of(cli, secret), json_pack("{s:s}", "path", secret->path), NULL, &reply);
-    const json_t *patterns = json_list_at(json_map_at(reply, "data"), "subscribe_event_types");
-    if (cli->status == 403)
-        add_route_rule(cli, rules, secret);
-    if (cli->status == 403 || (rc == OK && !allows_all(patterns, events_of(secret)->types)))
-        add_secret_rule(cli, rules, secret);
-}
-
-/* The server accepts a subscription that may see nothing, so it is asked beforehand. */
-static int check_policies(struct cli *cli, const struct secrets *secrets)
-{
-    json_t *rules = cli_keep(cli, json_object());
-    for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (watch_covers(secret))
-            add_missing_rules(cli, rules, secret);
-    }
-    if (json_object_size(rules) == 0)
-        return EXIT_OK;
-    int code = cli_refuse("coffer run: -on-change needs this in a policy:\n");
-    print_rules(stderr, rules);
-    return code;
 }
 
 /* ---- Connections ---- */
@@ -223,17 +146,27 @@ static int connect_all(struct cli *cli, struct watch *watch)
     return rc;
 }
 
-int watch_start(struct cli *cli, struct watch *watch, const struct secrets *secrets)
+/* Returns whether any secret is followed. */
+static bool warn_of_unwatched(const struct secrets *secrets, bool polls)
+{
+    bool follows_any = false;
+    for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
+        if (watch_covers(secret) || (polls && watch_needs_polling(secret)))
+            follows_any = true;
+        else if (secret->lease.ttl_s == 0 && !is_pinned(secret))
+            cli_mistake("coffer run: -on-change does not watch %s: its engine reports no changes", secret->source);
+    }
+    return follows_any;
+}
+
+int watch_start(struct cli *cli, struct watch *watch, const struct secrets *secrets, bool polls)
 {
     watch->paths = cli_keep(cli, json_array());
     for (size_t i = 0; i < WATCH_ENGINES; i++)
         add_stream(cli, watch, &engines[i], secrets);
-    if (watch->n_streams == 0)
+    if (!warn_of_unwatched(secrets, polls))
         return cli_mistake("coffer run: -on-change needs a secret that can change: one of kv, or of a static role");
-    int code = check_policies(cli, secrets);
-    if (code == EXIT_OK && connect_all(cli, watch) != OK)
-        code = cli_fail(cli, "coffer run: -on-change cannot subscribe to events");
-    return code;
+    return connect_all(cli, watch) == OK ? EXIT_OK : cli_fail(cli, "coffer run: -on-change cannot subscribe to events");
 }
 
 static void connect_later(struct watch *watch)

@@ -13,6 +13,15 @@
 
 #define WATCH_ENGINES 4
 
+struct engine_events {
+    const char *engine;
+    bool is_versioned;
+    const char *dir;     /* below the mount */
+    const char *pattern; /* as in the policies that are usual for Vault's operator */
+    const char *filter;  /* NULL: by data_path */
+    const char *types[3];
+};
+
 /* A zeroed one watches nothing. */
 struct watch {
     struct event_stream streams[WATCH_ENGINES]; /* one for each type of engine in use */
@@ -27,11 +36,13 @@ struct watch {
 
 /* Whether the secret can change while it is in use, and its engine has an event for that. */
 bool watch_covers(const struct secret *secret);
+/* Those events, or NULL. */
+const struct engine_events *watch_events_of(const struct secret *secret);
+/* Whether it has no event, but can be read again and again. */
+bool watch_needs_polling(const struct secret *secret);
 
-/* Prints the rules of a policy that watching these secrets needs. */
-void watch_print_policy(struct cli *cli, const struct secrets *secrets);
-/* Checks the token's policies, and subscribes. Prints the error and returns its exit code. */
-int watch_start(struct cli *cli, struct watch *watch, const struct secrets *secrets) MUST_CHECK;
+/* Subscribes, and names the secrets that it cannot follow. Prints the error and returns its exit code. */
+int watch_start(struct cli *cli, struct watch *watch, const struct secrets *secrets, bool polls) MUST_CHECK;
 /* Returns when `fd` is readable, a signal arrives, the time is over, or one of the functions below has work. */
 void watch_wait(const struct watch *watch, int fd, int timeout_ms);
 /* Takes in events, and connects again if necessary. Returns false if the server refused the token. */

@@ -578,6 +578,21 @@ const struct upgrade_rule upgrade_rules[] = {
                "progress. It returned 200 or 429. `coffer status` exits with 1 on a removed node.",
      .advice = "Give liveness probes `sealedcode=204`: they then get none of these codes.",
      .page = "load-balancers.md"},
+    {.id = "run-inputs",
+     .from = FROM_A63F8F64,
+     .change = "`coffer run` reads all `COFFER_SECRETS` lines of a file, in the file's `COFFER_NAMESPACE`. It read the "
+               "last one, in the root namespace. It passes on the region of `AWS_PROFILE`, and with `-pass-token` the "
+               "namespace. `| file` after text with references makes a file, and `-file=NAME=@FILE` is refused; both "
+               "were passed as text.",
+     .advice = "Remove lines that had no effect, or add `-namespace=/`.",
+     .page = "run.md"},
+    {.id = "run-supervision",
+     .from = FROM_A63F8F64,
+     .change = "`coffer run` waits 15 s for the server at its start, and stops what a program leaves behind after "
+               "SIGTERM or SIGINT. Every 5 s, it looks up leases that it would replace, and with `-on-change` reads "
+               "static roles of plugins.",
+     .advice = "For fewer requests and audit entries, raise `-poll`. To fail at once, add `-wait=0`.",
+     .page = "run.md"},
     {.id = "audit-file-timeout",
      .from = UP_TO_A63F8F64,
      .change = "A `file` audit device fails an entry that is not written within 5 s. Requests waited for ever.",

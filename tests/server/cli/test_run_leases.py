@@ -15,6 +15,7 @@ from lib.databases import PASSWORD, PostgreSQL
 from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.production import NAMESPACE, Production
 from lib.running import Run, client_env, is_alive
 
 pytestmark = pytest.mark.coffer_only
@@ -243,3 +244,27 @@ def test_the_program_outlasts_an_outage_of_the_server_and_is_then_restarted(node
         node.start()
         node.unseal()
         assert run.line() == shop.logs_in_as(run) != first
+
+
+def test_a_revoked_lease_of_an_hour_is_replaced_long_before_its_renewal(production: Production, database: PostgreSQL,
+                                                                        tmp_path: pathlib.Path) -> None:
+    shop = Shop(production.admin, "shop", database)
+    env = client_env(production.cluster.standbys()[0], tmp_path, shop.token()) | {"VAULT_NAMESPACE": NAMESPACE}
+    with Run(env, shop.option, "-on-expiry=restart", program=ANNOUNCE) as run:
+        first = run.line()
+        shop.root.write("sys/leases/revoke-prefix/shop").ok()
+        assert run.line() == shop.logs_in_as(run) != first
+
+
+@pytest.mark.parametrize("home", ["root", "below"])
+def test_a_lease_in_a_namespace_below_is_not_taken_for_revoked(node: Node, database: PostgreSQL, tmp_path: pathlib.Path, home: str) -> None:
+    node.ready().root.write("sys/namespaces/team").ok()
+    node.enable_audit()
+    shop = Shop(node.root.within("team"), "shop", database)
+    env = client_env(node, tmp_path, node.keys.root_token if home == "root" else shop.token())
+    with Run(env, "-secret=team/shop/creds/app", "-on-expiry=restart", "-poll=1s", "-splay=1h", program=ANNOUNCE) as run:
+        first = run.line()
+        wait_for("it has asked twice", lambda: node.audit_file.read_text().count("sys/leases/lookup") >= 4 or run.errors())
+        assert run.errors() == ""
+        shop.root.write("sys/leases/revoke-prefix/shop").ok()
+        assert run.line() != first

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* folder.h — the fields of all kv secrets in a folder and below, as one secret. */
+#ifndef COFFER_CLI_RUN_FOLDER_H
+#define COFFER_CLI_RUN_FOLDER_H
+
+#include "cli/command/kv.h"
+
+/* Adds them to `fields`. Two values for one name are an error, which it prints. Returns an exit code. */
+int folder_read(struct cli *cli, const struct kv_place *folder, json_t *fields) MUST_CHECK;
+/* Prints the policy rule for listing it. */
+void folder_print_rule(struct cli *cli, const struct kv_place *folder);
+
+#endif
