@@ -172,6 +172,10 @@ static int hash_values(struct log_filter *filter, const struct log_entry *entry)
         device = *entry->sequence.device != '\0' ? entry->sequence.device : "file";
     if (strstr(device, "..") != NULL) /* a forged log must not send the value to another path */
         return cli_mistake("The log names an invalid audit device");
+    if (*key_id == '\0')
+        coverage_warn(filter->coverage,
+                      "in entries without sequence numbers, -value is found only if the present device %s wrote them",
+                      device);
     json_object_set(filter->key_ids, key_id, json_true());
     json_object_set_new(cli->options, "namespace", json_string("")); /* devices are in the root namespace */
     const char *hash = hash_with(cli, cli_trim_path(cli, device), "key_id");

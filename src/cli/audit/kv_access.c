@@ -76,9 +76,10 @@ static const char *moved_name(struct log_entry *entry, const char *member)
     return name;
 }
 
+/* As a plugin, the engine has the name that it was registered with, such as vault-kv. */
 bool kv_access_is_kv_mount(const char *type)
 {
-    return strcmp(type, "kv") == 0 || strcmp(type, "generic") == 0;
+    return strstr(type, "kv") != NULL || strcmp(type, "generic") == 0;
 }
 
 struct kv_access kv_access_of(struct log_entry *entry)

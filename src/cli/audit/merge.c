@@ -71,10 +71,7 @@ static int merge(struct source *sources, size_t n, struct coverage *coverage, me
                  struct err *err)
 {
     int64_t until_ns;
-    struct source *source = oldest(sources, n, &until_ns);
-    if (source == NULL)
-        return err_set(err, ERR_INVALID, "the files have no audit entries; expected one JSON object a line, in UTF-8");
-    for (; source != NULL; source = oldest(sources, n, &until_ns)) {
+    for (struct source *source; (source = oldest(sources, n, &until_ns)) != NULL;) {
         int rc = source->lines == NULL ? open_source(source, coverage, err) : OK;
         if (rc != OK)
             return rc;

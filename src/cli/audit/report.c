@@ -115,8 +115,7 @@ void log_report_coverage(const json_t *coverage, const char *namespace, int64_t 
     fflush(stdout);
     fprintf(stderr, "\nEntries: %" PRId64 " searched, %" PRId64 " selected%s%s\n", json_int(coverage, "entries", 0),
             matches, *namespace != '\0' ? " in the namespace " : "", namespace);
-    if (json_int(coverage, "entries", 0) > 0)
-        print_line(stderr, "Period: %.19sZ to %.19sZ", json_str(coverage, "from", ""), json_str(coverage, "to", ""));
+    print_line(stderr, "Period: %.19sZ to %.19sZ", json_str(coverage, "from", ""), json_str(coverage, "to", ""));
     print_gaps(json_list_at(coverage, "gaps"));
     if (unnumbered > 0)
         print_line(stderr, "Entries without sequence numbers, among which a loss would not show: %" PRId64, unnumbered);

@@ -93,6 +93,9 @@ static int run(struct search *search)
     if (search->code != EXIT_OK || ferror(stdout))
         return search->code;
     json_t *coverage = cli_keep(cli, coverage_report(search->coverage));
+    if (json_int(coverage, "entries", 0) == 0)
+        return cli_mistake("The files have no audit entries as the server writes them: one JSON object a line, in "
+                           "UTF-8, with its times and numbers unchanged");
     if (search->exposure != NULL || search->unused != NULL)
         search->code = print_secrets(search, coverage);
     else if (cli->format != FORMAT_TABLE)

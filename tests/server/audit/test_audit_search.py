@@ -195,7 +195,8 @@ def test_a_mistake_is_not_taken_for_an_empty_result(scene: Scene) -> None:
                             "-unused=sys": "kv engine", "absent.log": "cannot open", str(scene.node.folder): "directory"}.items():
         done = scene.run(argument, scene.node.audit_file)
         assert done.returncode != 0 and words in done.stderr and not done.stdout, argument
-    assert "no audit entries" in scene.run("-", stdin="hello\n").stderr
+    device_test = scene.node.audit_file.read_text().partition("\n")[0]
+    assert "no audit entries" in scene.run("-to-rotate", "-", stdin=f"{device_test}\nhello\n").stderr
 
 
 def test_the_log_of_the_last_release_is_searched_and_a_new_hmac_key_is_no_rotation(nodes: Any) -> None:
