@@ -1,93 +1,92 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "auth/fetch.h"
 
-#include <stdlib.h>
+#include <openssl/sha.h>
 #include <string.h>
 
-#include "base/encoding.h"
-#include "http/curl.h"
+#include "auth/fetch_private.h"
 #include "base/json.h"
-#include "http/keep_alive.h"
-#include "http/trust.h"
-#include "core/engine/request.h"
+#include "base/pool.h"
+#include "http/curl.h"
 
-#define CONNECT_MS 5000L
-#define CALL_MS    10000L
+#define KEPT_BYTES_MAX (32 << 10) /* for one request */
 
-/* Instead of whom the machine trusts, whose directory of certificates would hold besides. */
-static void trust(CURL *curl, const struct fetch *fetch)
-{
-    if (fetch->ca_pem == NULL || fetch->ca_pem[0] == '\0')
-        return;
-    if (fetch->trusts_machine) {
-        trust_machine(curl, fetch->ca_pem);
-        return;
-    }
-    curl_set_pem(curl, CURLOPT_CAINFO_BLOB, fetch->ca_pem);
-    curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-}
+/* ---- Responses of a handler's earlier runs ---- */
 
-struct answer {
-    struct buf *text;
-    size_t size_max;
+/* The first logins of one account all conflict over its entity. They must not double the load on the service. */
+struct fetched {
+    struct fetched *next;
+    size_t total_bytes; /* with those that follow */
+    int run, status;
+    const char *headers; /* JSON, or NULL */
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    size_t body_len;
+    unsigned char body[];
 };
 
-static size_t take(char *data, size_t size, size_t n, void *arg)
+static void put_text(struct buf *key, const char *text)
 {
-    struct answer *answer = arg;
-    if (size * n > answer->size_max - answer->text->len)
-        return 0;
-    buf_put(answer->text, data, size * n);
-    return size * n;
+    buf_put_block(key, text != NULL ? text : "", text != NULL ? strlen(text) : 0);
 }
 
-static CURL *call_new(struct host_access host, const struct fetch *fetch, struct answer *answer)
+static void put_json(struct buf *key, const json_t *value)
 {
-    const char *const settings[] = {fetch->ca_pem != NULL ? fetch->ca_pem : "", fetch->trusts_machine ? "+" : "", NULL};
-    CURL *curl = curl_call_new(host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
-    trust(curl, fetch);
-    if (!fetch->is_once)
-        keep_alive_attach(curl, host, fetch->url, settings);
-    return curl;
+    char *text = value != NULL ? json_format(value) : NULL;
+    put_text(key, text);
+    json_text_free(text);
 }
 
-/* As a plain header: libcurl would store credentials that are given as options with the connection. */
-static struct curl_slist *authorization_of(const struct fetch *fetch)
+/* All that the response depends on: the configuration may have changed between two runs. */
+static void digest_call(const struct fetch *fetch, unsigned char ret_digest[SHA256_DIGEST_LENGTH])
 {
-    struct buf line = BUF_INIT;
-    if (fetch->basic != NULL) {
-        char *encoded = must_have(malloc(BASE64_SIZE(strlen(fetch->basic))));
-        base64_encode(fetch->basic, strlen(fetch->basic), encoded);
-        buf_printf(&line, "Authorization: Basic %s", encoded);
-        free(encoded);
-    } else if (fetch->bearer != NULL) {
-        buf_printf(&line, "Authorization: Bearer %s", fetch->bearer);
-    }
-    struct curl_slist *headers = line.len > 0 ? curl_slist_append(NULL, buf_str(&line)) : NULL;
-    buf_close(&line);
-    return headers;
+    const char *const texts[] = {fetch->url, fetch->bearer, fetch->basic, fetch->ca_pem, fetch->form};
+    struct buf key = BUF_INIT;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        put_text(&key, texts[i]);
+    put_json(&key, fetch->body);
+    put_json(&key, fetch->header_lines);
+    if (fetch->bytes != NULL)
+        buf_put(&key, fetch->bytes, fetch->bytes_len);
+    must_have(SHA256(key.data, key.len, ret_digest));
+    buf_close(&key);
 }
 
-/* ret_headers and ret_text last until the call is over. */
-static void set_request(CURL *curl, const struct fetch *fetch, struct curl_slist **ret_headers, char **ret_text)
+static void keep(struct request *req, const unsigned char *digest, const struct fetch *fetch,
+                 const struct response *response)
 {
-    *ret_headers = authorization_of(fetch);
-    *ret_text = NULL;
-    if (fetch->body != NULL) {
-        *ret_headers = curl_slist_append(*ret_headers, "Content-Type: application/json");
-        *ret_text = json_format(fetch->body);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, *ret_text);
-    } else if (fetch->form != NULL) {
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->form);
-    } else if (fetch->bytes != NULL) {
-        *ret_headers = curl_slist_append(*ret_headers, fetch->bytes_type);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)fetch->bytes_len);
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->bytes);
-    }
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, *ret_headers);
+    size_t len = response->body.len, total = len + (req->fetched != NULL ? req->fetched->total_bytes : 0);
+    if (response->status / 100 != 2 || len == 0 || total > KEPT_BYTES_MAX)
+        return;
+    struct fetched *kept = arena_alloc(&req->arena, sizeof *kept + len);
+    char *headers = fetch->headers != NULL ? json_format(fetch->headers) : NULL;
+    *kept = (struct fetched){.next = req->fetched,
+                             .total_bytes = total,
+                             .run = req->reruns,
+                             .status = response->status,
+                             .headers = headers != NULL ? arena_strdup(&req->arena, headers) : NULL,
+                             .body_len = len};
+    memcpy(kept->digest, digest, sizeof kept->digest);
+    memcpy(kept->body, response->body.data, len);
+    json_text_free(headers);
+    req->fetched = kept;
 }
+
+static bool recall(const struct request *req, const unsigned char *digest, const struct fetch *fetch,
+                   struct response *response)
+{
+    const struct fetched *kept = req->fetched;
+    while (kept != NULL && (kept->run == req->reruns || memcmp(kept->digest, digest, sizeof kept->digest) != 0))
+        kept = kept->next;
+    if (kept == NULL)
+        return false;
+    response->status = kept->status;
+    buf_put(&response->body, kept->body, kept->body_len);
+    if (kept->headers != NULL)
+        json_object_update_new(fetch->headers, json_loads(kept->headers, 0, NULL));
+    return true;
+}
+
+/* ---- Calls ---- */
 
 /* Whoever logs in may have written it: a line of his own would be another header, or another request. */
 static bool is_one_word(const char *text)
@@ -98,44 +97,34 @@ static bool is_one_word(const char *text)
     return true;
 }
 
-static void take_headers(CURL *curl, json_t *headers)
+static int call(struct request *req, const struct fetch *fetch, struct response *response, struct err *err)
 {
-    const char *name;
-    json_t *value;
-    struct curl_header *header;
-    json_object_foreach(headers, name, value)
-    {
-        if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK)
-            json_object_set_new(headers, name, json_string(header->value));
-    }
-}
-
-int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status, struct buf *ret_answer,
-                struct err *err)
-{
-    struct answer answer = {.text = ret_answer, .size_max = fetch->size_max != 0 ? fetch->size_max : BUF_TAKE_MAX};
-    struct curl_slist *headers;
-    char *text;
-    const struct host_access host = namespace_host_access(req);
-    long status = 0;
     int rc = request_still_leading(req);
     if (rc != OK)
         return err_set(err, rc, "%s", err_text(&req->err));
     if (fetch->bearer != NULL && !is_one_word(fetch->bearer))
         return err_set(err, ERR_INVALID, "a token must contain only ASCII characters, and no spaces");
-    if ((rc = curl_check_url(host, fetch->url, err)) != OK)
+    if ((rc = curl_check_url(namespace_host_access(req), fetch->url, err)) != OK)
         return rc;
-    CURL *curl = call_new(host, fetch, &answer);
-    set_request(curl, fetch, &headers, &text);
-    CURLcode code = curl_easy_perform(curl);
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    take_headers(curl, fetch->headers);
-    curl_call_free(curl);
-    curl_slist_free_all(headers);
-    json_text_free(text);
-    *ret_status = (int)status;
-    return code == CURLE_OK ? OK
-                            : err_set(err, ERR_UPSTREAM, "cannot reach %s: %s", fetch->url, curl_call_strerror(code));
+    pool_wait_begin();
+    rc = fetch_paced(req, fetch, response, err);
+    pool_wait_end();
+    return rc;
+}
+
+int fetch_bytes(struct request *req, const struct fetch *fetch, int *ret_status, struct buf *ret_answer,
+                struct err *err)
+{
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    struct response response = {.body = *ret_answer};
+    int rc = OK;
+    buf_clear(&response.body);
+    digest_call(fetch, digest);
+    if (!recall(req, digest, fetch, &response) && (rc = call(req, fetch, &response, err)) == OK)
+        keep(req, digest, fetch, &response);
+    *ret_status = response.status;
+    *ret_answer = response.body;
+    return rc;
 }
 
 int fetch_json(struct request *req, const struct fetch *fetch, int *ret_status, json_t **ret_answer, struct err *err)

@@ -2,6 +2,9 @@
 /*
  * fetch.h — asks a service on the network who somebody is, by whose keys that is signed, or whether it still holds.
  *
+ * A call that the service throttles is sent again at the pace that it admits. A handler that runs again, as after a
+ * conflict, gets the responses of its earlier run.
+ *
  * Bounded in time and size; certificates are checked, redirects are not followed. Threads: any that may wait; it lets
  * go of the request's snapshot, see request_still_leading().
  */
@@ -12,6 +15,9 @@
 
 #include "base/buf.h"
 #include "core/engine/engine.h"
+
+/* For a call that the login can do without, such as one for keys that are still cached. */
+#define FETCH_BRIEFLY_MS 3000
 
 struct fetch {
     const char *url;
@@ -27,10 +33,16 @@ struct fetch {
     bool is_once;    /* must not be sent twice, so it gets a connection of its own */
     size_t size_max; /* of the answer; 0: 1 MiB */
     json_t *headers; /* {"link": ""}: becomes what the answer has under these names; NULL: nobody wants to know */
+    const json_t *header_lines; /* more headers to send, an array of "Name: value"; or NULL */
+
+    const char *account; /* whose rate limit the call counts against; NULL: the bearer's */
+    /* Recognizes throttling that has neither 429 nor Retry-After; or NULL. */
+    bool (*is_throttled)(int status, const struct buf *body);
+    int64_t patience_ms; /* for throttling; 0: until the request is LOGIN_WAIT_MS_MAX old */
 };
 
 /*
- * ret_status: of HTTP, whatever it is. ret_answer: appended. ERR_UPSTREAM with a sentence when there is no answer;
+ * ret_status: of HTTP, whatever it is. ret_answer: replaced. ERR_UPSTREAM with a sentence when there is no answer;
  * ERR_INVALID for a bearer that can be none, or an address that the namespace may not call; ERR_NOTLEADER, ERR_TIMEOUT:
  * end the request.
  */

@@ -1,19 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/pool.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/cond.h"
+#include "base/file.h"
 #include "base/turns.h"
 
 #define TENANT_TIMES 3 /* a tenant has fewer threads than so many times those that it leaves free */
 #define NICENESS     5 /* a third of the processor, beside a thread of another pool that wants all of it, too */
+
+#define ELASTIC_THREADS_MAX 768
+#define SPARE_MS            500
+#define ELASTIC_SHARE       8 /* an elastic pool takes an eighth of the files and threads that the process may have */
+#define FILES_PER_THREAD    3 /* a connection, and libcurl's socket pair */
+
+/* A thread that has a job is BUSY. It is also ACTIVE, except between pool_wait_begin() and pool_wait_end(). */
+enum state { BUSY, ACTIVE, STATES };
 
 struct job {
     struct turn turn; /* first: a turn is its job */
@@ -24,7 +36,7 @@ struct job {
 /* What the lines of one tenant have together. */
 struct tenant {
     uint64_t id;
-    int n_lines, n_running;
+    int n_lines, n[STATES];
 };
 
 /* Somebody's work, as long as there is any. */
@@ -33,29 +45,38 @@ struct line {
     char *whose; /* or NULL */
     struct tenant *tenant;
     struct turns jobs;
-    int n_running;
+    int n[STATES];
 };
 
 struct pool {
     char name[16];
     pthread_mutex_t mutex;
-    pthread_cond_t wake;
+    pthread_cond_t wake, ended;
     TAILQ_HEAD(lines, line) lines; /* whose turn it was last stands behind the others */
-    pthread_t *threads;
-    int n_threads, threads_max, n_idle, n_running;
+    int n[STATES], max[STATES];
+    int n_threads, n_idle; /* a thread that is starting counts as idle */
+    pthread_t last_ended;  /* each thread that ends joins the one before it */
+    bool has_ended;
     int niceness;
     bool stopping;
 };
 
+/* The job of this thread. */
+static _Thread_local struct {
+    struct pool *pool;
+    struct line *line;
+    bool is_waiting;
+} current;
+
 struct pool *pool_new(const char *name, int threads)
 {
     struct pool *pool = must_have(calloc(1, sizeof *pool));
-    pool->threads = must_have(calloc((size_t)threads, sizeof *pool->threads));
     snprintf(pool->name, sizeof pool->name, "%s", name);
     pthread_mutex_init(&pool->mutex, NULL);
-    pthread_cond_init(&pool->wake, NULL);
+    cond_init(&pool->wake);
+    pthread_cond_init(&pool->ended, NULL);
     TAILQ_INIT(&pool->lines);
-    pool->threads_max = threads;
+    pool->max[BUSY] = pool->max[ACTIVE] = threads;
     return pool;
 }
 
@@ -63,6 +84,33 @@ struct pool *pool_new_behind(const char *name, int threads)
 {
     struct pool *pool = pool_new(name, threads);
     pool->niceness = NICENESS;
+    return pool;
+}
+
+static rlim_t process_limit(int resource)
+{
+    struct rlimit limit;
+    return getrlimit(resource, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
+}
+
+static rlim_t container_thread_limit(void)
+{
+    struct buf text = BUF_INIT;
+    rlim_t limit =
+        file_read("/sys/fs/cgroup/pids.max", 4096, &text, NULL) == OK ? strtoul(buf_str(&text), NULL, 10) : 0;
+    buf_close(&text);
+    return limit > 0 ? limit : RLIM_INFINITY;
+}
+
+struct pool *pool_new_elastic(const char *name, int threads)
+{
+    const rlim_t limits[] = {process_limit(RLIMIT_NOFILE) / FILES_PER_THREAD, process_limit(RLIMIT_NPROC),
+                             container_thread_limit()};
+    struct pool *pool = pool_new(name, threads);
+    rlim_t max = ELASTIC_THREADS_MAX;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
+        max = MIN(max, limits[i] / ELASTIC_SHARE);
+    pool->max[BUSY] = MAX(threads, (int)max);
     return pool;
 }
 
@@ -106,20 +154,27 @@ static struct line *line_new(struct pool *pool, const char *whose)
     return line;
 }
 
-static bool may_have_thread(const struct line *line, int n_free)
+static bool is_within_share(const struct pool *pool, const struct line *line, enum state state)
 {
-    bool is_tenants = line->tenant->id == 0 || line->tenant->n_running < TENANT_TIMES * n_free;
-    return line->whose == NULL || (line->n_running < n_free && is_tenants);
+    int n_free = pool->max[state] - pool->n[state];
+    bool is_tenants = line->tenant->id == 0 || line->tenant->n[state] < TENANT_TIMES * n_free;
+    return line->whose == NULL ? n_free > 0 : line->n[state] < n_free && is_tenants;
+}
+
+static void count(struct pool *pool, struct line *line, enum state state, int change)
+{
+    line->n[state] += change;
+    line->tenant->n[state] += change;
+    pool->n[state] += change;
 }
 
 /* The one whose turn it is; NULL when nothing waits that may have a thread. */
 static struct line *line_next(struct pool *pool)
 {
-    int n_free = pool->threads_max - pool->n_running;
     struct line *line;
     TAILQ_FOREACH(line, &pool->lines, link)
     {
-        if (line->jobs.n > 0 && may_have_thread(line, n_free))
+        if (line->jobs.n > 0 && is_within_share(pool, line, BUSY) && is_within_share(pool, line, ACTIVE))
             break;
     }
     return line;
@@ -127,9 +182,8 @@ static struct line *line_next(struct pool *pool)
 
 static struct job *line_begin(struct pool *pool, struct line *line)
 {
-    line->n_running++;
-    line->tenant->n_running++;
-    pool->n_running++;
+    count(pool, line, BUSY, 1);
+    count(pool, line, ACTIVE, 1);
     TAILQ_REMOVE(&pool->lines, line, link);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
     return (struct job *)turns_take(&line->jobs);
@@ -137,9 +191,9 @@ static struct job *line_begin(struct pool *pool, struct line *line)
 
 static void line_end(struct pool *pool, struct line *line)
 {
-    pool->n_running--;
-    line->tenant->n_running--;
-    if (--line->n_running > 0 || line->jobs.n > 0)
+    count(pool, line, BUSY, -1);
+    count(pool, line, ACTIVE, -1);
+    if (line->n[BUSY] > 0 || line->jobs.n > 0)
         return;
     TAILQ_REMOVE(&pool->lines, line, link);
     if (--line->tenant->n_lines == 0)
@@ -152,6 +206,15 @@ static void line_end(struct pool *pool, struct line *line)
 
 static void *work(void *arg);
 
+static void start_thread(struct pool *pool)
+{
+    pthread_t thread;
+    if (pool->stopping || pool->n_threads == pool->max[BUSY] || pthread_create(&thread, NULL, work, pool) != 0)
+        return;
+    pool->n_threads++;
+    pool->n_idle++;
+}
+
 /* Has a thread look for work, if there is any to be had. */
 static void call_thread(struct pool *pool)
 {
@@ -159,19 +222,40 @@ static void call_thread(struct pool *pool)
         return;
     if (pool->n_idle > 0)
         pthread_cond_signal(&pool->wake);
-    else if (!pool->stopping && pool->n_threads < pool->threads_max &&
-             pthread_create(&pool->threads[pool->n_threads], NULL, work, pool) == 0)
-        pool->n_threads++;
+    else
+        start_thread(pool);
 }
 
+/* Unlocks the mutex. */
+static void end_thread(struct pool *pool)
+{
+    pthread_t previous = pool->last_ended;
+    bool has_previous = pool->has_ended;
+    pool->last_ended = pthread_self();
+    pool->has_ended = true;
+    pool->n_threads--;
+    pthread_cond_signal(&pool->ended);
+    pthread_mutex_unlock(&pool->mutex);
+    if (has_previous)
+        pthread_join(previous, NULL);
+}
+
+/* False if enough other threads are idle, and nobody has called this one for a while. */
+static bool idle(struct pool *pool)
+{
+    struct timespec until = cond_deadline(SPARE_MS);
+    bool is_spare = pool->n_idle++ >= pool->max[ACTIVE];
+    int rc = is_spare ? pthread_cond_timedwait(&pool->wake, &pool->mutex, &until)
+                      : pthread_cond_wait(&pool->wake, &pool->mutex);
+    return --pool->n_idle < pool->max[ACTIVE] || rc == 0;
+}
+
+/* NULL: the thread is not needed any more. */
 static struct line *wait_for_line(struct pool *pool)
 {
     struct line *line;
-    while ((line = line_next(pool)) == NULL && !pool->stopping) {
-        pool->n_idle++;
-        pthread_cond_wait(&pool->wake, &pool->mutex);
-        pool->n_idle--;
-    }
+    for (bool is_needed = true; (line = line_next(pool)) == NULL && !pool->stopping && is_needed;)
+        is_needed = idle(pool);
     return line;
 }
 
@@ -183,17 +267,43 @@ static void *work(void *arg)
     if (pool->niceness != 0)
         (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)gettid()) + pool->niceness);
     pthread_mutex_lock(&pool->mutex);
-    while ((line = wait_for_line(pool)) != NULL) {
+    pool->n_idle--;
+    current.pool = pool;
+    while ((line = current.line = wait_for_line(pool)) != NULL) {
         struct job *job = line_begin(pool, line);
         call_thread(pool);
         pthread_mutex_unlock(&pool->mutex);
         job->fn(job->arg);
+        assert(!current.is_waiting);
         free(job);
         pthread_mutex_lock(&pool->mutex);
         line_end(pool, line);
     }
-    pthread_mutex_unlock(&pool->mutex);
+    end_thread(pool);
     return NULL;
+}
+
+static void set_waiting(bool is_waiting)
+{
+    struct pool *pool = current.pool;
+    assert(current.is_waiting != is_waiting);
+    current.is_waiting = is_waiting;
+    if (pool == NULL)
+        return;
+    pthread_mutex_lock(&pool->mutex);
+    count(pool, current.line, ACTIVE, is_waiting ? -1 : 1);
+    call_thread(pool);
+    pthread_mutex_unlock(&pool->mutex);
+}
+
+void pool_wait_begin(void)
+{
+    set_waiting(true);
+}
+
+void pool_wait_end(void)
+{
+    set_waiting(false);
 }
 
 /* ---- For others ---- */
@@ -237,12 +347,13 @@ void pool_free(struct pool *pool)
     pthread_mutex_lock(&pool->mutex);
     pool->stopping = true;
     pthread_cond_broadcast(&pool->wake);
-    int n = pool->n_threads;
+    while (pool->n_threads > 0)
+        pthread_cond_wait(&pool->ended, &pool->mutex);
     pthread_mutex_unlock(&pool->mutex);
-    for (int i = 0; i < n; i++)
-        pthread_join(pool->threads[i], NULL);
+    if (pool->has_ended)
+        pthread_join(pool->last_ended, NULL);
     pthread_mutex_destroy(&pool->mutex);
     pthread_cond_destroy(&pool->wake);
-    free(pool->threads);
+    pthread_cond_destroy(&pool->ended);
     free(pool);
 }

@@ -17,6 +17,14 @@ struct pool;
 struct pool *pool_new(const char *name, int threads);
 /* The same for what burns CPU: when there is not enough for all threads, these have less of it than others. */
 struct pool *pool_new_behind(const char *name, int threads);
+/*
+ * A pool in which a thread that waits for another service does not count against `threads`. More are started in its
+ * place, up to 768 in all, and end when they are idle. Both numbers are shared out as described above.
+ */
+struct pool *pool_new_elastic(const char *name, int threads);
+/* Around such a wait; not nested. They do nothing on other threads than those of an elastic pool. */
+void pool_wait_begin(void);
+void pool_wait_end(void);
 /* Waits for what runs, drops nothing that was queued, joins the threads. */
 void pool_free(struct pool *pool);
 /* Runs fn(arg) on a thread of the pool: nobody's work. Any thread may call. */

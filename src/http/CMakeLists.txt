@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # HTTP requests to other services.
-coffer_layer(coffer_http_client SOURCES curl.c http.c keep_alive.c pod.c trust.c websocket.c websocket_handshake.c
+coffer_layer(coffer_http_client SOURCES curl.c http.c keep_alive.c pod.c trust.c trust_store.c websocket.c websocket_handshake.c
     LINK coffer_crypto)
 target_include_directories(coffer_http_client SYSTEM PUBLIC ${CURL_INCLUDE})
 if(COFFER_PORTABLE)

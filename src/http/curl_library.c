@@ -36,6 +36,7 @@
     X(CURLHcode, return, curl_easy_header,                                                                             \
       (CURL * handle, const char *name, size_t index, unsigned origin, int request, struct curl_header **header),      \
       (handle, name, index, origin, request, header))                                                                  \
+    X(curl_version_info_data *, return, curl_version_info, (CURLversion age), (age))                                   \
     X(CURLSH *, return, curl_share_init, (void), ())                                                                   \
     X(CURLSHcode, return, curl_share_cleanup, (CURLSH * share), (share))                                               \
     X(void, , curl_free, (void *memory), (memory))                                                                     \

@@ -43,7 +43,7 @@ static void put_part(struct buf *key, const char *text, size_t len)
     buf_put(key, text, len);
 }
 
-static size_t origin_length(const char *url)
+size_t keep_alive_origin_length(const char *url)
 {
     const char *slashes = strstr(url, "://");
     size_t scheme = slashes != NULL ? (size_t)(slashes - url) + 3 : 0;
@@ -54,7 +54,7 @@ static size_t origin_length(const char *url)
 static void put_key(struct buf *key, const char *url, const char *const *settings)
 {
     struct stat file = {0};
-    put_part(key, url, origin_length(url));
+    put_part(key, url, keep_alive_origin_length(url));
     for (; *settings != NULL; settings++)
         put_part(key, *settings, strlen(*settings));
     (void)stat(trust_file(), &file);
@@ -96,12 +96,15 @@ static struct cache *take(const struct buf *key)
     return cache_new(key);
 }
 
-static void close_unused(size_t n_max, int64_t idle_ms_max)
+/* Closes those that have been idle for idle_ms, until n_kept are left. */
+static void close_unused(size_t n_kept, int64_t idle_ms)
 {
-    struct cache *oldest;
-    while ((oldest = TAILQ_LAST(&pool.idle, cache_list)) != NULL &&
-           (pool.n_idle > n_max || clock_steady_ms() - oldest->idle_since_ms >= idle_ms_max))
+    while (pool.n_idle > n_kept) {
+        struct cache *oldest = TAILQ_LAST(&pool.idle, cache_list);
+        if (clock_steady_ms() - oldest->idle_since_ms < idle_ms)
+            break;
         cache_free(unlink_idle(oldest));
+    }
 }
 
 /* A thread that exists only while there are idle connections. */
@@ -110,7 +113,8 @@ static int64_t reap(void *arg)
     (void)arg;
     int64_t idle_ms_max = failpoint("keep_alive.short_idle") ? 0 : KEEP_ALIVE_IDLE_MS;
     pthread_mutex_lock(&pool.mutex);
-    close_unused(KEEP_ALIVE_CACHES_MAX, idle_ms_max);
+    close_unused(KEEP_ALIVE_CACHES_MAX, KEEP_ALIVE_BURST_MS);
+    close_unused(0, idle_ms_max);
     bool has_work = pool.has_reaper = pool.n_idle > 0;
     pthread_mutex_unlock(&pool.mutex);
     return has_work ? REAP_MS : JOB_DONE;
@@ -132,7 +136,7 @@ static void give_back(struct cache *cache)
     cache->idle_since_ms = clock_steady_ms();
     TAILQ_INSERT_HEAD(&pool.idle, cache, link);
     pool.n_idle++;
-    close_unused(KEEP_ALIVE_CACHES_MAX, KEEP_ALIVE_IDLE_MS);
+    close_unused(KEEP_ALIVE_BURST_MAX, 0);
 }
 
 /* ---- Handles ---- */

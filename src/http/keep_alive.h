@@ -17,6 +17,9 @@
 
 #define KEEP_ALIVE_CACHES_MAX 32 /* idle ones; the least recently used is closed first */
 #define KEEP_ALIVE_IDLE_MS    30000
+/* More may be idle for a moment, between two waves of calls. */
+#define KEEP_ALIVE_BURST_MAX 384
+#define KEEP_ALIVE_BURST_MS  2000
 
 /*
  * Lets a handle from curl_call_new() use the connections of earlier calls with the same key, until curl_call_free().
@@ -31,6 +34,9 @@ void keep_alive_attach(CURL *handle, struct host_access host, const char *url, c
 bool keep_alive_has_resent(CURL *handle);
 /* For curl_call_free(): returns the handle's connections to the pool, if it has any. */
 void keep_alive_detach(CURL *handle);
+
+/* Of the scheme, host and port at the start of a URL. */
+size_t keep_alive_origin_length(const char *url);
 
 /* Closes all idle connections now, and the others when their calls end. */
 void keep_alive_close_all(void);

@@ -107,6 +107,15 @@ void trust_directories(CURL *curl, const char *dirs)
     buf_close(&all);
 }
 
+const char *trust_read_machine(struct buf *ret_pem)
+{
+    const char *dirs = given("SSL_CERT_DIR");
+    if (dirs != NULL)
+        add_directories(dirs, ret_pem);
+    add_file(trust_file(), ret_pem);
+    return dirs;
+}
+
 void trust_machine(CURL *curl, const char *pem)
 {
     const char *dirs = given("SSL_CERT_DIR");

@@ -30,3 +30,14 @@ bool target_call_end(struct target_slot *slot, enum target_outcome outcome)
     pthread_mutex_unlock(&target_mutex);
     return makes_progress;
 }
+
+bool target_review_pace(const char *key, int64_t calm_ms)
+{
+    pthread_mutex_lock(&target_mutex);
+    struct target *target = target_find(key);
+    if (target != NULL && clock_steady_us() - target->pace.cut_us > calm_ms * 1000)
+        target->pace = (struct pace){0};
+    bool has_pace = target != NULL && target->pace.rate > 0;
+    pthread_mutex_unlock(&target_mutex);
+    return has_pace;
+}

@@ -45,12 +45,24 @@ static void grant_slot(struct target_slot *slot)
     grant(slot);
 }
 
+/* No timer paces the calls: this one of the threads that wait for a call wakes when the next is due. */
+static struct target_slot *timekeeper(const struct target *target)
+{
+    struct turn *turn = NULL;
+    for (int i = 0; turn == NULL && i < TARGET_PRIORITIES; i++)
+        turn = turns_first(&target->for_calls.lines[i]);
+    return (struct target_slot *)turn;
+}
+
 void target_dispatch(struct target *target)
 {
     while (target_queue_length(&target->for_slots) > 0 && has_free_slot(target))
         grant_slot((struct target_slot *)target_queue_take(&target->for_slots));
     while (target_queue_length(&target->for_calls) > 0 && pace_take(&target->pace, clock_steady_us()))
         grant((struct target_slot *)target_queue_take(&target->for_calls));
+    struct target_slot *next = timekeeper(target);
+    if (next != NULL)
+        pthread_cond_signal(&next->granted);
 }
 
 /* ---- Waiting ---- */
@@ -67,10 +79,9 @@ static void enqueue(struct target_slot *slot, struct target_queue *queue)
     target_dispatch(target);
 }
 
-/* No timer paces the calls: the threads that wait for one wake when the next is due. */
-static void sleep_in(struct target_slot *slot, const struct target_queue *queue)
+static void sleep_in(struct target_slot *slot)
 {
-    int64_t us = queue == &slot->target->for_calls ? slot->target->pace.next_us - clock_steady_us() : POLL_US;
+    int64_t us = slot == timekeeper(slot->target) ? slot->target->pace.next_us - clock_steady_us() : POLL_US;
     struct timespec until = cond_deadline_us(us < 0 ? 0 : us < POLL_US ? us : POLL_US);
     pthread_cond_timedwait(&slot->granted, &target_mutex, &until);
     target_dispatch(slot->target);
@@ -89,7 +100,7 @@ int target_wait(struct target_slot *slot, struct target_queue *queue, int64_t de
     int rc = OK;
     enqueue(slot, queue);
     while (rc == OK && !slot->is_granted) {
-        sleep_in(slot, queue);
+        sleep_in(slot);
         rc = may_go(slot->caller);
         if (rc == OK && !slot->is_granted && clock_steady_ms() >= deadline_ms)
             rc = ERR_UNAVAILABLE;

@@ -70,12 +70,18 @@ static void take_label(struct target *target, const char *label)
     target->label = must_have(strdup(label));
 }
 
+struct target *target_find(const char *key)
+{
+    struct target *target = LIST_FIRST(&target_all);
+    while (target != NULL && strcmp(target->key, key) != 0)
+        target = LIST_NEXT(target, link);
+    return target;
+}
+
 struct target *target_get(const struct target_spec *spec)
 {
-    assert(spec->slots_max > 0 && spec->slots_max <= TARGET_SLOTS_MAX);
-    struct target *target = LIST_FIRST(&target_all);
-    while (target != NULL && strcmp(target->key, spec->key) != 0)
-        target = LIST_NEXT(target, link);
+    assert((spec->slots_max > 0 && spec->slots_max <= TARGET_SLOTS_MAX) || spec->slots_max == TARGET_SLOTS_UNLIMITED);
+    struct target *target = target_find(spec->key);
     if (target == NULL)
         target = target_new(spec->key);
     take_label(target, spec->label);

@@ -23,6 +23,8 @@
 #define TARGET_WAIT_MS_MAX 30000
 /* Fewer than the threads that one mount can have. */
 #define TARGET_SLOTS_MAX 24
+/* For callers that only need the pace, and are limited by their pool. */
+#define TARGET_SLOTS_UNLIMITED INT32_MAX
 
 enum target_priority {
     TARGET_REQUEST, /* a client waits for the result */
@@ -95,6 +97,9 @@ enum target_outcome {
 int target_call_begin(struct target_slot *slot, struct err *err) MUST_CHECK;
 /* Returns whether the target has answered anybody's call since this slot's previous one ended. */
 bool target_call_end(struct target_slot *slot, enum target_outcome outcome);
+
+/* Lifts the pace of a target that has throttled no call for calm_ms. Returns whether it has one now. */
+bool target_review_pace(const char *key, int64_t calm_ms);
 
 /* ---- Connections: each slot has at most one, so a target never has more than slots_max ---- */
 

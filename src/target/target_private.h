@@ -59,6 +59,8 @@ extern LIST_HEAD(target_list, target) target_all;
 
 /* ---- target.c ---- */
 
+/* NULL if there is none. */
+struct target *target_find(const char *key);
 /* Finds or creates it, and applies the limits of the spec. */
 struct target *target_get(const struct target_spec *spec);
 

@@ -6,13 +6,10 @@
 #include <string.h>
 
 #include "auth/aws/aws_auth_private.h"
+#include "auth/fetch.h"
 #include "core/engine/request.h"
-#include "http/curl.h"
 #include "base/json.h"
-#include "http/keep_alive.h"
 
-#define CONNECT_MS 5000L
-#define CALL_MS    10000L
 #define GLOBAL_URL "https://sts.amazonaws.com/"
 
 /* As us-east-1. In the place of a region, the name of another service would make the address one of its hosts. */
@@ -36,29 +33,45 @@ static int find_target(struct request *req, const json_t *config, const struct s
                     signed_request->region);
     if ((by_client || endpoint[0] != '\0') && aws_target_of(&account, AWS_STS, &target, &err) != OK)
         return fail_with(req, &err);
-    if (curl_check_url(namespace_host_access(req), target.url, &err) != OK)
-        return fail_with(req, &err);
     *ret_url = arena_join(&req->arena, target.url, query[0] != '\0' ? "?" : "", query, NULL);
     return OK;
 }
 
-static struct curl_slist *headers_of(const struct signed_request *signed_request)
+/* Owned by the request. */
+static json_t *headers_of(struct request *req, const struct signed_request *signed_request)
 {
-    struct buf line = BUF_INIT;
-    struct curl_slist *list = NULL;
+    json_t *lines = json_array(), *value;
     const char *name;
-    json_t *value;
-    buf_printf(&line, "Host: %s", signed_request->host);
-    list = curl_slist_append(list, buf_str(&line));
-    list = curl_slist_append(list, "Expect:");
+    request_own(req, lines);
+    json_array_append_new(lines, json_string_nocheck(arena_join(&req->arena, "Host: ", signed_request->host, NULL)));
+    json_array_append_new(lines, json_string("Expect:"));
     json_object_foreach((json_t *)signed_request->headers, name, value)
     {
-        buf_clear(&line);
-        buf_printf(&line, "%s: %s", name, json_string_value(value));
-        list = curl_slist_append(list, buf_str(&line));
+        json_array_append_new(lines,
+                              json_string_nocheck(arena_join(&req->arena, name, ": ", json_string_value(value), NULL)));
     }
-    buf_close(&line);
-    return list;
+    return lines;
+}
+
+/*
+ * STS limits each account by itself. In practice the keys of an account share the characters after AKIA or ASIA; where
+ * they do not, the pace is only found more slowly.
+ */
+static const char *account_hint(struct request *req, const struct signed_request *signed_request)
+{
+    const char *key = strstr(json_str(signed_request->headers, "Authorization", signed_request->query), "Credential=");
+    return key != NULL ? arena_printf(&req->arena, "%.7s", key + strnlen(key, strlen("Credential=AKIA"))) : "";
+}
+
+static bool is_throttled(int status, const struct buf *body)
+{
+    struct aws_xml *xml = NULL;
+    if (status < 400 || aws_xml_parse(body->data, body->len, &xml, NULL) != OK)
+        return false;
+    const char *code = aws_xml_only_text(xml, "ErrorResponse/Error/Code");
+    bool is = code != NULL && strncmp(code, "Throttling", strlen("Throttling")) == 0;
+    aws_xml_free(xml);
+    return is;
 }
 
 /* ---- The answer ---- */
@@ -97,7 +110,7 @@ static int read_answer(struct request *req, long status, const char *type, const
         return fail(req, status >= 500 ? ERR_UPSTREAM : ERR_INVALID,
                     "error making upstream request: received error code %ld from STS: %.400s", status,
                     may_repeat(req, answer) ? (const char *)answer->data : "");
-    if (type == NULL || strncmp(type, "text/xml", 8) != 0 || (type[8] != '\0' && type[8] != ';') ||
+    if (strncmp(type, "text/xml", 8) != 0 || (type[8] != '\0' && type[8] != ';') ||
         aws_xml_parse(answer->data, answer->len, &xml, NULL) != OK)
         return fail(req, ERR_INVALID, "error making upstream request: body of GetCallerIdentity is invalid");
     int rc = read_caller(req, xml, ret);
@@ -109,27 +122,22 @@ int signed_request_send(struct request *req, const json_t *config, const struct 
                         struct principal *ret_caller)
 {
     struct buf answer = BUF_INIT;
-    const char *url, *type = NULL;
-    long status = 0;
-    int rc = find_target(req, config, signed_request, &url);
-    if (rc == OK)
-        rc = request_still_leading(req);
+    struct fetch fetch = {.form = signed_request->body,
+                          .header_lines = headers_of(req, signed_request),
+                          .headers = json_pack("{s:s}", "content-type", ""),
+                          .account = account_hint(req, signed_request),
+                          .is_throttled = is_throttled};
+    struct err err = {0};
+    request_own(req, fetch.headers);
+    int status, rc = find_target(req, config, signed_request, &fetch.url);
     if (rc != OK)
         return rc;
-    CURL *curl = curl_call_new(namespace_host_access(req), url, CONNECT_MS, CALL_MS, &answer);
-    struct curl_slist *headers = headers_of(signed_request);
-    keep_alive_attach(curl, namespace_host_access(req), url, (const char *[]){NULL});
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    if (signed_request->body != NULL)
-        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, signed_request->body);
-    CURLcode code = curl_easy_perform(curl);
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_getinfo(curl, CURLINFO_CONTENT_TYPE, &type);
+    rc = fetch_bytes(req, &fetch, &status, &answer, &err);
     buf_str(&answer);
-    rc = code == CURLE_OK ? read_answer(req, status, type, &answer, ret_caller)
-                          : fail(req, ERR_UPSTREAM, "error making upstream request: %s", curl_call_strerror(code));
-    curl_call_free(curl);
-    curl_slist_free_all(headers);
+    if (rc == OK)
+        rc = read_answer(req, status, json_str(fetch.headers, "content-type", ""), &answer, ret_caller);
+    else
+        rc = fail(req, rc, "%s%s", rc == ERR_UPSTREAM ? "error making upstream request: " : "", err_text(&err));
     buf_close(&answer);
     return rc;
 }

@@ -14,6 +14,7 @@
 #include "auth/cert/cert_private.h"
 #include "auth/fetch.h"
 #include "base/clock.h"
+#include "base/pool.h"
 #include "base/text.h"
 
 #define RETRY_MS       5000 /* so long somebody who cannot be reached is asked again, */
@@ -30,6 +31,7 @@ struct question {
     X509 *issuer;
     STACK_OF(X509) * signers; /* who may answer: the issuer, and whom the entry names */
     OCSP_CERTID *id;
+    bool has_fallback; /* another responder, or ocsp_fail_open */
 };
 
 /* Of several reasons, the first is told. */
@@ -102,6 +104,7 @@ static int send_question(const struct question *question, const char *url, struc
     const struct fetch fetch = {.url = url,
                                 .ca_pem = question->ca_pem,
                                 .trusts_machine = true,
+                                .patience_ms = question->has_fallback ? FETCH_BRIEFLY_MS : 0,
                                 .bytes = der,
                                 .bytes_len = (size_t)len,
                                 .bytes_type = "Content-Type: application/ocsp-request"};
@@ -117,8 +120,9 @@ static int send_often(const struct question *question, const char *url, struct b
     int64_t retries = json_int(question->entry, "ocsp_max_retries", 0), end_ms = clock_steady_ms() + RETRY_MS;
     int rc = send_question(question, url, ret_answer, err);
     for (; rc == ERR_UPSTREAM && retries > 0 && clock_steady_ms() < end_ms; retries--) {
+        pool_wait_begin();
         usleep(RETRY_PAUSE_MS * 1000);
-        buf_clear(ret_answer);
+        pool_wait_end();
         rc = send_question(question, url, ret_answer, err);
     }
     return rc;
@@ -210,6 +214,8 @@ static int inquire(struct question *question, const json_t *entry, X509 *own, ST
                    enum standing *ret_standing)
 {
     json_t *responders = responders_of(entry, own);
+    question->has_fallback = json_flag(entry, "ocsp_fail_open", false) ||
+                             (json_array_size(responders) > 1 && !json_flag(entry, "ocsp_query_all_servers", false));
     question->id = OCSP_cert_to_id(NULL, own, question->issuer);
     question->signers = sk_X509_new_null();
     if (question->id == NULL || question->signers == NULL)

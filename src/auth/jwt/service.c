@@ -25,7 +25,7 @@ struct lookup {
 
 static int ask(struct request *req, const char *url, const char *ca_pem, json_t **ret_answer, struct err *err)
 {
-    const struct fetch fetch = {.url = url, .ca_pem = ca_pem};
+    const struct fetch fetch = {.url = url, .ca_pem = ca_pem, .patience_ms = FETCH_BRIEFLY_MS};
     json_t *answer = NULL;
     int status;
     int rc = fetch_json(req, &fetch, &status, &answer, err);

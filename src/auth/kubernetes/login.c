@@ -125,7 +125,7 @@ static int ask_cluster(struct request *req, const struct cluster_api *api, const
         return fail_with(req, &err);
     request_own(req, answer);
     bool is_reviewer_unknown = status == 401 && api->reviewer[0] != '\0'; /* his token has ended, not the pod's */
-    if (is_reviewer_unknown || status == 403 || status / 100 == 5)
+    if (is_reviewer_unknown || status == 403 || status == 429 || status / 100 == 5)
         return fail(req, ERR_UPSTREAM, "the cluster's API answered with HTTP status %d: %.200s", status,
                     json_str(answer, "message", ""));
     const json_t *said = json_map_at(answer, "status");

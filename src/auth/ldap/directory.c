@@ -15,6 +15,7 @@
 #include "base/json.h"
 #include "base/library.h"
 #include "base/lookup.h"
+#include "base/pool.h"
 #include "crypto/pem.h"
 #include "base/text.h"
 #include "http/trust.h"
@@ -73,7 +74,21 @@ static struct library library = {.soname = "libldap.so.2 libldap-2.5.so.0 liblda
 
 struct directory {
     LDAP *ldap;
+    bool is_large; /* libldap has parsed all of the machine's CAs for this one connection */
 };
+
+/* Only few large connections may exist at once, so their threads do not make room for others. */
+static void wait_begin(const struct directory *directory)
+{
+    if (!directory->is_large)
+        pool_wait_begin();
+}
+
+static void wait_end(const struct directory *directory)
+{
+    if (!directory->is_large)
+        pool_wait_end();
+}
 
 static int say(int code, const char *doing, struct err *err)
 {
@@ -325,7 +340,8 @@ static void forget_client_certificate(LDAP *ldap)
     lib.ldap_set_option(ldap, LDAP_OPT_X_TLS_KEYFILE, NULL);
 }
 
-static int open_one(struct host_access host, const json_t *config, const char *url, LDAP **ret_ldap, struct err *err)
+static int open_one(struct host_access host, const json_t *config, const char *url, struct directory *ret,
+                    struct err *err)
 {
     LDAP *ldap = NULL;
     bool is_ldaps;
@@ -337,12 +353,15 @@ static int open_one(struct host_access host, const json_t *config, const char *u
         forget_client_certificate(ldap);
     if (rc == OK && has_tls)
         rc = set_tls(ldap, config, err);
+    const struct directory opened = {ldap, .is_large = has_tls && json_str(config, "certificate", "")[0] == '\0'};
+    wait_begin(&opened);
     if (rc == OK)
         rc = connect_allowed(host, ldap, url, err);
     if (rc == OK)
         rc = greet(ldap, config, url, is_ldaps, has_tls, err);
+    wait_end(&opened);
     if (rc == OK)
-        *ret_ldap = ldap;
+        *ret = opened;
     else
         lib.ldap_unbind_ext_s(ldap, NULL, NULL);
     return rc;
@@ -351,7 +370,7 @@ static int open_one(struct host_access host, const json_t *config, const char *u
 int directory_open(struct host_access host, const json_t *config, struct directory **ret, struct err *err)
 {
     char *urls = strdup(json_str(config, "url", "")), *rest = urls, *url;
-    LDAP *ldap = NULL;
+    struct directory opened = {0};
     int rc = library_load(&library, err);
     if (urls == NULL)
         abort();
@@ -359,13 +378,13 @@ int directory_open(struct host_access host, const json_t *config, struct directo
         rc = err_set(err, ERR_UPSTREAM, "no url of a directory is configured");
     while (rc == ERR_UPSTREAM && (url = strsep(&rest, DIRECTORY_URL_ENDS)) != NULL)
         if (url[0] != '\0')
-            rc = open_one(host, config, url, &ldap, err);
+            rc = open_one(host, config, url, &opened, err);
     free(urls);
     if (rc != OK)
         return rc;
     *err = (struct err){0}; /* of those that did not answer */
     *ret = must_have(malloc(sizeof **ret));
-    (*ret)->ldap = ldap;
+    **ret = opened;
     return OK;
 }
 
@@ -381,7 +400,9 @@ void directory_close(struct directory *directory)
 int directory_bind(struct directory *directory, const char *dn, const char *password, struct err *err)
 {
     struct berval secret = {.bv_len = strlen(password), .bv_val = (char *)password};
+    wait_begin(directory);
     int code = lib.ldap_sasl_bind_s(directory->ldap, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+    wait_end(directory);
     return code == LDAP_SUCCESS ? OK : say(code, "LDAP bind failed", err);
 }
 
@@ -458,8 +479,10 @@ int directory_search(struct directory *directory, const struct search *search, j
             (void)lib.ldap_create_page_control(ldap, search->page_size, cookie, 1, &page[0]);
         lib.ldap_memfree(bytes.bv_val);
         bytes = (struct berval){0};
+        wait_begin(directory);
         code = lib.ldap_search_ext_s(ldap, search->base, scope, search->filter, attributes, 0, page, NULL, NULL,
                                      search->max, &message);
+        wait_end(directory);
         if (code == LDAP_SUCCESS || code == LDAP_SIZELIMIT_EXCEEDED)
             add_entries(ldap, message, search, entries);
         cookie = code == LDAP_SUCCESS && search->page_size > 0 ? take_cookie(ldap, message, &bytes) : NULL;

@@ -609,6 +609,11 @@ const struct upgrade_rule upgrade_rules[] = {
                "reloads the `seal` stanzas.",
      .advice = "Change seals on all nodes, and after the upgrade.",
      .page = "seals.md"},
+    {.id = "throttled-logins",
+     .from = UP_TO_A63F8F64,
+     .change = "A login that its service throttles waits and tries again, for up to 55 s. If Kubernetes keeps "
+               "answering 429, the login gets 502; it got 403, like a wrong token.",
+     .page = "targets.md#logins"},
     {.id = "restore-former-seal",
      .from = UP_TO_A63F8F64,
      .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "

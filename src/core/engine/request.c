@@ -89,9 +89,10 @@ int request_waits_outside(struct request *req)
 
 int request_waits_early(struct request *req)
 {
-    if (req->waits_outside)
+    if (req->waits_at != NULL)
         return OK;
-    req->takes_time = req->waits_outside = true;
+    req->takes_time = true;
+    req->waits_at = arena_strdup(&req->arena, req->mount->uuid);
     return ERR_BUSY;
 }
 

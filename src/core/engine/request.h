@@ -22,6 +22,7 @@
 #include "core/engine/mount.h"
 
 struct core;
+struct fetched;
 struct key_owner;
 struct txn;
 struct pipeline;
@@ -41,6 +42,8 @@ struct target_caller;
 
 #define REQUEST_PATH_MAX 2048
 #define REQUEST_MS_MAX   90000
+/* How long a login waits for its turn: Vault's Go client gives up after 60 s. */
+#define LOGIN_WAIT_MS_MAX 55000
 
 /* What a login grants; the pipeline makes a token of it. JSON members are references that the request owns. */
 struct auth_grant {
@@ -86,8 +89,7 @@ struct request_header {
 struct request {
     struct core *core;
     struct pipeline *pipeline; /* the steps' own state; NULL in a request that does not pass through them */
-    int64_t started_ms;        /* steady clock */
-    int64_t arrived_us;        /* the same clock */
+    int64_t arrived_us;        /* steady clock */
 
     /* From the front. */
     const char *method;          /* of HTTP, or NULL: for the eye */
@@ -126,7 +128,7 @@ struct request {
     size_t n_owned;
     struct request *logs_in_for;  /* of an inline login: who waits for it */
     bool is_long;                 /* runs where it holds up nobody: it takes too long for anywhere else */
-    bool waits_outside;           /* the handler says that it waits for the outside: it runs where many may wait */
+    const char *waits_at;         /* the UUID of the mount that has called request_waits_outside(); or NULL */
     struct target_caller *caller; /* see request_caller(); owned by the arena */
     struct request_header headers[REPLY_HEADERS_MAX];
     size_t n_headers;
@@ -143,11 +145,13 @@ struct request {
      * did not. Until `done`. NULL: a request without headers. */
     json_t *(*header_values)(const struct request *req, const char *name);
     int reruns;
+    int64_t started_ms; /* steady clock */
     uint64_t epoch;
     const struct namespace *namespace; /* whose it is; never NULL */
     struct token *token;               /* NULL for unauthenticated routes */
-    json_t *given_once; /* what a handler got outside for a code that is good once, for when it starts over */
-    bool is_internal;   /* made by this node itself: revocation, renewal */
+    json_t *given_once;      /* what a handler got outside for a code that is good once, for when it starts over */
+    struct fetched *fetched; /* the responses that auth/fetch.h keeps for that case; of the arena */
+    bool is_internal;        /* made by this node itself: revocation, renewal */
     /* request_reset() clears `mount`, and all that follows it. */
     const struct mount *mount;
     const struct route *route;

@@ -85,8 +85,8 @@ static struct core *core_new(const struct core_options *options)
     pthread_mutex_init(&core->node->realm_mutex, NULL);
     cond_init(&core->node->changed);
     core->barrier = barrier_new();
-    core->pool = pool_new("blocking", BLOCKING_THREADS);
-    core->login_pool = pool_new("login", BLOCKING_THREADS);
+    core->pool = pool_new_elastic("blocking", BLOCKING_THREADS);
+    core->login_pool = pool_new_elastic("login", BLOCKING_THREADS);
     core->long_pool = pool_new_behind("long", LONG_THREADS);
     core->work_pool = pool_new_behind("work", n_threads);
     core->strangers_pool = pool_new_behind("strangers", n_threads);

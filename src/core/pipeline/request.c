@@ -122,6 +122,7 @@ void request_free(struct request *req)
     struct pipeline *pipeline = req->pipeline;
     json_t *used_token = pipeline->use_is_taken ? (json_t *)req->token->record : NULL;
     in_flight_remove(req);
+    backlog_leave(req);
     request_close(req);
     json_decref(used_token);
     free(pipeline);

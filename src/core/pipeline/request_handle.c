@@ -78,7 +78,7 @@ static void handle(struct request *req)
 
 static void handle_on_pool(struct request *req)
 {
-    if ((req->rc = request_in_time(req)) == OK) /* its turn may have come late */
+    if ((req->rc = backlog_in_time(req)) == OK) /* its turn may have come late */
         handle(req);
     if (req->rc == OK)
         req->rc = wrapping_apart(req);
@@ -145,7 +145,7 @@ enum step_result step_handle(struct request *req)
         req->rc = help_answer(req);
     else if (!has_flag(req, ROUTE_BLOCKS))
         return handle_here(req);
-    else if (!req->waits_outside)
+    else if (req->waits_at == NULL)
         return handle_elsewhere(req);
     else
         handle_on_pool(req); /* it runs there since request_waits_early() */

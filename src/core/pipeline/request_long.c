@@ -53,9 +53,9 @@ static void choose_threads(struct request *req)
     struct core *core = req->core;
     bool is_strangers = has_flag(req, ROUTE_UNAUTH);
     req->pipeline->client = request_client(req);
-    if (req->waits_outside) {
+    if (req->waits_at != NULL) {
         req->pipeline->long_pool = is_strangers ? core->login_pool : core->pool;
-        req->pipeline->long_for = request_of_tenant(req, req->namespace, req->mount->uuid);
+        req->pipeline->long_for = request_of_tenant(req, req->namespace, req->waits_at);
     } else {
         req->pipeline->long_pool = is_strangers      ? core->strangers_pool
                                    : req->takes_time ? core->work_pool
@@ -66,8 +66,12 @@ static void choose_threads(struct request *req)
 
 int request_check_queue(struct request *req, struct pool *pool, const char *whose)
 {
-    if (!has_flag(req, ROUTE_UNAUTH) || pool_queued(pool, whose, req->pipeline->client) < STRANGERS_QUEUE_MAX)
+    if (!has_flag(req, ROUTE_UNAUTH))
         return OK;
+    if (pool == req->core->login_pool ? backlog_enter(req, whose)
+                                      : pool_queued(pool, whose, req->pipeline->client) < STRANGERS_QUEUE_MAX)
+        return OK;
+    reply_header(req, "Retry-After", BACKLOG_RETRY_AFTER);
     return fail(req, ERR_UNAVAILABLE, "too many %s wait", has_flag(req, ROUTE_LOGIN) ? "logins" : "such requests");
 }
 

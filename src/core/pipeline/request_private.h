@@ -11,6 +11,7 @@
 #include "core/records/audit/audit.h"
 #include "core/records/request/request_run.h"
 
+struct backlog_entry;
 struct pool;
 struct wrapped;
 
@@ -26,15 +27,16 @@ struct pipeline {
     bool use_is_taken; /* the token's use is committed: it may have ended, and is kept, not looked up again */
     int commit_rc;
     bool is_committing;
-    bool is_taken_on;       /* counted among those that end before leadership is handed over */
-    bool is_handled;        /* the handler was run */
-    bool is_audited;        /* the request entry was written */
-    bool is_counted;        /* by a quota */
-    bool is_unaudited;      /* refused in a way that does not go on record */
-    size_t n_early_headers; /* of the reply: those from before the handler ran, which stay when it runs anew */
-    struct pool *long_pool; /* where a long request runs, */
-    const char *long_for;   /* as the work of this mount or client, */
-    const char *client;     /* in turn with other clients' */
+    bool is_taken_on;              /* counted among those that end before leadership is handed over */
+    bool is_handled;               /* the handler was run */
+    bool is_audited;               /* the request entry was written */
+    bool is_counted;               /* by a quota */
+    bool is_unaudited;             /* refused in a way that does not go on record */
+    size_t n_early_headers;        /* of the reply: those from before the handler ran, which stay when it runs anew */
+    struct pool *long_pool;        /* where a long request runs, */
+    const char *long_for;          /* as the work of this mount or client, */
+    const char *client;            /* in turn with other clients' */
+    struct backlog_entry *backlog; /* request_backlog.c; or NULL */
     bool awaits_audit;
     struct audit_pending audit;
 
@@ -108,6 +110,14 @@ enum step_result request_weigh_body(struct request *req);
 int request_check_values(struct request *req, size_t n);
 /* ERR_UNAVAILABLE when too much of a stranger's waits for those threads. */
 int request_check_queue(struct request *req, struct pool *pool, const char *whose);
+
+/* request_backlog.c: bounds the memory of unauthenticated requests that wait for another service. */
+#define BACKLOG_RETRY_AFTER "5"
+/* Counts the request until backlog_leave(). False if there is no room. mount: as request_of_tenant() names it. */
+bool backlog_enter(struct request *req, const char *mount) MUST_CHECK;
+void backlog_leave(struct request *req);
+/* request_in_time(), and ERR_UNAVAILABLE for a counted request that is older than LOGIN_WAIT_MS_MAX. */
+int backlog_in_time(struct request *req) MUST_CHECK;
 
 /* request_namespace.c: once its caller is known: into the namespace of the token or lease that it is about. */
 int request_follow_subject(struct request *req) MUST_CHECK;

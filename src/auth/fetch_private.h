@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* fetch_private.h — the layers below fetch.c. The errors are those of fetch_bytes(). */
+#ifndef COFFER_AUTH_FETCH_PRIVATE_H
+#define COFFER_AUTH_FETCH_PRIVATE_H
+
+#include "auth/fetch.h"
+#include "core/engine/request.h"
+
+struct response {
+    int status;
+    int64_t retry_after_s; /* 0: none */
+    struct buf body;
+};
+
+/* fetch_call.c: one HTTP request. Replaces what `response` holds. */
+int fetch_call(struct host_access host, const struct fetch *fetch, struct response *response,
+               struct err *err) MUST_CHECK;
+/* fetch_pace.c: as many as it takes. If the service keeps throttling, the result is its last response. */
+int fetch_paced(struct request *req, const struct fetch *fetch, struct response *response, struct err *err) MUST_CHECK;
+
+#endif

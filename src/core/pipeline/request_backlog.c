@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * request_backlog.c — bounds the memory of unauthenticated requests that wait for another service.
+ *
+ * The limit is in bytes and not in requests, since a whole fleet may come from the one address of a load balancer.
+ * Each share is relative to what is still free, so there is room for the next address, mount and tenant.
+ */
+#include <pthread.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/turns.h"
+#include "core/pipeline/request_private.h"
+
+#define BYTES_MAX       ((int64_t)512 << 20)
+#define BYTES_MAX_TESTS ((int64_t)2 << 20)
+#define REQUEST_BYTES   (12 << 10)
+#define BODY_COPIES     3 /* as received, as copied, and as JSON */
+
+enum scope { ADDRESS, MOUNT, TENANT, SCOPES };
+
+/* Alone, an address gets 40 % of BYTES_MAX, a mount 50 % and a tenant 75 %. */
+static const int percent_of_free[SCOPES] = {[ADDRESS] = 67, [MOUNT] = 100, [TENANT] = 300};
+
+struct backlog_entry {
+    const char *keys[SCOPES];
+    int64_t bytes;
+};
+
+static struct {
+    pthread_mutex_t mutex;
+    json_t *by_key; /* bytes; without those that have none */
+    int64_t bytes;
+} backlog = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static struct backlog_entry *entry_new(struct request *req, const char *mount)
+{
+    struct backlog_entry *entry = arena_alloc(&req->arena, sizeof *entry);
+    size_t body_len = (req->logs_in_for != NULL ? req->logs_in_for : req)->body_len;
+    entry->bytes = REQUEST_BYTES + BODY_COPIES * (int64_t)body_len;
+    entry->keys[ADDRESS] = arena_join(&req->arena, mount, " ", req->pipeline->client, NULL);
+    entry->keys[MOUNT] = mount;
+    /* In the root namespace, each mount is its own tenant. */
+    entry->keys[TENANT] = arena_printf(&req->arena, "%.*s/", (int)strcspn(mount, TURNS_OF), mount);
+    return entry;
+}
+
+static bool has_room(const struct backlog_entry *entry)
+{
+    int64_t bytes_free = (failpoint("backlog.small") ? BYTES_MAX_TESTS : BYTES_MAX) - backlog.bytes - entry->bytes;
+    for (int i = 0; i < SCOPES; i++)
+        if (json_int(backlog.by_key, entry->keys[i], 0) + entry->bytes > bytes_free * percent_of_free[i] / 100)
+            return false;
+    return true;
+}
+
+static void count(const struct backlog_entry *entry, int64_t change)
+{
+    if (backlog.by_key == NULL)
+        backlog.by_key = json_object();
+    backlog.bytes += change;
+    for (int i = 0; i < SCOPES; i++) {
+        int64_t bytes = json_int(backlog.by_key, entry->keys[i], 0) + change;
+        if (bytes > 0)
+            json_object_set_new_nocheck(backlog.by_key, entry->keys[i], json_integer(bytes));
+        else
+            json_object_del(backlog.by_key, entry->keys[i]);
+    }
+}
+
+bool backlog_enter(struct request *req, const char *mount)
+{
+    if (req->pipeline->backlog != NULL) /* it runs again */
+        return true;
+    struct backlog_entry *entry = entry_new(req, mount);
+    pthread_mutex_lock(&backlog.mutex);
+    if (has_room(entry)) {
+        count(entry, entry->bytes);
+        req->pipeline->backlog = entry;
+    }
+    pthread_mutex_unlock(&backlog.mutex);
+    return req->pipeline->backlog != NULL;
+}
+
+void backlog_leave(struct request *req)
+{
+    const struct backlog_entry *entry = req->pipeline->backlog;
+    if (entry == NULL)
+        return;
+    pthread_mutex_lock(&backlog.mutex);
+    count(entry, -entry->bytes);
+    pthread_mutex_unlock(&backlog.mutex);
+}
+
+/* Otherwise an overloaded service would only ever be asked for clients that have given up. */
+int backlog_in_time(struct request *req)
+{
+    if (req->pipeline->backlog == NULL || req->pipeline->is_handled ||
+        clock_steady_ms() - req->started_ms <= LOGIN_WAIT_MS_MAX)
+        return request_in_time(req);
+    reply_header(req, "Retry-After", BACKLOG_RETRY_AFTER);
+    return fail(req, ERR_UNAVAILABLE, "too many logins wait: this one was not served within %d s",
+                LOGIN_WAIT_MS_MAX / 1000);
+}
