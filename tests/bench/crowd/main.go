@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Thousands of clients, each with its own connection and source address, and a Kubernetes API for them. For fleet.py.
+//
+//	crowd run PLAN                 prints "ready", waits for the end of its input, runs the plan, and prints the result
+//	crowd api ADDRESS CERT KEY     see api.go
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"time"
+)
+
+type request struct{ Method, Path, Body string }
+
+type client struct {
+	Address, Token string
+	Requests       []request
+	conn           net.Conn
+	reader         *bufio.Reader
+}
+
+type plan struct {
+	Clients   []*client
+	Connected bool // before the clock starts
+	Timeout   int  // seconds, for everything
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// The servers are the benchmark's own. Checking their certificates would only take CPU time from them.
+var settings = &tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}}
+
+func (c *client) connect(number int, deadline time.Time) error {
+	source := &net.TCPAddr{IP: net.IPv4(127, 1, byte(number/250), byte(1+number%250))}
+	conn, err := tls.DialWithDialer(&net.Dialer{LocalAddr: source, Deadline: deadline}, "tcp", c.Address, settings)
+	if err != nil {
+		return err
+	}
+	c.conn, c.reader = conn, bufio.NewReader(conn)
+	return conn.SetDeadline(deadline)
+}
+
+// A client without a token takes the one in the response.
+func (c *client) send(r request) (int, error) {
+	headers := "Host: " + c.Address
+	if c.Token != "" {
+		headers += "\r\nX-Vault-Token: " + c.Token
+	}
+	fmt.Fprintf(c.conn, "%s /v1/%s HTTP/1.1\r\n%s\r\nContent-Length: %d\r\n\r\n%s",
+		r.Method, r.Path, headers, len(r.Body), r.Body)
+	response, err := http.ReadResponse(c.reader, nil)
+	if err != nil {
+		return 0, err
+	}
+	body, err := io.ReadAll(response.Body)
+	if c.Token == "" {
+		var login struct{ Auth map[string]any }
+		if json.Unmarshal(body, &login) == nil {
+			c.Token, _ = login.Auth["client_token"].(string)
+		}
+	}
+	return response.StatusCode, err
+}
+
+// Returns "served", or why the client gave up. It tries nothing twice.
+func (c *client) run(number int, deadline time.Time) string {
+	if c.conn == nil && c.connect(number, deadline) != nil {
+		return "no connection"
+	}
+	defer c.conn.Close()
+	for _, r := range c.Requests {
+		if status, err := c.send(r); err != nil {
+			return "no response"
+		} else if status/100 != 2 {
+			return fmt.Sprint(status)
+		}
+	}
+	return "served"
+}
+
+func (p *plan) run(deadline time.Time) map[string]int {
+	results, outcomes := make(chan string), map[string]int{}
+	for number, c := range p.Clients {
+		go func(number int, c *client) { results <- c.run(number, deadline) }(number, c)
+	}
+	for range p.Clients {
+		outcomes[<-results]++
+	}
+	return outcomes
+}
+
+func measure(file string) {
+	var p plan
+	text, err := os.ReadFile(file)
+	must(err)
+	must(json.Unmarshal(text, &p))
+	deadline := time.Now().Add(time.Duration(p.Timeout) * time.Second)
+	for i := 0; p.Connected && i < len(p.Clients); i++ {
+		must(p.Clients[i].connect(i, deadline))
+	}
+	fmt.Println("ready")
+	io.Copy(io.Discard, os.Stdin)
+	began := time.Now()
+	outcomes := p.run(deadline)
+	must(json.NewEncoder(os.Stdout).Encode(map[string]any{"seconds": time.Since(began).Seconds(), "outcomes": outcomes}))
+}
+
+func main() {
+	if os.Args[1] == "api" {
+		log.Fatal(http.ListenAndServeTLS(os.Args[2], os.Args[3], os.Args[4], http.HandlerFunc(review)))
+	}
+	measure(os.Args[2])
+}
