@@ -47,21 +47,26 @@ struct dial {
     struct channel *channel; /* NULL: it failed */
 };
 
+/* Returns whether it can be used. */
+static bool add_upstream(struct dispatcher *dispatcher, struct channel *channel)
+{
+    struct upstream *upstream =
+        upstream_new(dispatcher->forward->core, dispatcher->worker, channel, &dispatcher->retries);
+    LIST_INSERT_HEAD(&dispatcher->upstreams, upstream, link);
+    return upstream_has_room(upstream);
+}
+
 static void end_dial(void *arg)
 {
     struct dial *dial = arg;
     struct dispatcher *dispatcher = dial->dispatcher;
-    if (dispatcher->dial != dial) {
-        channel_close(dial->channel);
-    } else if (dial->channel == NULL) {
-        dispatcher->next_dial_ms = clock_steady_ms() + TICK_MS;
-    } else {
-        struct upstream *upstream =
-            upstream_new(dispatcher->forward->core, dispatcher->worker, dial->channel, &dispatcher->retries);
-        LIST_INSERT_HEAD(&dispatcher->upstreams, upstream, link);
-    }
-    if (dispatcher->dial == dial)
+    if (dispatcher->dial == dial) {
         dispatcher->dial = NULL;
+        if (dial->channel == NULL || !add_upstream(dispatcher, dial->channel))
+            dispatcher->next_dial_ms = clock_steady_ms() + TICK_MS;
+    } else {
+        channel_close(dial->channel);
+    }
     dispatcher->n_dials--;
     free(dial);
 }

@@ -139,8 +139,10 @@ static void on_done(struct request *req)
     struct front *front = req->front;
     if (req->token != NULL && req->inline_login == NULL)
         http_call_is_known(front->call, request_tenant(req));
-    enum second_stop stop = find_stop(front->gateway, front->call, req->redirect);
-    if (should_forward(req, front, stop)) {
+    /* What is forwarded in any case is spared the comparison of all members' addresses. */
+    bool is_forwarded = front->gateway->config->request_forwarding && should_forward(req, front, SECOND_STOP_NO);
+    enum second_stop stop = is_forwarded ? SECOND_STOP_NO : find_stop(front->gateway, front->call, req->redirect);
+    if (is_forwarded || should_forward(req, front, stop)) {
         if (stop == SECOND_STOP_SHARED_ADDRESS)
             warn_of_shared_address(front->gateway);
         forward_call(front->gateway->forward, front->call, req->opened);
