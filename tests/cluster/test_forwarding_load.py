@@ -142,10 +142,13 @@ def test_no_user_is_created_for_clients_that_have_hung_up_at_a_standby(site: Pro
     before = leader.process.text().count("has cancelled a request")
     patient, leaving = ([connect(standby).warm(site.root) for _ in range(count)] for count in (IAM_SLOTS, 70))
     with iam.hanging():
-        for clients, state in (patient, "running"), (leaving, "waiting"):
-            for client in clients:
-                client.ask("GET", f"{unique}/creds/r", site.root)
-            wait_for(f"all are {state}", lambda state=state, clients=clients: at_iam(site, state) == len(clients))
+        for client in patient:
+            client.ask("GET", f"{unique}/creds/r", site.root)
+        # Until its first call, a request may start over and lose its slot to a later one.
+        wait_for("all slots are taken for good", lambda: iam.open_connections == IAM_SLOTS)
+        for client in leaving:
+            client.ask("GET", f"{unique}/creds/r", site.root)
+        wait_for("the others wait", lambda: at_iam(site, "waiting") == len(leaving))
         site.at_standby(site.admin).read("auth/token/lookup-self").ok(200)
         for client in leaving:
             client.close()
