@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/secret.h"
 
 #define CHUNK_SIZE 8192u /* holds a whole ordinary request */
@@ -84,6 +85,7 @@ void arena_close(struct arena *arena)
         struct arena_chunk *chunk = arena->chunks;
         arena->chunks = chunk->next;
         secret_wipe(chunk->data, chunk->used);
+        budget_charge(-(int64_t)chunk->size);
         keep_chunk(chunk);
     }
 }
@@ -102,6 +104,7 @@ static struct arena_chunk *chunk_new(struct arena *arena, size_t room)
     struct arena_chunk *chunk = has_spare ? spares->chunks[--spares->n] : malloc(sizeof *chunk + room);
     if (chunk == NULL)
         abort();
+    budget_charge((int64_t)room);
     chunk->size = room;
     chunk->used = 0;
     chunk->next = arena->chunks;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/secret.h"
 
 #define LARGE (1u << 20) /* from here on room is made sparingly: a quarter more, or as much as was asked for */
@@ -17,6 +18,7 @@ void buf_close(struct buf *buf)
         return;
     if (buf->data != NULL)
         secret_wipe(buf->data, buf->cap);
+    budget_charge(-(int64_t)buf->cap);
     free(buf->data);
     *buf = BUF_INIT;
 }
@@ -37,6 +39,7 @@ static void move(struct buf *buf, size_t cap)
     if (buf->data != NULL)
         secret_wipe(buf->data, buf->len);
     free(buf->data);
+    budget_charge((int64_t)cap - (int64_t)buf->cap);
     buf->data = data;
     buf->cap = cap;
 }
@@ -125,6 +128,7 @@ char *buf_str(struct buf *buf)
 char *buf_detach(struct buf *buf)
 {
     char *text = buf_str(buf);
+    budget_charge(-(int64_t)buf->cap); /* a plain free() will not refund it */
     *buf = BUF_INIT;
     return text;
 }

@@ -56,10 +56,11 @@ void cache_put(struct cache *cache, const struct buf *key, void *value)
 {
     struct cache_slot *slot = slot_of(cache, key);
     void *old;
+    size_t size = cache->size_of(value) + key->len;
     pthread_mutex_lock(&cache->mutex);
     void *before = slot_empty(cache, slot);
     slot->value = cache->ref(value);
-    slot->size = cache->size_of(value) + key->len;
+    slot->size = size;
     cache->size += slot->size;
     buf_put(&slot->key, key->data, key->len);
     pthread_mutex_unlock(&cache->mutex);

@@ -1,14 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/json.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/buf.h"
 #include "base/json_text.h"
 
+static void *metered_malloc(size_t size)
+{
+    void *memory = malloc(size);
+    if (budget_current != NULL)
+        budget_charge((int64_t)malloc_usable_size(memory));
+    return memory;
+}
+
+static void metered_free(void *memory)
+{
+    if (budget_current != NULL)
+        budget_charge(-(int64_t)malloc_usable_size(memory));
+    free(memory);
+}
+
 void json_setup(void)
 {
+    json_set_alloc_funcs(metered_malloc, metered_free);
     json_object_seed(0);
 }
 

@@ -24,7 +24,8 @@
 
 #define ENTRY_SIZE_MAX (48u << 20)
 /* A batch with at most so much always fits into an entry of its own. */
-#define BATCH_SIZE_MAX (ENTRY_SIZE_MAX - 64)
+#define BATCH_SIZE_MAX  (ENTRY_SIZE_MAX - 64)
+#define BATCH_TOO_LARGE "the change is too large: a request may write 48 MiB at once"
 
 struct batch;
 void batch_free(struct batch *batch);

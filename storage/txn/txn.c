@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/json.h"
 #include "storage/txn/batch_private.h"
 #include "storage/txn/kept.h"
@@ -75,7 +76,9 @@ bool txn_hit_bound(const struct txn *txn)
 
 int txn_view(struct txn *txn, struct store_view **ret_view)
 {
-    int rc = txn->view == NULL ? store_view_begin(txn->store, &txn->view, NULL) : OK;
+    int rc = budget_check();
+    if (rc == OK && txn->view == NULL)
+        rc = store_view_begin(txn->store, &txn->view, NULL);
     *ret_view = txn->view;
     return rc;
 }

@@ -52,6 +52,7 @@ struct txn {
     struct write **writes;
     struct txn_event *events, *last_event; /* txn_event.c; owned by the arena */
     size_t n_writes, cap_writes;
+    size_t put_bytes;   /* of the values in writes */
     struct write *last; /* of what was put or deleted last, without markers; or NULL */
     struct idmap by_id; /* id of a record → its place in writes, plus one */
     /* The directory that was last used, whose key needs no computing. */
@@ -66,7 +67,8 @@ struct txn {
 /* path_parse() and path_parse_dir() of what a caller gave; valid until the next such call. */
 int txn_path(struct txn *txn, const char *text, struct path *ret_path) MUST_CHECK;
 int txn_path_dir(struct txn *txn, const char *text, struct path *ret_path) MUST_CHECK;
-/* The snapshot to read from, which may have to be made. Once before each use; errors as txn_begin(). */
+/* The snapshot to read from, which may have to be made. Once before each use; errors as txn_begin() and budget_check().
+ */
 int txn_view(struct txn *txn, struct store_view **ret_view) MUST_CHECK;
 /* Reads a record of the snapshot; the value is valid until the transaction is released or freed. */
 int txn_view_get(struct txn *txn, const unsigned char *key, const void **ret_value, size_t *ret_len) MUST_CHECK;

@@ -79,5 +79,5 @@ int txn_seal(struct txn *txn, struct batch **ret_batch, struct err *err)
         return OK;
     }
     batch_free(batch);
-    return err_set(err, rc, "%s", rc == ERR_TOO_LARGE ? "the change is too large" : err_default_text(rc));
+    return err_set(err, rc, "%s", rc == ERR_TOO_LARGE ? BATCH_TOO_LARGE : err_default_text(rc));
 }

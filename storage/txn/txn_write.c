@@ -81,6 +81,7 @@ static void write_place(struct txn *txn, struct path path, const struct place *p
     write->shared = NULL;
     write->kind = kind;
     write->data = arena_dup(&txn->arena, data, len);
+    txn->put_bytes = txn->put_bytes - write->len + len;
     write->len = len;
 }
 
@@ -93,6 +94,8 @@ static int put_with_markers(struct txn *txn, struct path path, const void *data,
     int rc = find_place(txn, path, &place);
     if (rc != OK)
         return rc;
+    if (txn->put_bytes - (place.write != NULL ? place.write->len : 0) + len > BATCH_SIZE_MAX)
+        return ERR_TOO_LARGE;
     write_place(txn, path, &place, WRITE_PUT, data, len);
     txn->last = txn_find_write(txn, place.key);
     while (!place.is_there && path.dir_len > 0) {

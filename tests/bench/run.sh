@@ -25,7 +25,7 @@ done
 bench=bench
 case ${1:-} in
 all | audit-search | cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | shares | \
-    migration | namespaces | many-namespaces | first-page | fleet | events)
+    migration | namespaces | many-namespaces | first-page | fleet | budgets | events)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

@@ -12,7 +12,7 @@ static const struct route routes[] = {
      aws_auth_client_fields, aws_auth_client_exists},
     {"config/client", OP_DELETE, aws_auth_client_delete, 0, "Delete the configuration for connecting to AWS.",
      aws_auth_client_fields, NULL},
-    {"config/rotate-root", OP_UPDATE, aws_auth_rotate_root, ROUTE_BLOCKS,
+    {"config/rotate-root", OP_UPDATE, aws_auth_rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Replace the access key used to connect to AWS with a new one known only to this server.", NULL, NULL},
     {"config/identity", OP_READ, aws_auth_identity_read, 0, "Read which identity data the tokens carry.",
      aws_auth_identity_fields, NULL},

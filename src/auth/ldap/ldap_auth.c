@@ -20,7 +20,7 @@ static const struct route ldap_routes[] = {
      login_fields, NULL},
     {"config", OP_READ, ldap_config_read, 0, "Read how Coffer uses the directory.", ldap_config_fields, NULL},
     {"config", OP_UPDATE, ldap_config_write, 0, "Configure how Coffer uses the directory.", ldap_config_fields, NULL},
-    {"config/rotate-root", OP_UPDATE, ldap_rotate_root, ROUTE_BLOCKS,
+    {"config/rotate-root", OP_UPDATE, ldap_rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Change the password of binddn to a new one known only to this server.", NULL, NULL},
     {"groups/", OP_LIST, ldap_map_list, 0, "List the groups that have policies.", list_fields, NULL},
     {"groups/*name", OP_READ, ldap_map_read, ROUTE_FOLDS, "Read a group's policies.", group_fields, NULL},

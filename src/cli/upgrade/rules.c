@@ -619,6 +619,23 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "
                "configured seals. With key shares, the nodes seal themselves.",
      .page = "seals.md#a-new-seal-for-an-unsealed-cluster"},
+    {.id = "events-for-readers",
+     .from = FROM_A63F8F64,
+     .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
+               "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
+               "with 4410; they stayed silent.",
+     .page = "events.md#who-gets-which-event"},
+    {.id = "memory-budgets",
+     .from = UP_TO_A63F8F64,
+     .change = "A request that takes more than 256 MiB of memory, or 1 GiB in the root namespace, gets 413. A tenant "
+               "beyond its memory budget gets 429. Revoking certificates works at a storage quota.",
+     .page = "namespaces.md#memory-and-time"},
+    {.id = "orphans-of-tenants",
+     .from = FROM_A63F8F64,
+     .change = "A tenant's search for orphaned users gives no reason from another tenant, and goes on while another "
+               "tenant's namespace is sealed.",
+     .advice = "If tenants share an account or a database, search from the root namespace.",
+     .page = "leases.md"},
     {.id = "replaced-files",
      .from = UP_TO_A63F8F64,
      .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "

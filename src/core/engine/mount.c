@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
+#include "storage/txn/batch.h"
 #include "storage/txn/names.h"
 
 int64_t mount_default_ttl_s(const struct request *req, const struct mount *mount)
@@ -32,6 +33,8 @@ static int say(struct request *req, int rc, const char *what)
 {
     if (rc == OK || rc == ERR_NOTFOUND || rc == ERR_CONFLICT)
         return rc;
+    if (rc == ERR_TOO_LARGE)
+        return fail(req, rc, BATCH_TOO_LARGE);
     return fail(req, rc, "%s: %s", what, rc == ERR_INVALID ? TXN_PATH_RULE : err_default_text(rc));
 }
 

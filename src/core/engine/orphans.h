@@ -21,13 +21,14 @@
     }
 
 struct orphan_claims;
+struct orphan_users;
 
 /* Errors of the functions are said on the request that they are given. */
 struct orphan_target {
     const json_t *patterns;   /* of the names that the mount makes: base/template_pattern.h */
     const char *lease_member; /* the member of a lease's data that names its user */
-    /* Adds all users at the target to an object: for each name, an object of what else is known about the user. */
-    int (*list_users)(struct request *req, void *arg, json_t *users);
+    /* Calls orphan_users_add() for each user at the target. */
+    int (*list_users)(struct request *req, void *arg, struct orphan_users *users);
     int (*delete_user)(struct request *req, void *arg, const char *name);
     /*
      * Calls orphan_claim() for each user that a mount needs without a lease. It is called for every mount of the
@@ -36,6 +37,9 @@ struct orphan_target {
     int (*claim_users)(struct request *req, void *arg, struct orphan_claims *claims);
     void *arg;
 };
+
+/* Keeps the user only if it is one that is searched for. Takes over details, an object of what else is known. */
+void orphan_users_add(struct orphan_users *users, const char *name, json_t *details);
 
 enum orphan_claim { CLAIM_LEASE, CLAIM_STATIC_ROLE, CLAIM_OWN_LOGIN };
 void orphan_claim(struct orphan_claims *claims, const char *name, enum orphan_claim why);

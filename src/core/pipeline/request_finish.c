@@ -99,6 +99,8 @@ static void committed(void *arg, int rc)
 /* A good login rests on how many before it have failed, even if it writes nothing. */
 static bool is_to_commit(const struct request *req)
 {
+    if (req->only_caches && cluster_room(req->core->cluster) != CLUSTER_ROOM_ENOUGH)
+        return false;
     bool is_counted_login = req->rc == OK && req->login.path != NULL;
     return req->txn != NULL && req->epoch != 0 && (txn_has_writes(req->txn) || is_counted_login);
 }

@@ -4,7 +4,11 @@
  */
 #include <string.h>
 
+#include "base/budget.h"
+#include "base/turns.h"
+#include "core/engine/room.h"
 #include "core/records/list/list_filter.h"
+#include "core/records/namespace/namespace.h"
 #include "raft/cluster.h"
 #include "base/json.h"
 #include "base/format.h"
@@ -54,6 +58,24 @@ static int check_members(struct request *req)
     return OK;
 }
 
+/* Taking access away always works, and the operator's routes, such as snapshots, are about the whole node. */
+static bool is_metered(const struct request *req)
+{
+    bool is_operators = strncmp(req->path, "sys/", 4) == 0 && !has_flag(req, ROUTE_NAMESPACED);
+    return !is_operators && !request_is_freeing(req);
+}
+
+/* The budget's refusal stands even if the handler has ignored it, since the reply may then be incomplete. */
+static int run_metered(struct request *req)
+{
+    struct budget budget;
+    const char *namespace = req->namespace->path;
+    budget_begin(&budget, turns_tenant(namespace, strcspn(namespace, "/")));
+    int rc = req->route->handler(req);
+    int refusal = budget_end(&budget, &req->err);
+    return refusal != OK ? refusal : rc;
+}
+
 static void handle(struct request *req)
 {
     int rc = OK;
@@ -68,7 +90,7 @@ static void handle(struct request *req)
     if (rc == OK)
         rc = unsupported_refuse(req);
     if (rc == OK)
-        rc = req->route->handler(req);
+        rc = is_metered(req) ? run_metered(req) : req->route->handler(req);
     if (rc == OK)
         rc = list_filter_reply(req);
     req->rc = rc;

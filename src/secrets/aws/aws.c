@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/event.h"
 #include "core/engine/lease.h"
 #include "secrets/aws/aws_private.h"
 
@@ -20,7 +21,7 @@ static const struct route aws_routes[] = {
     {"config/lease", OP_READ, aws_config_lease_read, 0, "Read the lease durations of IAM users.", NULL, NULL},
     {"config/lease", OP_UPDATE, aws_config_lease_write, 0, "Set the lease durations of IAM users.",
      aws_config_lease_fields, NULL},
-    {"config/rotate-root", OP_UPDATE, rotate_root, ROUTE_BLOCKS,
+    {"config/rotate-root", OP_UPDATE, rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Replace the access key used to connect to AWS with a new one known only to this server.", NULL, NULL},
     {"roles/", OP_LIST, aws_roles_list, 0, "List the roles.", list_fields, NULL},
     {"roles/@name", OP_READ, aws_role_read, 0, "Read a role.", NULL, NULL},
@@ -38,7 +39,7 @@ static const struct route aws_routes[] = {
      aws_static_exists},
     {"static-roles/@name", OP_DELETE, aws_static_delete, ROUTE_BLOCKS,
      "Stop managing an IAM user and delete the access keys created for it.", NULL, NULL},
-    {"rotate-role/@name", OP_UPDATE, aws_static_rotate_now, ROUTE_BLOCKS,
+    {"rotate-role/@name", OP_UPDATE, aws_static_rotate_now, ROUTE_BLOCKS | ROUTE_FREES,
      "Give a static role a new access key now; the previous one works until the next rotation.", NULL, NULL},
     {"static-creds/@name", OP_READ, aws_static_creds, 0, "Read the current access key of a static role.", NULL, NULL},
     {"creds/@name", OP_READ, aws_creds_make, ROUTE_BLOCKS, "Create credentials for a role.", aws_creds_fields, NULL},
@@ -85,9 +86,15 @@ static const struct unsupported unsupported[] = {
     {0},
 };
 
+static const struct event_effect event_effects[] = {
+    {"aws/static-role-delete", "static-roles/", "static-creds/"},
+    {0},
+};
+
 const struct engine aws_engine = {
     .type = "aws",
     .kind = ENGINE_SECRET,
+    .event_effects = event_effects,
     .description = "Credentials for AWS, created on demand",
     .routes = aws_routes,
     .revoke = aws_revoke,

@@ -10,6 +10,8 @@
 
 #define USER_NAME_MAX 64
 #define USERS_AT_ONCE "500" /* their answer stays well below AWS_XML_MAX */
+#define USERS_MAX     20000 /* IAM allows an account 5,000 */
+#define PAGES_MAX     500
 #define USERS_PATH    "ListUsersResult/Users"
 
 const struct field aws_orphans_fields[] = {ORPHANS_LIST_FIELDS, {0}};
@@ -49,42 +51,52 @@ static int find_patterns(struct request *req, const json_t *config, json_t *patt
 
 /* ---- The account ---- */
 
-static void add_users(const struct aws_xml *xml, json_t *users)
+struct listing {
+    struct orphan_users *users;
+    struct buf marker; /* where the next page begins; empty before the first and after the last */
+    size_t n_users, n_pages;
+};
+
+static void add_users(const struct aws_xml *xml, struct listing *listing)
 {
     const char *name;
-    for (size_t i = 0; (name = aws_xml_member(xml, USERS_PATH, i, "UserName")) != NULL; i++)
-        json_object_set_new(users, name,
-                            json_pack("{s:s, s:s}", "create_time", aws_xml_member(xml, USERS_PATH, i, "CreateDate"),
-                                      "path", aws_xml_member(xml, USERS_PATH, i, "Path")));
+    for (size_t i = 0; (name = aws_xml_member(xml, USERS_PATH, i, "UserName")) != NULL; i++, listing->n_users++)
+        orphan_users_add(listing->users, name,
+                         json_pack("{s:s, s:s}", "create_time", aws_xml_member(xml, USERS_PATH, i, "CreateDate"),
+                                   "path", aws_xml_member(xml, USERS_PATH, i, "Path")));
 }
 
-/* marker: where the page begins; then where the next does, or "". */
-static int list_page(struct request *req, struct aws_client *client, const char **marker, json_t *users)
+static int list_page(struct request *req, struct aws_client *client, struct listing *listing)
 {
     struct aws_params params = AWS_PARAMS_INIT;
     struct aws_answer answer;
     struct err err = {0};
     aws_param(&params, "MaxItems", USERS_AT_ONCE);
-    aws_param(&params, "Marker", *marker);
+    aws_param(&params, "Marker", buf_str(&listing->marker));
     int rc = aws_call(client, AWS_IAM, "ListUsers", &params, 0, &answer, &err);
     if (rc == OK) {
         bool has_more = strcmp(aws_xml_text(answer.xml, "ListUsersResult/IsTruncated"), "true") == 0;
-        *marker = has_more ? arena_strdup(&req->arena, aws_xml_text(answer.xml, "ListUsersResult/Marker")) : "";
-        add_users(answer.xml, users);
+        buf_clear(&listing->marker);
+        buf_puts(&listing->marker, has_more ? aws_xml_text(answer.xml, "ListUsersResult/Marker") : "");
+        add_users(answer.xml, listing);
     }
     aws_answer_close(&answer);
     aws_params_close(&params);
     return rc == OK ? OK : aws_fail(req, "listing IAM users (iam:ListUsers)", &err);
 }
 
-static int list_users(struct request *req, void *arg, json_t *users)
+static int list_users(struct request *req, void *arg, struct orphan_users *users)
 {
     const struct account *account = arg;
-    const char *marker = "";
+    struct listing listing = {.users = users};
     int rc;
-    do
-        rc = list_page(req, account->client, &marker, users);
-    while (rc == OK && *marker != '\0');
+    do {
+        rc = list_page(req, account->client, &listing);
+        if (rc == OK && (listing.n_users > USERS_MAX || ++listing.n_pages > PAGES_MAX))
+            rc = fail(req, ERR_INVALID, "the search for orphans reads at most %d IAM users, in %d pages", USERS_MAX,
+                      PAGES_MAX);
+    } while (rc == OK && listing.marker.len > 0);
+    buf_close(&listing.marker);
     return rc;
 }
 

@@ -13,6 +13,7 @@
 #include "base/format.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
@@ -73,7 +74,9 @@ static int remove_role(struct request *req, void *arg)
         rc = lease_forget(req, json_str(role, "lease", ""));
     if (rc == OK)
         rc = static_index_remove(req, indexed, name, role);
-    return rc == OK ? record_delete(req, &role_records) : rc;
+    if (rc == OK)
+        rc = record_delete(req, &role_records);
+    return event_if_ok(req, rc, "aws/static-role-delete", "static-roles/", name);
 }
 
 /* ---- The lease ---- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "secrets/database/database.h"
 
+#include "core/engine/event.h"
 #include "core/engine/root_rotation.h"
 #include "secrets/database/database_private.h"
 
@@ -21,7 +22,7 @@ static const struct route routes[] = {
      "Delete a connection; users already created remain until their leases expire.", name_fields, NULL},
     {"reset/:name", OP_UPDATE, database_reset, ROUTE_BLOCKS,
      "Close the connections that are kept open, and test a new one.", name_fields, NULL},
-    {"rotate-root/:name", OP_UPDATE, database_rotate_root, ROUTE_BLOCKS,
+    {"rotate-root/:name", OP_UPDATE, database_rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Change the password of the connection's user to a new one known only to this server.", name_fields, NULL},
     {"roles/", OP_LIST, database_role_list, 0, "List the roles.", list_fields, NULL},
     {"roles/:name", OP_READ, database_role_read, 0, "Read a role.", name_fields, NULL},
@@ -42,8 +43,8 @@ static const struct route routes[] = {
      name_fields, NULL},
     {"static-creds/:name", OP_READ, database_static_creds, 0, "Read the current password of a static role.",
      name_fields, NULL},
-    {"rotate-role/:name", OP_UPDATE, database_static_rotate, ROUTE_BLOCKS, "Change the password of a static role now.",
-     name_fields, NULL},
+    {"rotate-role/:name", OP_UPDATE, database_static_rotate, ROUTE_BLOCKS | ROUTE_FREES,
+     "Change the password of a static role now.", name_fields, NULL},
     {"creds/:name", OP_READ, database_creds_make, ROUTE_BLOCKS, "Create a database user for a role.", creds_fields,
      NULL},
     {0},
@@ -68,9 +69,15 @@ static const struct unsupported unsupported[] = {
     {0},
 };
 
+static const struct event_effect event_effects[] = {
+    {"database/static-role-delete", "static-roles/", "static-creds/"},
+    {0},
+};
+
 const struct engine database_engine = {
     .type = "database",
     .kind = ENGINE_SECRET,
+    .event_effects = event_effects,
     .description = "database users, created on demand",
     .routes = routes,
     .revoke = revoke_lease,

@@ -56,10 +56,10 @@ static int find_patterns(struct request *req, const struct sql_driver *driver, c
 
 static void add_user(void *users, const char *name)
 {
-    json_object_set_new(users, name, json_object());
+    orphan_users_add(users, name, json_object());
 }
 
-static int list_users(struct request *req, void *arg, json_t *users)
+static int list_users(struct request *req, void *arg, struct orphan_users *users)
 {
     const struct database *database = arg;
     struct err err = {0};

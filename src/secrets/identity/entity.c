@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/room.h"
 #include "core/records/mfa/mfa.h"
 #include "core/engine/token_params.h"
 #include "secrets/identity/identity_private.h"
@@ -113,6 +114,11 @@ static int find_written(struct request *req, const char *id, const char *name, j
     return OK;
 }
 
+static bool only_disables(const struct request *req)
+{
+    return field_bool(req, "disabled", false) && !field_given(req, "metadata") && !field_given(req, "policies");
+}
+
 int entity_write(struct request *req)
 {
     const char *name = field_str(req, "name", "");
@@ -125,6 +131,8 @@ int entity_write(struct request *req)
         entity = registry_new(req, ENTITY, name);
     else if (name[0] != '\0')
         json_object_set_new(entity, "name", json_string(name));
+    if (!is_new && only_disables(req))
+        request_takes_access_away(req);
     if (field_given(req, "disabled"))
         json_object_set_new(entity, "disabled", json_boolean(field_bool(req, "disabled", false)));
     rc = take_rights(req, "entity", entity);

@@ -206,7 +206,7 @@ static const struct route routes[] = {
     {"entity/name/*name", OP_DELETE, entity_delete_named, ROUTE_FOLDS, "Delete an entity; its tokens stop working.",
      entity_fields, NULL},
     {"entity/merge", OP_UPDATE, entity_merge, 0, "Merge several entities into one.", merge_fields, NULL},
-    {"entity/batch-delete", OP_UPDATE, entity_delete_many, 0, "Delete several entities.", many_fields, NULL},
+    {"entity/batch-delete", OP_UPDATE, entity_delete_many, ROUTE_FREES, "Delete several entities.", many_fields, NULL},
     {"entity-alias", OP_UPDATE, alias_write, 0, "Create or update an alias of an entity.", alias_fields, NULL},
     {"entity-alias/id/", OP_LIST, list_aliases, 0, "List the aliases of entities.", list_fields, NULL},
     {"entity-alias/id/:id", OP_READ, alias_read, 0, "Read an alias of an entity.", alias_fields, NULL},

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/event.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -119,10 +120,11 @@ const struct route kv_v2_routes[] = {
     {"data/*path", OP_DELETE, kv_data_delete, 0, "Delete the latest version; it can be undeleted.", data_fields, NULL},
     {"subkeys/*path", OP_READ, kv_subkeys_read, 0, "Read the key names in a secret, without the values.",
      subkeys_fields, NULL},
-    {"delete/*path", OP_UPDATE, kv_versions_delete, 0, "Delete versions; they can be undeleted.", versions_fields,
-     NULL},
+    {"delete/*path", OP_UPDATE, kv_versions_delete, ROUTE_FREES, "Delete versions; they can be undeleted.",
+     versions_fields, NULL},
     {"undelete/*path", OP_UPDATE, kv_versions_undelete, 0, "Undelete versions.", versions_fields, NULL},
-    {"destroy/*path", OP_UPDATE, kv_versions_destroy, 0, "Destroy versions permanently.", versions_fields, NULL},
+    {"destroy/*path", OP_UPDATE, kv_versions_destroy, ROUTE_FREES, "Destroy versions permanently.", versions_fields,
+     NULL},
     {"metadata/", OP_LIST, kv_metadata_list, 0, "List the keys.", kv_list_fields, NULL},
     {"metadata/*path", OP_LIST, kv_metadata_list, 0, "List the keys in a directory.", kv_list_fields, NULL},
     {"metadata/", OP_SCAN, kv_metadata_scan, ROUTE_BLOCKS, "List all keys, including those in subdirectories.",
@@ -204,9 +206,20 @@ static const struct unsupported unsupported[] = {
     {0},
 };
 
+static const struct event_effect event_effects[] = {
+    {"kv-v2/delete", "delete/", "data/"},
+    {"kv-v2/undelete", "undelete/", "data/"},
+    {"kv-v2/destroy", "destroy/", "data/"},
+    {"kv-v2/metadata-write", "metadata/", "data/"},
+    {"kv-v2/metadata-patch", "metadata/", "data/"},
+    {"kv-v2/metadata-delete", "metadata/", "data/"},
+    {0},
+};
+
 const struct engine kv_engine = {
     .type = "kv",
     .kind = ENGINE_SECRET,
+    .event_effects = event_effects,
     .description = "key/value secret storage",
     .routes_of = routes_of,
     .mounted = mounted,

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "core/engine/mount.h"
 #include "core/engine/request.h"
+#include "core/engine/room.h"
 #include "secrets/kv/kv_private.h"
 
 /* More than this is not parsed on the thread of a client's connection. */
@@ -116,6 +117,8 @@ static int check_version_writable(struct move *move, const struct kv_version *ve
     json_t *record = NULL;
     int rc = kv_version_text(at(move, move->from), &move->key, version->number, &text);
     move->bytes_read += text.len;
+    if (rc == OK && move->from->mount != move->to->mount)
+        rc = request_check_write_size(move->req, move->bytes_read);
     if (rc == OK && move->bytes_read > QUICK_BYTES_MAX && (rc = request_takes_time(move->req)) == OK)
         rc = request_in_time(move->req);
     if (rc == OK)

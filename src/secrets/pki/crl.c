@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "core/engine/room.h"
 #include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 #include "storage/txn/names.h"
@@ -401,6 +402,7 @@ int crl_get(struct request *req, const char *ref, bool is_delta, struct buf *ret
     int rc = open_issuer(req, ref, &ca);
     if (rc != OK)
         return rc;
+    request_only_caches(req);
     rc = crl_config(req, &config);
     if (rc == OK)
         rc = get_list(req, &ca, config, &list);

@@ -162,6 +162,18 @@ def test_a_program_is_restarted_only_when_what_it_gets_has_changed(app: App, env
         assert (run.finish(), run.errors().count("restarting")) == (0, 1)
 
 
+@pytest.mark.parametrize(("method", "path"), [("DELETE", "{}/data/app"), ("POST", "{}/destroy/app"), ("DELETE", "sys/mounts/{}")])
+def test_a_secret_that_is_gone_is_warned_of_with_rights_on_its_data_alone(app: App, env: Env, method: str, path: str) -> None:
+    app.allow(f'{SUBSCRIBE}path "{app.path}" {{\ncapabilities = ["read", "subscribe"]\nsubscribe_event_types = ["kv*"]\n}}')
+    program = ("sh", "-c", "trap 'cat $KEY; echo' USR1; echo ready; while :; do sleep 0.1; done")
+    with Run(env, app.option.replace("-env", "-file"), "-on-change=SIGUSR1", program=program) as run:
+        assert run.line() == "ready"
+        app.put(KEY="second")  # once this is seen, the read that follows the subscription is over
+        assert run.line() == "second"
+        app.root.request(method, path.format(app.name), body={"versions": [2]}).ok()
+        wait_for("it warns", lambda: "keeps the old value" in run.errors())
+
+
 @pytest.mark.parametrize("version", [1, 2])
 def test_a_signal_follows_the_new_file_also_in_a_namespace_below(server: Node, root: Client, unique: str, tmp_path: pathlib.Path,
                                                                  version: int) -> None:

@@ -10,9 +10,11 @@ from server.secrets.test_aws import EC2_ONLY
 from lib.aws_faults import FaultyAws
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, Database, MariaDB
+from lib.endless_iam import EndlessIam
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.tenants import ONE_SHARE, administrator
 
 pytestmark = pytest.mark.coffer_only
 
@@ -224,6 +226,22 @@ def test_a_sealed_namespace_stops_the_search_unless_it_is_ignored(own: Node, mot
     delete(own.root, "m", name).refused(400, "sealed")
     assert own.cli("lease", "orphans", "-delete", "-ignore-sealed-namespaces", "m", name, token=own.keys.root_token).returncode == 0
     assert not moto.users()
+
+
+def test_a_tenant_gets_no_reason_from_another_tenant_and_still_spares_its_users(own: Node, moto: Moto) -> None:
+    aws, a, b = Aws(moto), administrator(own.root, "a"), administrator(own.root, "b")
+    aws.mount(a, "m")
+    aws.create("payroll-prod")
+    aws.static_role(a, "m", "payroll-prod")
+    a.write("sys/namespaces/own", seal=ONE_SHARE).ok(200)
+    with EndlessIam(total=0) as empty:
+        empty.mount(b, "payroll-{{random 4}}")
+        assert delete(b, "aws", "payroll-prod", "payroll-none").ok(200).data["not_found"] == ["payroll-prod", "payroll-none"]
+    aws.mount(b, "shared", username_template="payroll-{{random 4}}")
+    assert delete(b, "shared", "payroll-prod").errors == ['nothing was deleted: "payroll-prod" is no orphan']
+    assert orphans(b, "shared") == set() and "payroll-prod" in aws.users()
+    b.write("sys/namespaces/own", seal=ONE_SHARE).ok(200)
+    delete(b, "shared", "payroll-prod").refused(400, "sealed")
 
 
 def test_listing_names_the_right_that_it_lacks_in_aws(own: Node, moto: Moto) -> None:

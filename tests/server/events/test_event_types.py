@@ -9,7 +9,7 @@ import pytest
 from lib import settings
 from lib.client import Client
 from lib.databases import PASSWORD, PostgreSQL
-from lib.events import last_event_id
+from lib.events import MAY_SUBSCRIBE, Subscriber, last_event_id, subscribe_rule
 from lib.feed import Feed, Told, mount_marks
 from lib.moto import Moto
 from lib.node import Node
@@ -228,6 +228,16 @@ def test_a_revocation_that_keeps_failing_is_told_once_without_its_error(root: Cl
 
 
 # ---- AWS ----
+
+def test_who_follows_the_key_of_a_static_role_is_told_of_its_deletion(root: Client, unique: str, moto: Moto, policy_token: Any) -> None:
+    moto.iam.create_user(UserName="billing")
+    root.write(f"sys/mounts/{unique}", type="aws").ok()
+    root.write(f"{unique}/config/root", **moto.root_config()).ok()
+    root.write(f"{unique}/static-roles/old", username="billing", rotation_period="1h").ok()
+    with Subscriber(policy_token(MAY_SUBSCRIBE + subscribe_rule(f"{unique}/static-creds/old")), "aws*") as subscriber:
+        root.delete(f"{unique}/static-roles/old").ok()
+        assert subscriber.next()["data"]["event_type"] == "aws/static-role-delete"
+
 
 def test_aws_tells_of_credentials_and_rotations_and_not_of_its_own_leases(root: Client, unique: str, feed: Feed, moto: Moto) -> None:
     moto.iam.create_user(UserName="billing")

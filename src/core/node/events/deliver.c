@@ -4,36 +4,29 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/encoding.h"
 #include "base/failpoint.h"
-#include "base/glob.h"
-#include "core/context/core.h"
+#include "base/turns.h"
 #include "core/engine/request.h"
 #include "core/node/events/event.h"
 #include "core/node/events/events_private.h"
-#include "core/node/events/filter.h"
 #include "core/records/namespace/namespace.h"
 #include "raft/log.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn_event.h"
 
 #define VAULT_INDEX_MAX 48
+#define OFFERS_MIN_US   (failpoint("events.short_slices") ? 1 : 500) /* progress, however long the entry took to read */
 
 /* The walk through an entry. */
 struct walk {
     struct events *events;
     struct cursor *cursor;
     struct log_position position; /* of the event at hand */
+    size_t n_visited;
     int64_t time_ms;
     char vault_index[BASE64_SIZE(VAULT_INDEX_MAX)];
-};
-
-/* One event on its way. */
-struct delivery {
-    struct event event;
-    const char *path; /* with its namespace */
-    bool is_orphan;   /* its namespace has been deleted */
-    struct buf json, protobuf;
 };
 
 /* One of those that the index has found; NULL behind the last. */
@@ -53,7 +46,7 @@ static int check_readers(void *arg, const struct entry_op *op)
     event_index_find(events->index, reads[0], &found);
     event_index_find(events->index, reads[1], &found);
     for (size_t i = 0; found_at(&found, i) != NULL; i++)
-        rights_check(found_at(&found, i));
+        rights_check_later(found_at(&found, i));
     buf_close(&found);
     return OK;
 }
@@ -63,67 +56,85 @@ void deliver_changes(struct events *events, const struct entry *entry)
     (void)!entry_walk(entry->data, entry->len, check_readers, events); /* it was applied, so it is well-formed */
 }
 
-/* ---- To one subscription ---- */
+/* ---- One event ---- */
 
 static bool is_due(const struct walk *walk, const struct subscription *sub)
 {
     return sub->cursor == walk->cursor && position_is_before(sub->after, walk->position);
 }
 
-/* Another tenant may have the path of a deleted namespace by now, or that of its parent. */
-static bool is_asked_for(const struct grant *grant, const struct delivery *delivery)
+static void find_candidates(const struct walk *walk, const struct tenant *tenant, const struct delivery *delivery,
+                            struct buf *found)
 {
-    const struct event *event = &delivery->event;
-    return grant_has_namespace(grant, event->namespace) && (!delivery->is_orphan || grant->namespace[0] == '\0') &&
-           glob_fits(grant->pattern, event->type);
-}
-
-static const struct buf *encode(struct delivery *delivery, const struct subscription *sub)
-{
-    if (sub->is_json && delivery->json.len == 0)
-        event_put_json(&delivery->json, &delivery->event, core_options(sub->events->core)->node_id);
-    if (!sub->is_json && delivery->protobuf.len == 0)
-        event_put_protobuf(&delivery->protobuf, &delivery->event);
-    return sub->is_json ? &delivery->json : &delivery->protobuf;
-}
-
-/* The filter comes after the policies, so that nobody can spend its time on events that are not theirs. */
-static void offer(struct delivery *delivery, struct subscription *sub)
-{
-    if (!is_asked_for(&sub->grant, delivery) || !rights_allow(sub, &delivery->event, delivery->path))
+    const struct event_index *index = walk->events->index;
+    if (delivery->changed_mount != NULL || delivery->deleted_namespace != NULL) {
+        EACH_SUBSCRIPTION(sub, &tenant->all, tenant_entry) buf_put(found, &sub, sizeof(struct subscription *));
         return;
-    if (sub->grant.filter != NULL && !event_filter_matches(sub->grant.filter, &delivery->event))
-        return;
-    if (sub->events->n_events % 16 == 0 && failpoint("bug.event_repeated"))
-        (void)outbox_put_event(sub, encode(delivery, sub));
-    if (outbox_put_event(sub, encode(delivery, sub)))
-        metric_count(&sub->events->sent);
-    else
-        subscription_stall(sub);
-}
-
-/* ---- One event ---- */
-
-static void offer_to_candidates(const struct walk *walk, struct delivery *delivery, const char *data_path)
-{
-    struct events *events = walk->events;
-    struct buf found = BUF_INIT;
-    event_index_find_prefixes(events->index, PREFIX_OF_PATH, delivery->path, &found);
-    event_index_find_prefixes(events->index, PREFIX_OF_DATA_PATH, data_path, &found);
-    if (++events->n_events % 16 == 0 && failpoint("bug.event_skipped"))
-        buf_clear(&found);
-    for (size_t i = 0; found_at(&found, i) != NULL; i++) {
-        struct subscription *sub = found_at(&found, i);
-        if (sub->seen_event != events->n_events && is_due(walk, sub))
-            offer(delivery, sub);
-        sub->seen_event = events->n_events;
     }
+    event_index_find_prefixes(index, tenant->id, PREFIX_OF_PATH, delivery->path, found);
+    event_index_find_prefixes(index, tenant->id, PREFIX_OF_DATA_PATH, delivery->data_path, found);
+    if (delivery->read_path != NULL)
+        event_index_find_prefixes(index, tenant->id, PREFIX_OF_PATH, delivery->read_path, found);
+}
+
+/* False: the tenant's time is up. Each subscription notes that it had its offer, so the next try goes on from there. */
+static bool offer_to_each(const struct walk *walk, const struct tenant *tenant, struct delivery *delivery,
+                          const struct buf *found)
+{
+    int64_t until_us = 0;
+    for (size_t i = 0; found_at(found, i) != NULL; i++) {
+        struct subscription *sub = found_at(found, i);
+        if (sub->tenant != tenant || !is_due(walk, sub))
+            continue;
+        if (until_us == 0)
+            until_us = clock_steady_us() + OFFERS_MIN_US;
+        else if (!tenant_has_time(tenant) && clock_steady_us() >= until_us)
+            return false;
+        delivery_offer(delivery, sub);
+        if (sub->cursor == walk->cursor)
+            sub->after = walk->position;
+    }
+    return true;
+}
+
+static bool offer_to_tenant(const struct walk *walk, const struct tenant *tenant, struct delivery *delivery)
+{
+    struct buf found = BUF_INIT;
+    find_candidates(walk, tenant, delivery, &found);
+    bool is_done = offer_to_each(walk, tenant, delivery, &found);
     buf_close(&found);
+    return is_done;
+}
+
+/* The live cursor waits for nobody. */
+static void offer_live(const struct walk *walk, uint64_t tenant_id, struct delivery *delivery)
+{
+    struct tenant *tenant = tenant_find(walk->events, tenant_id);
+    if (tenant == NULL || tenant->n_live == 0)
+        return;
+    tenant_begin_turn(tenant);
+    if (!rights_check_pending(tenant) || !offer_to_tenant(walk, tenant, delivery))
+        tenant_fall_behind(tenant, walk->cursor);
+    tenant_end_turn(tenant);
+}
+
+/* Only tokens of its own tenant and of the root namespace can see an event. */
+static int offer_to_members(const struct walk *walk, struct delivery *delivery)
+{
+    const char *namespace = delivery->event.namespace;
+    if (++walk->events->n_events % 16 == 0 && failpoint("bug.event_skipped"))
+        return OK;
+    if (walk->cursor->tenant != NULL)
+        return offer_to_tenant(walk, walk->cursor->tenant, delivery) ? OK : ERR_BUSY;
+    offer_live(walk, 0, delivery);
+    if (namespace[0] != '\0')
+        offer_live(walk, turns_tenant(namespace, strcspn(namespace, "/")), delivery);
+    return OK;
 }
 
 static int deliver(const struct walk *walk, const struct buf *record, struct arena *arena)
 {
-    struct delivery delivery = {0};
+    struct delivery delivery = {.position = walk->position};
     struct event *event = &delivery.event;
     const struct namespace *namespace;
     char id[EVENT_ID_SIZE];
@@ -136,11 +147,11 @@ static int deliver(const struct walk *walk, const struct buf *record, struct are
     event->id = id;
     event->time_ms = walk->time_ms;
     delivery.is_orphan = rc == ERR_NOTFOUND;
-    delivery.path = arena_join(arena, event->namespace, event->path, NULL);
-    offer_to_candidates(walk, &delivery, arena_join(arena, event->namespace, event->data_path, NULL));
+    delivery_prepare(&delivery, walk->events->core, arena);
+    rc = offer_to_members(walk, &delivery);
     buf_close(&delivery.json);
     buf_close(&delivery.protobuf);
-    return OK;
+    return rc;
 }
 
 /* Nobody can tell whom it would have reached, so all are held whom it might have. A deleted realm's events are gone. */
@@ -154,7 +165,7 @@ static void hold_subscribers_of_realm(const struct walk *walk, const char *realm
     {
         bool is_concerned = rc == OK ? grant_touches_namespace(&sub->grant, namespace->path)
                                      : rc != ERR_NOTFOUND && json_array_size(sub->grant.namespaces) > 0;
-        if (is_due(walk, sub) && (is_concerned || rc != OK) && rights_check(sub) && is_concerned)
+        if (is_due(walk, sub) && (is_concerned || rc != OK) && rights_check_namespace(sub) && is_concerned)
             subscription_await_keys(sub, walk->position.index);
     }
 }
@@ -167,10 +178,12 @@ static int visit_event(void *arg, const struct entry_event *stored)
     walk->position.place++;
     if (!position_is_before(walk->cursor->told, walk->position) || LIST_EMPTY(&walk->cursor->members))
         return OK;
+    if (walk->n_visited++ > 0 && walk->cursor->tenant != NULL && !tenant_has_time(walk->cursor->tenant))
+        return ERR_BUSY;
     int rc = txn_decrypt_event(walk->events->req->txn, stored, &record);
     if (rc == OK)
         rc = deliver(walk, &record, &arena);
-    if (rc != OK && stored->realm != NULL) {
+    if (rc != OK && rc != ERR_BUSY && stored->realm != NULL) {
         hold_subscribers_of_realm(walk, stored->realm);
         rc = OK;
     }
@@ -190,12 +203,12 @@ static void write_vault_index(struct walk *walk)
     base64_encode(text, (size_t)len, walk->vault_index);
 }
 
-bool deliver_events(struct events *events, struct cursor *cursor, const struct entry *entry)
+int deliver_events(struct events *events, struct cursor *cursor, const struct entry *entry)
 {
     struct walk walk = {.events = events,
                         .cursor = cursor,
                         .position = {.index = entry->index, .term = (uint16_t)entry->term},
                         .time_ms = entry_time_ms(entry->data, entry->len)};
     write_vault_index(&walk);
-    return entry_walk_events(entry->data, entry->len, visit_event, &walk) == OK;
+    return entry_walk_events(entry->data, entry->len, visit_event, &walk);
 }

@@ -10,10 +10,9 @@
 #include "storage/snapshot/restore.h"
 #include "storage/txn/batch.h"
 
-#define LIVE_SLICE_US   5000
-#define REPLAY_SLICE_US 2000
-#define TICK_MS         200
-#define STALLED_MS      10000
+#define LIVE_SLICE_US 5000
+#define TICK_MS       200
+#define STALLED_MS    10000
 
 #define RESTORED "a snapshot was restored"
 
@@ -51,44 +50,48 @@ static void interrupt(struct events *events, const struct cursor *cursor, uint64
 
 /* ---- Cursors ---- */
 
-/* NULL, or why its events cannot be told. */
-static const char *read_entry(struct events *events, struct cursor *cursor, const struct entry *entry)
+/* ERR_BUSY: the tenant's time is up. Other errors say why its events cannot be told. */
+static int read_entry(struct events *events, struct cursor *cursor, const struct entry *entry, struct err *err)
 {
     if (entry == NULL)
-        return "this node's log no longer has the next events";
+        return err_set(err, ERR_NOTFOUND, "this node's log no longer has the next events");
     if (entry->type != ENTRY_COMMAND)
-        return NULL;
+        return OK;
     if (restore_is_entry(entry->data, entry->len))
-        return restore_is_end(entry->data, entry->len) ? RESTORED : NULL;
+        return restore_is_end(entry->data, entry->len) ? err_set(err, ERR_NOTFOUND, RESTORED) : OK;
     if (entry_format(entry->data, entry->len) < FORMAT_EVENTS)
-        return "a change was made while a node ran an older version";
+        return err_set(err, ERR_NOTFOUND, "a change was made while a node ran an older version");
     if (cursor == &events->live)
         deliver_changes(events, entry);
-    return deliver_events(events, cursor, entry) ? NULL : "an event cannot be decrypted";
+    int rc = deliver_events(events, cursor, entry);
+    return rc == OK || rc == ERR_BUSY ? rc : err_set(err, rc, "an event cannot be decrypted");
 }
 
-/* False if it was interrupted. */
+/* False if it was interrupted, or has stopped within the entry. */
 static bool step(struct events *events, struct cursor *cursor)
 {
     uint64_t index = position_next_index(cursor->told);
     struct entry *entry = cluster_log_read(events->core->cluster, index);
-    const char *problem = read_entry(events, cursor, entry);
-    if (problem == NULL)
+    struct err err = {0};
+    int rc = read_entry(events, cursor, entry, &err);
+    if (rc == OK)
         cursor->told = (struct log_position){.index = index, .place = PLACE_END, .term = (uint16_t)entry->term};
-    else
-        interrupt(events, cursor, index, problem);
+    else if (rc != ERR_BUSY)
+        interrupt(events, cursor, index, err_text(&err));
     entry_unref(entry);
-    return problem == NULL;
+    return rc == OK;
 }
 
-/* True: there is more. */
-static bool run_live(struct events *events, uint64_t horizon)
+static bool is_live_behind(const struct events *events, uint64_t horizon)
+{
+    return events->n_started > 0 && events->live.told.index < horizon;
+}
+
+static void run_live(struct events *events, uint64_t horizon)
 {
     int64_t until_us = clock_steady_us() + LIVE_SLICE_US;
-    while (events->n_started > 0 && events->live.told.index < horizon)
-        if (clock_steady_us() > until_us || !step(events, &events->live))
-            return true;
-    return false;
+    while (is_live_behind(events, horizon) && step(events, &events->live) && clock_steady_us() <= until_us)
+        ;
 }
 
 /* Goes to the first position that any of them has. For members that is never backwards. */
@@ -103,42 +106,52 @@ static void seek(struct cursor *cursor, const struct subscriptions *list)
     cursor->told = first;
 }
 
-/* One pass through the log serves all who are behind, so its cost does not grow with them. True: there is more. */
+/* One pass through the log serves all of a tenant who are behind. True: there is more. */
 static bool run_replay(struct events *events, struct cursor *cursor)
 {
-    int64_t until_us = clock_steady_us() + REPLAY_SLICE_US;
     bool is_idle = LIST_EMPTY(&cursor->members);
     if (is_idle && LIST_EMPTY(&cursor->waiting))
         return false;
+    if (!tenant_has_time(cursor->tenant))
+        return true;
     seek(cursor, is_idle ? &cursor->waiting : &cursor->members);
     if (is_idle)
         EACH_SUBSCRIPTION(sub, &cursor->waiting, entry) subscription_join(sub, cursor);
-    while (position_is_before(cursor->told, events->live.told))
-        if (LIST_EMPTY(&cursor->members) || clock_steady_us() > until_us || !step(events, cursor))
+    for (bool goes_on = true; position_is_before(cursor->told, events->live.told);) {
+        if (!goes_on)
             return true;
+        goes_on = step(events, cursor) && !LIST_EMPTY(&cursor->members) && tenant_has_time(cursor->tenant);
+    }
     EACH_SUBSCRIPTION(sub, &cursor->members, entry) subscription_join(sub, &events->live);
     return !LIST_EMPTY(&cursor->waiting);
 }
 
 /* ---- Subscriptions ---- */
 
-/* Its token may be newer than a standby's state, which must catch up first. */
-static void start_arrived(struct events *events, uint64_t horizon)
+/* Its token may be newer than a standby's state, which must catch up first. True: there is more. */
+static bool start_arrived(struct events *events, struct tenant *tenant, uint64_t horizon)
 {
-    EACH_SUBSCRIPTION(sub, &events->arrived, entry)
+    EACH_SUBSCRIPTION(sub, &tenant->arrived, entry)
     {
-        if (sub->grant.position.index > horizon || !rights_check(sub))
+        if (sub->grant.position.index > horizon)
+            continue;
+        if (!tenant_has_time(tenant))
+            return true;
+        if (!rights_check(sub))
             continue;
         if (events->n_started == 0)
             events->live.told = sub->grant.position;
         subscription_route(sub);
     }
+    return false;
 }
 
 static void tend(struct subscription *sub, int64_t now_ms, bool is_review)
 {
-    if (sub->state == SUB_ARRIVED || ((is_review || now_ms >= sub->check_ms) && !rights_check(sub)))
+    if (sub->state == SUB_ARRIVED || (is_review && !rights_check_namespace(sub)))
         return;
+    if (now_ms >= sub->check_ms)
+        rights_check_later(sub);
     if (sub->awaits_keys)
         subscription_route(sub);
     else if (sub->state == SUB_STALLED && now_ms - sub->stalled_ms >= STALLED_MS)
@@ -169,22 +182,49 @@ static void notice_restore(struct events *events)
 
 /* ---- A round ---- */
 
+static bool is_unused(const struct cursor *cursor)
+{
+    return LIST_EMPTY(&cursor->members) && LIST_EMPTY(&cursor->waiting);
+}
+
+/* Its two cursors take turns at going first. True: there is more. */
+static bool run_replays(struct events *events, struct tenant *tenant)
+{
+    tenant->is_far_first = !tenant->is_far_first;
+    bool has_more = run_replay(events, tenant->is_far_first ? &tenant->far : &tenant->near);
+    return run_replay(events, tenant->is_far_first ? &tenant->near : &tenant->far) || has_more;
+}
+
+/* In the time that the live events have left it. True: there is more. */
+static bool run_tenant(struct events *events, struct tenant *tenant, uint64_t horizon)
+{
+    if (LIST_EMPTY(&tenant->arrived) && TAILQ_EMPTY(&tenant->unchecked) && is_unused(&tenant->near) &&
+        is_unused(&tenant->far))
+        return false;
+    tenant_begin_turn(tenant);
+    bool has_more =
+        !rights_check_pending(tenant) || start_arrived(events, tenant, horizon) || run_replays(events, tenant);
+    tenant_end_turn(tenant);
+    return has_more;
+}
+
 static bool dispatch(struct events *events, uint64_t horizon, bool is_review)
 {
+    bool has_more = false;
     events->round++;
+    tenants_refill(events);
     notice_restore(events);
-    start_arrived(events, horizon);
-    bool has_more = run_live(events, horizon);
+    run_live(events, horizon);
     tick(events, is_review);
-    has_more |= run_replay(events, &events->near);
-    has_more |= run_replay(events, &events->far);
-    return has_more;
+    for (struct tenant *tenant = LIST_FIRST(&events->tenants); tenant != NULL; tenant = LIST_NEXT(tenant, entry))
+        has_more |= run_tenant(events, tenant, horizon);
+    return has_more || is_live_behind(events, horizon);
 }
 
 bool dispatch_round(struct events *events, bool is_review)
 {
     uint64_t horizon = horizon_update(events->horizon, !LIST_EMPTY(&events->open));
-    struct request req = {.is_internal = true, .path = ""};
+    struct request req = {.is_internal = true, .is_long = true, .path = ""};
     bool has_more = false;
     if (LIST_EMPTY(&events->open))
         return false;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* events.c — the dispatcher's thread, and what other threads hand to it. */
+#include "base/budget.h"
 #include "base/cond.h"
 #include "base/failpoint.h"
 #include "base/turns.h"
@@ -82,7 +83,7 @@ static int check_limits(const struct events *events, uint64_t client, struct err
         return err_set(err, ERR_BUSY, "a tenant may have at most %zu event subscriptions on a node", max.of_tenant);
     if (events->n_clients >= max.of_node)
         return err_set(err, ERR_BUSY, "a node serves at most %zu event subscriptions", max.of_node);
-    return OK;
+    return budget_check_new(TURNS_TENANT_OF(client), err);
 }
 
 int events_admit(struct events *events, uint64_t client, struct err *err)
@@ -150,6 +151,7 @@ static bool work(struct events *events, bool is_review)
 {
     while (take_posted(events))
         ;
+    tenants_sweep(events);
     /* Before the round looks how much is applied, so that nothing is applied unnoticed in between. */
     atomic_store(&events->follows_log, !LIST_EMPTY(&events->open) || horizon_is_watched(events->horizon));
     return atomic_load(&events->follows_log) && dispatch_round(events, is_review);
@@ -202,6 +204,7 @@ void events_free(struct events *events)
 {
     while (take_posted(events))
         ;
+    tenants_sweep(events);
     horizon_free(events->horizon);
     event_index_free(events->index);
     pthread_mutex_destroy(&events->mutex);

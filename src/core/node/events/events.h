@@ -40,8 +40,8 @@ int events_grant(struct request *req, const struct events_query *query) MUST_CHE
 /* ---- On the client's node ---- */
 
 /*
- * client_token: as the client sent it. ERR_NOTFOUND stands for EVENTS_GONE; ERR_BUSY for a limit on sockets;
- * ERR_SEALED; ERR_INVALID for a malformed grant.
+ * client_token: as the client sent it. ERR_NOTFOUND stands for EVENTS_GONE; ERR_BUSY for a limit on sockets or their
+ * memory; ERR_SEALED; ERR_INVALID for a malformed grant.
  */
 int subscription_open(struct core *core, const char *grant, size_t grant_len, const char *client_token,
                       struct subscription **ret_subscription, struct err *err) MUST_CHECK;

@@ -9,6 +9,7 @@
 
 /* For all regular expressions of a filter on one event. An ordinary one takes a few steps for each character. */
 #define REGEX_STEPS_MAX 10000
+#define USUAL_BYTES     1024
 
 struct event_filter {
     struct arena arena;
@@ -93,11 +94,44 @@ bool event_filter_matches(const struct event_filter *filter, const struct event 
     return evaluate(filter->root, &evaluation) || evaluation.is_undecided;
 }
 
+/* ---- Evaluating with only the mount known ---- */
+
+static bool may_compare_as(const struct expression *comparison, struct evaluation *evaluation, bool result)
+{
+    const char *mount = evaluation->event->mount_path;
+    size_t field = comparison->field;
+    if (field == offsetof(struct event, mount_path) || field == offsetof(struct event, namespace))
+        return compare(comparison, evaluation) == result;
+    if (result && field == offsetof(struct event, data_path) && comparison->kind == EXPRESSION_EQUALS)
+        return comparison->value[0] == '\0' || strncmp(comparison->value, mount, strlen(mount)) == 0;
+    return true;
+}
+
+static bool may_evaluate_as(const struct expression *expression, struct evaluation *evaluation, bool result)
+{
+    result = result != expression->is_negated;
+    if (expression->operands == NULL)
+        return may_compare_as(expression, evaluation, result);
+    bool one_suffices = (expression->kind == EXPRESSION_OR) == result;
+    for (const struct expression *operand = expression->operands; operand != NULL; operand = operand->next) {
+        if (may_evaluate_as(operand, evaluation, result) == one_suffices)
+            return one_suffices;
+    }
+    return !one_suffices;
+}
+
+bool event_filter_touches_mount(const struct event_filter *filter, const struct event *event)
+{
+    struct evaluation evaluation = {.event = event, .steps_left = REGEX_STEPS_MAX};
+    return may_evaluate_as(filter->root, &evaluation, true) || evaluation.is_undecided;
+}
+
 /* ---- Its life ---- */
 
 int event_filter_compile(const char *text, struct event_filter **ret_filter, struct err *err)
 {
     struct event_filter *filter = must_have(calloc(1, sizeof *filter));
+    arena_reserve(&filter->arena, USUAL_BYTES);
     int rc = filter_parse(&filter->arena, text, &filter->root, err);
     if (rc != OK) {
         event_filter_free(filter);
@@ -107,6 +141,11 @@ int event_filter_compile(const char *text, struct event_filter **ret_filter, str
     filter->data_path_prefix = arena_strndup(&filter->arena, prefix.text, prefix.len);
     *ret_filter = filter;
     return OK;
+}
+
+size_t event_filter_size(const struct event_filter *filter)
+{
+    return filter != NULL ? sizeof *filter + arena_size(&filter->arena) : 0;
 }
 
 void event_filter_free(struct event_filter *filter)

@@ -8,6 +8,7 @@
 #define COFFER_CORE_NODE_EVENTS_FILTER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "base/err.h"
 
@@ -21,9 +22,13 @@ struct event_filter;
 int event_filter_compile(const char *text, struct event_filter **ret_filter, struct err *err) MUST_CHECK;
 /* NULL is fine. */
 void event_filter_free(struct event_filter *filter);
+/* The bytes of memory that it takes; 0 for NULL. */
+size_t event_filter_size(const struct event_filter *filter);
 
 /* Runs on the one thread that serves all subscribers: its time must be bounded, whatever the filter is. */
 bool event_filter_matches(const struct event_filter *filter, const struct event *event);
+/* False if it matches no event of the mount that this event comes from. */
+bool event_filter_touches_mount(const struct event_filter *filter, const struct event *event);
 
 /*
  * What the data_path of every matching event begins with: "kv/data/app" for `data_path == kv/data/app and …`; "" if the

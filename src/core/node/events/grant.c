@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/format.h"
 #include "base/glob.h"
 #include "base/json.h"
@@ -197,6 +198,8 @@ int subscription_open(struct core *core, const char *grant, size_t grant_len, co
         free(sub);
         return rc;
     }
+    sub->grant_bytes = (int64_t)(grant_len + strlen(sub->grant.batch_token) + event_filter_size(sub->grant.filter));
+    budget_retain(TURNS_TENANT_OF(sub->client), sub->grant_bytes);
     events_post(sub);
     *ret_subscription = sub;
     return OK;

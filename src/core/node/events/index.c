@@ -38,9 +38,9 @@ static uint64_t hash_byte(uint64_t key, unsigned char byte)
     return (key ^ byte) * FNV_PRIME;
 }
 
-uint64_t event_index_key(enum prefix_kind kind, const char *prefix, size_t len)
+uint64_t event_index_key(uint64_t tenant, enum prefix_kind kind, const char *prefix, size_t len)
 {
-    uint64_t key = hash_byte(FNV_BASIS, kind);
+    uint64_t key = hash_byte(FNV_BASIS ^ tenant, kind);
     for (size_t i = 0; i < len; i++)
         key = hash_byte(key, (unsigned char)prefix[i]);
     return key;
@@ -69,6 +69,11 @@ void event_index_set(struct event_index *index, struct subscription *subscriptio
     }
 }
 
+size_t event_index_bytes(const struct index_links *links)
+{
+    return links->n * sizeof *links->all;
+}
+
 void event_index_find(const struct event_index *index, uint64_t key, struct buf *ret)
 {
     for (const struct index_link *link = LIST_FIRST(&index->buckets[bucket_of(key)]); link != NULL;
@@ -77,10 +82,10 @@ void event_index_find(const struct event_index *index, uint64_t key, struct buf 
             buf_put(ret, &link->subscription, sizeof(struct subscription *));
 }
 
-void event_index_find_prefixes(const struct event_index *index, enum prefix_kind kind, const char *text,
-                               struct buf *ret)
+void event_index_find_prefixes(const struct event_index *index, uint64_t tenant, enum prefix_kind kind,
+                               const char *text, struct buf *ret)
 {
-    uint64_t key = event_index_key(kind, "", 0);
+    uint64_t key = event_index_key(tenant, kind, "", 0);
     event_index_find(index, key, ret);
     for (; *text != '\0'; text++) {
         key = hash_byte(key, (unsigned char)*text);

@@ -28,13 +28,15 @@ struct event_index *event_index_new(void);
 /* When no subscription is in it. */
 void event_index_free(struct event_index *index);
 
-uint64_t event_index_key(enum prefix_kind kind, const char *prefix, size_t len);
+/* Each tenant has its own keys, so that finding its subscriptions costs nothing for those of others. */
+uint64_t event_index_key(uint64_t tenant, enum prefix_kind kind, const char *prefix, size_t len);
 /* Replaces a subscription's keys; with none it leaves the index. */
 void event_index_set(struct event_index *index, struct subscription *subscription, struct index_links *links,
                      const uint64_t *keys, size_t n);
+size_t event_index_bytes(const struct index_links *links);
 /* Both append pointers to subscriptions, some perhaps twice: those with this key; those with any prefix of the text. */
 void event_index_find(const struct event_index *index, uint64_t key, struct buf *ret);
-void event_index_find_prefixes(const struct event_index *index, enum prefix_kind kind, const char *text,
-                               struct buf *ret);
+void event_index_find_prefixes(const struct event_index *index, uint64_t tenant, enum prefix_kind kind,
+                               const char *text, struct buf *ret);
 
 #endif

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/secret.h"
 #include "core/context/core.h"
@@ -48,7 +49,6 @@ static int find_token(struct request *req, const struct grant *grant, struct tok
     return (*ret_token)->num_uses < 0 ? ERR_DENIED : token_check_address(req, *ret_token);
 }
 
-/* The root policy's ACL is made anew each time, and is not worth its memory. */
 static int update_acl(struct request *req, struct subscription *sub, struct token *token)
 {
     struct acl *acl;
@@ -58,8 +58,10 @@ static int update_acl(struct request *req, struct subscription *sub, struct toke
     if (rc != OK)
         return rc;
     unsigned capabilities = acl_capabilities(acl, sub->grant.path, false);
-    acl_unref(sub->acl);
-    sub->acl = capabilities & CAP_ROOT ? NULL : acl_ref(acl);
+    struct event_acl *old = sub->acl; /* freed last, so that unchanged layers are kept */
+    sub->acl = capabilities & CAP_ROOT ? NULL : event_acl_new(&sub->tenant->acls, acl);
+    sub->acl_expires_ns = acl_expires_ns(acl);
+    event_acl_free(old);
     acl_unref(acl);
     return capabilities & (CAP_ROOT | CAP_READ) ? OK : ERR_DENIED;
 }
@@ -77,21 +79,21 @@ static void schedule_check(struct request *req, struct subscription *sub, const 
     uint16_t jitter;
     random_bytes(&jitter, sizeof jitter);
     int64_t wait_ms = at_most_until(req, CHECK_MS + jitter % CHECK_MS, token->expires_s * 1000);
-    if (sub->acl != NULL)
-        wait_ms = at_most_until(req, wait_ms, acl_expires_ns(sub->acl) / 1000000);
+    wait_ms = at_most_until(req, wait_ms, sub->acl_expires_ns / 1000000);
     sub->check_ms = clock_steady_ms() + wait_ms;
 }
 
 /* ---- The index ---- */
 
 struct prefixes {
+    uint64_t tenant;
     struct buf keys;
     size_t shortest;
 };
 
 static void add_prefix(struct prefixes *prefixes, enum prefix_kind kind, const char *prefix, size_t len)
 {
-    uint64_t key = event_index_key(kind, prefix, len);
+    uint64_t key = event_index_key(prefixes->tenant, kind, prefix, len);
     buf_put(&prefixes->keys, &key, sizeof key);
     prefixes->shortest = len < prefixes->shortest ? len : prefixes->shortest;
 }
@@ -112,9 +114,9 @@ static void set_only_prefix(struct prefixes *prefixes, enum prefix_kind kind, co
 static struct buf prefix_keys(struct request *req, const struct subscription *sub)
 {
     const struct grant *grant = &sub->grant;
-    struct prefixes prefixes = {.shortest = SIZE_MAX};
+    struct prefixes prefixes = {.tenant = sub->tenant->id, .shortest = SIZE_MAX};
     if (sub->acl != NULL)
-        acl_each_event_prefix(sub->acl, add_path_prefix, &prefixes);
+        event_acl_each_prefix(sub->acl, add_path_prefix, &prefixes);
     if (sub->acl == NULL || !sub->is_watched || prefixes.keys.len > KEYS_MAX * sizeof(uint64_t))
         set_only_prefix(&prefixes, PREFIX_OF_PATH, grant->namespace);
     if (grant->filter == NULL || json_array_size(grant->namespaces) > 0)
@@ -126,6 +128,13 @@ static struct buf prefix_keys(struct request *req, const struct subscription *su
     return prefixes.keys;
 }
 
+static void charge_index(struct subscription *sub)
+{
+    int64_t bytes = (int64_t)event_index_bytes(&sub->links);
+    budget_retain(sub->tenant->id, bytes - sub->index_bytes);
+    sub->index_bytes = bytes;
+}
+
 static void update_index(struct request *req, struct subscription *sub, const struct buf *reads)
 {
     sub->is_watched = reads->len <= KEYS_MAX * sizeof(uint64_t);
@@ -133,6 +142,7 @@ static void update_index(struct request *req, struct subscription *sub, const st
     if (reads->len > 0)
         buf_put(&keys, reads->data, sub->is_watched ? reads->len : KEYS_MAX * sizeof(uint64_t));
     event_index_set(sub->events->index, sub, &sub->links, (const uint64_t *)keys.data, keys.len / sizeof(uint64_t));
+    charge_index(sub);
     buf_close(&keys);
 }
 
@@ -169,28 +179,91 @@ static bool passes(struct subscription *sub, int rc)
     return rc == OK;
 }
 
+static bool fits_budget(struct subscription *sub)
+{
+    struct err err = {0};
+    if (budget_check_growth(sub->tenant->id, &err) != OK)
+        subscription_end(sub, END_TOO_SLOW, err_text(&err));
+    return sub->state != SUB_ENDED;
+}
+
+static void leave_unchecked(struct subscription *sub)
+{
+    if (sub->is_unchecked)
+        TAILQ_REMOVE(&sub->tenant->unchecked, sub, unchecked_entry);
+    sub->is_unchecked = false;
+}
+
 bool rights_check(struct subscription *sub)
 {
     struct events *events = sub->events;
     if (sub->state == SUB_ENDED || sub->checked_round == events->round)
         return sub->state != SUB_ENDED;
     sub->checked_round = events->round;
-    return passes(sub, check(events->req, sub));
+    leave_unchecked(sub);
+    int64_t bytes = sub->tenant->acls.bytes + sub->index_bytes;
+    if (!passes(sub, check(events->req, sub)))
+        return false;
+    return sub->tenant->acls.bytes + sub->index_bytes <= bytes || fits_budget(sub);
+}
+
+/* It leaves the index meanwhile, so that further changes cost nothing. */
+void rights_check_later(struct subscription *sub)
+{
+    if (sub->is_unchecked || sub->checked_round == sub->events->round)
+        return;
+    sub->is_unchecked = true;
+    TAILQ_INSERT_TAIL(&sub->tenant->unchecked, sub, unchecked_entry);
+    event_index_set(sub->events->index, sub, &sub->links, NULL, 0);
+}
+
+bool rights_check_pending(struct tenant *tenant)
+{
+    while (tenant_has_time(tenant)) {
+        if (TAILQ_EMPTY(&tenant->unchecked))
+            return true;
+        rights_check(TAILQ_FIRST(&tenant->unchecked));
+    }
+    return false;
+}
+
+bool rights_check_namespace(struct subscription *sub)
+{
+    return passes(sub, enter_namespace(sub->events->req, &sub->grant));
+}
+
+void rights_release(struct subscription *sub)
+{
+    leave_unchecked(sub);
+    event_index_set(sub->events->index, sub, &sub->links, NULL, 0);
+    charge_index(sub);
+    event_acl_free(sub->acl);
+    sub->acl = NULL;
 }
 
 /* Making the ACL anew for each event would parse policies again, once there are more than their cache holds. */
 static bool has_current_acl(const struct subscription *sub)
 {
-    int64_t expires_ns = sub->acl != NULL ? acl_expires_ns(sub->acl) : 0;
-    return sub->is_watched && (expires_ns == 0 || core_time_ns(sub->events->core) < expires_ns);
+    return sub->is_watched && (sub->acl_expires_ns == 0 || core_time_ns(sub->events->core) < sub->acl_expires_ns);
 }
 
-bool rights_allow(struct subscription *sub, const struct event *event, const char *path)
+bool rights_allow(struct subscription *sub, const struct delivery *delivery)
 {
-    struct token *token;
+    const struct event *event = &delivery->event;
     if (!has_current_acl(sub) && !rights_check(sub))
         return false;
-    if (sub->acl != NULL && (event->path[0] == '\0' || !acl_allows_event(sub->acl, path, event->type)))
-        return false;
+    if (sub->acl == NULL || (event->path[0] != '\0' && event_acl_allows(sub->acl, delivery->path, event->type)))
+        return true;
+    return delivery->read_path != NULL && event_acl_allows(sub->acl, delivery->read_path, event->type);
+}
+
+bool rights_touch(struct subscription *sub, const char *prefix)
+{
+    return (has_current_acl(sub) || rights_check(sub)) && (sub->acl == NULL || event_acl_touches(sub->acl, prefix));
+}
+
+bool rights_check_token(struct subscription *sub)
+{
+    struct token *token;
     return passes(sub, find_token(sub->events->req, &sub->grant, &token));
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* subscription.c — how the dispatcher moves a subscription from one state to the next. */
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/failpoint.h"
+#include "base/turns.h"
 #include "core/node/events/events_private.h"
 #include "core/node/events/horizon.h"
-#include "core/records/policy/policy.h"
 
 #define NEAR_ENTRIES (failpoint("events.short_near") ? 16u : 1024u) /* behind the live cursor */
 #define KEYS_MS      3000
@@ -24,6 +25,8 @@ static bool is_started(const struct subscription *sub)
 static void move(struct subscription *sub, int state, struct subscriptions *list)
 {
     sub->after = subscription_position(sub);
+    if (sub->cursor == &sub->events->live)
+        sub->tenant->n_live--;
     sub->cursor = NULL;
     sub->awaits_keys = false;
     if (sub->state != SUB_NEW)
@@ -40,21 +43,26 @@ void subscription_arrive(struct subscription *sub)
     struct events *events = sub->events;
     horizon_confirm(events->horizon, sub->grant.position.index, LIST_EMPTY(&events->open));
     LIST_INSERT_HEAD(&events->open, sub, open_entry);
+    sub->tenant = tenant_find_or_add(events, TURNS_TENANT_OF(sub->client));
+    LIST_INSERT_HEAD(&sub->tenant->all, sub, tenant_entry);
     sub->ping_ms = clock_steady_ms() + PING_MS;
-    move(sub, SUB_ARRIVED, &events->arrived);
+    move(sub, SUB_ARRIVED, &sub->tenant->arrived);
 }
 
 void subscription_join(struct subscription *sub, struct cursor *cursor)
 {
     move(sub, SUB_READING, &cursor->members);
     sub->cursor = cursor;
+    if (cursor == &sub->events->live)
+        sub->tenant->n_live++;
 }
 
 void subscription_route(struct subscription *sub)
 {
     struct events *events = sub->events;
     struct log_position position = subscription_position(sub);
-    struct cursor *replay = position.index + NEAR_ENTRIES >= events->live.told.index ? &events->near : &events->far;
+    struct cursor *replay =
+        position.index + NEAR_ENTRIES >= events->live.told.index ? &sub->tenant->near : &sub->tenant->far;
     if (!position_is_before(position, events->live.told))
         subscription_join(sub, &events->live);
     else if (!LIST_EMPTY(&replay->members) && !position_is_before(position, replay->told))
@@ -94,12 +102,14 @@ void subscription_tell_position(struct subscription *sub)
 /* All that the dispatcher has of it. */
 static void release(struct subscription *sub)
 {
-    if (sub->state != SUB_NEW)
+    if (sub->state != SUB_NEW) {
         LIST_REMOVE(sub, open_entry);
+        LIST_REMOVE(sub, tenant_entry);
+        rights_release(sub);
+    }
     move(sub, SUB_ENDED, NULL);
-    event_index_set(sub->events->index, sub, &sub->links, NULL, 0);
-    acl_unref(sub->acl);
-    sub->acl = NULL;
+    sub->tenant = NULL;
+    budget_retain(TURNS_TENANT_OF(sub->client), -sub->grant_bytes);
     grant_close(&sub->grant);
 }
 

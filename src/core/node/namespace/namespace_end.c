@@ -11,6 +11,7 @@
 #include "core/node/namespace/namespace_end.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/records/event/event_record.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount/mount_private.h"
@@ -47,6 +48,25 @@ static int check_mounts(struct request *req, const char *id)
     return rc;
 }
 
+/* "team1/web/" → "web"; of the arena. */
+static const char *own_name(struct request *req, const char *path)
+{
+    size_t end = strlen(path) - 1, start = end;
+    while (start > 0 && path[start - 1] != '/')
+        start--;
+    return arena_strndup(&req->arena, path + start, end - start);
+}
+
+/* In its parent, whose events can still be read when it is gone. */
+static void add_event(struct request *req, const json_t *record)
+{
+    const char *name = own_name(req, json_str(record, "path", ""));
+    event_add(req, &(struct event_draft){.type = EVENT_NAMESPACE_DELETE,
+                                         .path = arena_join(&req->arena, EVENT_NAMESPACE_DIR, name, NULL),
+                                         .modified = true,
+                                         .has_full_paths = true});
+}
+
 static int taint(struct request *req, const json_t *record, bool is_only_wiped)
 {
     const char *path, *id = json_str(record, "id", "");
@@ -54,6 +74,7 @@ static int taint(struct request *req, const json_t *record, bool is_only_wiped)
     json_object_set_new(tainted, "tainted", json_true());
     if (is_only_wiped)
         json_object_set_new(mark, "sealed", json_true());
+    add_event(req, record);
     request_own(req, tainted);
     request_own(req, mark);
     int rc = namespace_record_path(req, id, &path);
@@ -153,15 +174,6 @@ static int wipe_some(struct request *req, void *arg)
     (void)failpoint("namespace.amid_wipe");
     const char *root = namespace_root_of(req, arena_join(&req->arena, ".", job->id, NULL));
     return txn_delete_tree(req->txn, root, WIPE_RECORDS, &job->more);
-}
-
-/* "team1/web/" → "web"; of the arena. */
-static const char *own_name(struct request *req, const char *path)
-{
-    size_t end = strlen(path) - 1, start = end;
-    while (start > 0 && path[start - 1] != '/')
-        start--;
-    return arena_strndup(&req->arena, path + start, end - start);
 }
 
 /* What namespace_below_path() says. */

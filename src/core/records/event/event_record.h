@@ -21,6 +21,12 @@
 
 struct namespace;
 
+/* In the metadata of a mount's event: any read of the mount may now return something else. */
+#define EVENT_CONTENTS_CHANGED "contents_changed"
+/* The same for all mounts of a namespace. Its path is the directory and the name. */
+#define EVENT_NAMESPACE_DELETE "namespace/delete"
+#define EVENT_NAMESPACE_DIR    "sys/namespaces/"
+
 /* All strings are UTF-8 and never NULL; what the event does not have is "". They live as long as the event. */
 struct event {
     const char *id;           /* a UUID, the same on every node */

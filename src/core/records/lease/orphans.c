@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/template_pattern.h"
@@ -25,22 +26,24 @@ static json_t *object_of(struct request *req)
 
 /* ---- Listing ---- */
 
-/* The users at the target that look like the mount's. They belong to the request. */
-static int list_similar(struct request *req, const struct orphan_target *target, json_t **ret_users)
+struct orphan_users {
+    const json_t *patterns, *names;
+    json_t *found;
+};
+
+void orphan_users_add(struct orphan_users *users, const char *name, json_t *details)
 {
-    json_t *users = object_of(req), *details;
-    const char *name;
-    void *next;
-    int rc = target->list_users(req, target->arg, users);
-    if (rc != OK)
-        return rc;
-    json_object_foreach_safe(users, next, name, details)
-    {
-        if (!template_patterns_match(target->patterns, name))
-            json_object_del(users, name);
-    }
-    *ret_users = users;
-    return OK;
+    bool is_wanted = users->names != NULL ? json_object_get(users->names, name) != NULL
+                                          : template_patterns_match(users->patterns, name);
+    if (is_wanted && budget_check() == OK)
+        json_object_set(users->found, name, details);
+    json_decref(details);
+}
+
+/* Adds those of the names (an object's keys) that are at the target; without names, all that look like the mount's. */
+static int find_users(struct request *req, const struct orphan_target *target, const json_t *names, json_t *found)
+{
+    return target->list_users(req, target->arg, &(struct orphan_users){target->patterns, names, found});
 }
 
 static int drop_claimed(struct request *req, const struct orphan_target *target, json_t *users)
@@ -54,7 +57,7 @@ static int drop_claimed(struct request *req, const struct orphan_target *target,
         return rc;
     json_object_foreach_safe(users, next, name, details)
     {
-        if (orphan_claims_reason(claims, name) != NULL)
+        if (orphan_claims_reason(claims, name, true) != NULL)
             json_object_del(users, name);
     }
     return OK;
@@ -78,12 +81,12 @@ static void reply_users(struct request *req, const json_t *users, const json_t *
 /* A user that is revoked during the search has no lease either, but is gone when the target is asked again. */
 int orphans_list(struct request *req, const struct orphan_target *target)
 {
-    json_t *users, *still_there = object_of(req);
-    int rc = list_similar(req, target, &users);
+    json_t *users = object_of(req), *still_there = object_of(req);
+    int rc = find_users(req, target, NULL, users);
     if (rc == OK)
         rc = drop_claimed(req, target, users);
     if (rc == OK && json_object_size(users) > 0)
-        rc = target->list_users(req, target->arg, still_there);
+        rc = find_users(req, target, users, still_there);
     if (rc == OK)
         reply_users(req, users, still_there);
     return rc;
@@ -108,7 +111,7 @@ static int read_names(struct request *req, const struct orphan_target *target, j
     return OK;
 }
 
-static int check_unclaimed(struct request *req, const struct orphan_target *target, json_t *names)
+static int check_unclaimed(struct request *req, const struct orphan_target *target, json_t *names, const json_t *users)
 {
     const struct orphan_claims *claims;
     const char *name;
@@ -118,7 +121,7 @@ static int check_unclaimed(struct request *req, const struct orphan_target *targ
         return rc;
     json_object_foreach(names, name, unused)
     {
-        const char *reason = orphan_claims_reason(claims, name);
+        const char *reason = orphan_claims_reason(claims, name, json_object_get(users, name) != NULL);
         if (reason != NULL)
             return fail(req, ERR_INVALID, "nothing was deleted: \"%s\" %s", name, reason);
     }
@@ -161,8 +164,8 @@ int orphans_delete(struct request *req, const struct orphan_target *target)
     json_t *names = object_of(req), *users = object_of(req);
     int rc = read_names(req, target, names);
     if (rc == OK)
-        rc = target->list_users(req, target->arg, users);
+        rc = find_users(req, target, names, users);
     if (rc == OK)
-        rc = check_unclaimed(req, target, names);
+        rc = check_unclaimed(req, target, names, users);
     return rc == OK ? delete_all(req, target, names, users) : rc;
 }

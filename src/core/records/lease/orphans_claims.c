@@ -21,7 +21,8 @@
 
 /* Only the names in question are kept: there may be a million leases. */
 struct orphan_claims {
-    json_t *reasons; /* by name in lower case: null, or why it is in use */
+    json_t *reasons; /* by name in lower case: null, why it is in use, or true if only other tenants use it */
+    bool is_foreign; /* the search is in another tenant now */
 };
 
 struct search {
@@ -52,17 +53,18 @@ void orphan_claim(struct orphan_claims *claims, const char *name, enum orphan_cl
                                           [CLAIM_OWN_LOGIN] = "is Coffer's own user"};
     struct buf folded = BUF_INIT;
     const json_t *known = json_object_get(claims->reasons, fold(&folded, name));
-    if (json_is_null(known))
-        json_object_set_new(claims->reasons, buf_str(&folded), json_string(reasons[why]));
+    if (known != NULL && !json_is_string(known))
+        json_object_set_new(claims->reasons, buf_str(&folded),
+                            claims->is_foreign ? json_true() : json_string(reasons[why]));
     buf_close(&folded);
 }
 
-const char *orphan_claims_reason(const struct orphan_claims *claims, const char *name)
+const char *orphan_claims_reason(const struct orphan_claims *claims, const char *name, bool is_at_target)
 {
     struct buf folded = BUF_INIT;
-    const char *reason = json_str(claims->reasons, fold(&folded, name), NULL);
+    const json_t *reason = json_object_get(claims->reasons, fold(&folded, name));
     buf_close(&folded);
-    return reason;
+    return json_is_true(reason) && is_at_target ? "is no orphan" : json_string_value(reason);
 }
 
 int orphan_claim_static_roles(struct request *req, struct orphan_claims *claims)
@@ -86,13 +88,20 @@ int orphan_claim_static_roles(struct request *req, struct orphan_claims *claims)
 
 /* ---- The transactions ---- */
 
+/* Nothing is foreign to the root namespace. */
+static bool is_foreign(const struct search *search, const struct namespace *namespace)
+{
+    const char *own = search->req->namespace->path;
+    return own[0] != '\0' && strncmp(namespace->path, own, strcspn(own, "/") + 1) != 0;
+}
+
 static int add_namespace(struct request *own, struct search *search, const char *path)
 {
     const struct namespace *namespace;
     size_t len;
     int rc = namespace_resolve(own, path, &namespace, &len);
     if (rc == OK && namespace->is_sealed)
-        search->has_sealed = true;
+        search->has_sealed |= !is_foreign(search, namespace);
     else if (rc == OK)
         json_array_append_new(search->namespace_ids, json_string(namespace->id));
     return rc;
@@ -118,6 +127,7 @@ static int ask_mounts(struct request *own, void *arg)
     struct search *search = arg;
     struct mount_table *table = NULL;
     search->has_entered = true;
+    search->claims->is_foreign = is_foreign(search, own->namespace);
     json_array_clear(search->mount_paths);
     int rc = mount_table_get(own, &table);
     for (size_t i = 0; rc == OK && i < mount_table_count(table); i++) {

@@ -11,7 +11,10 @@
  */
 int orphan_claims_find(struct request *req, const struct orphan_target *target, const json_t *names,
                        const struct orphan_claims **ret_claims) MUST_CHECK;
-/* The end of a sentence: "has a lease". NULL for an orphan. */
-const char *orphan_claims_reason(const struct orphan_claims *claims, const char *name);
+/*
+ * The end of a sentence: "has a lease". NULL for an orphan. A claim from outside the request's tenant counts only for a
+ * user that is at the target, and its reason is not told.
+ */
+const char *orphan_claims_reason(const struct orphan_claims *claims, const char *name, bool is_at_target);
 
 #endif

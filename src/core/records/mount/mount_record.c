@@ -19,6 +19,7 @@
 #include "base/secret.h"
 #include "core/context/core_private.h"
 #include "core/engine/event.h"
+#include "core/records/event/event_record.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/mount/mount_table.h"
 #include "core/records/namespace/namespace.h"
@@ -335,6 +336,13 @@ static bool is_serving(const json_t *row)
     return row != NULL && !json_flag(row, "tainted", false);
 }
 
+/* A new mount is empty, so it changes nothing for a reader. */
+static bool changes_contents(const json_t *old_row, const json_t *row)
+{
+    bool is_upgraded = json_flag(old_row, "upgrading", false) && !json_flag(row, "upgrading", false);
+    return old_row != NULL && (is_serving(old_row) != is_serving(row) || is_upgraded);
+}
+
 /* A mount is tainted while it moves, so a move is told as disabling and enabling. */
 static void add_event(struct request *req, const json_t *old_row, const json_t *row)
 {
@@ -347,10 +355,12 @@ static void add_event(struct request *req, const json_t *old_row, const json_t *
     const char *path = arena_printf(&req->arena, "sys/%s%.*s", mount_is_auth(&mount) ? "" : "mounts/",
                                     (int)strlen(mount.path) - 1, mount.path);
     const char *type = !is_serving(row) ? "mount/disable" : is_serving(old_row) ? "mount/tune" : "mount/enable";
+    const char *changed = !mount_is_auth(&mount) && changes_contents(old_row, row) ? "true" : NULL;
     event_add(req, &(struct event_draft){.type = type,
                                          .path = path,
                                          .data_path = is_serving(row) ? path : NULL,
                                          .modified = true,
+                                         .fields = EVENT_FIELDS({EVENT_CONTENTS_CHANGED, changed}),
                                          .mount = &mount,
                                          .has_full_paths = true});
 }

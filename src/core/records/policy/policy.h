@@ -67,12 +67,8 @@ bool acl_touches(const struct acl *acl, const char *prefix);
 /* From when on it is out of date, because a policy or rule expires; 0: never. */
 int64_t acl_expires_ns(const struct acl *acl);
 
-/* Whether an event of this type, about this path, may be seen. */
-bool acl_allows_event(const struct acl *acl, const char *path, const char *type);
-/* The patterns of the types that it allows about a path; a new reference. */
+/* The patterns of the event types that it allows about a path; a new reference. */
 json_t *acl_event_types(const struct acl *acl, const char *path);
-/* Shows visit() the fixed beginning of each rule that allows any event. Not for the root policy, which has no rules. */
-void acl_each_event_prefix(const struct acl *acl, void (*visit)(void *arg, const char *prefix, size_t len), void *arg);
 
 /*
  * Rules with templates ("secret/{{identity.entity.id}}") have no values in an ACL until it is filled for somebody. So

@@ -220,7 +220,9 @@ static bool fill_rule(struct acl *full, const struct acl_source *template, const
 {
     struct rule *rule = arena_dup(&full->arena, template->rule, sizeof *rule);
     *ret = (struct acl_source){rule, template->policy};
-    return policy_read_pattern(&full->arena, path, &rule->pattern, NULL) == OK;
+    int rc = policy_read_pattern(&full->arena, path, &rule->pattern, NULL);
+    rule->pattern.is_filled = true;
+    return rc == OK;
 }
 
 struct acl *acl_filled(const struct acl *acl, const char *const *filled, const bool *is_refused)

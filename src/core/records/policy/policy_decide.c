@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "base/glob.h"
 #include "base/json.h"
 #include "core/records/policy/policy_private.h"
 #include "core/engine/field.h"
@@ -22,8 +21,7 @@ unsigned acl_capabilities(const struct acl *acl, const char *path, bool as_list)
     return capabilities != 0 ? capabilities : CAP_DENY;
 }
 
-/* Whether some path that begins with the prefix could fit the pattern. */
-static bool pattern_touches(const struct rule_pattern *pattern, const char *prefix)
+bool pattern_touches(const struct rule_pattern *pattern, const char *prefix)
 {
     const char *want = pattern->text, *end = want + pattern->len;
     while (want < end && *prefix != '\0') {
@@ -58,24 +56,10 @@ static json_t *event_types_of(const struct acl *acl, const char *path)
     return rule != NULL && (rule->capabilities & CAP_SUBSCRIBE) != 0 ? rule->limits.event_types : NULL;
 }
 
-bool acl_allows_event(const struct acl *acl, const char *path, const char *type)
-{
-    if (acl->ceiling != NULL && !acl_allows_event(acl->ceiling, path, type))
-        return false;
-    return acl->is_root || glob_list_fits(event_types_of(acl, path), type);
-}
-
 json_t *acl_event_types(const struct acl *acl, const char *path)
 {
     const json_t *types = acl->is_root ? NULL : event_types_of(acl, path);
     return acl->is_root ? json_pack("[s]", "*") : types != NULL ? json_deep_copy(types) : json_array();
-}
-
-void acl_each_event_prefix(const struct acl *acl, void (*visit)(void *arg, const char *prefix, size_t len), void *arg)
-{
-    for (const struct acl_rule *rule = acl->rules; rule < acl->rules + acl->n_rules; rule++)
-        if ((rule->capabilities & CAP_SUBSCRIBE) != 0 && json_array_size(rule->limits.event_types) > 0)
-            visit(arg, rule->pattern.text, rule->pattern.first_wild);
 }
 
 static unsigned capability_for(enum operation operation)

@@ -156,6 +156,13 @@ static const struct acl_rule *better(const struct acl_rule *a, const struct acl_
     return compare_priority(&a->pattern, &b->pattern) >= 0 ? a : b;
 }
 
+const struct acl_rule *matcher_better(const struct acl_rule *a, const struct acl_rule *b)
+{
+    if (a != NULL && a->pattern.kind == RULE_EXACT)
+        return a;
+    return b != NULL && b->pattern.kind == RULE_EXACT ? b : better(a, b);
+}
+
 static const struct acl_rule *find_wild(const struct matcher *matcher, const char *path, size_t len)
 {
     return better(find_prefix(matcher, path, len), find_segments(matcher, path, len));

@@ -23,6 +23,7 @@ struct rule_pattern {
     size_t len;
     enum rule_kind kind;
     bool is_prefix;    /* there was a '*' at its end */
+    bool is_filled;    /* it was a template */
     size_t first_wild; /* where the first '+', or the '*', stands */
     size_t n_plus;
 };
@@ -64,6 +65,9 @@ bool policy_fold_name(const char *name, char ret_folded[PARAMETER_NAME_MAX + 1])
 int policy_read_pattern(struct arena *arena, const char *path, struct rule_pattern *ret_pattern,
                         struct err *err) MUST_CHECK;
 
+/* Whether some path that begins with the prefix could fit the pattern. */
+bool pattern_touches(const struct rule_pattern *pattern, const char *prefix);
+
 /* ---- policy_record.c ---- */
 
 /* The record, expired or not. ERR_NOTFOUND without a sentence. */
@@ -76,6 +80,9 @@ bool policy_is_over(const struct request *req, int64_t expires_ns);
 const char *policy_path(struct request *req, const char *name);
 
 /* ---- policy_store.c: ACLs are kept by their policies' tags, and by what their templates have become ---- */
+
+/* The memory of a list or map of a rule, about; 0 for NULL. */
+size_t policy_json_size(json_t *value);
 
 struct buf;
 /* The ACL of those of the names that there is a policy for. Puts what it is kept by into key; nothing: it is not. */
@@ -117,6 +124,8 @@ struct matcher {
 void matcher_build(struct matcher *matcher, struct arena *arena, const struct acl_rule *rules, size_t n);
 /* NULL when no rule fits. as_list: a rule for the path without its last '/' counts too. */
 const struct acl_rule *matcher_find(const struct matcher *matcher, const char *path, bool as_list);
+/* The one whose pattern wins on a path that both fit; a, if they have the same. Either may be NULL. */
+const struct acl_rule *matcher_better(const struct acl_rule *a, const struct acl_rule *b);
 
 /* ---- policy_parameters.c ---- */
 

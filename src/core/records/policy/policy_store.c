@@ -21,6 +21,7 @@
 #define POLICIES_SIZE_MAX (16u << 20)
 #define ACLS_SIZE_MAX     (64u << 20)
 #define MANY_RULES        1000 /* a millisecond to make an ACL of */
+#define JSON_OVERHEAD     96   /* bytes of a value, without its content */
 #define KEY_MAX           256  /* more is kept by its hash */
 
 static void *ref_policy(void *value)
@@ -43,15 +44,41 @@ static void unref_acl(void *value)
     acl_unref(value);
 }
 
+size_t policy_json_size(json_t *value)
+{
+    const char *name;
+    json_t *member;
+    if (value == NULL)
+        return 0;
+    size_t size = JSON_OVERHEAD + json_string_length(value);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        size += policy_json_size(json_array_get(value, i));
+    json_object_foreach(value, name, member) size += JSON_OVERHEAD + strlen(name) + policy_json_size(member);
+    return size;
+}
+
+static size_t size_of_limits(const struct rule_limits *limits)
+{
+    return policy_json_size(limits->allowed) + policy_json_size(limits->denied) + policy_json_size(limits->required) +
+           policy_json_size(limits->event_types);
+}
+
 static size_t size_of_policy(const void *value)
 {
-    return arena_size(&((const struct policy *)value)->arena);
+    const struct policy *policy = value;
+    size_t size = arena_size(&policy->arena);
+    for (size_t i = 0; i < policy->n_rules; i++)
+        size += size_of_limits(&policy->rules[i].limits);
+    return size;
 }
 
 static size_t size_of_acl(const void *value)
 {
     const struct acl *acl = value;
-    return arena_size(&acl->arena) + (acl->ceiling != NULL ? size_of_acl(acl->ceiling) : 0);
+    size_t size = arena_size(&acl->arena) + (acl->ceiling != NULL ? size_of_acl(acl->ceiling) : 0);
+    for (size_t i = 0; i < acl->n_rules; i++)
+        size += size_of_limits(&acl->rules[i].limits);
+    return size;
 }
 
 static struct cache_slot policy_slots[SLOTS], acl_slots[SLOTS];

@@ -15,16 +15,18 @@
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
-#define REST_MIN_MS  1000 /* between two measurements, */
-#define REST_FACTOR  50   /* and so many times as long as the last one took */
-#define OUTDATED_MS  3600000
-#define RESERVE_PART 10 /* above the limit, for logins and renewals: whoever is to delete something needs a token */
+#define REST_MIN_MS   1000 /* between two measurements, */
+#define REST_FACTOR   50   /* and so many times as long as the last one took */
+#define OUTDATED_MS   3600000
+#define RESERVE_PART  10 /* above the limit, for logins and renewals: whoever is to delete something needs a token */
+#define OVERDRAFT_MAX 65536
 
 struct storage_rule {
     char *path;
     int64_t max, used;
     int64_t pending;    /* of used: what is being committed */
     int64_t added;      /* of used: what the measurement that is under way may not see */
+    int64_t overdraft;  /* of used: what take_overdraft() has allowed */
     uint64_t measuring; /* its number; 0: there is none */
     int64_t measured_ms, rests_until_ms;
     bool is_known;
@@ -193,12 +195,30 @@ static void add(struct storage_quotas *quotas, const struct request *req, int64_
     }
 }
 
+/*
+ * Access is also taken away by editing a policy, a user or a role, which may make its record longer. Such an edit
+ * cannot be told from others, so all of them share a small allowance, however far the quota is exceeded.
+ */
+static bool take_overdraft(struct storage_rule *rule, const struct request *req, struct txn_growth growth)
+{
+    bool is_edit = growth.records <= 0 && req->mount != NULL && req->mount->engine->kind != ENGINE_SECRET &&
+                   !has_flag(req, ROUTE_LOGIN | ROUTE_CHECKS_RIGHTS) && req->auth_reply == NULL &&
+                   strcmp(req->mount->type, "cubbyhole") != 0;
+    if (rule->used <= rule->max)
+        rule->overdraft = 0;
+    if (!is_edit || rule->overdraft + growth.stored > OVERDRAFT_MAX)
+        return false;
+    rule->overdraft += growth.stored;
+    return true;
+}
+
 static int check(struct storage_quotas *quotas, struct request *req, struct txn_growth growth)
 {
     bool has_reserve = has_flag(req, ROUTE_LOGIN) || req->auth_reply != NULL;
     for (struct storage_rule *rule = quotas->rules; rule < quotas->rules + quotas->n; rule++) {
         int64_t over = rule->used + growth.stored - rule->max;
-        if (!applies(rule, req) || over <= (has_reserve ? rule->max / RESERVE_PART : 0))
+        if (!applies(rule, req) || over <= (has_reserve ? rule->max / RESERVE_PART : 0) ||
+            take_overdraft(rule, req, growth))
             continue;
         measure_if_due(quotas, rule, true);
         return fail(req, ERR_BUSY,

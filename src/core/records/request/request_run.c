@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "core/commit/commit.h"
 #include "core/context/core_private.h"
@@ -24,7 +25,7 @@ int request_still_leading(struct request *req)
     if (core_epoch(req->core) != req->epoch ||
         (!cluster_leads(cluster, req->epoch) && cluster_read_barrier(cluster, req->epoch, NULL) != OK))
         return fail(req, ERR_NOTLEADER, "this node is no longer the leader");
-    return OK;
+    return budget_check();
 }
 
 int request_begin_txn(struct request *req)
@@ -37,36 +38,16 @@ int request_begin_txn(struct request *req)
     return rc;
 }
 
-#define GROWTH_MAX 4096 /* bytes that a change of what is there may add while there is little room */
-
-static int check_disk(struct request *req)
-{
-    if (cluster_room(req->core->cluster) == CLUSTER_ROOM_ENOUGH)
-        return OK;
-    struct txn_growth growth = txn_growth(req->txn);
-    if (growth.records <= 0 && growth.bytes <= GROWTH_MAX)
-        return OK;
-    return fail(
-        req, ERR_NOSPACE,
-        "the disk of this node is nearly full: requests that add data are refused until there is more free space");
-}
-
-/* No quota keeps a failed login from being counted, or a handler from noting what it has done outside. */
-int request_check_room(struct request *req)
-{
-    if (req->is_internal)
-        return OK;
-    bool is_freeing = req->operation == OP_DELETE || has_flag(req, ROUTE_FREES);
-    int rc = is_freeing ? OK : check_disk(req);
-    return rc == OK ? storage_quota_take(req, !is_freeing && req->rc == OK && !req->has_committed) : rc;
-}
-
 static int commit_and_wait(struct request *req)
 {
     struct batch *batch;
-    int rc = txn_seal(req->txn, &batch, &req->err);
+    int rc = budget_check();
+    struct budget *budget = budget_pause(); /* the committer frees the batch */
+    if (rc == OK)
+        rc = txn_seal(req->txn, &batch, &req->err);
     if (rc == OK)
         rc = commit_wait(req->core->commit, req->epoch, batch);
+    budget_resume(budget);
     return rc;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "core/engine/room.h"
 #include "crypto/jwt.h"
 #include "base/secret.h"
 #include "secrets/pki/acme/acme.h"
@@ -176,8 +177,10 @@ int acme_account_change(struct request *req, struct acme *acme)
         return rc;
     if (status[0] != '\0' && strcmp(status, "deactivated") != 0 && strcmp(status, "valid") != 0)
         return acme_refuse(req, "malformed", "an account can only be deactivated");
-    if (strcmp(status, "deactivated") == 0)
+    if (strcmp(status, "deactivated") == 0) {
+        request_takes_access_away(req);
         json_object_set_new(acme->account, "status", json_string(status));
+    }
     if (!json_is_null(acme->payload))
         rc = acme_account_save(req, acme);
     return rc == OK ? show(req, acme, 200) : rc;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "core/engine/room.h"
 #include "crypto/jwt.h"
 #include "secrets/pki/acme/acme.h"
 
@@ -275,6 +276,7 @@ int acme_revoke(struct request *req, struct acme *acme)
     X509 *certificate = der != NULL ? d2i_X509(NULL, &der, (long)len) : NULL;
     if (certificate == NULL)
         return acme_refuse(req, "malformed", "certificate is none in base64url");
+    request_takes_access_away(req);
     int rc = revoke(req, acme, certificate);
     X509_free(certificate);
     if (rc == OK)

@@ -5,6 +5,7 @@
 
 #include "base/secret.h"
 #include "core/engine/request.h"
+#include "core/engine/room.h"
 #include "secrets/pki/acme/acme.h"
 
 #define GOOD_FOR_S      86400
@@ -258,6 +259,7 @@ int acme_authorization(struct request *req, struct acme *acme)
     if (rc == ERR_NOTFOUND)
         return acme_refuse(req, "malformed", "there is no such authorization");
     if (rc == OK && strcmp(json_str(acme->payload, "status", ""), "deactivated") == 0) {
+        request_takes_access_away(req);
         json_object_set_new(authorization, "status", json_string("deactivated"));
         rc = acme_save(req, acme, ACME_AUTHORIZATIONS, id, authorization);
     }

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * budget.h — limits on the memory of a request and of a tenant (docs/decisions/0048-budgets.md).
+ *
+ * Arenas, buffers and JSON values charge the budget that their thread has begun. Allocations never fail. Instead,
+ * budget_check() does, at the two places where a request gets more input: storage and outside calls.
+ *
+ * A tenant is what turns_tenant() returns; 0 is the root namespace, which has higher limits.
+ */
+#ifndef COFFER_BASE_BUDGET_H
+#define COFFER_BASE_BUDGET_H
+
+#include <stdint.h>
+
+#include "base/err.h"
+
+/* ---- Requests. Threads: the one that began it. ---- */
+
+struct budget {
+    uint64_t tenant;
+    int64_t used;    /* bytes */
+    int64_t settled; /* the part that the tenant has been charged */
+    int rc;          /* the first refusal */
+};
+
+/* NULL while the thread is not metered. */
+extern _Thread_local struct budget *budget_current;
+
+void budget_begin(struct budget *budget, uint64_t tenant);
+/* Refunds the tenant. If a check has failed, returns that error, with the name of the limit. */
+int budget_end(struct budget *budget, struct err *err) MUST_CHECK;
+
+/* Negative for memory that is freed. */
+static inline void budget_charge(int64_t bytes)
+{
+    if (budget_current != NULL)
+        budget_current->used += bytes;
+}
+
+/* ERR_TOO_LARGE beyond the request's limit, ERR_BUSY beyond the tenant's. Once it has failed, it always does. */
+int budget_check(void) MUST_CHECK;
+
+/* Around allocations that another thread will free. */
+struct budget *budget_pause(void);
+void budget_resume(struct budget *budget);
+
+/* ---- Memory that outlives a request, such as a subscription's. Threads: any. ---- */
+
+/* Negative for memory that is freed. */
+void budget_retain(uint64_t tenant, int64_t bytes);
+/* ERR_BUSY if the tenant may retain nothing new; or, at a higher limit, if what it has may not grow either. */
+int budget_check_new(uint64_t tenant, struct err *err) MUST_CHECK;
+int budget_check_growth(uint64_t tenant, struct err *err) MUST_CHECK;
+
+#endif

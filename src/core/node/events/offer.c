@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* offer.c — whether one event concerns one subscription. */
+#include <string.h>
+
+#include "base/failpoint.h"
+#include "base/glob.h"
+#include "core/context/core.h"
+#include "core/engine/internal.h"
+#include "core/node/events/events_private.h"
+#include "core/node/events/filter.h"
+
+/* ---- What an event changes ---- */
+
+/* The rest of the text; NULL if it does not begin so, or is NULL. */
+static const char *behind(const char *text, const char *prefix)
+{
+    return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+static const char *read_path_of(const struct event *event, const struct event_effect *effect, struct arena *arena)
+{
+    for (; effect != NULL && effect->type != NULL; effect++) {
+        const char *name = behind(behind(event->path, event->mount_path), effect->route);
+        if (name != NULL && strcmp(effect->type, event->type) == 0)
+            return arena_join(arena, event->namespace, event->mount_path, effect->read_route, name, NULL);
+    }
+    return NULL;
+}
+
+static bool changes_whole_mount(const struct event *event)
+{
+    for (size_t i = 0; behind(event->type, "mount/") != NULL && i < event->n_fields; i++)
+        if (strcmp(event->fields[i].name, EVENT_CONTENTS_CHANGED) == 0)
+            return true;
+    return false;
+}
+
+static const char *deleted_namespace_of(const struct event *event, struct arena *arena)
+{
+    const char *name =
+        strcmp(event->type, EVENT_NAMESPACE_DELETE) == 0 ? behind(event->path, EVENT_NAMESPACE_DIR) : NULL;
+    return name != NULL ? arena_join(arena, event->namespace, name, "/", NULL) : NULL;
+}
+
+void delivery_prepare(struct delivery *delivery, const struct core *core, struct arena *arena)
+{
+    const struct event *event = &delivery->event;
+    const struct engine *engine = core_engine(core, ENGINE_SECRET, event->plugin);
+    delivery->path = arena_join(arena, event->namespace, event->path, NULL);
+    delivery->data_path = arena_join(arena, event->namespace, event->data_path, NULL);
+    delivery->read_path = engine != NULL ? read_path_of(event, engine->event_effects, arena) : NULL;
+    delivery->changed_types = engine != NULL ? engine->type : "";
+    delivery->deleted_namespace = deleted_namespace_of(event, arena);
+    if (changes_whole_mount(event))
+        delivery->changed_mount = arena_join(arena, event->namespace, event->mount_path, NULL);
+}
+
+/* ---- Whom it concerns ---- */
+
+/* Another tenant may have the path of a deleted namespace by now, or that of its parent. */
+static bool has_namespace(const struct grant *grant, const struct delivery *delivery)
+{
+    return grant_has_namespace(grant, delivery->event.namespace) &&
+           (!delivery->is_orphan || grant->namespace[0] == '\0');
+}
+
+/* The filter comes after the policies, so that nobody can spend its time on events that are not theirs. */
+static bool gets_event(struct subscription *sub, const struct delivery *delivery)
+{
+    const struct grant *grant = &sub->grant;
+    return has_namespace(grant, delivery) && glob_fits(grant->pattern, delivery->event.type) &&
+           rights_allow(sub, delivery) &&
+           (grant->filter == NULL || event_filter_matches(grant->filter, &delivery->event)) && rights_check_token(sub);
+}
+
+/* Whether a glob fits some text that begins so. */
+static bool may_fit(const char *pattern, const char *prefix)
+{
+    return strncmp(pattern, prefix, strnlen(prefix, strcspn(pattern, "*"))) == 0;
+}
+
+static bool watches_mount(struct subscription *sub, const struct delivery *delivery)
+{
+    const struct grant *grant = &sub->grant;
+    return delivery->changed_mount != NULL && has_namespace(grant, delivery) &&
+           may_fit(grant->pattern, delivery->changed_types) && rights_touch(sub, delivery->changed_mount) &&
+           (grant->filter == NULL || event_filter_touches_mount(grant->filter, &delivery->event));
+}
+
+/* Only sockets that were open then: clients rely on a replay that goes on past a deleted namespace. */
+static bool watches_namespace(struct subscription *sub, const struct delivery *delivery)
+{
+    const char *deleted = delivery->deleted_namespace;
+    return deleted != NULL && position_is_before(sub->grant.position, delivery->position) &&
+           behind(delivery->event.namespace, sub->grant.namespace) != NULL &&
+           grant_has_namespace(&sub->grant, deleted) && rights_touch(sub, deleted);
+}
+
+/* ---- Telling it ---- */
+
+static const struct buf *encode(struct delivery *delivery, const struct subscription *sub)
+{
+    if (sub->is_json && delivery->json.len == 0)
+        event_put_json(&delivery->json, &delivery->event, core_options(sub->events->core)->node_id);
+    if (!sub->is_json && delivery->protobuf.len == 0)
+        event_put_protobuf(&delivery->protobuf, &delivery->event);
+    return sub->is_json ? &delivery->json : &delivery->protobuf;
+}
+
+static void queue(struct delivery *delivery, struct subscription *sub)
+{
+    if (sub->events->n_events % 16 == 0 && failpoint("bug.event_repeated"))
+        (void)outbox_put_event(sub, encode(delivery, sub));
+    if (outbox_put_event(sub, encode(delivery, sub)))
+        metric_count(&sub->events->sent);
+    else
+        subscription_stall(sub);
+}
+
+void delivery_offer(struct delivery *delivery, struct subscription *sub)
+{
+    if (gets_event(sub, delivery))
+        queue(delivery, sub);
+    else if (sub->state != SUB_ENDED && watches_mount(sub, delivery))
+        subscription_end(sub, END_EVENTS_LOST, "a mount was moved, upgraded or disabled");
+    else if (sub->state != SUB_ENDED && watches_namespace(sub, delivery))
+        subscription_end(sub, END_EVENTS_LOST, "a namespace was deleted");
+}

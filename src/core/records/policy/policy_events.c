@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy_events.c — an ACL as layers of rules, which are shared by their content.
+ *
+ * Each policy is a layer. The first layer has what is in no policy as it stands: filled templates, and the merged rule
+ * of each pattern that occurs twice. The best match of all layers decides, and the first layer wins a tie.
+ */
+#include "core/records/policy/policy_events.h"
+
+#include <openssl/sha.h>
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/budget.h"
+#include "base/glob.h"
+#include "core/records/policy/policy_private.h"
+
+#define MATCHER_OVERHEAD 48 /* for each rule, with the padding of its text */
+
+struct layer {
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    size_t refs;
+    int64_t bytes;
+    struct arena arena;
+    struct acl_rule *rules; /* only pattern and limits.event_types, which is NULL if the rule allows none */
+    size_t n_rules;
+    struct matcher matcher;
+};
+
+struct event_acl {
+    struct event_acl_pool *pool;
+    int64_t bytes;
+    json_t *closures; /* an array of globs, or NULL */
+    struct event_acl *ceiling;
+    size_t n_layers;
+    struct layer *layers[];
+};
+
+static void charge(struct event_acl_pool *pool, int64_t bytes)
+{
+    pool->bytes += bytes;
+    budget_retain(pool->tenant, bytes);
+}
+
+/* ---- Layers ---- */
+
+struct draft_rule {
+    const struct rule_pattern *pattern;
+    json_t *types;
+};
+
+struct draft {
+    struct buf rules;   /* of struct draft_rule */
+    struct buf content; /* all that tells it from other layers */
+    size_t text_bytes;
+};
+
+/* A rule that allows no event is needed too: it may win over one that does. */
+static void draft_add(struct draft *draft, const struct rule_pattern *pattern, unsigned capabilities, json_t *types)
+{
+    bool allows = (capabilities & CAP_SUBSCRIBE) != 0 && json_array_size(types) > 0;
+    struct draft_rule rule = {pattern, allows ? types : NULL};
+    buf_put(&draft->rules, &rule, sizeof rule);
+    draft->text_bytes += pattern->len;
+    buf_put_block(&draft->content, pattern->text, pattern->len);
+    buf_put_u8(&draft->content, pattern->kind);
+    buf_put_u8(&draft->content, pattern->is_prefix);
+    buf_put_u32(&draft->content, (uint32_t)json_array_size(rule.types));
+    for (size_t i = 0; i < json_array_size(rule.types); i++) {
+        const json_t *type = json_array_get(rule.types, i);
+        buf_put_block(&draft->content, json_string_value(type), json_string_length(type));
+    }
+}
+
+static void fill_layer(struct layer *layer, const struct draft *draft)
+{
+    const struct draft_rule *rules = (const struct draft_rule *)draft->rules.data;
+    size_t n = layer->n_rules = draft->rules.len / sizeof *rules;
+    arena_reserve(&layer->arena, (n + 1) * (sizeof *layer->rules + MATCHER_OVERHEAD) + draft->text_bytes);
+    layer->rules = arena_alloc(&layer->arena, n * sizeof *layer->rules);
+    for (size_t i = 0; i < n; i++) {
+        layer->rules[i].pattern = *rules[i].pattern;
+        layer->rules[i].pattern.text = arena_strdup(&layer->arena, rules[i].pattern->text);
+        layer->rules[i].limits.event_types = json_incref(rules[i].types);
+        layer->bytes += (int64_t)policy_json_size(rules[i].types);
+    }
+    matcher_build(&layer->matcher, &layer->arena, layer->rules, n);
+    layer->bytes += (int64_t)(sizeof *layer + arena_size(&layer->arena));
+}
+
+static int compare_layers(const void *a, const void *b)
+{
+    return memcmp(((const struct layer *)a)->digest, ((const struct layer *)b)->digest, SHA256_DIGEST_LENGTH);
+}
+
+static struct layer *intern_layer(struct event_acl_pool *pool, const struct draft *draft)
+{
+    struct layer *layer = must_have(calloc(1, sizeof *layer));
+    SHA256(draft->content.data, draft->content.len, layer->digest);
+    struct layer *shared = *(struct layer **)must_have(tsearch(layer, &pool->layers, compare_layers));
+    shared->refs++;
+    if (shared != layer) {
+        free(layer);
+        return shared;
+    }
+    fill_layer(layer, draft);
+    charge(pool, layer->bytes);
+    return layer;
+}
+
+static void unref_layer(struct event_acl_pool *pool, struct layer *layer)
+{
+    if (--layer->refs > 0)
+        return;
+    tdelete(layer, &pool->layers, compare_layers);
+    charge(pool, -layer->bytes);
+    for (size_t i = 0; i < layer->n_rules; i++)
+        json_decref(layer->rules[i].limits.event_types);
+    arena_close(&layer->arena);
+    free(layer);
+}
+
+/* ---- Building ---- */
+
+/* Closes the draft. */
+static void add_layer(struct event_acl *acl, struct draft *draft)
+{
+    if (draft->rules.len > 0)
+        acl->layers[acl->n_layers++] = intern_layer(acl->pool, draft);
+    buf_close(&draft->rules);
+    buf_close(&draft->content);
+}
+
+static void add_merged_rules(struct event_acl *acl, const struct acl *source)
+{
+    struct draft draft = {0};
+    for (const struct acl_rule *rule = source->rules; rule < source->rules + source->n_rules; rule++)
+        if (rule->n_grants > 1 || rule->pattern.is_filled)
+            draft_add(&draft, &rule->pattern, rule->capabilities, rule->limits.event_types);
+    add_layer(acl, &draft);
+}
+
+static void add_policy(struct event_acl *acl, const struct policy *policy, int64_t now_ns)
+{
+    struct draft draft = {0};
+    for (size_t i = 0; i < policy->n_rules; i++) {
+        const struct rule *rule = &policy->rules[i];
+        if ((rule->expires_ns == 0 || rule->expires_ns > now_ns) && strstr(rule->pattern.text, "{{") == NULL)
+            draft_add(&draft, &rule->pattern, rule->capabilities, rule->limits.event_types);
+    }
+    add_layer(acl, &draft);
+}
+
+static json_t *closures_of(const struct acl *source)
+{
+    json_t *globs = source->n_closures > 0 ? json_array() : NULL;
+    for (size_t i = 0; i < source->n_closures; i++)
+        json_array_append_new(globs, json_string_nocheck(source->closures[i].glob));
+    return globs;
+}
+
+struct event_acl *event_acl_new(struct event_acl_pool *pool, const struct acl *source)
+{
+    size_t size = sizeof(struct event_acl) + (source->n_policies + 1) * sizeof(struct layer *);
+    struct event_acl *acl = must_have(calloc(1, size));
+    acl->pool = pool;
+    add_merged_rules(acl, source);
+    for (size_t i = 0; i < source->n_policies; i++)
+        add_policy(acl, source->policies[i], source->made_ns);
+    acl->closures = closures_of(source);
+    acl->ceiling = source->ceiling != NULL ? event_acl_new(pool, source->ceiling) : NULL;
+    acl->bytes = (int64_t)size + (int64_t)policy_json_size(acl->closures);
+    charge(pool, acl->bytes);
+    return acl;
+}
+
+void event_acl_free(struct event_acl *acl)
+{
+    if (acl == NULL)
+        return;
+    for (size_t i = 0; i < acl->n_layers; i++)
+        unref_layer(acl->pool, acl->layers[i]);
+    charge(acl->pool, -acl->bytes);
+    json_decref(acl->closures);
+    event_acl_free(acl->ceiling);
+    free(acl);
+}
+
+/* ---- Deciding ---- */
+
+static const struct acl_rule *find_rule(const struct event_acl *acl, const char *path)
+{
+    const struct acl_rule *rule = NULL;
+    for (size_t i = 0; i < acl->n_layers; i++)
+        rule = matcher_better(rule, matcher_find(&acl->layers[i]->matcher, path, false));
+    return rule;
+}
+
+bool event_acl_allows(const struct event_acl *acl, const char *path, const char *type)
+{
+    const struct acl_rule *rule = find_rule(acl, path);
+    return rule != NULL && glob_list_fits(rule->limits.event_types, type) && !glob_list_fits(acl->closures, path) &&
+           (acl->ceiling == NULL || event_acl_allows(acl->ceiling, path, type));
+}
+
+bool event_acl_touches(const struct event_acl *acl, const char *prefix)
+{
+    for (size_t i = 0; i < acl->n_layers; i++) {
+        const struct layer *layer = acl->layers[i];
+        for (const struct acl_rule *rule = layer->rules; rule < layer->rules + layer->n_rules; rule++)
+            if (rule->limits.event_types != NULL && pattern_touches(&rule->pattern, prefix))
+                return true;
+    }
+    return false;
+}
+
+void event_acl_each_prefix(const struct event_acl *acl, void (*visit)(void *arg, const char *prefix, size_t len),
+                           void *arg)
+{
+    for (size_t i = 0; i < acl->n_layers; i++) {
+        const struct layer *layer = acl->layers[i];
+        for (const struct acl_rule *rule = layer->rules; rule < layer->rules + layer->n_rules; rule++)
+            if (rule->limits.event_types != NULL)
+                visit(arg, rule->pattern.text, rule->pattern.first_wild);
+    }
+}
