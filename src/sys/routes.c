@@ -3,6 +3,7 @@
  * routes.c — the map of sys/: every path, what guards it, and who answers.
  */
 #include "core/engine/tools.h"
+#include "sys/access.h"
 #include "sys/handlers.h"
 #include "sys/sys.h"
 
@@ -308,6 +309,18 @@ static const struct route routes[] = {
      "List the policies with their details.", NULL, NULL},
     {"policies/detailed/acl/*name", OP_LIST, sys_policies_detailed_list, ROUTE_NAMESPACED,
      "List the policies whose names begin with a prefix, with their details.", NULL, NULL},
+    {"policies/explain", OP_UPDATE, sys_policies_explain, ROUTE_NAMESPACED | ROUTE_SUDO,
+     "Explain why a request would be allowed or refused.", sys_explain_fields, NULL},
+    {"policies/explain-self", OP_UPDATE, sys_policies_explain_self, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS,
+     "Explain why a request of the caller would be allowed or refused.", sys_explain_self_fields, NULL},
+    {"policies/who-can", OP_UPDATE, sys_policies_who_can, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_PUBLIC_FIELDS,
+     "List the groups, entities, roles and tokens that may send a request.", sys_who_can_fields, NULL},
+    {"policies/holders", OP_UPDATE, sys_policies_holders, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_PUBLIC_FIELDS,
+     "List the groups, entities, roles and tokens that have a policy.", sys_holders_fields, NULL},
+    {"policies/diff", OP_UPDATE, sys_policies_diff, ROUTE_NAMESPACED | ROUTE_SUDO,
+     "Show who would gain and lose access by a change to a policy.", sys_diff_fields, NULL},
+    {"policies/lint", OP_UPDATE, sys_policies_lint, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS,
+     "Check the text of a policy without storing it.", sys_lint_fields, NULL},
     {"policies/password/", OP_LIST, sys_password_list, ROUTE_NAMESPACED, "List the password policies.", NULL, NULL},
     {"policies/password/:name/generate", OP_READ, sys_password_generate, ROUTE_NAMESPACED,
      "Generate a password that meets a password policy.", NULL, NULL},

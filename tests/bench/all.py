@@ -21,7 +21,7 @@ from lib import settings
 from lib.process import wait_for
 
 BENCHMARKS = ("cpu", "growth", "bench", "writes", "credentials", "scale", "tokens", "many_namespaces", "namespaces", "fair", "plugin",
-              "fleet", "events", "budgets", "first_page", "audit_search", "migration", "shares", "instructions")
+              "fleet", "events", "budgets", "who_can", "first_page", "audit_search", "migration", "shares", "instructions")
 PAGES = (settings.TOP / "docs/performance.md", settings.TOP / "README.md")
 PICTURE = settings.TOP / "docs/performance.svg"
 SECTION = re.compile(r"(<!-- ([\w-]+): begin -->\n).*?(<!-- \2: end -->)", re.DOTALL)

@@ -5,12 +5,12 @@ import {parse} from "./json.js";
 import {announce} from "./messages.js";
 import {namespace, session} from "./session.js";
 
-/** What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. */
+/** What the server refused, in its own words; method and path: what was asked, LIST and SCAN by their names. denial: why, if the server says. */
 export class Refused extends Error {
-  constructor(status, answer, {method, path} = {}) {
+  constructor(status, answer, {method, path, denial} = {}) {
     super(answer?.errors?.join("\n").trim().replace(/^1 error occurred:\s*\* /, "")
       || (status === 404 && path ? `There is nothing at ${path}. It may have been deleted.` : `the server responded with status ${status}`));
-    Object.assign(this, {status, answer, method, path});
+    Object.assign(this, {status, answer, method, path, denial});
   }
 }
 
@@ -60,7 +60,8 @@ export async function ask(method, path, {query = {}, body, token = session.token
   const answer = await bodyOf(response);
   if (response.status === 403 && token && token === session.token) await endIfOver(token);
   if (response.status === 404 && answer?.errors?.[0] === NOWHERE) throw new Error(`There is no namespace ${within}/. It may have been deleted.`);
-  if (!response.ok) throw new Refused(response.status, answer, {method: query.list ? "LIST" : query.scan ? "SCAN" : method, path});
+  const denial = JSON.parse(response.headers.get("X-Coffer-Denial"));
+  if (!response.ok) throw new Refused(response.status, answer, {method: query.list ? "LIST" : query.scan ? "SCAN" : method, path, denial});
   for (const warning of answer?.warnings ?? []) announce("warn", warning);
   return answer;
 }

@@ -208,13 +208,16 @@ export async function refuseChanged(what, record, load) {
   if (now && !isSame(now, record)) throw new Error(`Somebody else has changed ${what} since you opened it. Nothing was deleted: reload the page.`);
 }
 
-/** The button that deletes the record at `path` and then leads to `href`. record: as it is shown; none if it may not be read. about: the consequences. */
-export function deletion({what, path, record, about, href}) {
+/**
+ * The button that deletes the record at `path` and then leads to `href`. record: as it is shown; none if it may not be read.
+ * about: the consequences. details(): loads an element with more of them.
+ */
+export function deletion({what, path, record, about, details, href}) {
   const work = async () => {
     if (record) await refuseChanged(what, record, () => dataAt(path));
     await remove(path);
     announce("", `${capitalized(what)} was deleted.`);
     go(href);
   };
-  return button("Delete", work, {kind: "danger", needs: `delete ${path}`, asks: [`Delete ${what}?`, {about, verb: "Delete"}]});
+  return button("Delete", work, {kind: "danger", needs: `delete ${path}`, asks: async () => [`Delete ${what}?`, {about, details: await details?.(), verb: "Delete"}]});
 }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rule that somebody needs who was refused.
-import {orElse, read} from "./api.js";
+// What to ask for after a refusal. A new rule replaces the less specific one that applies now, so the advice depends on that one.
+import {orElse, read, write} from "./api.js";
+import {h} from "./dom.js";
+import {copier} from "./parts.js";
 import {fromHome} from "./rights.js";
 
 const NEEDED = {SEE: ["read", "list"], GET: ["read"], LIST: ["list"], SCAN: ["scan"], POST: ["create", "update"], PUT: ["create", "update"], PATCH: ["patch"], DELETE: ["delete"]};
+const FOR_FOLDERS = ["list", "scan", "sudo"];
 
 const ruleOf = (path, capabilities) => `path ${JSON.stringify(path)} {\n  capabilities = [${capabilities.map(one => `"${one}"`).join(", ")}]\n}`;
 
@@ -17,10 +20,25 @@ async function needsSudo({method, path}) {
   return Boolean(found && paths[found]["x-vault-sudo"]);
 }
 
-/** Writes the rule for what was refused into the element. */
-export async function showRule(element, error) {
-  const capabilities = NEEDED[error.method];
-  element.textContent = ruleOf(error.path, capabilities);
-  const [path, isSudo] = await Promise.all([fromHome(error.path), needsSudo(error)]);
-  element.textContent = ruleOf(path, isSudo ? [...capabilities, "sudo"] : capabilities);
+/** A refusal that the web UI has concluded by itself comes without a reason. */
+const denialOf = async ({method, path, denial}) => denial ?? (method === "SEE" ? (await write("sys/policies/explain-self", {path}).catch(() => null))?.data : null);
+
+/** Where a new rule would only get around what somebody has intended; otherwise null. */
+function intended({reason, rule, restricted}) {
+  const name = h("code", null, rule);
+  if (reason === "denied") return ["Access to ", name, " is denied on purpose. Ask whether that rule should apply to you."];
+  if (reason === "template") return ["A rule for ", name, " needs a value that your identity lacks. Ask to have your entity checked."];
+  return restricted ? ["The rule for ", name, " has restrictions, which a new rule would bypass. Ask to have that rule changed."] : null;
+}
+
+export async function adviceFor(error) {
+  const denial = await denialOf(error), instead = denial && intended(denial);
+  if (instead) return h("p", null, instead);
+  const [path, isSudo] = await Promise.all([fromHome(error.path), denial?.reason === "needs_sudo" || needsSudo(error)]);
+  const present = (denial?.capabilities ?? []).filter(one => !path.endsWith("/") || FOR_FOLDERS.includes(one));
+  const rule = ruleOf(path, [...new Set([...present, ...NEEDED[error.method], ...(isSudo ? ["sudo"] : [])])]);
+  return h("div", null, h("pre", null, rule), copier(() => rule, "Copy the rule"),
+    present.length > 0 && h("p", null, "It includes what ", h("code", null, denial.rule), " allows you now, because only the most specific rule applies."),
+    present.includes("subscribe") && h("p", null, "It needs that rule's subscribe_event_types too."),
+    !denial && h("p", null, "This rule overrides less specific ones, even a deny. The audit log names the rule that applies now."));
 }

@@ -43,12 +43,12 @@ export const badge = (text, kind = "") => h("span", {className: `badge ${kind}`}
 const DOING = {SEE: "see anything in", GET: "read", LIST: "list the names in", SCAN: "search in", POST: "write to", PUT: "write to", PATCH: "change", DELETE: "delete"};
 
 function ruleFor(refused) {
-  const rule = h("pre");
-  const show = async () => (await import("./needed.js")).showRule(rule, refused);
-  return h("details", {ontoggle: show}, h("summary", null, "What to ask an administrator for"), rule, copier(() => rule.textContent, "Copy the rule"));
+  const advice = h("div");
+  const show = async () => advice.replaceChildren(await (await import("./needed.js")).adviceFor(refused));
+  return h("details", {ontoggle: show}, h("summary", null, "What to ask an administrator for"), advice);
 }
 
-const mayNot = ({method, path}) => [`you may not ${DOING[method]} `, h("code", null, path), "."];
+const mayNot = ({method, path, denial}) => [`you may not ${DOING[method]} `, h("code", null, path), ".", denial?.rule && ` Reason: ${denial.message}.`];
 
 /** What went wrong. Who is not allowed to do something is told what to ask for. An error may bring a `link` or its own `view`. */
 export function problem(error) {
@@ -80,7 +80,7 @@ export function button(text, work, {kind = "", image, needs, asks, ...properties
     element.disabled = true;
     element.ariaBusy = "true";
     try {
-      if (asks) await sure(...(typeof asks === "function" ? asks() : asks));
+      if (asks) await sure(...(typeof asks === "function" ? await asks() : asks));
       const done = await work(event);
       if (typeof done === "string") said.replaceChildren(notice("", h("p", null, done)));
     } catch (error) {
@@ -111,9 +111,9 @@ export function copier(get, label = "Copy") {
 
 /**
  * Asks before something that cannot be undone, or concerns others; Cancel ends the work of the button that asked. typed:
- * what has to be typed first, where a mistake would cost most.
+ * what has to be typed first, where a mistake would cost most. details: an element with more to read.
  */
-export function sure(question, {about, verb, typed} = {}) {
+export function sure(question, {about, details, verb, typed} = {}) {
   return new Promise((resolve, reject) => {
     const given = h("input", {autocomplete: "off", oninput: () => (yes.disabled = given.value !== typed)});
     const yes = h("button", {className: "danger full", value: "yes", disabled: Boolean(typed)}, verb);
@@ -121,7 +121,7 @@ export function sure(question, {about, verb, typed} = {}) {
       dialog.remove();
       if (dialog.returnValue === "yes") resolve();
       else reject(new Cancelled());
-    }}, h("form", {method: "dialog"}, h("h2", null, question), about && h("p", null, about),
+    }}, h("form", {method: "dialog"}, h("h2", null, question), about && h("p", null, about), details,
       typed && h("label", null, h("b", null, "Type ", h("code", null, typed), " to continue"), given),
       h("div", {className: "actions"}, yes, h("button", {type: "button", onclick: () => dialog.close("no")}, "Cancel"))));
     document.body.append(dialog);

@@ -52,9 +52,10 @@ async function secretHead(store, path, secret) {
   const {trail: above, title} = trail(store.mount, path);
   const isLatest = secret.version === secret.current;
   const edit = action("Edit", link("kv", store.mount + path, {edit: 1, ...(!isLatest && {version: secret.version})}), {kind: "main", image: "edit"});
+  const readers = action("Who can read it", link("policies", "", {view: "access", path: store.writable(path)}), {needs: "sudo sys/policies/who-can"});
   return head(title, {
     trail: above,
-    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), moving(store, path), deletion(store, path, secret, isLatest)],
+    actions: secret.data && [await may(`update ${store.writable(path)}`) ? edit : badge("you may only read it"), readers, moving(store, path), deletion(store, path, secret, isLatest)],
     about: secret.version > 0 && [`Version ${secret.version}`, !isLatest && secret.current > 0 && ` – the latest is ${secret.current}`,
       secret.versions.filter(({version}) => version === secret.version).map(one => [", saved ", when(one.created_time)])],
   });

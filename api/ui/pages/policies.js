@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Policies: written with help for the paths that exist here, and tried before anybody has them.
-import {dataAt, write} from "../base/api.js";
+import {dataAt, orElse, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {codeEditor} from "../base/editor.js";
 import {createForm, deletion, editForm} from "../base/form.js";
@@ -9,7 +9,9 @@ import {text} from "../base/inputs.js";
 import {filtered, listing, listView, longList} from "../base/list.js";
 import {announce} from "../base/messages.js";
 import {action, badge, field, head, when} from "../base/parts.js";
+import {accessPage, holdersPage} from "./policies/access.js";
 import {checked, helpFor} from "./policies/help.js";
+import {confirmSaving, impactOfDeleting} from "./policies/impact.js";
 
 const BEGINNING = `# Read the secrets of an application
 path "secret/data/my-app/*" {
@@ -27,7 +29,8 @@ const row = name => (name === "root" ? h("span", {className: "row"}, icon("shiel
 
 const overview = async () => [
   head("Policies", {about: "What tokens may do. People get policies from their login, and from their groups.",
-    actions: action("New policy", link("policies", "", {new: 1}), {kind: "main", image: "plus", needs: `write ${pathOf("*")}`})}),
+    actions: [action("Check access", link("policies", "", {view: "access"})),
+      action("New policy", link("policies", "", {new: 1}), {kind: "main", image: "plus", needs: `write ${pathOf("*")}`})]}),
   listView(await listing("sys/policies/acl"), all => filtered("Find a policy", all, hits => longList(hits, row))),
 ];
 
@@ -57,7 +60,10 @@ async function parts(editor, record, onFile) {
 
 function store(editor, name, policy, cas) {
   const body = Object.fromEntries(KEPT.filter(key => policy[key]).map(key => [key, policy[key]]));
-  return checked(editor, () => write(pathOf(name), {...body, cas}));
+  return checked(editor, async () => {
+    if (cas !== MUST_BE_NEW || !await orElse(null, dataAt(pathOf(name)))) await confirmSaving(name, body); // a name that is taken is refused anyway
+    return write(pathOf(name), {...body, cas});
+  });
 }
 
 async function newPage(given) {
@@ -72,11 +78,12 @@ async function newPage(given) {
 async function editPage(name) {
   const path = pathOf(name), record = await dataAt(path);
   if (!record) return newPage(name);
-  if (name === "root") return head(name, {trail: TRAIL, about: "It may do everything, and cannot be changed."});
+  const holders = action("Who has it", link("policies", name, {view: "holders"}), {needs: "sudo sys/policies/holders"});
+  if (name === "root") return head(name, {trail: TRAIL, actions: holders, about: "It may do everything, and cannot be changed."});
   const editor = codeEditor(record.policy, {ariaLabel: "Policy"});
-  const drop = deletion({what: `the policy ${name}`, path, record, href: link("policies"), about: "Everybody who has this policy loses its permissions immediately."});
+  const drop = deletion({what: `the policy ${name}`, path, record, href: link("policies"), about: "Its rules, also those that deny, stop applying immediately.", details: () => impactOfDeleting(name)});
   return [
-    head(name, {trail: TRAIL, actions: name !== "default" && drop, about: [`Version ${record.version}`, record.modified && [", saved ", when(record.modified)], " ",
+    head(name, {trail: TRAIL, actions: [holders, name !== "default" && drop], about: [`Version ${record.version}`, record.modified && [", saved ", when(record.modified)], " ",
       record.expiration && badge(["expires ", when(record.expiration)], "warn")]}),
     editForm({
       ...await parts(editor, record), what: `the policy ${name}`, path, record, events: {types: "policy/*", concerns: at => at === path.toLowerCase()},
@@ -90,6 +97,7 @@ async function editPage(name) {
 }
 
 export default function policiesPage(name, query) {
-  if (name) return editPage(name);
+  if (name) return query.view === "holders" ? holdersPage(name) : editPage(name);
+  if (query.view === "access") return accessPage(query);
   return query.new ? newPage() : overview();
 }

@@ -2,6 +2,7 @@
 #include "auth/approle/approle.h"
 
 #include "auth/approle/approle_private.h"
+#include "core/engine/policy_source.h"
 
 const struct token_alias approle_aliases[] = {
     {"policies", "token_policies"},
@@ -112,6 +113,7 @@ static const struct route approle_routes[] = {
 const struct engine approle_engine = {
     .type = "approle",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/", .alias_member = "role_id"}),
     .description = "",
     .routes = approle_routes,
     .renew = approle_renew,

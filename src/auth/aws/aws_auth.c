@@ -2,6 +2,7 @@
 #include "auth/aws/aws_auth.h"
 
 #include "auth/aws/aws_auth_private.h"
+#include "core/engine/policy_source.h"
 
 static const struct route routes[] = {
     {"login", OP_UPDATE, aws_auth_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS, "Log in with an AWS identity.",
@@ -46,6 +47,7 @@ static const struct unsupported unsupported[] = {
 const struct engine aws_auth_engine = {
     .type = "aws",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
     .description = "",
     .routes = routes,
     .revoke = aws_auth_revoke,

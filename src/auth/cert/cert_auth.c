@@ -2,6 +2,7 @@
 #include "auth/cert/cert_auth.h"
 
 #include "auth/cert/cert_private.h"
+#include "core/engine/policy_source.h"
 
 static const struct field crl_fields[] = {
     {"name", FIELD_STRING, "The name of the revocation list."},
@@ -47,6 +48,7 @@ static const struct unsupported unsupported[] = {
 const struct engine cert_engine = {
     .type = "cert",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "certs/", .route = "certs/"}),
     .description = "",
     .routes = routes,
     .revoke = cert_crl_round,

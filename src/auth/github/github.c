@@ -6,6 +6,7 @@
 #include "auth/github/github_private.h"
 #include "base/json.h"
 #include "core/engine/token_params.h"
+#include "core/engine/policy_source.h"
 
 static const struct token_alias aliases[] = {{"ttl", "token_ttl"}, {"max_ttl", "token_max_ttl"}, {0}};
 
@@ -126,6 +127,10 @@ static const struct route github_routes[] = {
 const struct engine github_engine = {
     .type = "github",
     .kind = ENGINE_AUTH,
+    .policy_sources =
+        POLICY_SOURCES({.storage = "config", .route = "config"},
+                       {.storage = "map/teams/", .route = "map/teams/", .member = "value", .base = "config"},
+                       {.storage = "map/users/", .route = "map/users/", .member = "value", .base = "config"}),
     .description = "",
     .routes = github_routes,
     .renew = github_renew,

@@ -3,6 +3,7 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "core/engine/token_params.h"
+#include "core/engine/policy_source.h"
 
 static const struct field config_fields[] = {
     {"jwt_validation_pubkeys", FIELD_LIST, "The public keys to verify tokens with, in PEM."},
@@ -99,6 +100,7 @@ static const struct route jwt_routes[] = {
 const struct engine jwt_engine = {
     .type = "jwt",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
     .description = "",
     .routes = jwt_routes,
     .renew = jwt_renew,
@@ -110,6 +112,7 @@ const struct engine jwt_engine = {
 const struct engine oidc_engine = {
     .type = "oidc",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
     .description = "",
     .routes = jwt_routes,
     .renew = jwt_renew,

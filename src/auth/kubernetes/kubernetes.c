@@ -3,6 +3,7 @@
 
 #include "auth/kubernetes/kubernetes_private.h"
 #include "core/engine/token_params.h"
+#include "core/engine/policy_source.h"
 
 static const struct field config_fields[] = {
     {"kubernetes_host", FIELD_LINE, "The address of the Kubernetes API, such as https://10.0.0.1:6443."},
@@ -61,6 +62,7 @@ static const struct route kubernetes_routes[] = {
 const struct engine kubernetes_engine = {
     .type = "kubernetes",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
     .description = "",
     .routes = kubernetes_routes,
     .renew = kubernetes_renew,

@@ -2,6 +2,7 @@
 #include "auth/ldap/ldap_auth.h"
 
 #include "auth/ldap/ldap_private.h"
+#include "core/engine/policy_source.h"
 
 static const struct field login_fields[] = {{"username", FIELD_STRING, "The username."},
                                             {"password", FIELD_STRING, "The user's password in the directory."},
@@ -42,6 +43,9 @@ static const struct unsupported unsupported[] = {
 const struct engine ldap_engine = {
     .type = "ldap",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "config", .route = "config"},
+                                     {.storage = "group/", .route = "groups/", .member = "policies", .base = "config"},
+                                     {.storage = "user/", .route = "users/", .member = "policies", .base = "config"}),
     .description = "",
     .routes = ldap_routes,
     .revoke = ldap_revoke,

@@ -13,6 +13,7 @@
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
+#include "core/engine/policy_source.h"
 
 static const struct field token_fields[] = {
     {"token", FIELD_SECRET, "The token."},
@@ -214,6 +215,7 @@ static const struct unsupported unsupported[] = {
 const struct engine token_engine = {
     .type = "token",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "roles/", .member = "allowed_policies"}),
     .description = "token based credentials",
     .routes = routes,
     .renew = token_role_renew,

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/token_params.h"
+#include "core/engine/policy_source.h"
 
 static const struct token_alias aliases[] = {
     {"policies", "token_policies"},
@@ -259,6 +260,7 @@ static const struct route userpass_routes[] = {
 const struct engine userpass_engine = {
     .type = "userpass",
     .kind = ENGINE_AUTH,
+    .policy_sources = POLICY_SOURCES({.storage = "user/", .route = "users/", .name_is_alias = true}),
     .description = "",
     .routes = userpass_routes,
     .renew = renew,

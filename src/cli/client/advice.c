@@ -5,6 +5,7 @@
 
 #include "cli/client/api.h"
 #include "cli/options.h"
+#include "http/http.h"
 
 static bool has_no_address(struct cli *cli)
 {
@@ -28,6 +29,13 @@ static bool looks_up_token(struct cli *cli)
 {
     return strcmp(cli->command->name, "token lookup") == 0 || strcmp(cli->command->name, "login") == 0 ||
            strcmp(cli->command->name, "whoami") == 0;
+}
+
+/* A refusal by policy has a longer text. */
+static bool has_bare_denial(struct cli *cli)
+{
+    const json_t *reply = cli_keep(cli, json_read(cli->body.data, cli->body.len));
+    return json_list_has(json_list_at(reply, "errors"), "permission denied");
 }
 
 /* Whether the server is to become a member of a cluster that there is, and not the first of a new one. */
@@ -86,6 +94,9 @@ static const struct {
      "mount a kv engine."},
     {403, "", looks_up_token,
      "the token has expired or was revoked, or it belongs to another server. Run \"coffer login\" to get a new one."},
+    {403, "", has_bare_denial,
+     "the token or login itself was refused. It may have expired or been revoked, be bound to other addresses, or "
+     "belong to somebody who is locked out. The audit log has the reason."},
     {403, "", NULL,
      "run \"coffer token lookup\" to see the token's policies, or this command with -output-policy to see the policy "
      "it requires."},
@@ -99,9 +110,25 @@ static const struct {
     {404, "no handler for route", NULL, "run \"coffer secrets list\" to see the mounted engines."},
 };
 
+/* The explanation comes with the refusal: asking for it would spend another use of a limited token. */
+static const char *advice_for_denial(struct cli *cli)
+{
+    const char *header = cli->status == 403 ? http_last_header(cli->http, "X-Coffer-Denial") : NULL;
+    const json_t *denial = header != NULL ? cli_keep(cli, json_read(header, strlen(header))) : NULL;
+    char *message = cli_printf(cli, "%s", json_str(denial, "message", ""));
+    if (*message == '\0')
+        return NULL;
+    for (char *at = message; *at != '\0'; at++)
+        if ((unsigned char)*at < ' ')
+            *at = '?';
+    if (strcmp(json_str(denial, "reason", ""), "no_rule") != 0)
+        return cli_printf(cli, "%s.", message);
+    return cli_printf(cli, "%s. Run this command with -output-policy to see the policy it requires.", message);
+}
+
 const char *advice_for(struct cli *cli)
 {
-    const char *failure = cli_printf(cli, "%s", buf_str(&cli->failure)), *advice = NULL;
+    const char *failure = cli_printf(cli, "%s", buf_str(&cli->failure)), *advice = advice_for_denial(cli);
     long status = cli->status; /* both are others when a row has asked the server */
     for (size_t i = 0; advice == NULL && i < sizeof table / sizeof *table; i++) {
         if (table[i].status == status && strstr(failure, table[i].words) != NULL &&

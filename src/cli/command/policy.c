@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "cli/client/api.h"
-#include "cli/command/policy_lint.h"
+#include "cli/command/policy.h"
 #include "cli/data/unicode.h"
 #include "cli/data_args.h"
 #include "cli/output/output.h"
+#include "config/policy_lint.h"
 
-/* Names of policies are lower case on the server. */
-static char *policy_name(struct cli *cli)
+char *policy_name_argument(struct cli *cli)
 {
     char *name = cli_trim_path(cli, cli->argv[0]);
     for (char *at = name; *at; at++)
@@ -36,7 +36,7 @@ static int policy_list(struct cli *cli)
 
 static int policy_read(struct cli *cli)
 {
-    const char *name = policy_name(cli);
+    const char *name = policy_name_argument(cli);
     json_t *secret, *policy;
     if (api_read(cli, cli_printf(cli, "sys/policies/acl/%s", name), NULL, &secret))
         return cli_fail(cli, "Error reading policy named %s", name);
@@ -60,23 +60,38 @@ static json_t *decode_policy(struct cli *cli, struct buf *file)
     return cli_keep(cli, policy);
 }
 
-static int policy_write(struct cli *cli)
+json_t *policy_read_file(struct cli *cli, const char *path)
 {
-    const char *name = policy_name(cli);
     struct buf file = BUF_INIT;
     struct err err = {0};
-    json_t *secret;
-    if (data_args_read_file(cli, cli->argv[1], &file, &err)) {
-        buf_close(&file);
-        return cli_refuse("Error opening policy file: %s", err_text(&err));
-    }
-    json_t *policy = decode_policy(cli, &file);
+    json_t *policy = NULL;
+    if (data_args_read_file(cli, path, &file, &err))
+        cli_refuse("Error opening policy file: %s", err_text(&err));
+    else if ((policy = decode_policy(cli, &file)) == NULL)
+        cli_refuse("Error reading policy: it is not valid UTF-8");
     buf_close(&file);
+    return policy;
+}
+
+void policy_print_lint(struct cli *cli, const char *text)
+{
+    json_t *reply = NULL;
+    if (api_preflight(cli, "sys/internal/ui/mounts", &reply) != OK)
+        reply = NULL;
+    const json_t *warnings = cli_keep(cli, policy_lint(text, json_map_at(json_map_at(reply, "data"), "secret")));
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        fprintf(stderr, "WARNING! %s\n", cli_text(json_array_get(warnings, i)));
+}
+
+static int policy_write(struct cli *cli)
+{
+    const char *name = policy_name_argument(cli);
+    json_t *policy = policy_read_file(cli, cli->argv[1]), *secret;
     if (policy == NULL)
-        return cli_refuse("Error reading policy: it is not valid UTF-8");
+        return EXIT_REMOTE;
     if (api_write(cli, cli_printf(cli, "sys/policies/acl/%s", name), json_pack("{s:O}", "policy", policy), &secret))
         return cli_fail(cli, "Error uploading policy");
-    policy_lint(cli, cli_text(policy));
+    policy_print_lint(cli, cli_text(policy));
     output_warnings(secret);
     if (strcmp(name, cli->argv[0]) != 0)
         fprintf(stderr, "Policy name was converted from \"%s\" to \"%s\"\n", cli->argv[0], name);
@@ -85,7 +100,7 @@ static int policy_write(struct cli *cli)
 
 static int policy_delete(struct cli *cli)
 {
-    const char *name = policy_name(cli);
+    const char *name = policy_name_argument(cli);
     json_t *reply;
     if (api_call(cli, "DELETE", cli_printf(cli, "sys/policies/acl/%s", name), NULL, NULL, &reply))
         return cli_fail(cli, "Error deleting %s", name);
@@ -115,8 +130,29 @@ const struct command policy_commands[] = {
      "$ coffer policy fmt aws-dynamic-read.hcl\n",
      NULL, 0, 0, 0},
     {"policy delete", policy_delete, "Delete a policy", "NAME",
-     "Deletes a policy. Tokens that have it lose its permissions immediately.\n\n"
+     "Deletes a policy. Its rules, also those that deny, stop applying immediately. \"coffer policy diff -delete\" "
+     "shows who is affected.\n\n"
      "$ coffer policy delete aws-dynamic-read\n",
      NULL, 1, 1, 0},
+    {"policy explain", policy_explain, "Explain why a request is allowed or refused", "OPERATION PATH [K=V...]",
+     "Names the rule that decides, without sending the request. OPERATION is read, list, scan, create, update, patch "
+     "or delete. Without options it is about your own token. Exits with 3 if the request would be refused.\n\n"
+     "$ coffer policy explain read secret/data/shop/db\n"
+     "$ coffer policy explain -entity=ann -policy=shop update secret/data/shop/db\n",
+     policy_explain_options, 2, ARGS_ANY, COMMAND_FORMAT},
+    {"policy who-can", policy_who_can, "List who may send a request", "OPERATION PATH",
+     "Lists the groups, entities, login roles and tokens whose policies allow it, and what the list cannot cover.\n\n"
+     "$ coffer policy who-can read secret/data/shop/db\n",
+     policy_limit_option, 2, 2, COMMAND_FORMAT},
+    {"policy holders", policy_holders, "List who has a policy", "NAME",
+     "Lists the groups, entities, login roles and tokens that have a policy, directly or through a group.\n\n"
+     "$ coffer policy holders shop\n",
+     policy_limit_option, 1, 1, COMMAND_FORMAT},
+    {"policy diff", policy_diff, "Show who would gain and lose access by a change", "NAME [FILE]",
+     "Compares the stored policy with FILE for everybody who has it, together with their other policies. Nothing is "
+     "changed. The paths are samples, not a proof.\n\n"
+     "$ coffer policy diff shop shop.hcl\n"
+     "$ coffer policy diff -delete shop\n",
+     policy_diff_options, 1, 2, COMMAND_FORMAT},
     {0},
 };

@@ -12,6 +12,7 @@
 #include "base/json_text.h"
 #include "core/engine/internal.h"
 #include "core/engine/request.h"
+#include "core/engine/denial.h"
 
 #define SHORT_BODY (256 << 10)
 
@@ -115,6 +116,12 @@ int reply_bytes(struct request *req, const char *media_type, const struct buf *b
 void reply_status(struct request *req, int http_status)
 {
     req->http_status = http_status;
+}
+
+int request_deny(struct request *req, const char *reason)
+{
+    req->denial_reason = reason;
+    return fail(req, ERR_DENIED, "permission denied");
 }
 
 void reply_header(struct request *req, const char *name, const char *value)

@@ -6,6 +6,7 @@
 
 #include "base/cidr.h"
 #include "base/json.h"
+#include "core/engine/denial.h"
 
 enum param_kind { PARAM_SECONDS, PARAM_COUNT, PARAM_LIST, PARAM_BOOL, PARAM_TYPE };
 
@@ -299,5 +300,5 @@ void token_params_limits(const json_t *record, struct renew_terms *renewal)
 
 int login_check_address(struct request *req, const json_t *cidrs)
 {
-    return cidr_list_has(cidrs, req->remote_addr) ? OK : fail(req, ERR_DENIED, "permission denied");
+    return cidr_list_has(cidrs, req->remote_addr) ? OK : request_deny(req, "bound_cidr");
 }

@@ -61,6 +61,7 @@ void request_forget(struct request *req)
     pipeline->route_rc = OK;
     pipeline->wrapping = NULL;
     pipeline->rewraps = NULL;
+    pipeline->denial_header = NULL;
     if (pipeline->is_handled)
         req->n_headers = pipeline->n_early_headers;
     if (pipeline->use_is_taken)
@@ -166,6 +167,12 @@ static struct request *preview(struct core *core, enum operation operation, cons
     request_let_go(req);
     *ret_result = result;
     return req;
+}
+
+struct request *request_routed(struct core *core, enum operation operation, const char *path)
+{
+    enum step_result result;
+    return preview(core, operation, "", path, NULL, NULL, STEP_route, &result);
 }
 
 int request_preview(struct core *core, enum operation operation, const char *namespace, const char *path,

@@ -18,6 +18,8 @@
 #include "core/engine/router.h"
 #include "core/pipeline/wrapping.h"
 #include "core/records/token/token.h"
+#include "core/engine/denial.h"
+#include "core/pipeline/verdict.h"
 
 /* What has no envelope has no sentence either when it is asked otherwise. sys/health/ is a list of sys/health. */
 static bool is_silent_path(struct request *req, const struct route *routes, const char *path)
@@ -207,10 +209,14 @@ enum step_result step_read(struct request *req)
 static int take_token(struct request *req)
 {
     int rc = token_lookup(req, req->client_token, &req->token);
+    if (rc == ERR_DENIED)
+        return request_deny(req, "token_invalid");
     if (rc == OK && req->token->num_uses != 0 && req->epoch == 0)
         return fail(req, ERR_STANDBY,
                     "this node is a standby, and does not accept tokens with a limited number of uses");
-    return rc == OK ? token_use(req, req->token) : rc;
+    if (rc == OK)
+        rc = token_use(req, req->token);
+    return rc == ERR_DENIED ? request_deny(req, "bound_cidr") : rc;
 }
 
 static enum step_result authenticate(struct request *req)
@@ -225,7 +231,7 @@ static enum step_result authenticate(struct request *req)
         route_has_path(request_routes(req), req->mount_relative, ROUTE_UNAUTH))
         return failed(req, fail(req, ERR_UNSUPPORTED, "unsupported operation"));
     if (req->client_token == NULL || req->client_token[0] == '\0')
-        return failed(req, fail(req, ERR_DENIED, "permission denied"));
+        return failed(req, request_deny(req, "token_missing"));
     if (!req->pipeline->use_is_taken)
         rc = take_token(req);
     if (rc == OK)
@@ -254,25 +260,26 @@ enum step_result step_authenticate(struct request *req)
     return rc == OK ? result : failed(req, rc);
 }
 
-static int deny(struct request *req)
+static int find_acl(struct request *req, const char *path, struct acl **ret_acl)
 {
-    /* The form that clients know of a refusal by policy. */
-    return fail(req, ERR_DENIED, "1 error occurred:\n\t* permission denied\n\n");
+    if (!namespace_is_within(req->namespace, req->token->namespace))
+        return request_deny_by_policy(req, "namespace");
+    int rc = policy_acl(req, req->token, path, ret_acl);
+    if (rc == ERR_DENIED && req->denial_reason == NULL)
+        req->denial_reason = "entity_disabled";
+    return rc;
 }
 
 /* A plugin is not asked whether something exists for a caller who may neither create nor update it. */
 static int check_may_write(struct request *req)
 {
-    struct acl *acl;
+    struct acl *acl = NULL;
     const char *path = request_guarded_path(req);
-    if (!namespace_is_within(req->namespace, req->token->namespace))
-        return deny(req);
-    int rc = policy_acl(req, req->token, path, &acl);
-    if (rc != OK)
-        return rc;
-    bool may_write = (acl_capabilities(acl, path, false) & (CAP_CREATE | CAP_UPDATE | CAP_ROOT)) != 0;
+    int rc = find_acl(req, path, &acl);
+    if (rc == OK && (acl_capabilities(acl, path, false) & (CAP_CREATE | CAP_UPDATE | CAP_ROOT)) == 0)
+        rc = request_deny_by_acl(req, acl, path, request_verdict(req, acl, path, req->operation));
     acl_unref(acl);
-    return may_write ? OK : deny(req);
+    return rc;
 }
 
 static int find_create_or_update(struct request *req)
@@ -346,12 +353,6 @@ static bool allows(struct acl_verdict verdict, bool needs_sudo)
     return verdict.allowed && (verdict.sudo || !needs_sudo);
 }
 
-/* No rule denies the path, and none allows it with limits that this request exceeds. */
-static bool is_unregulated(const struct acl *acl, const char *path, struct acl_verdict verdict)
-{
-    return verdict.granted_by == NULL && !(acl_capabilities(acl, path, false) & CAP_UPDATE);
-}
-
 int request_would_be_allowed(struct request *req, enum operation operation, const char *path, const json_t *body,
                              bool *ret_allowed)
 {
@@ -372,22 +373,14 @@ int request_would_be_allowed(struct request *req, enum operation operation, cons
 
 static int check_policies(struct request *req)
 {
-    struct acl *acl;
+    struct acl *acl = NULL;
     const char *path = request_guarded_path(req);
-    if (!namespace_is_within(req->namespace, req->token->namespace))
-        return deny(req);
-    int rc = policy_acl(req, req->token, path, &acl);
+    int rc = find_acl(req, path, &acl);
     if (rc != OK)
         return rc;
-    const struct acl_request question = {.operation = req->operation,
-                                         .path = path,
-                                         .body = req->data,
-                                         .fields = req->route != NULL ? req->route->fields : NULL,
-                                         .wrap_ttl_s = req->wrap_ttl_s};
-    struct acl_verdict verdict = acl_decide(acl, &question);
-    bool is_left_to_handler = has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(acl, path, verdict);
-    if (!is_left_to_handler && !allows(verdict, has_flag(req, ROUTE_SUDO)))
-        rc = deny(req);
+    struct acl_verdict verdict = request_verdict(req, acl, path, req->operation);
+    if (!verdict.allowed)
+        rc = request_deny_by_acl(req, acl, path, verdict);
     else if (verdict.granted_by != NULL && !has_flag(req, ROUTE_CHECKS_RIGHTS)) /* its handler may still refuse */
         req->granted_by = arena_strdup(&req->arena, verdict.granted_by);
     if (verdict.names_filter != NULL)

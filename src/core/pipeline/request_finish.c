@@ -212,6 +212,8 @@ enum step_result step_respond(struct request *req)
     bool may_be_silent = req->rc == ERR_NOTFOUND || req->rc == ERR_UNSUPPORTED;
     if (req->rc != OK && req->err.text[0] == '\0' && !may_be_silent)
         fail(req, req->rc, "%s", err_default_text(req->rc));
+    if (req->rc == ERR_DENIED && req->pipeline->denial_header != NULL)
+        reply_header(req, "X-Coffer-Denial", req->pipeline->denial_header);
     explain_failed_commit(req);
     say_what_is_known(req);
     txn_free(req->txn);

@@ -45,6 +45,7 @@ struct pipeline {
     int route_rc;                                           /* why there is no route */
     struct token *wrapping;                                 /* of ROUTE_WRAPPING: the token that the request is about */
     const struct wrapped *rewraps;                          /* the answer was wrapped before; see wrapping.h */
+    const char *denial_header;                              /* see request_deny_by_acl() */
 };
 
 /*
@@ -86,6 +87,9 @@ enum step_result step_respond(struct request *req);
 
 /* request_reset(), and the same for what the steps have found. */
 void request_forget(struct request *req);
+
+/* A new request that has found its namespace and route, or has failed with its rc. path: a whole one. */
+struct request *request_routed(struct core *core, enum operation operation, const char *path);
 
 /* It does not hold up a hand-over of leadership any more. */
 void request_let_go(struct request *req);

@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
+from lib import settings
 from lib.process import wait_for
 
 pytestmark = pytest.mark.quick
@@ -150,7 +151,7 @@ def test_a_refusal_by_policy_is_told_from_others(audited):
     audited.client(token).read("kv/not-mine").refused(403)
     for kind in ("request", "response"):
         [entry] = of_path(audited, "kv/not-mine", kind)
-        assert entry["auth"]["policy_results"] == {"allowed": False}
+        assert entry["auth"]["policy_results"] == {"allowed": False, **({"reason": "no_rule"} if settings.SERVER == "coffer" else {})}
 
 
 def test_the_entry_is_on_disk_before_the_client_has_its_answer(audited):

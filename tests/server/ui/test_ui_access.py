@@ -21,7 +21,8 @@ PERSON = "<id>"  # of the entity that has logged in
 PAGES = {
     "secrets": "Secrets engines", "kv/secret/": "app/", "kv/secret/app/db": "Version 1", "kv/secret/app/db?edit=1": "Add a field",
     "kv/secret/app/db?view=versions": "Settings of this secret", "kv/secret/?new=1": "New secret", "enable/secret": "Databases", "enable/secret?type=kv": "Keep earlier",
-    "mount/secret/": "Disable secret/", "unwrap": "Open a secret", "leases": "in use now", "logins": "token/", "policies": "default", "policies/default": "Paths that exist here", "people": "People", "people/groups": "Groups",
+    "mount/secret/": "Disable secret/", "unwrap": "Open a secret", "leases": "in use now", "logins": "token/", "policies": "default", "policies/?view=access&path=secret/data/a": "Found",
+    "policies/default": "Paths that exist here", "people": "People", "people/groups": "Groups",
     "people/applications": "Applications", "people/new": "New person", "people/group/": "New group", "namespaces": "New namespace", "cluster": "Nodes", "paths/sys/": "All settings", "paths/sys/?at=/mounts/{path}": "Enable a secrets engine",
     "pki/authority/": "Issue a certificate", "transit/cipher/": "New key", "transit/cipher/letters": "Decrypt", "ssh/shell/": "Create the authority", "aws/cloudy/": "no roles yet",
     "people/user/userpass/bob": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",

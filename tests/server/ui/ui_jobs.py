@@ -178,7 +178,6 @@ ENGINES = {
 # ---- Access ----
 
 POLICY, READ, DENY = "sys/policies/acl/$name", rules({"a": "read"}), rules({"a": "deny"})
-TRYING = {"sys/policies/acl/try-*": "create update delete", "auth/token/create": "update sudo", "auth/token/revoke-accessor": "update", "sys/capabilities": "update"}
 USER, ENTITY, GROUP = "auth/userpass/users/$name", "identity/entity/id/$id", "identity/group/id/$id"
 A_USER, AN_ENTITY, A_GROUP = [put(USER, password="old")], [put("identity/entity", name="$name")], [put("identity/group", name="$name")]
 OIDC_ROLE, CLAIMS = "auth/oidc/role/$name", {"user_claim": "sub", "allowed_redirect_uris": "http://localhost:8250/oidc/callback"}
@@ -195,7 +194,7 @@ ACCESS = {
         POLICY, {"policy": DENY}, {}, {"policy": f"{READ} # mine"}, made_in="pages/policies:editPage", given=[put(POLICY, policy=READ)], page="policies/$name",
         steps=[write("Policy", " # mine"), press("Save")], cleanup=[delete(POLICY)]),
     "try a policy": Job(
-        made_in="pages/policies/help:trial", given=[put(POLICY, policy=rules({"a": "scan"}))], rights={POLICY: "read", **TRYING}, page="policies/$name", steps=[fill(tried="a"), press("Try")],
+        made_in="pages/policies/help:trial", given=[put(POLICY, policy=rules({"a": "scan"}))], rights={POLICY: "read"}, page="policies/$name", steps=[fill(tried="a"), press("Try")],
         says="Try\nscan", colleague=[put(POLICY, policy=DENY)], warns="Try\nscan", cleanup=[delete(POLICY)]),
     "delete a policy": deletion(POLICY, "the policy $name", {"policy": DENY}, made_in="pages/policies:editPage", given=[put(POLICY, policy=READ)], page="policies/$name", cleanup=[delete(POLICY)]),
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // What helps to write a policy: the line of a mistake, the paths that exist here, and a trial.
-import {mounts as enabled, read, remove, write} from "../../base/api.js";
+import {mounts as enabled, read, write} from "../../base/api.js";
 import {h} from "../../base/dom.js";
 import {badge, button, choice, field, panel} from "../../base/parts.js";
-import {may} from "../../base/rights.js";
 
 /** The line that an error is about: the server tells it, or the path whose rule is wrong. */
 function lineOf(message, text) {
@@ -57,20 +56,7 @@ async function help(editor) {
   return panel("Paths that exist here", field("Engine", mount, "Click a path to write a rule for it"), list);
 }
 
-/** What the text would allow: asked of the server with a token that has nothing but this, for a moment. */
-async function tried(policy, path) {
-  const name = `try-${crypto.getRandomValues(new Uint32Array(2)).join("-")}`;
-  let accessor;
-  await write(`sys/policies/acl/${name}`, {policy, ttl: "60s"}); // it ends by itself if the tab is closed meanwhile
-  try {
-    const {auth} = await write("auth/token/create", {policies: [name], no_default_policy: true, ttl: "60s", renewable: false});
-    accessor = auth.accessor;
-    return (await write("sys/capabilities", {token: auth.client_token, paths: [path]})).data[path];
-  } finally {
-    if (accessor) await write("auth/token/revoke-accessor", {accessor});
-    await remove(`sys/policies/acl/${name}`);
-  }
-}
+const tried = async (policy, path) => (await write("sys/policies/lint", {policy, path})).data.capabilities;
 
 function trial(editor) {
   const path = h("input", {name: "tried", placeholder: "secret/data/my-app/database", autocomplete: "off", spellcheck: false});
@@ -83,10 +69,4 @@ function trial(editor) {
     }), said));
 }
 
-/** All of them. Without "sudo", a token can give another only the policies that it has itself. */
-const TRIAL_NEEDS = ["write sys/policies/acl/try-*", "delete sys/policies/acl/try-*", "sudo auth/token/create", "update sys/capabilities", "update auth/token/revoke-accessor"];
-
-export async function helpFor(editor) {
-  const [rights, paths] = await Promise.all([Promise.all(TRIAL_NEEDS.map(may)), help(editor)]);
-  return h("aside", {ariaLabel: "Help"}, !rights.includes(false) && trial(editor), paths);
-}
+export const helpFor = async editor => h("aside", {ariaLabel: "Help"}, trial(editor), await help(editor));

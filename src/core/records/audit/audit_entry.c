@@ -70,13 +70,23 @@ static void add_accessor(const struct audit_format *format, struct buf *out, con
 
 /* ---- Who asks ---- */
 
+static void put_denial(struct buf *out, const struct request *req)
+{
+    static const char *const details[] = {"parameter", "policies", "rule"};
+    buf_puts(out, "{\"allowed\":false");
+    add_text(out, "reason", req->denial_reason);
+    for (size_t i = 0; i < sizeof details / sizeof details[0]; i++)
+        add_value(out, details[i], json_object_get(req->denial_rule, details[i]));
+    buf_puts(out, "}");
+}
+
 static void add_policy_results(struct buf *out, const struct request *req)
 {
     if (req->granted_by == NULL && req->rc != ERR_DENIED)
         return;
     json_put_name(out, "policy_results");
     if (req->granted_by == NULL) {
-        buf_puts(out, "{\"allowed\":false}");
+        put_denial(out, req);
         return;
     }
     buf_puts(out, "{\"allowed\":true,\"granting_policies\":[{");
@@ -122,7 +132,11 @@ static void add_asker(const struct audit_format *format, struct buf *out, const 
     const struct token *token = req->token;
     json_put_name(out, "auth");
     if (token == NULL) {
-        buf_puts(out, "{\"token_type\":\"default\"}");
+        buf_puts(out, "{");
+        if (req->denial_reason != NULL)
+            add_policy_results(out, req);
+        json_add_text(out, "token_type", "default");
+        buf_puts(out, "}");
         return;
     }
     buf_puts(out, "{");

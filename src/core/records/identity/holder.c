@@ -11,6 +11,7 @@
 #include "core/engine/request.h"
 #include "core/records/token/token.h"
 #include "core/records/namespace/namespace_former.h"
+#include "core/engine/denial.h"
 
 static int find(struct request *req, const char *id, const json_t **ret_entity)
 {
@@ -92,7 +93,8 @@ int holder_login(struct request *req, const struct mount *mount, const char *ali
     if (rc != OK)
         return rc;
     *ret_id = json_str(entry, "of", "");
-    return check(req, *ret_id, &entity);
+    rc = check(req, *ret_id, &entity);
+    return rc == ERR_DENIED ? request_deny(req, "entity_disabled") : rc;
 }
 
 /* ---- What an entity may do ---- */
@@ -177,6 +179,12 @@ static int policies_of(struct request *req, const json_t *entity, json_t **ret_p
     }
     json_decref(all);
     return rc;
+}
+
+int holder_record_policies(struct request *req, const json_t *entity, json_t **ret_policies)
+{
+    *ret_policies = NULL;
+    return policies_of(req, entity, ret_policies);
 }
 
 int holder_policies(struct request *req, const char *entity_id, json_t **ret_policies)

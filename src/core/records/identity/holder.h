@@ -35,6 +35,9 @@ int holder_policies(struct request *req, const char *entity_id, json_t **ret_pol
 /* The same for who uses them. ERR_DENIED, said, when the entity is gone or disabled. "" is nobody, who has none. */
 int holder_rights(struct request *req, const char *entity_id, json_t **ret_policies) MUST_CHECK;
 
+/* Like holder_policies(), for a record that need not be stored. */
+int holder_record_policies(struct request *req, const json_t *entity, json_t **ret_policies) MUST_CHECK;
+
 /*
  * The groups that an entity is in: id → record. ret_direct: those that it is a member of; ret_inherited: those above
  * them. New references.

@@ -100,7 +100,34 @@ const char *policy_fold_path(struct arena *arena, const char *path, size_t n_seg
 /* Of a directory: as many as it has slashes. */
 size_t policy_count_segments(const char *path);
 
+/* Why a request is refused. */
+enum acl_reason {
+    ACL_ALLOWED,
+    ACL_NO_RULE,
+    ACL_DENIED,
+    ACL_TEMPLATE, /* a rule for the path has a template that cannot be filled */
+    ACL_MISSING_CAPABILITY,
+    ACL_NEEDS_SUDO,
+    ACL_PARAMETER,
+    ACL_WRAPPING,
+    ACL_PAGE_LIMIT,
+};
+
+/* The rule has the capability: the same request could succeed with other parameters or wrapping. */
+static inline bool acl_reason_is_restriction(enum acl_reason reason)
+{
+    return reason == ACL_PARAMETER || reason == ACL_WRAPPING || reason == ACL_PAGE_LIMIT;
+}
+
+struct acl_rule;
+struct acl_closure;
+
 struct acl_verdict {
+    enum acl_reason reason;
+    /* What decided, for policy_explain.h. Each may be NULL; valid as long as the ACL and the request's body. */
+    const struct acl_rule *rule;
+    const struct acl_closure *closure;
+    const char *parameter;
     bool allowed;
     bool sudo;              /* has the sudo capability there */
     const char *granted_by; /* name of a policy whose rule decided; lives as long as the acl; or NULL */

@@ -7,12 +7,6 @@
 
 #include "core/records/policy/policy_private.h"
 
-/* A rule, and the name of the policy that has it. */
-struct acl_source {
-    const struct rule *rule;
-    const char *policy;
-};
-
 /* An empty list stands for any value, and so does the union of it with another. */
 static void merge_values(json_t **slot, json_t *more)
 {

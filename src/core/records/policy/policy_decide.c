@@ -62,7 +62,7 @@ json_t *acl_event_types(const struct acl *acl, const char *path)
     return acl->is_root ? json_pack("[s]", "*") : types != NULL ? json_deep_copy(types) : json_array();
 }
 
-static unsigned capability_for(enum operation operation)
+unsigned capability_for(enum operation operation)
 {
     static const unsigned needed[] = {
         [OP_READ] = CAP_READ,     [OP_LIST] = CAP_LIST,    [OP_CREATE] = CAP_CREATE,
@@ -92,18 +92,20 @@ static bool page_allowed(const struct rule_limits *limits, const json_t *body)
     return is_within || strcmp(json_str(body, "limit", ""), "max") == 0;
 }
 
-static bool limits_allow(const struct rule_limits *limits, const struct acl_request *request)
+static enum acl_reason check_limits(const struct rule_limits *limits, const struct acl_request *request,
+                                    const char **parameter)
 {
     enum operation operation = request->operation;
     if (!wrapping_allowed(limits, request->wrap_ttl_s))
-        return false;
+        return ACL_WRAPPING;
     if (operation_lists(operation))
-        return limits->page_limit == 0 || page_allowed(limits, request->body);
+        return limits->page_limit == 0 || page_allowed(limits, request->body) ? ACL_ALLOWED : ACL_PAGE_LIMIT;
     if (limits->allowed == NULL && limits->denied == NULL && limits->required == NULL)
-        return true;
+        return ACL_ALLOWED;
     bool has_parameters =
         operation == OP_READ || operation == OP_CREATE || operation == OP_UPDATE || operation == OP_PATCH;
-    return !has_parameters || parameters_allowed(limits, request->fields, request->body);
+    *parameter = has_parameters ? parameter_refused(limits, request->fields, request->body) : NULL;
+    return *parameter == NULL ? ACL_ALLOWED : ACL_PARAMETER;
 }
 
 static const char *granter(const struct acl_rule *rule, unsigned capability)
@@ -123,7 +125,7 @@ static struct acl_verdict intersect(struct acl_verdict verdict, struct acl_verdi
     if (verdict.names_filter == NULL)
         verdict.names_filter = ceiling.names_filter;
     else if (ceiling.names_filter != NULL && strcmp(verdict.names_filter, ceiling.names_filter) != 0)
-        return (struct acl_verdict){0};
+        return (struct acl_verdict){.reason = ACL_TEMPLATE, .rule = ceiling.rule};
     if (ceiling.page_limit > 0 && (verdict.page_limit == 0 || ceiling.page_limit < verdict.page_limit))
         verdict.page_limit = ceiling.page_limit;
     return verdict;
@@ -140,14 +142,18 @@ struct acl_verdict acl_decide(const struct acl *acl, const struct acl_request *r
     const struct acl_closure *closure =
         acl->n_closures > 0 ? closure_find(acl, path, operation_lists(operation)) : NULL;
     if (closure != NULL)
-        return (struct acl_verdict){.granted_by = closure->policy};
+        return (struct acl_verdict){.reason = ACL_TEMPLATE, .closure = closure, .granted_by = closure->policy};
     const struct acl_rule *rule = matcher_find(&acl->matcher, path, operation_lists(operation));
     unsigned needed = capability_for(operation);
-    struct acl_verdict verdict = {0};
+    struct acl_verdict verdict = {.reason = ACL_NO_RULE, .rule = rule};
     if (rule == NULL)
         return verdict;
     verdict.sudo = (rule->capabilities & CAP_SUDO) != 0;
-    verdict.allowed = (rule->capabilities & needed) != 0 && limits_allow(&rule->limits, request);
+    if (rule->capabilities & needed)
+        verdict.reason = check_limits(&rule->limits, request, &verdict.parameter);
+    else
+        verdict.reason = rule->capabilities == CAP_DENY ? ACL_DENIED : ACL_MISSING_CAPABILITY;
+    verdict.allowed = verdict.reason == ACL_ALLOWED;
     verdict.granted_by = granter(rule, verdict.allowed ? needed : CAP_DENY);
     if (operation_lists(operation)) {
         verdict.names_filter = json_string_value(rule->limits.names_filter);

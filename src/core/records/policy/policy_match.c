@@ -191,6 +191,19 @@ const struct acl_rule *matcher_find(const struct matcher *matcher, const char *p
     return has_slash ? find_wild_list(matcher, path, len) : find_wild(matcher, path, len);
 }
 
+static bool fits(const struct rule_pattern *pattern, const char *path, size_t len)
+{
+    if (pattern->kind == RULE_SEGMENTS)
+        return segments_fit(pattern, path, len);
+    return is_prefix_of(pattern, path, len) && (pattern->is_prefix || pattern->len == len);
+}
+
+bool pattern_matches(const struct rule_pattern *pattern, const char *path, bool as_list)
+{
+    size_t len = strlen(path);
+    return fits(pattern, path, len) || (as_list && len > 0 && path[len - 1] == '/' && fits(pattern, path, len - 1));
+}
+
 static void count_kinds(const struct acl_rule *rules, size_t n, size_t counts[RULE_SEGMENTS + 1])
 {
     for (size_t i = 0; i < n; i++)

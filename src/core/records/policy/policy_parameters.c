@@ -73,7 +73,7 @@ static bool keeps_to_synonym(const struct rule_limits *limits, const struct fiel
     return json_array_size(allowed) == 0 || value_is_allowed(allowed, field, value);
 }
 
-static bool values_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *object)
+static const char *refused_value(const struct rule_limits *limits, const struct field *fields, const json_t *object)
 {
     const char *name;
     json_t *value;
@@ -81,53 +81,57 @@ static bool values_allowed(const struct rule_limits *limits, const struct field 
     {
         const struct field *field = field_find(fields, name);
         if (!keeps_to_lists(limits, name, field, value))
-            return false;
+            return name;
         for (size_t i = 0; field != NULL && i < sizeof synonyms / sizeof synonyms[0]; i++)
             if (!keeps_to_synonym(limits, fields, name, &synonyms[i], value))
-                return false;
+                return name;
     }
-    return true;
+    return NULL;
 }
 
-static bool batch_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *body)
+static const char *refused_in_batch(const struct rule_limits *limits, const struct field *fields, const json_t *body)
 {
     const json_t *items = field_find(fields, BATCH) != NULL ? json_object_get(body, BATCH) : NULL;
-    for (size_t i = 0; i < json_array_size(items); i++)
-        if (!values_allowed(limits, fields, json_array_get(items, i)))
-            return false;
-    return true;
+    const char *name = NULL;
+    for (size_t i = 0; name == NULL && i < json_array_size(items); i++)
+        name = refused_value(limits, fields, json_array_get(items, i));
+    return name;
 }
 
-static bool names_allowed(const struct rule_limits *limits, const json_t *body)
+static const char *refused_name(const struct rule_limits *limits, const json_t *body)
 {
     const char *name;
     json_t *value;
     if (json_object_size(body) > 0 && json_object_get(limits->denied, "*") != NULL)
-        return false;
+        return json_object_iter_key(json_object_iter((json_t *)body));
     if (json_object_size(limits->allowed) == 0 || json_object_get(limits->allowed, "*") != NULL)
-        return true;
+        return NULL;
     json_object_foreach((json_t *)body, name, value)
     {
         if (listed_for(limits->allowed, name) == NULL)
-            return false;
+            return name;
     }
-    return true;
+    return NULL;
 }
 
-static bool has_required(const struct rule_limits *limits, const struct field *fields, const json_t *body)
+static const char *first_missing(const struct rule_limits *limits, const struct field *fields, const json_t *body)
 {
     for (size_t i = 0; i < json_array_size(limits->required); i++) {
         const char *name = json_string_value(json_array_get(limits->required, i));
         const json_t *value = json_object_get(body, name);
         const struct field *field = field_find(fields, name);
         if (value == NULL || (field != NULL && field_ignores(field->type, value)))
-            return false;
+            return name;
     }
-    return true;
+    return NULL;
 }
 
-bool parameters_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *body)
+const char *parameter_refused(const struct rule_limits *limits, const struct field *fields, const json_t *body)
 {
-    return has_required(limits, fields, body) && names_allowed(limits, body) && values_allowed(limits, fields, body) &&
-           batch_allowed(limits, fields, body);
+    const char *name = first_missing(limits, fields, body);
+    if (name == NULL)
+        name = refused_name(limits, body);
+    if (name == NULL)
+        name = refused_value(limits, fields, body);
+    return name != NULL ? name : refused_in_batch(limits, fields, body);
 }

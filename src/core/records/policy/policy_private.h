@@ -72,6 +72,8 @@ bool pattern_touches(const struct rule_pattern *pattern, const char *prefix);
 
 /* The record, expired or not. ERR_NOTFOUND without a sentence. */
 int policy_record_load(struct request *req, const char *name, struct policy_record *ret_record) MUST_CHECK;
+/* ERR_INVALID, with a message, if the record could not be written. */
+int policy_record_check(struct request *req, const struct policy_record *record) MUST_CHECK;
 /* Never changes: root, and the one of wrapping tokens. */
 bool policy_is_builtin(const char *name);
 bool policy_name_is_valid(const char *name);
@@ -94,6 +96,9 @@ void acl_keep(const struct buf *key, struct acl *acl);
 /* ---- policy_rights.c ---- */
 
 void rights_cache_clear(void);
+/* The two steps of policy_acl(), in the token's namespace, without caching anything that is about one entity. */
+int rights_unfilled(struct request *req, struct token *token, struct acl **ret_acl) MUST_CHECK;
+int rights_fill(struct request *req, const char *entity_id, struct acl **acl) MUST_CHECK;
 
 /* ---- policy_match.c ---- */
 
@@ -126,11 +131,17 @@ void matcher_build(struct matcher *matcher, struct arena *arena, const struct ac
 const struct acl_rule *matcher_find(const struct matcher *matcher, const char *path, bool as_list);
 /* The one whose pattern wins on a path that both fit; a, if they have the same. Either may be NULL. */
 const struct acl_rule *matcher_better(const struct acl_rule *a, const struct acl_rule *b);
+/* Whether the pattern matches, even if another rule would win. */
+bool pattern_matches(const struct rule_pattern *pattern, const char *path, bool as_list);
 
 /* ---- policy_parameters.c ---- */
 
-/* Whether the body keeps to required_parameters, allowed_parameters and denied_parameters. */
-bool parameters_allowed(const struct rule_limits *limits, const struct field *fields, const json_t *body);
+/* The name of a parameter that violates required_, allowed_ or denied_parameters; NULL if none does. */
+const char *parameter_refused(const struct rule_limits *limits, const struct field *fields, const json_t *body);
+
+/* ---- policy_decide.c ---- */
+
+unsigned capability_for(enum operation operation);
 
 /* ---- policy_values.c: listed is an array of a rule, not empty; field is NULL for a value that is taken as it is ----
  */
@@ -151,6 +162,12 @@ const char *closure_glob(struct arena *arena, const char *path);
 const struct acl_closure *closure_find(const struct acl *acl, const char *path, bool as_list);
 
 /* ---- policy_acl.c ---- */
+
+/* A rule, and the name of the policy that has it. */
+struct acl_source {
+    const struct rule *rule;
+    const char *policy;
+};
 
 /* What the rules of a token's policies come to. Immutable once made; policy.h has what is done with one. */
 struct acl {

@@ -127,7 +127,7 @@ static int check_keywords(struct request *req, const struct policy *policy)
     return OK;
 }
 
-static int check(struct request *req, const struct policy_record *record)
+int policy_record_check(struct request *req, const struct policy_record *record)
 {
     struct err err = {0};
     struct policy *policy;
@@ -175,7 +175,7 @@ static int store(struct request *req, const struct policy_record *record)
 int policy_write(struct request *req, const struct policy_record *record, const int64_t *cas)
 {
     struct policy_record there = {0}, next = *record;
-    int rc = check(req, record);
+    int rc = policy_record_check(req, record);
     if (rc == OK)
         rc = policy_read(req, record->name, &there);
     if (rc == OK || rc == ERR_NOTFOUND)
@@ -187,7 +187,7 @@ int policy_write(struct request *req, const struct policy_record *record, const 
 
 int policy_take_over(struct request *req, const struct policy_record *record)
 {
-    int rc = check(req, record);
+    int rc = policy_record_check(req, record);
     return rc == OK ? store(req, record) : rc;
 }
 

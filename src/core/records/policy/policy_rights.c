@@ -280,6 +280,20 @@ static int find_filled_acl(struct request *req, const char *entity_id, struct bu
     return rc;
 }
 
+int rights_unfilled(struct request *req, struct token *token, struct acl **ret_acl)
+{
+    struct buf key = BUF_INIT;
+    int rc = make_acl(req, token, &key, ret_acl);
+    buf_close(&key);
+    return rc;
+}
+
+int rights_fill(struct request *req, const char *entity_id, struct acl **acl)
+{
+    struct buf no_key = BUF_INIT;
+    return fill_acl(req, entity_id, &no_key, acl);
+}
+
 /* As the token's own namespace has them. */
 static int acl_at_home(struct request *req, struct token *token, const char *path, struct acl **ret_acl)
 {

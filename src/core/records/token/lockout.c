@@ -11,6 +11,7 @@
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "core/records/mount/mount.h"
+#include "core/engine/denial.h"
 
 #define ALIAS_MAX 256 /* kept of a name, to be shown */
 
@@ -180,7 +181,7 @@ static int64_t failures(const struct request *req, const struct rules *rules, co
 
 static int refuse_locked(struct request *req)
 {
-    return fail(req, ERR_DENIED, "permission denied");
+    return request_deny(req, "locked_out");
 }
 
 /* ---- For handlers: engine.h ---- */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/command/policy_lint.h"
+#include "config/policy_lint.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "cli/client/api.h"
+#include "base/arena.h"
+#include "base/json.h"
 #include "config/hcl.h"
 
 struct rule {
@@ -16,32 +16,32 @@ struct rule {
 
 /* Each check returns why the rule never matches, or NULL. */
 
-static const char *check_quotes(struct cli *cli, const struct rule *rule)
+static const char *check_quotes(struct arena *arena, const struct rule *rule)
 {
-    (void)cli;
+    (void)arena;
     return strstr(rule->path, "“") != NULL || strstr(rule->path, "”") != NULL
                ? "the typographic quotes count as part of the path. Use straight ones"
                : NULL;
 }
 
-static const char *check_wildcard(struct cli *cli, const struct rule *rule)
+static const char *check_wildcard(struct arena *arena, const struct rule *rule)
 {
     const char *star = strchr(rule->path, '*');
-    (void)cli;
+    (void)arena;
     return star != NULL && star[1] != '\0' ? "* is a wildcard only at the end. Use + for one whole segment" : NULL;
 }
 
-static const char *check_empty_segment(struct cli *cli, const struct rule *rule)
+static const char *check_empty_segment(struct arena *arena, const struct rule *rule)
 {
-    (void)cli;
+    (void)arena;
     return strstr(rule->path, "//") != NULL ? "no request has two slashes in a row" : NULL;
 }
 
-static const char *check_api_prefix(struct cli *cli, const struct rule *rule)
+static const char *check_api_prefix(struct arena *arena, const struct rule *rule)
 {
     if (rule->mount != NULL || strncmp(rule->path, "v1/", 3) != 0)
         return NULL;
-    return cli_printf(cli, "policies leave out the v1/ of the URL. Use \"%s\"", rule->path + 3);
+    return arena_printf(arena, "policies leave out the v1/ of the URL. Use \"%s\"", rule->path + 3);
 }
 
 static bool fits_kv2_route(const char *below)
@@ -56,20 +56,20 @@ static bool fits_kv2_route(const char *below)
     return false;
 }
 
-static const char *check_kv2_route(struct cli *cli, const struct rule *rule)
+static const char *check_kv2_route(struct arena *arena, const struct rule *rule)
 {
     const char *mount = rule->mount, *below = rule->is_kv2 ? rule->path + strlen(mount) : "";
     if (rule->only_lists && strncmp(below, "data/", 5) == 0)
-        return cli_printf(cli, "%s is a kv engine of version 2, which lists at \"%smetadata/%s\"", mount, mount,
-                          below + 5);
+        return arena_printf(arena, "%s is a kv engine of version 2, which lists at \"%smetadata/%s\"", mount, mount,
+                            below + 5);
     if (fits_kv2_route(below))
         return NULL;
-    return cli_printf(
-        cli, "%s is a kv engine of version 2. Use \"%sdata/%s\" to read and write, and \"%smetadata/%s\" to list",
+    return arena_printf(
+        arena, "%s is a kv engine of version 2. Use \"%sdata/%s\" to read and write, and \"%smetadata/%s\" to list",
         mount, mount, below, mount, below);
 }
 
-static const char *(*const checks[])(struct cli *, const struct rule *) = {
+static const char *(*const checks[])(struct arena *, const struct rule *) = {
     check_quotes, check_wildcard, check_empty_segment, check_api_prefix, check_kv2_route};
 
 static bool only_lists(const struct hcl_item *item)
@@ -80,9 +80,9 @@ static bool only_lists(const struct hcl_item *item)
     return n > 0 && n == json_array_size(capabilities);
 }
 
-static struct rule rule_of(const struct hcl_item *item, json_t *mounts)
+static struct rule rule_of(const char *pattern, bool is_list, json_t *mounts)
 {
-    struct rule rule = {.path = item->labels[0] + (item->labels[0][0] == '/'), .only_lists = only_lists(item)};
+    struct rule rule = {.path = pattern + (pattern[0] == '/'), .only_lists = is_list};
     const char *path;
     json_t *mount;
     json_object_foreach(mounts, path, mount)
@@ -96,28 +96,36 @@ static struct rule rule_of(const struct hcl_item *item, json_t *mounts)
     return rule;
 }
 
-static void check_rule(struct cli *cli, const struct hcl_item *item, json_t *mounts)
+const char *policy_lint_path(struct arena *arena, const char *path, bool is_list, json_t *mounts)
 {
-    struct rule rule = rule_of(item, mounts);
+    struct rule rule = rule_of(path, is_list, mounts);
     const char *why = NULL;
     for (size_t i = 0; why == NULL && i < sizeof checks / sizeof *checks; i++)
-        why = checks[i](cli, &rule);
-    if (why != NULL)
-        fprintf(stderr, "WARNING! The rule for \"%s\" has no effect: %s.\n", item->labels[0], why);
+        why = checks[i](arena, &rule);
+    return why;
 }
 
-void policy_lint(struct cli *cli, const char *text)
+static void check_rule(const struct hcl_item *item, json_t *mounts, json_t *warnings)
+{
+    struct arena arena;
+    arena_init(&arena);
+    const char *why = policy_lint_path(&arena, item->labels[0], only_lists(item), mounts);
+    if (why != NULL)
+        json_array_append_new(warnings, json_sprintf("The rule for \"%s\" has no effect: %s.", item->labels[0], why));
+    arena_close(&arena);
+}
+
+json_t *policy_lint(const char *text, json_t *mounts)
 {
     struct hcl *hcl = NULL;
     struct err err = {0};
-    json_t *reply = NULL;
+    json_t *warnings = json_array();
     if (hcl_parse(text, strlen(text), &hcl, &err) != OK)
-        return;
-    if (api_preflight(cli, "sys/internal/ui/mounts", &reply) != OK)
-        reply = NULL;
+        return warnings;
     const struct hcl_body *root = hcl_root(hcl);
     for (const struct hcl_item *item = root->items; item != NULL && item < root->items + root->n_items; item++)
         if (strcmp(item->key, "path") == 0 && item->n_labels == 1)
-            check_rule(cli, item, json_map_at(json_map_at(reply, "data"), "secret"));
+            check_rule(item, mounts, warnings);
     hcl_free(hcl);
+    return warnings;
 }

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// Shows the groups, entities, roles and tokens that the server names in an answer about access.
+import {h, link} from "../../base/dom.js";
+import {longTable} from "../../base/list.js";
+import {badge, counted} from "../../base/parts.js";
+import {namespace} from "../../base/session.js";
+
+const PLURALS = {entity: "entities", group: "groups", role: "roles", token: "tokens"};
+const CONDITIONS = {identity: "depends on who logs in", restrictions: "restricted"};
+
+/** "2 entities, 1 group" */
+export const summary = ({counts}) => Object.entries(PLURALS).filter(([type]) => counts[type] > 0).map(([type, many]) => counted(counts[type], type, many)).join(", ") || "nobody";
+
+/** A login generates its entity's name, which says nothing. */
+export const nameOf = ({name, logins}) => (logins?.length && name.startsWith("entity_") ? logins.join(", ") : name);
+
+export const notCovered = ({unknown}) => h("details", null, h("summary", null, "What this does not cover"), h("ul", null, unknown.map(text => h("li", null, text))));
+
+function row(principal) {
+  const {type, id, rule, condition, policies = [], namespace: home} = principal;
+  const isHere = home === undefined || home.slice(0, -1) === namespace();
+  const linked = (text, href) => (isHere ? h("a", {href}, text) : text);
+  const name = ["entity", "group"].includes(type) ? linked(nameOf(principal), link("people", `${type}/${id}`)) : nameOf(principal);
+  return [[name, !isHere && [" ", badge(`in ${home || "the root namespace"}`)]], badge(type), type === "token" && h("code", null, id),
+    policies.map((policy, n) => [n > 0 && ", ", linked(policy, link("policies", policy))]), rule && [h("code", null, rule), condition && [" ", badge(CONDITIONS[condition], "warn")]]];
+}
+
+export const roster = data => [
+  h("p", null, `Found ${summary(data)}.`, data.truncated && " Not all of them are listed."),
+  data.principals.length > 0 && longTable(["Name", "Type", "Accessor", "Policies", "Rule"], data.principals, row), notCovered(data),
+];

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy.h — shared by the files of `coffer policy`. */
+#ifndef COFFER_CLI_POLICY_H
+#define COFFER_CLI_POLICY_H
+
+#include "cli/cli_private.h"
+
+/* The first argument in lower case, as the server has names. */
+char *policy_name_argument(struct cli *cli);
+/* A string, owned by the command. NULL after printing an error. */
+json_t *policy_read_file(struct cli *cli, const char *path);
+/* Warns of rules that no request can match. Asks the server for the mounts that the token may see. */
+void policy_print_lint(struct cli *cli, const char *text);
+
+/* policy_access.c */
+int policy_explain(struct cli *cli);
+int policy_who_can(struct cli *cli);
+int policy_holders(struct cli *cli);
+int policy_diff(struct cli *cli);
+extern const struct option_def policy_explain_options[], policy_limit_option[], policy_diff_options[];
+
+#endif

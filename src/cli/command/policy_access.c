@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy_access.c — `coffer policy explain`, `who-can`, `holders` and `diff`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/command/policy.h"
+#include "cli/data_args.h"
+#include "cli/options.h"
+#include "cli/output/output.h"
+
+#define EXIT_WOULD_BE_REFUSED 3
+
+const struct option_def policy_explain_options[] = {
+    {"accessor", OPTION_TEXT, "Ask about the token with this accessor.", NULL, NULL},
+    {"entity", OPTION_TEXT, "Ask about a token of the entity with this name or ID.", NULL, NULL},
+    {"policy", OPTION_LIST, "Ask about a token with this policy. Can be repeated, and combined with -entity.", NULL,
+     NULL},
+    {"draft", OPTION_MAP, "NAME=FILE: use this file instead of the stored policy. Can be repeated.", NULL, NULL},
+    {"remote-address", OPTION_TEXT, "With -accessor: the IP address that the request comes from.", NULL, NULL},
+    {0},
+};
+
+const struct option_def policy_limit_option[] = {
+    {"limit", OPTION_NUMBER, "How many of each type to list, up to 20000. The default is 1000.", NULL, NULL},
+    {0},
+};
+
+const struct option_def policy_diff_options[] = {
+    {"delete", OPTION_FLAG, "Show the effect of deleting the policy.", NULL, NULL},
+    {0},
+};
+
+typedef void printer(struct cli *cli, const json_t *data);
+
+/* Borrows the body. */
+static int ask(struct cli *cli, const char *route, json_t *body, printer *print)
+{
+    json_t *reply;
+    api_stop_wrapping(cli);
+    if (api_call(cli, "POST", cli_printf(cli, "sys/policies/%s", route), NULL, json_incref(body), &reply) != OK)
+        return cli_fail(cli, "Error evaluating policies");
+    const json_t *data = json_map_at(reply, "data");
+    if (data == NULL)
+        return cli_refuse("Error evaluating policies: the response has no data");
+    output_warnings(reply);
+    int code = EXIT_OK;
+    if (cli->format == FORMAT_TABLE)
+        print(cli, data);
+    else
+        code = output_value(cli, data);
+    return json_flag(data, "allowed", true) ? code : EXIT_WOULD_BE_REFUSED;
+}
+
+static const char *append(struct cli *cli, const char *list, const char *item)
+{
+    return *list != '\0' ? cli_printf(cli, "%s, %s", list, item) : item;
+}
+
+static const char *joined(struct cli *cli, const json_t *object, const char *key)
+{
+    const json_t *list = json_list_at(object, key);
+    const char *text = "";
+    for (size_t i = 0; i < json_array_size(list); i++)
+        text = append(cli, text, cli_text(json_array_get(list, i)));
+    return text;
+}
+
+/* An argument that is not UTF-8 becomes empty, which the server refuses. */
+static json_t *text_value(const char *text)
+{
+    json_t *value = json_string(text);
+    return value != NULL ? value : json_string("");
+}
+
+static json_t *request_body(struct cli *cli)
+{
+    return cli_keep(cli,
+                    json_pack("{s:o, s:o}", "operation", text_value(cli->argv[0]), "path", text_value(cli->argv[1])));
+}
+
+static json_t *name_body(struct cli *cli)
+{
+    return cli_keep(cli, json_pack("{s:o}", "name", text_value(policy_name_argument(cli))));
+}
+
+/* ---- explain ---- */
+
+static void print_explanation(struct cli *cli, const json_t *data)
+{
+    struct table table;
+    const json_t *rule;
+    size_t i;
+    table_init(&table, &cli->arena, 2);
+    table_row(&table, json_flag(data, "allowed", false) ? "Allowed" : "Refused", json_str(data, "message", ""));
+    if (json_list_at(data, "capabilities") != NULL)
+        table_row(&table, "Rule",
+                  cli_printf(cli, "%s [%s]", json_str(data, "rule", ""), joined(cli, data, "capabilities")));
+    if (json_list_at(data, "policies") != NULL)
+        table_row(&table, "Policies", joined(cli, data, "policies"));
+    json_array_foreach(json_list_at(data, "overridden"), i, rule)
+    {
+        table_row(&table, "Overrides",
+                  cli_printf(cli, "%s [%s] of the policy %s", json_str(rule, "rule", ""),
+                             joined(cli, rule, "capabilities"), json_str(rule, "policy", "")));
+    }
+    output_table(&table);
+}
+
+static bool looks_like_id(const char *text)
+{
+    return strspn(text, "0123456789abcdef-") == 36 && (text[36] == '\0' || text[36] == '.');
+}
+
+static int add_entity(struct cli *cli, json_t *body)
+{
+    const char *entity = option_text(cli, "entity");
+    json_t *reply = NULL;
+    if (entity == NULL)
+        return EXIT_OK;
+    if (!looks_like_id(entity) && api_preflight(cli, cli_printf(cli, "identity/entity/name/%s", entity), &reply) != OK)
+        return cli->status == 404 ? cli_refuse("No entity named: %s", entity)
+                                  : cli_fail(cli, "Error reading the entity");
+    json_object_set_new(body, "entity_id", text_value(json_str(json_map_at(reply, "data"), "id", entity)));
+    return EXIT_OK;
+}
+
+static int add_drafts(struct cli *cli, json_t *body)
+{
+    json_t *drafts = cli_keep(cli, json_object()), *file;
+    const char *name;
+    json_object_foreach(option_map(cli, "draft"), name, file)
+    {
+        json_t *text = policy_read_file(cli, cli_text(file));
+        if (text == NULL)
+            return EXIT_LOCAL;
+        json_object_set(drafts, arena_lower(&cli->arena, name), text);
+    }
+    if (json_object_size(drafts) > 0)
+        json_object_set(body, "drafts", drafts);
+    return EXIT_OK;
+}
+
+int policy_explain(struct cli *cli)
+{
+    bool is_self = !option_is_set(cli, "accessor") && !option_is_set(cli, "entity") && !option_is_set(cli, "policy");
+    json_t *body = request_body(cli), *data;
+    if (is_self && option_is_set(cli, "draft"))
+        return cli_mistake("-draft needs -accessor, -entity or -policy");
+    if (option_is_set(cli, "remote-address") && !option_is_set(cli, "accessor"))
+        return cli_mistake("-remote-address needs -accessor");
+    if (!data_args_take(cli, 2, &data))
+        return EXIT_LOCAL;
+    json_object_set_new(body, "data", data);
+    option_into(cli, "accessor", body, NULL);
+    option_into(cli, "policy", body, "policies");
+    option_into(cli, "remote-address", body, NULL);
+    option_into(cli, "wrap-ttl", body, NULL);
+    int code = add_drafts(cli, body);
+    if (code == EXIT_OK)
+        code = add_entity(cli, body);
+    return code == EXIT_OK ? ask(cli, is_self ? "explain-self" : "explain", body, print_explanation) : code;
+}
+
+/* ---- who-can and holders ---- */
+
+/* "1 group, 2 entities" */
+static const char *counted(struct cli *cli, const json_t *roster)
+{
+    static const char *const types[][2] = {
+        {"entity", "entities"}, {"group", "groups"}, {"role", "roles"}, {"token", "tokens"}};
+    const char *text = "";
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        long long n = json_int(json_map_at(roster, "counts"), types[i][0], 0);
+        if (n > 0)
+            text = append(cli, text, cli_printf(cli, "%lld %s", n, types[i][n > 1]));
+    }
+    return *text != '\0' ? text : "nobody";
+}
+
+static const char *name_of(struct cli *cli, const json_t *principal)
+{
+    const char *name = json_str(principal, "name", ""), *logins = joined(cli, principal, "logins");
+    const char *namespace = json_str(principal, "namespace", "");
+    if (*logins != '\0')
+        name = cli_printf(cli, "%s (%s)", name, logins);
+    return *namespace != '\0' ? cli_printf(cli, "%s in %s", name, namespace) : name;
+}
+
+static const char *rule_of(struct cli *cli, const json_t *principal)
+{
+    const char *rule = json_str(principal, "rule", ""), *condition = json_str(principal, "condition", NULL);
+    if (condition == NULL)
+        return rule;
+    return cli_printf(cli, "%s (%s)", rule,
+                      strcmp(condition, "identity") == 0 ? "depends on who logs in" : "restricted");
+}
+
+static void print_unknown(const json_t *data)
+{
+    const json_t *unknown = json_list_at(data, "unknown");
+    puts("\nNot covered:");
+    for (size_t i = 0; i < json_array_size(unknown); i++)
+        printf("  - %s\n", cli_text(json_array_get(unknown, i)));
+}
+
+static void print_roster(struct cli *cli, const json_t *data, size_t columns)
+{
+    struct table table;
+    const json_t *rows = json_list_at(data, "principals"), *row;
+    size_t i;
+    table_init(&table, &cli->arena, columns);
+    table_header(&table, "Type", "Name", "ID or accessor", "Policies", "Rule");
+    json_array_foreach(rows, i, row)
+    {
+        table_row(&table, json_str(row, "type", ""), name_of(cli, row), json_str(row, "id", ""),
+                  joined(cli, row, "policies"), rule_of(cli, row));
+    }
+    if (json_array_size(rows) > 0) {
+        output_table(&table);
+        putchar('\n');
+    }
+    printf("Found %s.%s\n", counted(cli, data),
+           json_flag(data, "truncated", false) ? " Not all are listed: see -limit." : "");
+    print_unknown(data);
+}
+
+static void print_who_can(struct cli *cli, const json_t *data)
+{
+    if (json_flag(data, "unauthenticated", false))
+        puts("Anybody: policies do not apply to this path.");
+    else
+        print_roster(cli, data, 5);
+}
+
+static void print_holders(struct cli *cli, const json_t *data)
+{
+    print_roster(cli, data, 3);
+}
+
+int policy_who_can(struct cli *cli)
+{
+    json_t *body = request_body(cli);
+    option_into(cli, "limit", body, NULL);
+    return ask(cli, "who-can", body, print_who_can);
+}
+
+int policy_holders(struct cli *cli)
+{
+    json_t *body = name_body(cli);
+    option_into(cli, "limit", body, NULL);
+    return ask(cli, "holders", body, print_holders);
+}
+
+/* ---- diff ---- */
+
+static void print_change(struct cli *cli, const json_t *change)
+{
+    struct table table;
+    const json_t *row;
+    size_t i;
+    table_init(&table, &cli->arena, 2);
+    table_row(&table, "Path", json_str(change, "path", ""));
+    if (json_array_size(json_list_at(change, "gained")) > 0)
+        table_row(&table, "Gained", joined(cli, change, "gained"));
+    if (json_array_size(json_list_at(change, "lost")) > 0)
+        table_row(&table, "Lost", joined(cli, change, "lost"));
+    if (json_flag(change, "restrictions_changed", false))
+        table_row(&table, "Changed", "restrictions on requests");
+    table_row(&table, "Affects",
+              cli_printf(cli, "%s%s", counted(cli, change), json_flag(change, "truncated", false) ? ", such as" : ""));
+    json_array_foreach(json_list_at(change, "principals"), i, row)
+    {
+        table_row(&table, cli_printf(cli, "- %s", json_str(row, "type", "")), name_of(cli, row));
+    }
+    output_table(&table);
+    putchar('\n');
+}
+
+static void print_diff(struct cli *cli, const json_t *data)
+{
+    const json_t *changes = json_list_at(data, "changes");
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        print_change(cli, json_array_get(changes, i));
+    if (json_flag(data, "changes_truncated", false))
+        puts("There are more changes than can be listed.");
+    printf("%sThe policy is held by %s.\n", json_array_size(changes) == 0 ? "No change of access was found. " : "",
+           counted(cli, data));
+    print_unknown(data);
+}
+
+int policy_diff(struct cli *cli)
+{
+    json_t *body = name_body(cli);
+    if (option_flag(cli, "delete") == (cli->argc == 2))
+        return cli_mistake("Give either FILE or -delete");
+    if (cli->argc == 2) {
+        json_t *text = policy_read_file(cli, cli->argv[1]);
+        if (text == NULL)
+            return EXIT_LOCAL;
+        json_object_set(body, "policy", text);
+        policy_print_lint(cli, cli_text(text));
+    }
+    return ask(cli, "diff", body, print_diff);
+}

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* denial.h — refusals whose reason only the audit log gets. */
+#ifndef COFFER_CORE_ENGINE_DENIAL_H
+#define COFFER_CORE_ENGINE_DENIAL_H
+
+#include "core/engine/request.h"
+
+/* Fails with "permission denied". The reason is a constant; docs/access.md lists them. */
+int request_deny(struct request *req, const char *reason);
+
+#endif

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * probe.h — a request that is routed and authorized like a real one, but never executed.
+ *
+ * It does not look at what is stored at its path, so the caller says whether a write is a create or an update.
+ */
+#ifndef COFFER_CORE_PIPELINE_PROBE_H
+#define COFFER_CORE_PIPELINE_PROBE_H
+
+#include "core/records/policy/policy_explain.h"
+#include "core/records/policy/policy_simulate.h"
+
+struct probe_options {
+    const char *operation, *path; /* untrusted; the path is relative to the caller's namespace */
+    json_t *data;                 /* or NULL */
+    int64_t wrap_ttl_s;
+    struct token *token; /* paths such as auth/token/lookup-self follow it into its namespace; or NULL */
+};
+
+struct probe {
+    struct request *request;
+    const char *path; /* as policies see it */
+};
+
+/* Errors have a message. Call probe_close() in any case. */
+int probe_open(struct request *req, const struct probe_options *options, struct probe *probe) MUST_CHECK;
+void probe_close(struct probe *probe);
+
+/* A sentence if the path has no endpoint, or one whose guards are not certain; else NULL. It reveals the mount. */
+const char *probe_warning(const struct probe *probe);
+
+/*
+ * Calls describe() with the decision, and passes on its result. The probe's namespace must be the principal's, or below
+ * it. ERR_DENIED if the principal's entity is disabled or gone.
+ */
+int probe_decide(struct request *req, const struct probe *probe, struct principal *principal,
+                 struct policy_drafts drafts, json_t *(*describe)(const struct acl_decision *decision),
+                 json_t **ret_description) MUST_CHECK;
+
+#endif

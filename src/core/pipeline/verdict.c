@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/pipeline/verdict.h"
+
+#include <string.h>
+
+#include "core/pipeline/request_private.h"
+#include "core/records/policy/policy_explain.h"
+#include "core/records/token/token.h"
+
+#define DENIAL_HEADER_MAX 1024 /* proxies answer 502 if all headers exceed a few KiB */
+
+/* No rule denies the path, and none allows it with limits that this request exceeds. */
+static bool is_unregulated(const struct acl *acl, const char *path, const struct acl_verdict *verdict)
+{
+    return verdict->granted_by == NULL && !(acl_capabilities(acl, path, false) & CAP_UPDATE);
+}
+
+struct acl_verdict request_verdict(const struct request *req, const struct acl *acl, const char *path,
+                                   enum operation operation)
+{
+    const struct acl_request question = {.operation = operation,
+                                         .path = path,
+                                         .body = req->data,
+                                         .fields = req->route != NULL ? req->route->fields : NULL,
+                                         .wrap_ttl_s = req->wrap_ttl_s};
+    struct acl_verdict verdict = acl_decide(acl, &question);
+    if (has_flag(req, ROUTE_CHECKS_RIGHTS) && is_unregulated(acl, path, &verdict))
+        return (struct acl_verdict){.allowed = true, .sudo = verdict.sudo};
+    if (has_flag(req, ROUTE_SUDO) && !verdict.sudo && (verdict.allowed || acl_reason_is_restriction(verdict.reason))) {
+        verdict.allowed = false;
+        verdict.reason = ACL_NEEDS_SUDO;
+    }
+    return verdict;
+}
+
+bool request_may_see_rules(struct request *req, const struct acl *acl)
+{
+    const char *path = arena_join(&req->arena, req->token->namespace->path, "sys/internal/ui/resultant-acl", NULL);
+    return acl_check(acl, OP_READ, path, NULL).allowed;
+}
+
+int request_deny_by_policy(struct request *req, const char *reason)
+{
+    req->denial_reason = reason;
+    return fail(req, ERR_DENIED, "1 error occurred:\n\t* permission denied\n\n");
+}
+
+/* A write that fails whether or not its target exists gets the same explanation in both cases. */
+static void hide_existence(const struct request *req, struct acl_decision *decision)
+{
+    bool is_write = req->operation == OP_CREATE || req->operation == OP_UPDATE;
+    if (!is_write || req->route == NULL || req->route->exists == NULL ||
+        decision->verdict.reason != ACL_MISSING_CAPABILITY)
+        return;
+    enum operation other = req->operation == OP_CREATE ? OP_UPDATE : OP_CREATE;
+    struct acl_verdict verdict = request_verdict(req, decision->acl, decision->path, other);
+    if (!verdict.allowed) {
+        decision->operation = other;
+        decision->verdict = verdict;
+    }
+}
+
+/* NULL if it would be too long, or have DEL, the one control character that JSON does not escape. */
+static const char *denial_header(struct request *req, struct acl_decision decision)
+{
+    char text[DENIAL_HEADER_MAX];
+    hide_existence(req, &decision);
+    json_t *explanation = acl_explain_to_holder(&decision);
+    size_t len = json_dumpb(explanation, text, sizeof text, JSON_COMPACT | JSON_ENSURE_ASCII);
+    json_decref(explanation);
+    bool is_valid = len > 0 && len <= sizeof text && memchr(text, 0x7f, len) == NULL;
+    return is_valid ? arena_strndup(&req->arena, text, len) : NULL;
+}
+
+int request_deny_by_acl(struct request *req, const struct acl *acl, const char *path, struct acl_verdict verdict)
+{
+    const struct acl_decision decision = {acl, req->token->namespace->path, path, req->operation, verdict};
+    req->denial_rule = acl_deciding_rule(&decision);
+    request_own(req, req->denial_rule);
+    /* With a ceiling, create and update can fail at different rules, which hide_existence() cannot conceal. */
+    if (request_may_see_rules(req, acl) && !(acl_has_ceiling(acl) && operation_writes(req->operation)))
+        req->pipeline->denial_header = denial_header(req, decision);
+    return request_deny_by_policy(req, acl_reason_name(verdict.reason));
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A rule's own text serves as its sample path: a wildcard matches the character that it is written with. */
+#include "core/records/policy/policy_diff.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "core/records/policy/policy_private.h"
+
+#define PAIRS_MAX 10000 /* of rules whose overlap is tried */
+
+struct versions {
+    struct acl *before, *after;
+};
+
+struct comparison {
+    struct versions actual;
+    struct versions generic; /* without the entity's values; the samples come from these */
+    json_t *changes;
+    struct arena arena;
+    struct buf path;
+    size_t n_pairs;
+};
+
+static bool is_same(const json_t *a, const json_t *b)
+{
+    return a == b || json_equal(a, b);
+}
+
+static bool restrictions_differ(const struct versions *acls, const char *path)
+{
+    const struct rule_limits *a = &matcher_find(&acls->before->matcher, path, true)->limits;
+    const struct rule_limits *b = &matcher_find(&acls->after->matcher, path, true)->limits;
+    return !is_same(a->allowed, b->allowed) || !is_same(a->denied, b->denied) || !is_same(a->required, b->required) ||
+           !is_same(a->names_filter, b->names_filter) || !is_same(a->event_types, b->event_types) ||
+           a->min_wrap_s != b->min_wrap_s || a->max_wrap_s != b->max_wrap_s || a->page_limit != b->page_limit;
+}
+
+static json_t *names_of(unsigned capabilities)
+{
+    return capabilities != 0 ? capability_list(capabilities) : json_array();
+}
+
+static void compare_at(struct comparison *comparison, const char *path)
+{
+    const struct versions *acls = strstr(path, "{{") != NULL ? &comparison->generic : &comparison->actual;
+    unsigned before = acl_capabilities(acls->before, path, true) & ~(unsigned)CAP_DENY;
+    unsigned after = acl_capabilities(acls->after, path, true) & ~(unsigned)CAP_DENY;
+    bool differ = (before & after) != 0 && restrictions_differ(acls, path);
+    if (before != after || differ)
+        json_object_set_new(comparison->changes, path,
+                            json_pack("{s:o, s:o, s:b}", "gained", names_of(after & ~before), "lost",
+                                      names_of(before & ~after), "restrictions_changed", differ));
+}
+
+static bool ends_at_segment(const struct acl *acl, const char *path)
+{
+    const struct acl_rule *rule = matcher_find(&acl->matcher, path, false);
+    return rule != NULL && !rule->pattern.is_prefix;
+}
+
+/* Where a '+' takes the sample of a prefix, the prefix still decides one level deeper. */
+static void compare_sample(struct comparison *comparison, bool is_prefix)
+{
+    buf_puts(&comparison->path, is_prefix ? "*" : "");
+    const char *path = buf_str(&comparison->path);
+    compare_at(comparison, path);
+    if (is_prefix &&
+        (ends_at_segment(comparison->generic.before, path) || ends_at_segment(comparison->generic.after, path))) {
+        buf_puts(&comparison->path, "/*");
+        compare_at(comparison, buf_str(&comparison->path));
+    }
+}
+
+/* Takes the more specific of each two segments: "a/+/c" and "+/b/" give "a/b/c". */
+static void merge_segments(struct buf *path, const char *a, const char *b)
+{
+    for (;;) {
+        size_t a_len = strcspn(a, "/"), b_len = strcspn(b, "/");
+        bool takes_b = b_len > a_len || (b_len == 1 && a_len == 1 && *a == '+');
+        buf_put(path, takes_b ? b : a, takes_b ? b_len : a_len);
+        if (a[a_len] == '\0' && b[b_len] == '\0')
+            return;
+        buf_puts(path, "/");
+        a += a_len + (a[a_len] == '/');
+        b += b_len + (b[b_len] == '/');
+    }
+}
+
+/* With '+', two rules can overlap although neither contains the other. */
+static void compare_overlaps(struct comparison *comparison, const struct acl *acl, const struct rule_pattern *a)
+{
+    for (size_t i = 0; i < acl->n_rules && comparison->n_pairs < PAIRS_MAX; i++) {
+        const struct rule_pattern *b = &acl->rules[i].pattern;
+        if (a->kind != RULE_SEGMENTS && b->kind != RULE_SEGMENTS)
+            continue;
+        comparison->n_pairs++;
+        buf_clear(&comparison->path);
+        merge_segments(&comparison->path, a->text, b->text);
+        const char *path = buf_str(&comparison->path);
+        if (pattern_matches(a, path, false) && pattern_matches(b, path, false))
+            compare_sample(comparison, a->is_prefix && b->is_prefix);
+    }
+}
+
+static bool is_from(const struct acl_rule *rule, const char *policy)
+{
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (strcmp(rule->grants[i].policy, policy) == 0)
+            return true;
+    return false;
+}
+
+static int compare_rules(struct request *req, struct comparison *comparison, const struct acl *acl, const char *name)
+{
+    int rc = OK;
+    comparison->n_pairs = 0;
+    bool has_closures = comparison->actual.before->n_closures + comparison->actual.after->n_closures > 0;
+    for (size_t i = 0; has_closures && i < acl->n_templates && (rc = request_in_time(req)) == OK; i++)
+        compare_at(comparison, closure_glob(&comparison->arena, acl->templates[i].text));
+    for (size_t i = 0; i < acl->n_rules && (rc = request_in_time(req)) == OK; i++) {
+        const struct rule_pattern *pattern = &acl->rules[i].pattern;
+        buf_clear(&comparison->path);
+        buf_puts(&comparison->path, pattern->text);
+        compare_sample(comparison, pattern->is_prefix);
+        if (pattern->kind != RULE_EXACT && is_from(&acl->rules[i], name))
+            compare_overlaps(comparison, acl, pattern);
+    }
+    return rc;
+}
+
+static int simulate(struct request *req, struct principal *principal, struct policy *draft, struct versions *acls)
+{
+    int rc = policy_simulate(req, principal, (struct policy_drafts){0}, NULL, &acls->before);
+    return rc == OK ? policy_simulate(req, principal, (struct policy_drafts){&draft, 1}, NULL, &acls->after) : rc;
+}
+
+static int load_acls(struct request *req, struct principal *principal, struct policy *draft,
+                     struct comparison *comparison)
+{
+    const struct token *token = &principal->token;
+    int rc = simulate(req, principal, draft, &comparison->actual);
+    if (rc != OK)
+        return rc;
+    if (token->entity_id[0] == '\0') {
+        comparison->generic = (struct versions){acl_ref(comparison->actual.before), acl_ref(comparison->actual.after)};
+        return OK;
+    }
+    struct principal generic = {.kind = PRINCIPAL_ROLE, .token = {.namespace = token->namespace, .entity_id = ""}};
+    generic.token.policies = (json_t *)token_all_policies(req, token->policies, token->identity_policies);
+    return simulate(req, &generic, draft, &comparison->generic);
+}
+
+static void comparison_close(struct comparison *comparison)
+{
+    acl_unref(comparison->actual.before);
+    acl_unref(comparison->actual.after);
+    acl_unref(comparison->generic.before);
+    acl_unref(comparison->generic.after);
+    json_decref(comparison->changes);
+    arena_close(&comparison->arena);
+    buf_close(&comparison->path);
+}
+
+int policy_changes(struct request *req, struct principal *principal, struct policy *draft, json_t **ret_changes)
+{
+    struct comparison comparison = {.changes = json_object()};
+    arena_init(&comparison.arena);
+    int rc = load_acls(req, principal, draft, &comparison);
+    if (rc == OK)
+        rc = compare_rules(req, &comparison, comparison.generic.before, draft->name);
+    if (rc == OK)
+        rc = compare_rules(req, &comparison, comparison.generic.after, draft->name);
+    if (rc == OK)
+        *ret_changes = json_incref(comparison.changes);
+    comparison_close(&comparison);
+    return rc;
+}

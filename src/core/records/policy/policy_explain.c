@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/policy/policy_explain.h"
+
+#include <string.h>
+
+#include "base/glob.h"
+#include "base/json.h"
+#include "core/records/policy/policy_private.h"
+
+const char *acl_reason_name(enum acl_reason reason)
+{
+    static const char *const names[] = {
+        [ACL_ALLOWED] = "allowed",
+        [ACL_NO_RULE] = "no_rule",
+        [ACL_DENIED] = "denied",
+        [ACL_TEMPLATE] = "template",
+        [ACL_MISSING_CAPABILITY] = "missing_capability",
+        [ACL_NEEDS_SUDO] = "needs_sudo",
+        [ACL_PARAMETER] = "parameter",
+        [ACL_WRAPPING] = "wrapping",
+        [ACL_PAGE_LIMIT] = "page_limit",
+    };
+    return names[reason];
+}
+
+/* NULL if it is not UTF-8, which an escape in HCL can cause. */
+static json_t *as_written(const struct acl_decision *decision, const char *path, bool is_prefix)
+{
+    size_t len = strlen(decision->namespace_path);
+    if (strncmp(path, decision->namespace_path, len) == 0)
+        path += len;
+    return json_sprintf("%s%s", path, is_prefix ? "*" : "");
+}
+
+static json_t *rule_path(const struct acl_decision *decision, const struct acl_rule *rule)
+{
+    return as_written(decision, rule->pattern.text, rule->pattern.is_prefix);
+}
+
+/* Those that give the rule one of these capabilities; 0: all that have the rule. */
+static json_t *policies_of(const struct acl_rule *rule, unsigned capabilities)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (capabilities == 0 || (rule->grants[i].capabilities & capabilities) != 0)
+            json_array_append_new(names, json_string(rule->grants[i].policy));
+    json_t *sorted = json_list_sorted(names);
+    json_decref(names);
+    return sorted;
+}
+
+json_t *acl_deciding_rule(const struct acl_decision *decision)
+{
+    const struct acl_verdict *verdict = &decision->verdict;
+    const struct acl_rule *rule = verdict->rule;
+    if (decision->acl->is_root)
+        return json_pack("{s:[s]}", "policies", "root");
+    if (verdict->closure != NULL)
+        return json_pack("{s:o*, s:[s]}", "rule", as_written(decision, verdict->closure->glob, false), "policies",
+                         verdict->closure->policy);
+    if (rule == NULL)
+        return json_object();
+    unsigned decisive = verdict->allowed ? capability_for(decision->operation) : rule->capabilities & CAP_DENY;
+    bool has_parameter = verdict->reason == ACL_PARAMETER && strlen(verdict->parameter) <= PARAMETER_NAME_MAX;
+    return json_pack("{s:o*, s:o, s:o*}", "rule", rule_path(decision, rule), "policies", policies_of(rule, decisive),
+                     "parameter", has_parameter ? json_string(verdict->parameter) : NULL);
+}
+
+bool acl_has_ceiling(const struct acl *acl)
+{
+    return acl->ceiling != NULL;
+}
+
+bool acl_verdict_is_restricted(const struct acl_verdict *verdict)
+{
+    if (verdict->rule == NULL)
+        return false;
+    const struct rule_limits *limits = &verdict->rule->limits;
+    return limits->allowed != NULL || limits->denied != NULL || limits->required != NULL || limits->min_wrap_s > 0 ||
+           limits->max_wrap_s > 0 || limits->page_limit > 0 || limits->names_filter != NULL;
+}
+
+/* Never tells create from update unless the rule does: that would show whether a secret exists. */
+static const char *missing_capability(const struct acl_decision *decision)
+{
+    const unsigned write = CAP_CREATE | CAP_UPDATE;
+    bool lacks_both = (capability_for(decision->operation) & write) && !(decision->verdict.rule->capabilities & write);
+    return lacks_both ? "create or update" : operation_name(decision->operation);
+}
+
+static json_t *wrapping_message(const char *rule, const struct rule_limits *limits)
+{
+    long long min = limits->min_wrap_s > 0 ? limits->min_wrap_s : 1, max = limits->max_wrap_s;
+    if (max > 0)
+        return json_sprintf("the rule for \"%s\" requires response wrapping for %llds to %llds", rule, min, max);
+    return json_sprintf("the rule for \"%s\" requires response wrapping for at least %llds", rule, min);
+}
+
+static json_t *message(const struct acl_decision *decision, const char *rule, const char *parameter)
+{
+    const struct acl_verdict *verdict = &decision->verdict;
+    switch (verdict->reason) {
+    case ACL_NO_RULE:
+        return json_string("no rule matches this path");
+    case ACL_DENIED:
+        return json_sprintf("the rule for \"%s\" denies all access", rule);
+    case ACL_TEMPLATE:
+        return json_sprintf("\"%s\" is denied because an identity template in its rule has no usable value", rule);
+    case ACL_MISSING_CAPABILITY:
+        return json_sprintf("the most specific rule, for \"%s\", does not allow %s", rule,
+                            missing_capability(decision));
+    case ACL_NEEDS_SUDO:
+        return json_sprintf("this path needs sudo, which the rule for \"%s\" lacks", rule);
+    case ACL_PARAMETER:
+        return json_sprintf("the rule for \"%s\" requires, forbids or limits the parameter \"%s\"", rule, parameter);
+    case ACL_WRAPPING:
+        return wrapping_message(rule, &verdict->rule->limits);
+    case ACL_PAGE_LIMIT:
+        return json_sprintf("the rule for \"%s\" requires a limit of at most %lld", rule,
+                            (long long)verdict->rule->limits.page_limit);
+    case ACL_ALLOWED:
+        break;
+    }
+    if (verdict->rule != NULL)
+        return json_sprintf("the rule for \"%s\" allows it", rule);
+    return json_string(decision->acl->is_root ? "the root policy allows everything"
+                                              : "this path needs no rule of its own, but checks other rights");
+}
+
+static json_t *capabilities_of(const struct acl_rule *rule)
+{
+    return rule->capabilities != 0 ? capability_list(rule->capabilities) : json_array();
+}
+
+static json_t *describe(const struct acl_decision *decision)
+{
+    const struct acl_verdict *verdict = &decision->verdict;
+    json_t *data = acl_deciding_rule(decision);
+    json_object_set_new(data, "allowed", json_boolean(verdict->allowed));
+    json_object_set_new(data, "reason", json_string(acl_reason_name(verdict->reason)));
+    json_object_set_new(data, "message",
+                        message(decision, json_str(data, "rule", "?"), json_str(data, "parameter", "?")));
+    if (verdict->rule != NULL) {
+        json_object_set_new(data, "capabilities", capabilities_of(verdict->rule));
+        json_object_set_new(data, "restricted", json_boolean(acl_verdict_is_restricted(verdict)));
+    }
+    return data;
+}
+
+json_t *acl_explain_to_holder(const struct acl_decision *decision)
+{
+    json_t *data = describe(decision);
+    json_object_del(data, "policies");
+    return data;
+}
+
+/* A rule loses to a more specific one, and to a deny for its own path. */
+static void add_overridden(const struct acl_decision *decision, const struct acl_rule *rule, json_t *list)
+{
+    for (const struct grant *grant = rule->grants; grant < rule->grants + rule->n_grants; grant++) {
+        unsigned in_force = rule == decision->verdict.rule ? rule->capabilities : 0;
+        if ((grant->capabilities & ~in_force) != 0)
+            json_array_append_new(list, json_pack("{s:o*, s:s, s:o}", "rule", rule_path(decision, rule), "policy",
+                                                  grant->policy, "capabilities", capability_list(grant->capabilities)));
+    }
+}
+
+json_t *acl_explain(const struct acl_decision *decision)
+{
+    const struct acl *acl = decision->acl;
+    json_t *data = describe(decision), *overridden = json_array();
+    for (size_t i = 0; i < acl->n_rules; i++)
+        if (pattern_matches(&acl->rules[i].pattern, decision->path, operation_lists(decision->operation)))
+            add_overridden(decision, &acl->rules[i], overridden);
+    json_object_set_new(data, "overridden", overridden);
+    return data;
+}
+
+static bool template_could_match(const char *text, const struct acl_decision *decision)
+{
+    struct arena arena;
+    arena_init(&arena);
+    const char *glob = closure_glob(&arena, text);
+    bool fits = glob_fits(glob, decision->path) || (operation_lists(decision->operation) &&
+                                                    glob_fits(arena_join(&arena, glob, "/", NULL), decision->path));
+    arena_close(&arena);
+    return fits;
+}
+
+json_t *acl_granting_template(const struct acl_decision *decision)
+{
+    const struct acl *acl = decision->acl;
+    for (size_t i = 0; i < acl->n_templates; i++) {
+        const struct acl_source *source = &acl->awaiting[i];
+        const char *text = acl->templates[i].text;
+        if ((source->rule->capabilities & capability_for(decision->operation)) && template_could_match(text, decision))
+            return json_pack("{s:o*, s:[s]}", "rule", as_written(decision, text, false), "policies", source->policy);
+    }
+    return NULL;
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/policy/policy_simulate.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "config/policy_lint.h"
+#include "core/records/mount/mount.h"
+#include "core/records/policy/policy_private.h"
+
+int policy_draft(struct request *req, const struct policy_record *record, struct policy **ret_policy)
+{
+    const char *text = record->text;
+    int rc = policy_record_check(req, record);
+    if (rc == OK)
+        rc = policy_parse_within(req->namespace->path, record->name, text, strlen(text), ret_policy, &req->err);
+    if (rc != OK)
+        return rc;
+    (*ret_policy)->allows_slashes = record->allows_slashes;
+    (*ret_policy)->allows_wildcards = record->allows_wildcards;
+    return OK;
+}
+
+static void add_if_visible(struct request *req, const struct mount *mount, const struct acl *viewer, json_t *mounts)
+{
+    if (mount != NULL && acl_touches(viewer, request_whole_path(req, mount->path)))
+        json_object_set_new(mounts, mount->path,
+                            json_pack("{s:s, s:O*}", "type", mount->type, "options", mount->options));
+}
+
+json_t *policy_draft_warnings(struct request *req, const char *text, const struct acl *viewer)
+{
+    json_t *mounts = json_object();
+    request_own(req, mounts);
+    for (size_t i = 0; i < mount_table_count(req->mounts); i++)
+        add_if_visible(req, mount_table_at(req->mounts, i), viewer, mounts);
+    return policy_lint(text, mounts);
+}
+
+const char *policy_path_mistake(struct request *req, const struct acl *viewer)
+{
+    json_t *mounts = json_object();
+    request_own(req, mounts);
+    add_if_visible(req, req->mount, viewer, mounts);
+    return policy_lint_path(&req->arena, req->path, operation_lists(req->operation), mounts);
+}
+
+json_t *policy_draft_capabilities(struct request *req, struct policy *policy, const char *path)
+{
+    struct acl *acl = acl_new_at(&policy, 1, request_time_ns(req));
+    json_t *names = capability_list(acl_capabilities(acl, request_whole_path(req, path), true));
+    acl_unref(acl);
+    return names;
+}
+
+static bool has_draft(struct policy_drafts drafts, const char *name)
+{
+    for (size_t i = 0; i < drafts.n; i++)
+        if (strcmp(drafts.policies[i]->name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Takes over the reference to `stored`. */
+static struct acl *with_drafts(struct request *req, const struct token *token, struct policy_drafts drafts,
+                               struct acl *stored)
+{
+    const json_t *names = token_all_policies(req, token->policies, token->identity_policies);
+    struct policy **policies = arena_alloc(&req->arena, (stored->n_policies + drafts.n) * sizeof(struct policy *));
+    size_t n = 0;
+    for (size_t i = 0; i < stored->n_policies; i++)
+        if (!has_draft(drafts, stored->policies[i]->name))
+            policies[n++] = stored->policies[i];
+    for (size_t i = 0; i < drafts.n; i++)
+        if (json_list_has(names, drafts.policies[i]->name))
+            policies[n++] = drafts.policies[i];
+    struct acl *acl = acl_new_at(policies, n, request_time_ns(req));
+    acl_unref(stored);
+    return acl;
+}
+
+static int fill(struct request *req, const struct principal *principal, struct acl **acl)
+{
+    if (!principal_is_generic(principal))
+        return principal->token.entity_id[0] != '\0' ? rights_fill(req, principal->token.entity_id, acl) : OK;
+    struct acl *unfilled = *acl;
+    const char **texts = arena_alloc(&req->arena, unfilled->n_templates * sizeof *texts);
+    for (size_t i = 0; i < unfilled->n_templates; i++)
+        texts[i] = unfilled->templates[i].text;
+    *acl = acl_filled(unfilled, texts, NULL);
+    acl_unref(unfilled);
+    return OK;
+}
+
+int policy_simulate(struct request *req, struct principal *principal, struct policy_drafts drafts, const char *path,
+                    struct acl **ret_acl)
+{
+    const struct namespace *was = namespace_visit(req, principal->token.namespace);
+    struct acl *acl = NULL;
+    int rc = rights_unfilled(req, &principal->token, &acl);
+    if (rc == OK && drafts.n > 0 && !acl->is_root)
+        acl = with_drafts(req, &principal->token, drafts, acl);
+    if (rc == OK && acl_wants_values(acl, path))
+        rc = fill(req, principal, &acl);
+    namespace_visit(req, was);
+    if (rc == OK)
+        *ret_acl = acl;
+    else
+        acl_unref(acl);
+    return rc;
+}
