@@ -25,7 +25,7 @@ const struct command *const command_tables[] = {
     rekey_commands,     generate_root_commands,
     run_commands,       aws_credentials_commands,
     whoami_commands,    upgrade_commands,
-    NULL,
+    entity_commands,    NULL,
 };
 
 static const struct command *find_name(const char *name)

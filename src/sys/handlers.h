@@ -174,15 +174,25 @@ extern const struct field sys_policy_fields[], sys_policies_acl_fields[], sys_ca
 /* leases.c */
 int sys_leases_lookup(struct request *req);
 int sys_leases_list(struct request *req);
-/* Adds display_name, entity_id and meta of the token with this hash, if the caller may know of that token. */
-void sys_lease_add_holder(struct request *req, json_t *data, const char *hash);
+/*
+ * Adds display_name, entity_id and meta of the token with this hash, if the caller may know of that token. If it is not
+ * stored, the lease (or NULL) has the first two.
+ */
+struct lease;
+void sys_lease_add_holder(struct request *req, json_t *data, const char *hash, const struct lease *lease);
 int sys_leases_renew(struct request *req);
 int sys_leases_revoke(struct request *req);
 int sys_leases_revoke_prefix(struct request *req);
 int sys_leases_revoke_force(struct request *req);
 extern const struct field sys_lease_fields[];
 
+/* leases_find.c */
+int sys_leases_find(struct request *req);
+extern const struct field sys_leases_find_fields[];
+
 /* leases_list.c */
+/* Whether the caller may list the directory of the lease with this ID. */
+bool sys_lease_is_listable(struct request *req, const char *id);
 int sys_leases_list_below(struct request *req);
 extern const struct field sys_leases_list_fields[];
 

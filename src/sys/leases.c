@@ -6,16 +6,21 @@
 
 #include "base/json.h"
 #include "core/context/core.h"
+#include "core/records/identity/origin.h"
 #include "core/records/lease/lease.h"
+#include "core/records/lease/lease_list.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/engine/warning_header.h"
 #include "core/pipeline/subject.h"
+#include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 #include "sys/handlers.h"
 #include "core/records/namespace/namespace_former.h"
+
+#define COUNT_HEADER "X-Coffer-Lease-Count"
 
 const struct field sys_lease_fields[] = {
     {"lease_id", FIELD_STRING, "The ID of the lease."},
@@ -52,6 +57,16 @@ static void add_holder(json_t *data, const struct token *token)
     json_object_set(data, "meta", token->meta != NULL ? token->meta : json_null());
 }
 
+/* Every token may look up a lease, and lease IDs are in logs and events. */
+static bool may_see_holder(struct request *req, const char *id, const char *hash, const json_t *origin)
+{
+    const struct token *caller = req->token;
+    bool is_own = strcmp(hash, caller->hash) == 0 ||
+                  (caller->is_batch && *hash != '\0' && strcmp(hash, caller->parent) == 0) ||
+                  (*caller->entity_id != '\0' && strcmp(caller->entity_id, json_str(origin, "entity", "")) == 0);
+    return is_own || sys_lease_is_listable(req, id);
+}
+
 static json_t *describe_token(struct request *req, const struct token *token, const char *id)
 {
     struct buf text = BUF_INIT;
@@ -65,22 +80,35 @@ static json_t *describe_token(struct request *req, const struct token *token, co
     json_decref(all);
     if (!namespace_is_top(req->namespace))
         json_object_set_new(data, "namespace_path", json_string(req->namespace->path));
-    add_holder(data, token);
+    if (may_see_holder(req, id, token->hash, token->record))
+        add_holder(data, token);
     return data;
 }
 
-void sys_lease_add_holder(struct request *req, json_t *data, const char *hash)
+static void add_origin(struct request *req, json_t *data, const struct lease *lease)
 {
-    struct token *token;
-    if (*hash != '\0' && token_lookup_hash(req, hash, &token) == OK &&
-        namespace_is_within(token->namespace, req->token->namespace))
+    json_t *origin, *shown = lease_origin(req, lease, &origin) == OK ? origin_describe(req, origin) : NULL;
+    if (shown != NULL)
+        json_object_update_new(data, json_pack("{s:s, s:s, s:n}", "display_name", json_str(shown, "display_name", ""),
+                                               "entity_id", json_str(shown, "entity_id", ""), "meta"));
+    json_decref(shown);
+}
+
+void sys_lease_add_holder(struct request *req, json_t *data, const char *hash, const struct lease *lease)
+{
+    struct token *token = NULL;
+    bool is_stored = *hash != '\0' && token_lookup_hash(req, hash, &token) == OK;
+    if (is_stored && namespace_is_within(token->namespace, req->token->namespace))
         add_holder(data, token);
+    else if (!is_stored && lease != NULL)
+        add_origin(req, data, lease);
 }
 
 static json_t *describe_lease(struct request *req, const struct lease *lease)
 {
-    json_t *data = lease_describe(req, lease);
-    sys_lease_add_holder(req, data, lease->token);
+    json_t *data = lease_describe(req, lease), *origin;
+    if (lease_origin(req, lease, &origin) == OK && may_see_holder(req, lease->id, lease->token, origin))
+        sys_lease_add_holder(req, data, lease->token, lease);
     return data;
 }
 
@@ -158,6 +186,47 @@ static int with_warnings(struct request *req, const char *prefix, int rc)
     return OK;
 }
 
+/* ---- How many leases a revocation is about: in a header, because the response has no body ---- */
+
+struct count {
+    const char *prefix;
+    size_t n;
+    bool has_more;
+};
+
+static bool count_one(void *arg, const struct lease_entry *entry)
+{
+    ((struct count *)arg)->n += entry->status <= STATUS_FAILING;
+    return true;
+}
+
+/* One page only, so that the revocation is not delayed. */
+static int count_page(struct request *own, void *arg)
+{
+    struct count *count = arg;
+    const struct lease_listing listing = {.prefix = count->prefix, .cursor = "", .visit = count_one, .arg = count};
+    const char *cursor = "";
+    int rc = lease_list_page(own, &listing, &cursor);
+    count->has_more = *cursor != '\0';
+    return rc;
+}
+
+/* prefix: counted if there is no lease with that ID; or NULL. */
+static void reply_count(struct request *req, const char *id, const char *prefix)
+{
+    struct lease *lease;
+    if (!prefers_body(req) || req->caller != NULL) /* while it waited for its turn, the worker may have revoked it */
+        return;
+    struct count count = {.prefix = prefix,
+                          .n = lease_get(req, id, &lease) == OK || (prefix == NULL && token_of(req, id) != NULL)};
+    req->err = (struct err){0};
+    if (count.n > 0 || prefix == NULL ||
+        request_run_within(req->core, req->epoch, req->namespace->id, count_page, &count, NULL) == OK)
+        reply_header(req, COUNT_HEADER, arena_printf(&req->arena, "%zu%s", count.n, count.has_more ? "+" : ""));
+}
+
+/* ---- Revoking ---- */
+
 /* What was queued is answered by 202: nobody should think that it is done. */
 static int queued(struct request *req)
 {
@@ -190,6 +259,7 @@ int sys_leases_revoke(struct request *req)
     int rc = lease_id(req, &id);
     if (rc != OK)
         return rc;
+    reply_count(req, id, NULL);
     const struct token *token = token_of(req, id);
     if (token != NULL)
         return token_revoke(req, token);
@@ -223,6 +293,7 @@ static int revoke_below(struct request *req, bool force)
 int sys_leases_revoke_prefix(struct request *req)
 {
     size_t n;
+    reply_count(req, capture(req, "prefix"), prefix_of(req));
     if (field_bool(req, "sync", true))
         return with_warnings(req, capture(req, "prefix"), revoke_below(req, false));
     const char *prefix = namespace_current_name(req, capture(req, "prefix"));
@@ -232,5 +303,6 @@ int sys_leases_revoke_prefix(struct request *req)
 
 int sys_leases_revoke_force(struct request *req)
 {
+    reply_count(req, capture(req, "prefix"), prefix_of(req));
     return with_warnings(req, capture(req, "prefix"), revoke_below(req, true));
 }

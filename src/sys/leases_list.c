@@ -16,14 +16,19 @@
 #include "sys/handlers.h"
 
 #define DETAILED_MAX 1000
+/* Like no prefix, but wildcard rules decide: the default policy's rule for sys/leases/lookup outranks them there. */
+#define ALL_MOUNTS "*/"
 
 const struct field sys_leases_list_fields[] = {
     LIST_FIELDS,
     {"detailed", FIELD_BOOL, "Return a page of the leases at any depth below the prefix, with role, state and times."},
-    {"holders", FIELD_BOOL, "With detailed: also return who holds each lease, and whether it is renewable."},
+    {"holders", FIELD_BOOL,
+     "With detailed: also return who holds each lease, the names of its credential, and whether it is renewable."},
     {"summary", FIELD_BOOL, "Return the number of leases in each state, for a page of those below the prefix."},
     {"cursor", FIELD_STRING, "With detailed or summary: the next_cursor of the previous page."},
     {"role", FIELD_STRING, "With detailed or summary: only leases of this role."},
+    {"credential", FIELD_STRING,
+     "With detailed or summary: only leases of this access key ID, user name or serial number."},
     {"state", FIELD_LIST,
      "With detailed or summary: only leases in these states: pending, active, revoking, failing, ended, verifying, "
      "recurring."},
@@ -36,8 +41,8 @@ const struct field sys_leases_list_fields[] = {
 struct page {
     struct request *req;
     struct acl *acl;
-    const char *role; /* "": any */
-    unsigned states;  /* one bit for each that is wanted */
+    const char *role, *credential; /* "": any */
+    unsigned states;               /* one bit for each that is wanted */
 
     json_t *leases; /* of `detailed` */
     size_t limit;
@@ -50,13 +55,33 @@ struct page {
 /* ---- Rights ---- */
 
 /* A policy that filters the names of a list cannot be applied to this answer, so it hides the directory. */
+static bool may_list(struct request *req, const struct acl *acl, const char *dir, const json_t *query)
+{
+    const char *path = request_whole_path(req, arena_join(&req->arena, "sys/leases/lookup/", dir, NULL));
+    struct acl_verdict verdict = acl_check_wrapped(acl, OP_LIST, path, query, req->wrap_ttl_s);
+    return verdict.allowed && verdict.sudo && verdict.names_filter == NULL;
+}
+
 static bool may_enter(void *arg, const char *dir)
 {
     const struct page *page = arg;
-    struct request *req = page->req;
-    const char *path = request_whole_path(req, arena_join(&req->arena, "sys/leases/lookup/", dir, NULL));
-    struct acl_verdict verdict = acl_check_wrapped(page->acl, OP_LIST, path, req->data, req->wrap_ttl_s);
-    return verdict.allowed && verdict.sudo && verdict.names_filter == NULL;
+    return may_list(page->req, page->acl, dir, page->req->data);
+}
+
+static const char *dir_of(struct request *req, const char *id)
+{
+    const char *slash = strrchr(id, '/');
+    return slash != NULL ? arena_strndup(&req->arena, id, (size_t)(slash + 1 - id)) : "";
+}
+
+bool sys_lease_is_listable(struct request *req, const char *id)
+{
+    struct acl *acl;
+    if (policy_acl(req, req->token, NULL, &acl) != OK)
+        return false;
+    bool may = may_list(req, acl, dir_of(req, id), NULL);
+    acl_unref(acl);
+    return may;
 }
 
 static bool may_look_up(const struct page *page, const char *id)
@@ -91,6 +116,10 @@ static int read_states(struct request *req, unsigned *ret_states)
 
 static bool is_wanted(const struct page *page, const struct lease_entry *entry)
 {
+    if (*page->credential != '\0' &&
+        (entry->lease == NULL || !lease_has_name(page->req, entry->lease, page->credential) ||
+         !may_look_up(page, entry->id)))
+        return false;
     return (page->states >> entry->status & 1) != 0 && (*page->role == '\0' || strcmp(page->role, entry->role) == 0);
 }
 
@@ -118,7 +147,9 @@ static bool describe(void *arg, const struct lease_entry *entry)
         json_object_set_new(lease, "revoke_error", json_string(entry->error));
         if (field_bool(page->req, "holders", false)) {
             json_object_set_new(lease, "renewable", json_boolean(entry->is_renewable));
-            sys_lease_add_holder(page->req, lease, entry->holder);
+            sys_lease_add_holder(page->req, lease, entry->holder, entry->lease);
+            if (entry->lease != NULL)
+                json_object_set_new(lease, "names", lease_names(page->req, entry->lease));
         }
     }
     json_array_append_new(page->leases, lease);
@@ -154,8 +185,7 @@ static json_t *summary_of(const struct page *page)
 static bool may_see(void *arg, const char *id)
 {
     const struct page *page = arg;
-    const char *dir = arena_strndup(&page->req->arena, id, (size_t)(strrchr(id, '/') + 1 - id));
-    return may_enter(arg, dir) && may_look_up(page, id);
+    return may_enter(arg, dir_of(page->req, id)) && may_look_up(page, id);
 }
 
 /* Of the revocations since `since`; their leases may be gone. */
@@ -186,6 +216,7 @@ static int check_request(struct request *req, struct page *page)
     page->since_s = field_int(req, "since", 0);
     if (page->since_s <= 0)
         page->since_s += request_time_s(req);
+    page->credential = field_str(req, "credential", "");
     page->role = field_str(req, "role", "");
     return read_states(req, &page->states);
 }
@@ -193,7 +224,8 @@ static int check_request(struct request *req, struct page *page)
 static int answer_page(struct request *req, struct page *page, bool is_summary)
 {
     const char *prefix = capture(req, "prefix"), *cursor;
-    const struct lease_listing listing = {.prefix = prefix != NULL ? prefix : "",
+    bool is_all = prefix != NULL && strcmp(prefix, ALL_MOUNTS) == 0;
+    const struct lease_listing listing = {.prefix = prefix != NULL && !is_all ? prefix : "",
                                           .cursor = field_str(req, "cursor", ""),
                                           .may_enter = may_enter,
                                           .visit = is_summary ? count : describe,
@@ -203,6 +235,8 @@ static int answer_page(struct request *req, struct page *page, bool is_summary)
         return rc;
     json_t *data = is_summary ? summary_of(page) : json_pack("{s:O}", "leases", page->leases);
     json_object_set_new(data, "next_cursor", json_string(cursor));
+    if (is_all)
+        json_object_set_new(data, "all_mounts", json_true());
     if (is_summary && *cursor == '\0')
         add_warnings(page, listing.prefix, data);
     reply_data(req, data);

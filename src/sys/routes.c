@@ -342,6 +342,8 @@ static const struct route routes[] = {
      sys_leases_failing_fields, NULL},
     {"leases/tidy", OP_UPDATE, sys_leases_tidy, ROUTE_NAMESPACED | ROUTE_FREES,
      "Retry the revocation of irrevocable leases now.", NULL, NULL},
+    {"leases/find", OP_UPDATE, sys_leases_find, ROUTE_NAMESPACED | ROUTE_SUDO,
+     "Find a credential and its holder by its public name, page by page.", sys_leases_find_fields, NULL},
     {"leases/lookup", OP_UPDATE, sys_leases_lookup, ROUTE_NAMESPACED, "Read the details of a lease.", sys_lease_fields,
      NULL},
     {"leases/lookup/", OP_LIST, sys_leases_list_below, ROUTE_NAMESPACED | ROUTE_SUDO, "List the leases below a prefix.",

@@ -91,6 +91,9 @@ int approle_login(struct request *req);
 int approle_login_role(struct request *req, const char **ret_name);
 int approle_renew(struct request *req, const json_t *data, struct renew_terms *renewal);
 
+/* approle_credentials.c */
+extern const struct credential_store approle_credential_store;
+
 /* approle_import.c: data of OpenBao and Vault. */
 extern const struct importer approle_importer;
 

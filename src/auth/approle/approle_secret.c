@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * approle_secret.c — secret ids. {"accessor", "num_uses", "ttl", "created", "expires", "updated", "metadata",
- * "cidr_list", "token_bound_cidrs"}, times in nanoseconds, expires 0 for never.
+ * "cidr_list", "token_bound_cidrs", "role", "created_by"}, times in nanoseconds, expires 0 for never.
  */
 #include <string.h>
 
@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "core/engine/credential_store.h"
 #include "core/engine/request.h"
 #include "storage/txn/names.h"
 
@@ -147,6 +148,8 @@ static json_t *new_secret(struct request *req, int64_t uses, int64_t ttl_s)
     json_object_set_new(secret, "metadata", or_empty(field_json(req, "metadata"), json_object()));
     json_object_set_new(secret, "cidr_list", or_empty(field_json(req, "cidr_list"), json_array()));
     json_object_set_new(secret, "token_bound_cidrs", or_empty(field_json(req, "token_bound_cidrs"), json_array()));
+    json_object_set_new(secret, "role", json_string(capture(req, "role_name")));
+    credential_set_creator(req, secret);
     request_own(req, secret);
     return secret;
 }

@@ -13,6 +13,7 @@
 #include "base/glob.h"
 #include "base/json.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/origin.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
@@ -268,6 +269,7 @@ static int create(struct request *req, const char *role_name, const json_t *role
         rc = decide_end(req, &order);
     if (rc == OK)
         rc = choose_holder(req, &order);
+    order.created_by = origin_creator(req, order.entity_id);
     if (rc == OK)
         rc = token_create(req, &order, &req->auth_reply);
     if (rc == OK)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -8,6 +9,7 @@
 #include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/output/progress.h"
+#include "http/http.h"
 
 static int lease_lookup(struct cli *cli)
 {
@@ -30,23 +32,51 @@ static int lease_renew(struct cli *cli)
     return output_secret(cli, secret);
 }
 
+struct revoked {
+    json_t *secret;
+    long long count; /* of leases and tokens; -1: the server does not tell */
+    bool has_more;
+};
+
 /* Prints what the server could not end. body is consumed. */
-static int send_revocation(struct cli *cli, const char *path, json_t *body, json_t **ret_secret)
+static int send_revocation(struct cli *cli, const char *path, json_t *body, struct revoked *ret)
 {
     if (!option_flag(cli, "output-curl-string") && option_text(cli, "wrap-ttl") == NULL)
         api_set_header(cli, "Prefer", "return=representation");
-    int rc = api_write(cli, path, body, ret_secret);
-    if (rc == OK)
-        output_warnings(*ret_secret);
-    return rc;
+    int rc = api_write(cli, path, body, &ret->secret);
+    if (rc != OK)
+        return rc;
+    output_warnings(ret->secret);
+    const char *count = http_last_header(cli->http, "X-Coffer-Lease-Count");
+    ret->count = count != NULL ? strtoll(count, NULL, 10) : -1;
+    ret->has_more = count != NULL && strchr(count, '+') != NULL;
+    return OK;
+}
+
+/*
+ * The count goes to standard error, because scripts match the usual message. Returns whether to leave that message out:
+ * a person must not read "Success!" when nothing matched.
+ */
+static bool print_count(const struct revoked *revoked, const char *verb)
+{
+    bool is_none = revoked->count == 0 && !revoked->has_more;
+    if (is_none)
+        fputs("Nothing was revoked: 0 leases match. For an access key ID or a user name, use: coffer lease find\n",
+              stderr);
+    else if (revoked->count >= 0)
+        fprintf(stderr, "%s %s%lld lease%s.\n", verb, revoked->has_more ? "at least " : "", revoked->count,
+                revoked->count == 1 ? "" : "s");
+    return is_none && progress_has_terminal();
 }
 
 static int revoke_by_force(struct cli *cli, const char *prefix)
 {
-    json_t *secret;
+    struct revoked revoked;
     fputs("Warning! Force-removing leases can cause Coffer to become out of sync with\nsecret engines!\n", stderr);
-    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-force/%s", prefix), json_object(), &secret))
+    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-force/%s", prefix), json_object(), &revoked))
         return cli_fail(cli, "Error force revoking leases with prefix %s", prefix);
+    if (print_count(&revoked, "Removed"))
+        return EXIT_OK;
     return cli_success(cli, "Success! Force revoked any leases with prefix: %s", prefix);
 }
 
@@ -59,13 +89,16 @@ static bool wants_progress(struct cli *cli)
 /* The revocation is queued before anything is counted: nothing may delay it, or take a token's last use. */
 static int revoke_prefix(struct cli *cli, const char *prefix, bool sync)
 {
-    json_t *body = json_pack("{s:b}", "sync", sync), *secret;
+    json_t *body = json_pack("{s:b}", "sync", sync);
+    struct revoked revoked;
     int64_t asked_ms = clock_steady_ms();
     int code;
-    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-prefix/%s", prefix), body, &secret))
+    if (send_revocation(cli, cli_printf(cli, "sys/leases/revoke-prefix/%s", prefix), body, &revoked))
         return cli_fail(cli, "Error revoking leases with prefix %s", prefix);
+    if (print_count(&revoked, sync ? "Revoked" : "Revoking"))
+        return EXIT_OK;
     if (!sync && wants_progress(cli) &&
-        lease_watch_queued(cli, prefix, asked_ms, json_list_at(secret, "warnings"), &code))
+        lease_watch_queued(cli, prefix, asked_ms, json_list_at(revoked.secret, "warnings"), &code))
         return code;
     if (!sync)
         return cli_success(cli, "All revocation operations queued successfully!");
@@ -91,7 +124,7 @@ static int check_not_prefix(struct cli *cli, const char *id)
     if (api_list(cli, cli_printf(cli, "sys/leases/lookup/%s", id), NULL, &listed) == OK &&
         json_array_size(json_list_at(json_map_at(listed, "data"), "keys")) > 0)
         return cli_refuse("Nothing was revoked: %s is a prefix of leases, not a lease ID.\n\nHint: %s", id, hint);
-    fprintf(stderr, "WARNING! %s does not look like a lease ID. %s\n", id, hint);
+    fprintf(stderr, "WARNING! %s does not look like a lease ID. %s\n", id, strchr(id, '/') != NULL ? hint : "");
     return EXIT_OK;
 }
 
@@ -99,17 +132,19 @@ static int lease_revoke(struct cli *cli)
 {
     const char *id = cli_trim_path(cli, cli->argv[0]);
     bool sync = option_flag(cli, "sync");
-    json_t *secret;
+    struct revoked revoked;
     if (option_flag(cli, "force") && !option_flag(cli, "prefix"))
         return cli_mistake("Specifying -force requires also specifying -prefix");
     if (option_flag(cli, "force"))
         return revoke_by_force(cli, id);
     if (option_flag(cli, "prefix"))
         return revoke_prefix(cli, id, sync);
-    if (send_revocation(cli, "sys/leases/revoke", json_pack("{s:s, s:b}", "lease_id", id, "sync", sync), &secret))
+    if (send_revocation(cli, "sys/leases/revoke", json_pack("{s:s, s:b}", "lease_id", id, "sync", sync), &revoked))
         return cli_fail(cli, "Error revoking lease %s", id);
     if (check_not_prefix(cli, id))
         return EXIT_REMOTE;
+    if (revoked.count == 0 && print_count(&revoked, ""))
+        return EXIT_OK;
     if (!sync)
         return cli_success(cli, "All revocation operations queued successfully!");
     return cli_success(cli, "Success! Revoked lease: %s", id);
@@ -121,6 +156,9 @@ static const struct option_def renew_options[] = {
 };
 
 static const struct option_def list_options[] = {
+    {"holders", OPTION_FLAG,
+     "Also show who holds each lease, and its access key ID or user name. On a terminal, this is the default.", NULL,
+     NULL},
     {"limit", OPTION_NUMBER, "List at most this many leases; 0 for all. The default is 10000.", NULL, NULL},
     {"role", OPTION_TEXT, "List only the leases of this role.", NULL, NULL},
     {"state", OPTION_TEXT,
@@ -156,6 +194,14 @@ const struct command lease_commands[] = {
      "Each credential that the server creates has a lease. When the lease expires, the credential is revoked.\n\n"
      "$ coffer lease revoke aws/creds/my-ec2-role/2f6a614c\n",
      NULL, 0, 0, 0},
+    {"lease find", lease_find, "Find a credential and its holder", "VALUE",
+     "Shows who holds a credential, and the commands that revoke it. VALUE is an access key ID, the name of an IAM or "
+     "database user, a certificate's serial number, a lease ID, a service token, or the accessor of a token or secret "
+     "ID. "
+     "With -, it is read from standard input. The exit status is 2 if nothing matches.\n\n"
+     "$ coffer lease find AKIAIOSFODNN7EXAMPLE\n"
+     "$ coffer lease find -field=entity_id v-oidc-readonly-8QVRxrD2\n",
+     NULL, 1, 1, COMMAND_FIELD},
     {"lease list", lease_list, "List leases", "[PREFIX]",
      "Lists the leases and tokens below a prefix, with their role, state and expiry.\n\n"
      "$ coffer lease list aws/\n"

@@ -5,6 +5,10 @@
 
 #include "cli/cli_private.h"
 
+/* ---- lease_find.c ---- */
+
+int lease_find(struct cli *cli);
+
 /* ---- lease_list.c ---- */
 
 int lease_list(struct cli *cli);

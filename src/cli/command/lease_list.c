@@ -8,6 +8,7 @@
 #include "cli/command/lease.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
+#include "cli/output/progress.h"
 
 #define USUAL_LIMIT 10000
 
@@ -20,7 +21,7 @@ static bool is_plain_list(const struct cli *cli, int rc, const json_t *reply)
 }
 
 /* Not api_list(), which keeps every answer until the command ends. */
-int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page)
+static int read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page)
 {
     json_object_set_new(query, "list", json_string("true"));
     int rc = api_fetch(cli, "GET", cli_printf(cli, "sys/leases/lookup/%s", prefix), json_incref(query), NULL);
@@ -39,14 +40,43 @@ int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t *
     return rc;
 }
 
+/*
+ * Without a prefix, the default policy's rule for sys/leases/lookup outranks an administrator's wildcard. The prefix
+ * "*" avoids that. Other servers take it for a name, and then the refusal stands.
+ */
+int lease_read_page(struct cli *cli, const char *prefix, json_t *query, json_t **ret_page)
+{
+    json_t *page = NULL;
+    int rc = read_page(cli, prefix, query, ret_page);
+    if (rc == OK || cli->status != 403 || *prefix != '\0')
+        return rc;
+    const char *refusal = cli_printf(cli, "%s", buf_str(&cli->failure));
+    if (read_page(cli, "*", query, &page) == OK && json_flag(page, "all_mounts", false)) {
+        *ret_page = page;
+        return OK;
+    }
+    json_decref(page);
+    buf_clear(&cli->failure);
+    buf_puts(&cli->failure, refusal);
+    return rc;
+}
+
 bool lease_has_next_page(const json_t *query)
 {
     return *json_str(query, "cursor", "") != '\0';
 }
 
+/* Scripts may count the columns. */
+static bool shows_holders(struct cli *cli)
+{
+    return option_is_set(cli, "holders") ? option_flag(cli, "holders") : progress_has_terminal();
+}
+
 static json_t *query_of(struct cli *cli)
 {
     json_t *query = cli_keep(cli, json_pack("{s:s}", "detailed", "true"));
+    if (shows_holders(cli))
+        json_object_set_new(query, "holders", json_string("true"));
     option_into(cli, "role", query, NULL);
     option_into(cli, "state", query, NULL);
     return query;
@@ -83,20 +113,30 @@ static json_t *sorted_by_id(struct cli *cli, const json_t *leases)
     return list;
 }
 
+static void add_row(struct cli *cli, struct table *table, const json_t *lease, bool has_errors)
+{
+    static const char *const members[] = {"lease_id", "role", "state", "expire_time"};
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        table_cell(table, json_str(lease, members[i], ""));
+    if (shows_holders(cli)) {
+        table_cell(table, json_str(lease, "display_name", ""));
+        table_cell(table, cli_text(json_array_get(json_list_at(lease, "names"), 0)));
+    }
+    if (has_errors)
+        table_cell(table, json_str(lease, "revoke_error", ""));
+}
+
 static int print_table(struct cli *cli, const json_t *list)
 {
-    static const char *const members[] = {"lease_id", "role", "state", "expire_time", "revoke_error"};
     struct table table;
     json_t *lease;
-    size_t i, columns = 4;
-    json_array_foreach(list, i, lease) columns = *json_str(lease, "revoke_error", "") != '\0' ? 5 : columns;
-    table_init(&table, &cli->arena, columns);
-    table_header(&table, "Lease ID", "Role", "State", "Expires", "Error");
-    json_array_foreach(list, i, lease)
-    {
-        for (size_t column = 0; column < columns; column++)
-            table_cell(&table, json_str(lease, members[column], ""));
-    }
+    size_t i;
+    bool has_errors = false, has_holders = shows_holders(cli);
+    json_array_foreach(list, i, lease) has_errors |= *json_str(lease, "revoke_error", "") != '\0';
+    table_init(&table, &cli->arena, (has_holders ? 6 : 4) + (size_t)has_errors);
+    table_header(&table, "Lease ID", "Role", "State", "Expires", has_holders ? "Holder" : "Error", "Credential",
+                 "Error");
+    json_array_foreach(list, i, lease) add_row(cli, &table, lease, has_errors);
     return output_table(&table);
 }
 

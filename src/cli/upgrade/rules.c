@@ -603,6 +603,13 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A running node checks its state, and reads about 512 KiB a second for that. A damaged record gets 500, "
                "where it could get 404. A member of a cluster then repairs itself; a single node exits.",
      .page = "damage.md"},
+    {.id = "lease-holder",
+     .from = UP_TO_A63F8F64,
+     .change =
+         "`sys/leases/lookup` returns `display_name`, `entity_id` and `meta` only to the lease's holder, and to tokens "
+         "that may list the lease. Any token that knew the lease ID got them.",
+     .advice = "Give programs that need them `list` and `sudo` on `sys/leases/lookup/*`.",
+     .page = "leases.md#permissions"},
     {.id = "seal-removal",
      .from = UP_TO_A63F8F64,
      .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "

@@ -102,6 +102,7 @@ const struct engine aws_engine = {
     .revoke_warnings = aws_revoke_warnings,
     .renew = aws_renew,
     .extend = aws_user_lease_extend,
+    .credential_names = PARAMETERS("key", "user"),
     .import = &aws_importer,
     .unsupported = unsupported,
 };

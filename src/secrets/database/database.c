@@ -85,6 +85,7 @@ const struct engine database_engine = {
     .renew = database_renew,
     .extend = database_extend,
     .tidy = tidy,
+    .credential_names = PARAMETERS("username"),
     .import = &database_importer,
     .unsupported = unsupported,
 };

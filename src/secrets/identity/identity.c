@@ -26,6 +26,16 @@ static const struct field entity_fields[] = {
     METADATA,
     {0},
 };
+static const struct field credentials_fields[] = {
+    {"id", FIELD_STRING, "ID of the entity, which may have been deleted."},
+    {"cursor", FIELD_STRING, "The next_cursor of the previous page."},
+    {0},
+};
+static const struct field revoke_fields[] = {
+    {"id", FIELD_STRING, "ID of the entity, which may have been deleted."},
+    {"created", FIELD_BOOL, "Also revoke the orphan tokens, secret IDs and certificates that it has created."},
+    {0},
+};
 static const struct field many_fields[] = {{"entity_ids", FIELD_LIST, "IDs of the entities."}, {0}};
 static const struct field merge_fields[] = {
     {"to_entity_id", FIELD_STRING, "ID of the entity to merge into."},
@@ -200,6 +210,10 @@ static const struct route routes[] = {
     {"entity/id/:id", OP_READ, entity_read, 0, "Read an entity.", entity_fields, NULL},
     {"entity/id/:id", OP_UPDATE, entity_write, 0, "Update an entity.", entity_fields, NULL},
     {"entity/id/:id", OP_DELETE, entity_delete, 0, "Delete an entity; its tokens stop working.", entity_fields, NULL},
+    {"entity/id/:id/credentials", OP_READ, entity_list_credentials, ROUTE_SUDO,
+     "List a page of the credentials that an entity holds or has created.", credentials_fields, NULL},
+    {"entity/id/:id/revoke", OP_UPDATE, entity_revoke, ROUTE_SUDO | ROUTE_FREES,
+     "Disable an entity, and revoke all of its tokens and leases.", revoke_fields, NULL},
     {"entity/name/", OP_LIST, list_entity_names, 0, "List the entities by name.", list_fields, NULL},
     {"entity/name/*name", OP_READ, entity_read_named, ROUTE_FOLDS, "Read an entity.", entity_fields, NULL},
     {"entity/name/*name", OP_UPDATE, entity_write, ROUTE_FOLDS, "Create or update an entity.", entity_fields, NULL},

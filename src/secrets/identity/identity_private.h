@@ -48,6 +48,8 @@ int entity_read_named(struct request *req);
 int entity_delete(struct request *req);
 int entity_delete_named(struct request *req);
 int entity_delete_many(struct request *req);
+int entity_revoke(struct request *req);
+int entity_list_credentials(struct request *req);
 int entity_merge(struct request *req);
 int alias_write(struct request *req);
 int alias_read(struct request *req);

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "crypto/pem.h"
+#include "core/engine/credential_store.h"
 #include "secrets/pki/pki_private.h"
 
 #define SERIAL_MAX 64 /* bytes */
@@ -61,13 +62,25 @@ int64_t time_s(const ASN1_TIME *time)
     return ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
 }
 
-int certificate_store(struct request *req, X509 *certificate, const char *authority)
+static int store(struct request *req, X509 *certificate, const char *authority, bool notes_caller)
 {
     json_t *serial = serial_text(X509_get0_serialNumber(certificate));
     request_own(req, serial);
     const char *path = arena_join(&req->arena, "certs/", json_string_value(serial), NULL);
-    return mount_put_new(req, path,
-                         json_pack("{s:o, s:s}", "der", certificate_base64(certificate), "authority", authority));
+    json_t *record = json_pack("{s:o, s:s}", "der", certificate_base64(certificate), "authority", authority);
+    if (notes_caller)
+        credential_set_creator(req, record);
+    return mount_put_new(req, path, record);
+}
+
+int certificate_store(struct request *req, X509 *certificate, const char *authority)
+{
+    return store(req, certificate, authority, false);
+}
+
+int certificate_store_leaf(struct request *req, X509 *certificate, const char *authority)
+{
+    return store(req, certificate, authority, true);
 }
 
 const char *certificate_serial(struct request *req, const char *text)

@@ -57,7 +57,7 @@ static int give(struct request *req, const struct order *order, X509 *certificat
     if (order->csr == NULL)
         answer_key(req, key, data);
     if (rc == OK && !json_flag(order->role, "no_store", false))
-        rc = certificate_store(req, certificate, json_str(order->ca->issuer, "authority", ""));
+        rc = certificate_store_leaf(req, certificate, json_str(order->ca->issuer, "authority", ""));
     if (rc == OK && json_flag(order->role, "generate_lease", false))
         rc = grant_lease(req, certificate, data);
     if (rc == OK)

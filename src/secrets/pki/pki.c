@@ -221,6 +221,8 @@ const struct engine pki_engine = {
     .revoke = pki_lease_revoke,
     .no_leases_by_renew = true,
     .tidy = run_hourly,
+    .credential_names = PARAMETERS("serial_number"),
+    .credential_store = &pki_credential_store,
     .import = &pki_importer,
     .unsupported = unsupported,
 };

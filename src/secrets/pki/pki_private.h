@@ -16,7 +16,7 @@
  *   issuers-changed                see issuers_note_change()
  *   roles/<name>                   as clients see it
  *   config/…                       likewise; of keys and issuers: the default one
- *   certs/<serial>                 {"der", "authority"}
+ *   certs/<serial>                 {"der", "authority", "created_by"}
  *   revoked/<serial>               {"time_ns", "authority", "not_after_s", "reason" (if one was given)}
  *   unlisted/<authority>/<serial>  what was revoked since the last list
  *   lists/<authority>              {"der", "number", "made_s", "next_s"}
@@ -261,6 +261,9 @@ int64_t time_s(const ASN1_TIME *time);
 
 /* Stores a certificate so that it can be found and revoked. */
 int certificate_store(struct request *req, X509 *certificate, const char *authority) MUST_CHECK;
+/* Also notes the caller as its creator. A CA has none, so that revoking an entity never revokes a CA. */
+int certificate_store_leaf(struct request *req, X509 *certificate, const char *authority) MUST_CHECK;
+extern const struct credential_store pki_credential_store;
 /* The record of one; ERR_NOTFOUND, unsaid. The request's. */
 int certificate_load(struct request *req, const char *serial, json_t **ret_record) MUST_CHECK;
 /* A serial number as it is kept: "0a:1b" for "0A-1B". The arena's. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "core/engine/credential_store.h"
 #include "crypto/key_parts.h"
 #include "secrets/pki/pki_private.h"
 
@@ -165,16 +166,46 @@ int pki_revoke(struct request *req)
     return rc;
 }
 
-/* Of a lease: what was not stored, or has been tidied up, cannot be found, and has ended or will. */
-int pki_lease_revoke(struct request *req, const json_t *data)
+/* What was not stored, or has been tidied up, cannot be found, and has ended or will. */
+static int revoke_stored(struct request *req, const char *serial, const json_t *record)
 {
     struct found found = {0};
     int64_t time_ns;
-    if (json_flag(data, "auto_tidy", false))
-        return tidy_round(req);
-    int rc = find_stored(req, json_str(data, "serial_number", ""), &found);
+    (void)record;
+    int rc = find_stored(req, serial, &found);
     if (rc == OK)
         rc = revoke(req, &found, &time_ns);
     X509_free(found.certificate);
     return rc == ERR_NOTFOUND ? OK : rc;
 }
+
+int pki_lease_revoke(struct request *req, const json_t *data)
+{
+    if (json_flag(data, "auto_tidy", false))
+        return tidy_round(req);
+    return revoke_stored(req, json_str(data, "serial_number", ""), NULL);
+}
+
+static int describe_stored(struct request *req, const char *serial, const json_t *record, struct stored_credential *ret)
+{
+    json_t *revoked;
+    int rc = revoked_load(req, serial, &revoked);
+    if (rc != ERR_NOTFOUND)
+        return rc == OK ? ERR_NOTFOUND : rc;
+    X509 *certificate = key_decode_certificate(json_str(record, "der", ""));
+    if (certificate == NULL)
+        return fail(req, ERR_CORRUPT, "the certificate %s is damaged", serial);
+    *ret = (struct stored_credential){.issued_s = time_s(X509_get0_notBefore(certificate)),
+                                      .expires_s = time_s(X509_get0_notAfter(certificate)),
+                                      .revoke_path = "revoke"};
+    X509_free(certificate);
+    return ret->expires_s > request_clock_s(req) ? OK : ERR_NOTFOUND;
+}
+
+const struct credential_store pki_credential_store = {
+    .type = "certificate",
+    .dir = "certs/",
+    .id_field = "serial_number",
+    .describe = describe_stored,
+    .revoke = revoke_stored,
+};

@@ -20,6 +20,7 @@
 #include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/node/expiry/expiry_retry.h"
+#include "core/records/credential/entity_sweep.h"
 #include "core/records/lease/lease_private.h"
 #include "core/context/metrics.h"
 
@@ -254,6 +255,15 @@ static void staff(struct expiry_queue *target)
     }
 }
 
+static int run_job(struct expiry *expiry, const struct due *due, struct lease_progress *ret_progress)
+{
+    if (due->kind == 'd')
+        return lease_sweep(expiry->core, expiry->epoch, due, NULL);
+    if (due->kind == 'e')
+        return entity_sweep_run(expiry->core, expiry->epoch, due);
+    return lease_attempt(expiry->core, expiry->epoch, due, ret_progress);
+}
+
 static void run_target(void *arg)
 {
     struct expiry_queue *target = arg;
@@ -263,8 +273,7 @@ static void run_target(void *arg)
     while ((job = next_job(target)) != NULL) {
         pthread_mutex_unlock(&expiry->mutex);
         struct lease_progress progress = {0};
-        int rc = job->due.kind == 'd' ? lease_sweep(expiry->core, expiry->epoch, &job->due, NULL)
-                                      : lease_attempt(expiry->core, expiry->epoch, &job->due, &progress);
+        int rc = run_job(expiry, &job->due, &progress);
         pthread_mutex_lock(&expiry->mutex);
         note_outcome(target, &job->due, rc, progress.due_s);
         end_job(target, job, rc != OK, &progress);

@@ -115,7 +115,7 @@ int lease_retry_failing(struct request *req) MUST_CHECK;
 
 /*
  * The order of expiry, for lease.c and token.c. kind: 'l' lease, 't' token, 'd' a directory of leases or tokens that
- * are all to end.
+ * are all to end, 'e' the credentials of an entity.
  */
 int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid, const char *target) MUST_CHECK;
 int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid) MUST_CHECK;

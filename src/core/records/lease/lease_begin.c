@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/context/core_private.h"
+#include "core/records/identity/origin.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -52,7 +53,8 @@ static int check_owner(struct request *req, const struct token *token)
         return fail(req, ERR_INVALID,
                     "Secret cannot be returned; token had one use left, so leased credentials were immediately "
                     "revoked.");
-    return *owner(token) != '\0' ? token_lookup_hash(req, owner(token), &found) : OK;
+    int rc = token != NULL ? origin_check(req, token->record) : OK;
+    return rc == OK && *owner(token) != '\0' ? token_lookup_hash(req, owner(token), &found) : rc;
 }
 
 static int check_begin(struct request *req, const struct lease_terms *terms)
@@ -82,6 +84,8 @@ static json_t *record_new(struct request *req, const struct lease_terms *terms, 
                                (json_int_t)terms->max_ttl_s, "renewable", terms->renewable && end_of_token(token) == 0,
                                "comes_round", terms->comes_round, "epoch", (json_int_t)req->epoch, "data", data);
     assert(record != NULL);
+    if (token != NULL)
+        json_object_set_new(record, "origin", origin_of_token(token->record, token->hash));
     if (terms->is_own)
         json_object_set_new(record, "own", json_true());
     return record;

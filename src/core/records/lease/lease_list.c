@@ -15,7 +15,7 @@ const char *const lease_status_names[STATUS_COUNT] = {"pending", "active",    "r
 
 /* ---- One entry ---- */
 
-static enum lease_status status_of(const struct request *req, const struct lease *lease)
+enum lease_status lease_status(const struct request *req, const struct lease *lease)
 {
     if (lease->comes_round)
         return STATUS_RECURRING;
@@ -47,7 +47,8 @@ static int read_lease(struct request *req, struct lease_entry *entry)
     entry->error = lease->error;
     entry->holder = lease->token;
     entry->is_renewable = lease->renewable && !is_revoked;
-    entry->status = status_of(req, lease);
+    entry->lease = lease;
+    entry->status = lease_status(req, lease);
     entry->is_locked_out = is_revoked && lease->is_locked_out && !lease->comes_round;
     entry->issued_s = lease->issued_s;
     entry->expires_s = is_revoked && lease->due_s < lease->expires_s ? lease->due_s : lease->expires_s;
@@ -101,7 +102,8 @@ static int walk_dir(struct walk *walk, const char *dir, const char *after);
 
 static int enter(struct walk *walk, const char *dir, const char *after)
 {
-    return walk->listing->may_enter(walk->listing->arg, dir) ? walk_dir(walk, dir, after) : OK;
+    const struct lease_listing *listing = walk->listing;
+    return listing->may_enter == NULL || listing->may_enter(listing->arg, dir) ? walk_dir(walk, dir, after) : OK;
 }
 
 static int visit(struct walk *walk, const char *id)

@@ -25,12 +25,24 @@ enum lease_status {
 /* "pending", "active", … */
 extern const char *const lease_status_names[STATUS_COUNT];
 
+enum lease_status lease_status(const struct request *req, const struct lease *lease);
+/* The public names of its credential, such as an access key ID; a new reference to an array. */
+json_t *lease_names(struct request *req, const struct lease *lease);
+/* Case is ignored. The name must not be empty. */
+bool lease_has_name(struct request *req, const struct lease *lease, const char *name);
+/*
+ * See core/records/identity/origin.h; owned by the request. Leases of earlier versions have their token's, and NULL if
+ * that is not stored.
+ */
+int lease_origin(struct request *req, const struct lease *lease, json_t **ret_origin) MUST_CHECK;
+
 /* Its strings live as long as the request's transaction. */
 struct lease_entry {
     const char *id;
-    const char *role;   /* or "" */
-    const char *error;  /* of the last attempt to revoke it; or "" */
-    const char *holder; /* the hash of the token that it was issued to, or that it is; or "" */
+    const char *role;          /* or "" */
+    const char *error;         /* of the last attempt to revoke it; or "" */
+    const char *holder;        /* the hash of the token that it was issued to, or that it is; or "" */
+    const struct lease *lease; /* NULL for a token */
     enum lease_status status;
     bool is_renewable;           /* by its lease ID, which a token never is */
     bool is_locked_out;          /* its credential no longer works */
@@ -40,7 +52,7 @@ struct lease_entry {
 struct lease_listing {
     const char *prefix; /* "", or ends in '/' */
     const char *cursor; /* from the previous page; "" for the first */
-    /* Whether to enter a directory below the prefix ("aws/creds/"). The cursor never names what is in a skipped one. */
+    /* Whether to enter a directory ("aws/creds/"); NULL: all. The cursor never names what is in a skipped one. */
     bool (*may_enter)(void *arg, const char *dir);
     /* Returns false to end the page after this entry. */
     bool (*visit)(void *arg, const struct lease_entry *entry);

@@ -98,6 +98,8 @@ struct revocation {
     int64_t expires_s, due_s;
     int64_t again_at_s; /* see lease_revoke_again(); or 0 */
     bool is_forecast;   /* in revoke_warnings() */
+    bool is_preview;    /* and the lease is not being revoked */
+    json_t *warnings;   /* collects them, as in lease_warnings.h; or NULL */
 };
 
 /* Collects the engine's revoke_warnings() for a lease that is being revoked. */

@@ -31,6 +31,7 @@
 #include "base/secret.h"
 #include "core/context/core.h"
 #include "core/engine/lease_lockout.h"
+#include "core/records/credential/entity_sweep.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -145,7 +146,8 @@ static int mark(struct request *req, void *arg)
         lease_forecast_warnings(req, lease); /* for a client that asks after it was queued */
     else
         rc = lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
-    attempt->revocation = (struct revocation){.id = attempt->id, .expires_s = lease->expires_s, .due_s = lease->due_s};
+    attempt->revocation.expires_s = lease->expires_s;
+    attempt->revocation.due_s = lease->due_s;
     return rc;
 }
 
@@ -328,6 +330,8 @@ static int settle(struct request *req, void *arg)
     int rc = lease_get(req, attempt->id, &lease);
     if (rc == ERR_INVALID)
         return OK;
+    if (rc == OK)
+        rc = entity_sweep_add_warnings(req, lease, attempt->revocation.warnings);
     if (rc != OK)
         return rc;
     if (attempt->force || attempt->mount_is_gone)
@@ -405,10 +409,12 @@ static int attempt_one(struct core *core, uint64_t epoch, struct attempt *attemp
     struct busy busy = {.id = attempt->id};
     bool entered = busy_enter(&busy, !attempt->force);
     attempt->is_skipped = !entered;
+    attempt->revocation = (struct revocation){.id = attempt->id, .warnings = json_object()};
     int rc = attempt_in_turn(core, epoch, attempt, err);
     if (entered)
         busy_leave(&busy);
     json_decref(attempt->data);
+    json_decref(attempt->revocation.warnings);
     return rc;
 }
 

@@ -20,6 +20,7 @@
 
 #define RING_SIZE 16384
 #define SHOWN_MAX 20
+#define MORE      "the server's log has more warnings"
 
 struct warning {
     char *id, *text;
@@ -69,13 +70,17 @@ void lease_warn(struct request *req, int64_t until_s, const char *fmt, ...)
         reply_warn(req, "%s", with_time(req, text, until_s));
         return;
     }
-    add(req->revocation->id, text, until_s);
+    if (req->revocation->warnings != NULL)
+        json_object_set_new(req->revocation->warnings, text, json_integer(until_s));
+    if (!req->revocation->is_preview)
+        add(req->revocation->id, text, until_s);
     if (!req->revocation->is_forecast)
         log_warn("lease", "revoking a lease of %s: %s", request_whole_path(req, req->mount->path),
                  with_time(req, text, until_s));
 }
 
-void lease_forecast_warnings(struct request *req, const struct lease *lease)
+/* preview: collects them instead of the ring buffer; or NULL. */
+static void ask_engine(struct request *req, const struct lease *lease, json_t *preview)
 {
     if (!namespace_has_name(req->namespace, lease->id)) /* its mount is not in this namespace's table */
         return;
@@ -83,13 +88,47 @@ void lease_forecast_warnings(struct request *req, const struct lease *lease)
     if (mount == NULL || mount->engine == NULL || mount->engine->revoke_warnings == NULL)
         return;
     struct revocation *outer = req->revocation;
-    struct revocation forecast = {
-        .id = lease->id, .expires_s = lease->expires_s, .due_s = lease->due_s, .is_forecast = true};
+    struct revocation forecast = {.id = lease->id,
+                                  .expires_s = lease->expires_s,
+                                  .due_s = lease->due_s,
+                                  .is_forecast = true,
+                                  .is_preview = preview != NULL,
+                                  .warnings = preview};
     req->mount = mount;
     req->revocation = &forecast;
     mount->engine->revoke_warnings(req, lease->data);
     req->revocation = outer;
     req->mount = own;
+}
+
+void lease_forecast_warnings(struct request *req, const struct lease *lease)
+{
+    ask_engine(req, lease, NULL);
+}
+
+json_t *lease_preview_warnings(struct request *req, const struct lease *lease)
+{
+    json_t *warnings = json_object();
+    request_own(req, warnings);
+    ask_engine(req, lease, warnings);
+    return warnings;
+}
+
+bool lease_warnings_merge(json_t *all, const json_t *more)
+{
+    const char *text;
+    json_t *until;
+    bool has_changed = false;
+    json_object_foreach((json_t *)more, text, until)
+    {
+        bool fits = json_object_size(all) < SHOWN_MAX || json_object_get(all, text) != NULL;
+        int64_t until_s = fits ? json_integer_value(until) : 0;
+        if (until_s <= json_int(all, fits ? text : MORE, -1))
+            continue;
+        json_object_set_new(all, fits ? text : MORE, json_integer(until_s));
+        has_changed = true;
+    }
+    return has_changed;
 }
 
 static bool is_at_or_below(const char *id, const char *prefix)
@@ -124,8 +163,7 @@ json_t *lease_warnings(struct request *req, const struct lease_warning_filter *f
     json_object_foreach(latest, text, until)
     {
         bool is_shown = json_array_size(warnings) < SHOWN_MAX;
-        json_array_append_new(warnings, json_string(is_shown ? with_time(req, text, json_integer_value(until))
-                                                             : "the server's log has more warnings"));
+        json_array_append_new(warnings, json_string(is_shown ? with_time(req, text, json_integer_value(until)) : MORE));
     }
     json_decref(latest);
     request_own(req, warnings);

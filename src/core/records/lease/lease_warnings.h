@@ -15,4 +15,12 @@ struct lease_warning_filter {
 /* The warnings about such leases of the request's namespace: an array of strings, owned by the request. */
 json_t *lease_warnings(struct request *req, const struct lease_warning_filter *filter);
 
+/*
+ * What revoking this lease now would warn of: an object of message → until when it applies, in seconds since 1970, or
+ * 0. Owned by the request.
+ */
+json_t *lease_preview_warnings(struct request *req, const struct lease *lease);
+/* Adds one such object to another, up to a limit; the later time wins. Returns whether anything changed. */
+bool lease_warnings_merge(json_t *all, const json_t *more);
+
 #endif

@@ -11,6 +11,7 @@
 #include "base/cache.h"
 #include "base/json.h"
 #include "core/records/identity/holder.h"
+#include "core/records/identity/origin.h"
 #include "core/engine/template.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy_private.h"
@@ -104,6 +105,7 @@ static void put_who(const struct request *req, const struct token *token, struct
     size_t i;
     buf_put_block(who, req->namespace->id, strlen(req->namespace->id));
     buf_put_block(who, token->entity_id, strlen(token->entity_id));
+    origin_put_key(token->record, who);
     json_array_foreach(token->policies, i, name) buf_put_block(who, json_string_value(name), json_string_length(name));
 }
 
@@ -130,6 +132,8 @@ static struct acl *kept_acl(struct request *req, struct token *token, const stru
 static int make_acl(struct request *req, struct token *token, struct buf *acl_key, struct acl **ret_acl)
 {
     int rc = holder_rights(req, token->entity_id, &token->identity_policies);
+    if (rc == OK)
+        rc = origin_check(req, token->record);
     if (rc != OK)
         return rc;
     const json_t *names = token_all_policies(req, token->policies, token->identity_policies);

@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "base/json_text.h"
 #include "core/context/core_private.h"
+#include "core/records/identity/origin.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/namespace/realm.h"
@@ -191,6 +192,8 @@ static int lookup_batch(struct request *req, const char *text, struct token **re
     }
     if (rc == OK)
         rc = read_token(req, hash, record, &token);
+    if (rc == OK) /* no sweep can remove it */
+        rc = origin_check(req, record);
     return check_alive(req, rc, token, ret_token);
 }
 

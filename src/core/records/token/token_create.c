@@ -12,6 +12,7 @@
 #include "core/context/core_private.h"
 #include "core/records/identity/holder.h"
 #include "core/records/identity/member.h"
+#include "core/records/identity/origin.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/mount/mount.h"
@@ -82,6 +83,8 @@ static json_t *new_record(const struct token_order *order, const char *accessor,
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0] && !order->is_batch; i++) /* nobody renews or counts it */
         if (numbers[i].value != 0)
             json_object_set_new(record, numbers[i].name, json_integer(numbers[i].value));
+    if (order->created_by != NULL)
+        json_object_set(record, "created_by", order->created_by);
     if (order->meta != NULL)
         json_object_set(record, "meta", order->meta);
     if (order->internal != NULL && !order->is_batch) /* it is for renewing, and may hold a password */
@@ -193,7 +196,9 @@ static int create_batch(struct request *req, const struct token_order *order, js
         return rc;
     json_t *record = new_record(order, "", now_s, ttl_s);
     seal_namespace(req, record);
-    rc = token_batch_seal(keys.barrier, record, &text);
+    rc = origin_set_generation(req, record);
+    if (rc == OK)
+        rc = token_batch_seal(keys.barrier, record, &text);
     buf_puts(&text, rc == OK ? namespace_suffix(req) : "");
     if (rc == ERR_TOO_LARGE)
         rc = fail(req, ERR_INVALID,
@@ -235,7 +240,9 @@ int token_create(struct request *req, const struct token_order *order, json_t **
     if (rc != OK)
         return rc;
     json_t *record = new_record(order, is_named ? NULL : accessor, now_s, ttl_s);
-    rc = token_write(req, hash, record);
+    rc = origin_set_generation(req, record);
+    if (rc == OK)
+        rc = token_write(req, hash, record);
     if (rc == OK)
         rc = auth_object(req, text, accessor, record, ttl_s, ret_auth);
     json_decref(record);

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/command/credentials.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/output/output.h"
+
+/* Of two times for one message, the later wins. */
+static void merge_warnings(json_t *all, const json_t *more)
+{
+    const char *text;
+    json_t *until;
+    json_object_foreach((json_t *)more, text, until)
+    {
+        if (json_integer_value(until) > json_int(all, text, -1))
+            json_object_set(all, text, until);
+    }
+}
+
+static void add_page(json_t *all, json_t *page)
+{
+    json_array_extend(json_list_at(all, "credentials"), json_list_at(page, "credentials"));
+    json_array_extend(json_list_at(all, "sealed_namespaces"), json_list_at(page, "sealed_namespaces"));
+    merge_warnings(json_map_at(all, "revoke_warnings"), json_map_at(page, "revoke_warnings"));
+    json_integer_set(json_object_get(all, "unattributed"),
+                     json_int(all, "unattributed", 0) + json_int(page, "unattributed", 0));
+    json_object_update_missing(all, page);
+    json_object_del(all, "next_cursor");
+}
+
+/* Moves the cursor in `fields` on. Not api_call(), which keeps every response until the command ends. */
+static int fetch_page(struct cli *cli, const char *path, json_t *fields, json_t *all)
+{
+    int rc = json_object_get(fields, "value") != NULL ? api_fetch(cli, "POST", path, NULL, json_incref(fields))
+                                                      : api_fetch(cli, "GET", path, json_incref(fields), NULL);
+    if (rc != OK)
+        return rc;
+    json_t *reply = json_read(cli->body.data, cli->body.len), *page = json_map_at(reply, "data");
+    if (json_list_at(page, "credentials") == NULL) {
+        buf_puts(&cli->failure, "the response has no list of credentials");
+        rc = ERR_UPSTREAM;
+    }
+    output_warnings(reply);
+    add_page(all, page);
+    json_object_set_new(fields, "cursor", json_string(json_str(page, "next_cursor", "")));
+    json_decref(reply);
+    return rc;
+}
+
+int credentials_fetch(struct cli *cli, const char *path, const char *value, json_t **ret_all)
+{
+    json_t *fields = json_object(), *all = json_object();
+    int rc;
+    if (value != NULL)
+        json_object_set_new(fields, "value", json_string(value));
+    do
+        rc = fetch_page(cli, path, fields, all);
+    while (rc == OK && *json_str(fields, "cursor", "") != '\0');
+    json_decref(fields);
+    if (rc == OK)
+        *ret_all = all;
+    else
+        json_decref(all);
+    return rc;
+}
+
+void credentials_warn_of_sealed(const json_t *all)
+{
+    const json_t *sealed = json_list_at(all, "sealed_namespaces");
+    fflush(stdout);
+    for (size_t i = 0; i < json_array_size(sealed); i++)
+        fprintf(stderr, "WARNING! The namespace %s is sealed and was not searched. Unseal it and run this again.\n",
+                cli_text(json_array_get(sealed, i)));
+}
+
+const char *credential_printable(struct cli *cli, const char *text)
+{
+    char *copy = cli_printf(cli, "%s", text);
+    for (unsigned char *at = (unsigned char *)copy; *at != '\0'; at++) {
+        if (at[0] == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0) /* U+0080 to U+009F */
+            at[0] = at[1] = '?';
+        else if (iscntrl(*at))
+            *at = '?';
+    }
+    return copy;
+}

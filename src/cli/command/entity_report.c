@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/command/entity_report.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "cli/command/credentials.h"
+#include "cli/output/output.h"
+
+#define ROWS_MAX 50
+
+static json_t *with_outcome(struct cli *cli, const json_t *report, const char *outcome)
+{
+    json_t *chosen = cli_keep(cli, json_array()), *credential;
+    size_t i;
+    json_array_foreach(json_list_at(report, "credentials"), i, credential)
+    {
+        if (strcmp(json_str(credential, "outcome", ""), outcome) == 0)
+            json_array_append(chosen, credential);
+    }
+    return chosen;
+}
+
+static const char *mount_of(struct cli *cli, const json_t *credential)
+{
+    return cli_printf(cli, "%s%s", json_str(credential, "namespace", ""), json_str(credential, "mount", ""));
+}
+
+static void print_counts(struct cli *cli, const json_t *credentials)
+{
+    json_t *counts = cli_keep(cli, json_object()), *credential;
+    size_t i;
+    json_array_foreach(credentials, i, credential)
+    {
+        const char *key = cli_printf(cli, "%s (%s)", mount_of(cli, credential), json_str(credential, "type", ""));
+        json_object_set_new(counts, key, json_integer(json_int(counts, key, 0) + 1));
+    }
+    const char **keys = text_keys(counts, NULL);
+    for (const char **key = keys; *key != NULL; key++)
+        printf("%7lld  %s\n", (long long)json_int(counts, *key, 0), credential_printable(cli, *key));
+    free((void *)keys);
+}
+
+/* The last column has a heading and a member of its own. */
+static void print_rows(struct cli *cli, const json_t *credentials, const char *heading, const char *member)
+{
+    size_t n = json_array_size(credentials);
+    struct table table;
+    table_init(&table, &cli->arena, 4);
+    table_header(&table, "Type", "Mount", "Credential", heading);
+    for (size_t i = 0; i < n && i < ROWS_MAX; i++) {
+        const json_t *credential = json_array_get(credentials, i);
+        const char *name = cli_text(json_array_get(json_list_at(credential, "names"), 0));
+        table_row(&table, json_str(credential, "type", ""), mount_of(cli, credential),
+                  *name != '\0' ? name : json_str(credential, "id", ""), json_str(credential, member, "never"));
+    }
+    output_table(&table);
+    if (n > ROWS_MAX)
+        printf("... and %zu more; -format=json lists all.\n", n - ROWS_MAX);
+}
+
+static void print_lists(struct cli *cli, const json_t *report)
+{
+    static const struct {
+        const char *outcome, *title, *heading, *member;
+    } lists[] = {
+        {"would_revoke", "Would be revoked", "Expires", "expire_time"},
+        {"unconfirmed", "NOT REVOKED YET; the server keeps trying", "Error", "revoke_error"},
+        {"outlives_lease", "STILL WORKING, because revoking the lease does not end them", "Lease expiry",
+         "expire_time"},
+        {"kept", "Created by this entity, and revoked only with -created", "Expires", "expire_time"},
+    };
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        const json_t *credentials = with_outcome(cli, report, lists[i].outcome);
+        if (json_array_size(credentials) == 0)
+            continue;
+        printf("\n%s (%zu):\n\n", lists[i].title, json_array_size(credentials));
+        print_rows(cli, credentials, lists[i].heading, lists[i].member);
+    }
+}
+
+static void print_paragraph(const char *text)
+{
+    putchar('\n');
+    text_print_wrapped(stdout, text, strlen(text), 0);
+}
+
+static void print_warnings(struct cli *cli, const json_t *report)
+{
+    const char *text;
+    json_t *until;
+    json_object_foreach(json_map_at(report, "revoke_warnings"), text, until)
+    {
+        char time[40] = "";
+        if (json_integer_value(until) > 0)
+            clock_format_rfc3339(clock_ns_of_s(json_integer_value(until)), time, sizeof time);
+        print_paragraph(
+            cli_printf(cli, "WARNING! %s%s%s.", credential_printable(cli, text), *time != '\0' ? " until " : "", time));
+    }
+    if (json_int(report, "unattributed", 0) > 0)
+        print_paragraph(cli_printf(cli,
+                                   "WARNING! Leases without a recorded holder: %lld. An earlier version issued them to "
+                                   "batch tokens, possibly to this entity's.",
+                                   (long long)json_int(report, "unattributed", 0)));
+}
+
+static void print_summary(struct cli *cli, const json_t *report)
+{
+    bool is_dry_run = json_flag(report, "dry_run", false);
+    const json_t *ended = with_outcome(cli, report, is_dry_run ? "would_revoke" : "revoked");
+    const char *name = credential_printable(cli, json_str(report, "entity_name", "")),
+               *id = json_str(report, "entity_id", "");
+    if (*name == '\0')
+        printf("The entity %s does not exist. If it was deleted, its logins still work.\n", id);
+    else
+        printf("The entity %s (%s) %s disabled.\n", name, id, is_dry_run ? "would be" : "is");
+    printf("%s %zu credential%s, and any batch tokens.\n", is_dry_run ? "Dry run: would revoke" : "Revoked",
+           json_array_size(ended), json_array_size(ended) == 1 ? "" : "s");
+    print_counts(cli, ended);
+}
+
+int entity_report_print(struct cli *cli, const json_t *report)
+{
+    if (cli->format != FORMAT_TABLE)
+        return output_value(cli, report);
+    print_summary(cli, report);
+    print_lists(cli, report);
+    print_warnings(cli, report);
+    print_paragraph(
+        "Not covered: its own password or secret ID, SSH and no_store certificates, identity tokens, and the "
+        "static secrets that it has read. To list the secrets to rotate:");
+    printf("\n    coffer audit search -entity=%s -to-rotate FILE...\n", json_str(report, "entity_id", ""));
+    return EXIT_OK;
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * entity_revoke.c — `coffer entity revoke`: lists an entity's credentials, starts the revocation, and lists them again
+ * until they are gone. A lease goes only once its target has confirmed the revocation.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "cli/client/api.h"
+#include "cli/client/failover.h"
+#include "cli/command/credentials.h"
+#include "cli/command/entity_report.h"
+#include "cli/options.h"
+#include "cli/output/progress.h"
+#include "cli/prompt.h"
+
+#define PAUSE_MS_MIN   250
+#define PAUSE_MS_MAX   10000
+#define FAILING_MS_MAX 10000  /* without progress, when all that are left are failing */
+#define STALLED_MS_MAX 120000 /* without progress */
+
+struct tally {
+    int64_t left;    /* not cleaned up yet */
+    int64_t working; /* of those: may still work */
+    int64_t failing;
+};
+
+struct revocation {
+    struct cli *cli;
+    const char *id;
+    struct failover failover;
+    bool has_begun;
+    json_t *listing; /* the latest */
+    json_t *targets; /* all that were seen to be part of it, by ID */
+    struct tally tally;
+    int64_t progressed_ms;
+};
+
+/* ---- Counting ---- */
+
+static bool has_state(const json_t *credential, const char *state)
+{
+    return strcmp(json_str(credential, "state", ""), state) == 0;
+}
+
+static void set_outcome(json_t *credential, const char *outcome)
+{
+    json_object_set_new(credential, "outcome", json_string(outcome));
+}
+
+static void take_credential(struct revocation *revocation, json_t *credential)
+{
+    bool is_held = json_flag(credential, "held", false);
+    bool is_target = revocation->has_begun ? json_flag(credential, "revoked", false)
+                                           : is_held || option_flag(revocation->cli, "created");
+    if (has_state(credential, "verifying"))
+        return;
+    if (!is_target) {
+        if (!is_held) /* else it is new: somebody has enabled the entity again */
+            set_outcome(credential, "kept");
+        return;
+    }
+    set_outcome(credential, revocation->has_begun ? "unconfirmed" : "would_revoke");
+    json_object_set(revocation->targets, json_str(credential, "id", ""), credential);
+    revocation->tally.left++;
+    revocation->tally.working += !json_flag(credential, "locked_out", false);
+    revocation->tally.failing += has_state(credential, "failing");
+}
+
+/* Takes over the reference. A target that is no longer listed is revoked. */
+static void take_listing(struct revocation *revocation, json_t *listing)
+{
+    const struct tally before = revocation->tally;
+    json_t *credential;
+    const char *key;
+    size_t i;
+    json_object_foreach(revocation->targets, key, credential)
+    {
+        set_outcome(credential, json_flag(credential, "outlives_lease", false) ? "outlives_lease" : "revoked");
+    }
+    revocation->tally = (struct tally){0};
+    json_array_foreach(json_list_at(listing, "credentials"), i, credential) take_credential(revocation, credential);
+    if (revocation->tally.left < before.left || revocation->tally.working < before.working)
+        revocation->progressed_ms = clock_steady_ms();
+    json_decref(revocation->listing);
+    revocation->listing = listing;
+}
+
+/* ---- Requests ---- */
+
+static const char *path_of(const struct revocation *revocation, const char *action)
+{
+    return cli_printf(revocation->cli, "identity/entity/id/%s/%s", revocation->id, action);
+}
+
+static int list(struct revocation *revocation)
+{
+    json_t *listing;
+    int rc = credentials_fetch(revocation->cli, path_of(revocation, "credentials"), NULL, &listing);
+    if (rc == OK)
+        take_listing(revocation, listing);
+    return rc;
+}
+
+static int begin(struct revocation *revocation)
+{
+    json_t *body = json_object();
+    if (option_flag(revocation->cli, "created"))
+        json_object_set_new(body, "created", json_true());
+    int rc = api_fetch(revocation->cli, "POST", path_of(revocation, "revoke"), NULL, body);
+    revocation->has_begun = rc == OK;
+    return rc;
+}
+
+/* ---- Following ---- */
+
+static void show(const struct revocation *revocation, bool is_reachable)
+{
+    const struct tally *tally = &revocation->tally;
+    long long total = (long long)json_object_size(revocation->targets), ended = total - tally->working,
+              cleaned = total - tally->left;
+    char full[160], brief[80];
+    snprintf(brief, sizeof brief, "%lld/%lld ended%s", ended, total, is_reachable ? "" : ", reconnecting");
+    snprintf(full, sizeof full, "%s, %lld cleaned up, %lld failing", brief, cleaned, (long long)tally->failing);
+    const char *const labels[] = {full, brief, NULL};
+    if (progress_has_terminal() && total > 0)
+        progress_draw(&(struct progress){.total = total, .done = cleaned, .started = ended, .labels = labels});
+}
+
+/* Both requests can be repeated, so they outlast an election. */
+static int with_failover(struct revocation *revocation, int (*request)(struct revocation *revocation))
+{
+    int64_t give_up_ms = clock_steady_ms() + STALLED_MS_MAX;
+    int rc;
+    while ((rc = request(revocation)) != OK && failover_may_help(revocation->cli) && clock_steady_ms() < give_up_ms) {
+        show(revocation, false);
+        failover_next(&revocation->failover, revocation->cli);
+        usleep(PAUSE_MS_MIN * 1000);
+        revocation->progressed_ms = clock_steady_ms();
+    }
+    return rc;
+}
+
+/* Pauses as long as a listing took: searching a million leases must not keep the server busy all the time. */
+static int follow(struct revocation *revocation)
+{
+    const struct tally *tally = &revocation->tally;
+    revocation->progressed_ms = clock_steady_ms();
+    for (;;) {
+        int64_t before_ms = clock_steady_ms();
+        show(revocation, true);
+        int rc = with_failover(revocation, list);
+        int64_t now_ms = clock_steady_ms(),
+                patience_ms = tally->left == tally->failing ? FAILING_MS_MAX : STALLED_MS_MAX;
+        if (rc != OK || tally->left == 0 || now_ms - revocation->progressed_ms > patience_ms)
+            return rc;
+        usleep((useconds_t)MIN(MAX(now_ms - before_ms, PAUSE_MS_MIN), PAUSE_MS_MAX) * 1000);
+    }
+}
+
+/* ---- The command ---- */
+
+static int report(const struct revocation *revocation)
+{
+    json_t *credentials = json_array(), *listing = revocation->listing, *credential;
+    const char *key;
+    size_t i;
+    json_object_foreach(revocation->targets, key, credential) json_array_append(credentials, credential);
+    json_array_foreach(json_list_at(listing, "credentials"), i, credential)
+    {
+        if (strcmp(json_str(credential, "outcome", ""), "kept") == 0)
+            json_array_append(credentials, credential);
+    }
+    json_object_update_new(listing, json_pack("{s:o, s:s, s:b}", "credentials", credentials, "entity_id",
+                                              revocation->id, "dry_run", !revocation->has_begun));
+    int code = entity_report_print(revocation->cli, listing);
+    credentials_warn_of_sealed(listing);
+    bool is_complete = revocation->tally.left == 0 && json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
+    return revocation->has_begun && !is_complete ? EXIT_REMOTE : code;
+}
+
+static int revoke_and_wait(struct revocation *revocation)
+{
+    struct cli *cli = revocation->cli;
+    failover_init(&revocation->failover, cli);
+    int rc = with_failover(revocation, begin);
+    if (rc == OK && progress_has_terminal())
+        fputs("The server continues to revoke if you interrupt this.\n", stderr);
+    if (rc == OK)
+        rc = follow(revocation);
+    progress_clear();
+    if (rc == OK)
+        return report(revocation);
+    return cli_fail(cli, "%s %s",
+                    revocation->has_begun ? "The revocation continues. Error watching the entity"
+                                          : "Error revoking the entity",
+                    revocation->id);
+}
+
+/* A mistyped ID, or a role ID, looks like a deleted entity that has nothing. */
+static bool is_unknown(const struct revocation *revocation)
+{
+    const json_t *listing = revocation->listing;
+    return *json_str(listing, "entity_name", "") == '\0' && json_array_size(json_list_at(listing, "credentials")) == 0;
+}
+
+static int run(struct revocation *revocation)
+{
+    struct cli *cli = revocation->cli;
+    if (list(revocation) != OK)
+        return cli_fail(cli, "Error listing the credentials of the entity %s", revocation->id);
+    if (is_unknown(revocation))
+        return cli_refuse(
+            "Nothing was revoked: no entity or credential has the entity ID %s. If it is an alias, add -mount.",
+            revocation->id);
+    if (option_flag(cli, "dry-run"))
+        return report(revocation);
+    int code = prompt_confirm(cli, "This disables the entity %s (%s). Credentials to revoke: %lld.",
+                              credential_printable(cli, json_str(revocation->listing, "entity_name", "")),
+                              revocation->id, (long long)revocation->tally.left);
+    return code == EXIT_OK ? revoke_and_wait(revocation) : code;
+}
+
+static int run_detached(struct revocation *revocation)
+{
+    struct cli *cli = revocation->cli;
+    int code = prompt_confirm(cli, "This disables the entity %s and revokes its credentials.", revocation->id);
+    if (code != EXIT_OK)
+        return code;
+    if (begin(revocation) != OK)
+        return cli_fail(cli, "Error revoking the entity %s", revocation->id);
+    return cli_success(cli, "The revocation is queued. Use -dry-run to see what is left.");
+}
+
+int entity_revoke_by_id(struct cli *cli, const char *id)
+{
+    struct revocation revocation = {.cli = cli, .id = id, .targets = cli_keep(cli, json_object())};
+    int code =
+        option_flag(cli, "detach") && !option_flag(cli, "dry-run") ? run_detached(&revocation) : run(&revocation);
+    json_decref(revocation.listing);
+    return code;
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lease_find.c — `coffer lease find`. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/secret.h"
+#include "cli/client/api.h"
+#include "cli/command/credentials.h"
+#include "cli/command/lease.h"
+#include "cli/output/output.h"
+
+#define VALUE_MAX 8192
+
+static const char *names_of(struct cli *cli, const json_t *credential)
+{
+    const json_t *names = json_list_at(credential, "names");
+    const char *text = "";
+    for (size_t i = 0; i < json_array_size(names); i++)
+        text = cli_printf(cli, "%s%s%s", text, i > 0 ? ", " : "", cli_text(json_array_get(names, i)));
+    return text;
+}
+
+/* Others have chosen the names in the commands that are suggested. */
+static const char *shell_word(struct cli *cli, const char *text)
+{
+    char *word = arena_alloc(&cli->arena, 2 * strlen(text) + 1), *to = word;
+    for (const char *at = credential_printable(cli, text); *at != '\0'; at++) {
+        if (*at == ' ' || (ispunct((unsigned char)*at) && strchr("-_./:@", *at) == NULL))
+            *to++ = '\\';
+        *to++ = *at;
+    }
+    return word;
+}
+
+static const char *names_ofpace_flag(struct cli *cli, const char *namespace)
+{
+    return *namespace != '\0' ? cli_printf(cli, " -namespace=%s", shell_word(cli, namespace)) : "";
+}
+
+static void add_row(struct table *table, const char *key, const char *value)
+{
+    if (*value != '\0')
+        table_row(table, key, value);
+}
+
+static void add_origin(struct cli *cli, struct table *table, const json_t *credential, const char *name)
+{
+    static const char *const members[] = {"login_path", "role", "entity_id", "entity_name"};
+    const json_t *origin = json_map_at(credential, name);
+    add_row(table, name, json_str(origin, "display_name", ""));
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        add_row(table, cli_printf(cli, "%s_%s", name, members[i]), json_str(origin, members[i], ""));
+}
+
+static void print_facts(struct cli *cli, const json_t *credential)
+{
+    static const char *const members[] = {"type",         "id",         "namespace",  "state",
+                                          "revoke_error", "issue_time", "expire_time"};
+    struct table table;
+    table_init(&table, &cli->arena, 2);
+    table_header(&table, "Key", "Value");
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+        add_row(&table, members[i], json_str(credential, members[i], ""));
+    add_row(&table, "names", names_of(cli, credential));
+    if (json_map_at(credential, "holder") == NULL && json_map_at(credential, "created_by") == NULL)
+        add_row(&table, "holder", "not recorded, or in a parent namespace: see the audit log");
+    add_origin(cli, &table, credential, "holder");
+    add_origin(cli, &table, credential, "created_by");
+    output_table(&table);
+}
+
+static void suggest_revoking(struct cli *cli, const json_t *credential)
+{
+    const json_t *revoke = json_map_at(credential, "revoke");
+    const char *flag = names_ofpace_flag(cli, json_str(credential, "namespace", ""));
+    const char *id = shell_word(cli, json_str(credential, "id", ""));
+    fputs("\nTo revoke it:\n\n    coffer ", stdout);
+    if (strcmp(json_str(credential, "type", ""), "lease") == 0)
+        printf("lease revoke%s -sync %s\n", flag, id);
+    else
+        printf("write%s %s %s=%s\n", flag, shell_word(cli, json_str(revoke, "path", "")),
+               shell_word(cli, json_str(revoke, "field", "")), id);
+}
+
+static void suggest_entity(struct cli *cli, const json_t *origin, const char *purpose, const char *words)
+{
+    if (*json_str(origin, "entity_id", "") != '\0')
+        printf("\n%s:\n\n    coffer entity %s%s %s\n", purpose, words,
+               names_ofpace_flag(cli, json_str(origin, "entity_namespace", "")),
+               shell_word(cli, json_str(origin, "entity_id", "")));
+}
+
+static int print_found(struct cli *cli, const json_t *found)
+{
+    if (cli->format != FORMAT_TABLE)
+        return output_value(cli, found);
+    for (size_t i = 0; i < json_array_size(found); i++) {
+        const json_t *credential = json_array_get(found, i);
+        fputs(i > 0 ? "\n" : "", stdout);
+        print_facts(cli, credential);
+        suggest_revoking(cli, credential);
+        suggest_entity(cli, json_map_at(credential, "holder"), "To revoke everything that its holder has", "revoke");
+        suggest_entity(cli, json_map_at(credential, "created_by"), "To see what else its creator has",
+                       "revoke -dry-run");
+    }
+    return EXIT_OK;
+}
+
+/* A member of the credential, or of its holder. A script must not act on a guess among several. */
+static int print_field(struct cli *cli, const json_t *found, const char *name)
+{
+    const json_t *credential = json_array_get(found, 0), *value = json_object_get(credential, name);
+    if (json_array_size(found) > 1)
+        return cli_refuse("%zu credentials match. Leave out -field to see them.", json_array_size(found));
+    return output_field(cli, value != NULL ? value : json_object_get(json_map_at(credential, "holder"), name), name,
+                        "credential");
+}
+
+/* NULL if it is empty or not UTF-8. */
+static const char *read_value(struct cli *cli)
+{
+    char line[VALUE_MAX + 2] = "";
+    const char *given = strcmp(cli->argv[0], "-") == 0 ? fgets(line, sizeof line, stdin) : cli->argv[0];
+    json_t *value = json_string(cli_trim(cli, given != NULL ? given : "", ""));
+    secret_wipe(line, sizeof line);
+    return value != NULL && json_string_length(cli_keep(cli, value)) > 0 ? json_string_value(value) : NULL;
+}
+
+int lease_find(struct cli *cli)
+{
+    const char *value = read_value(cli), *field = output_wanted_field(cli);
+    json_t *all;
+    if (value == NULL)
+        return cli_mistake("The value must be UTF-8, and not empty");
+    api_stop_wrapping(cli);
+    if (credentials_fetch(cli, "sys/leases/find", value, &all) != OK)
+        return cli_fail(cli, "Error searching for the credential");
+    const json_t *found = json_list_at(cli_keep(cli, all), "credentials");
+    credentials_warn_of_sealed(all);
+    if (json_array_size(found) > 0)
+        return field != NULL ? print_field(cli, found, field) : print_found(cli, found);
+    if (field == NULL)
+        print_found(cli, found);
+    return cli_refuse(
+        "No credential matches in the namespaces that you may search. It may still work: static roles, batch\n"
+        "tokens and some AWS sessions cannot be found this way. To see who received it:\n\n"
+        "    coffer audit search -value=VALUE FILE...");
+}

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/credential/credential.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "core/records/identity/origin.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/mount/mount.h"
+#include "core/records/token/token_private.h"
+#include "storage/txn/txn.h"
+
+#define MOUNTS_DIR "logical/"
+
+static json_t *time_or_null(int64_t when_s)
+{
+    return when_s > 0 ? text_time(clock_ns_of_s(when_s)) : json_null();
+}
+
+/* The members that depend on the kind. */
+struct details {
+    const char *type;
+    enum lease_status status;
+    int64_t issued_s, expires_s;
+    const char *revoke_path, *id_field;
+};
+
+/* ---- Leases ---- */
+
+static int load_lease(struct request *req, struct credential *credential)
+{
+    json_t *record;
+    int rc = txn_get(req->txn, arena_join(&req->arena, credential->dir, credential->name, NULL), &record);
+    if (rc != OK)
+        return rc;
+    struct lease *lease = lease_of(req, record);
+    if (lease->comes_round || json_flag(record, "own", false))
+        return ERR_NOTFOUND;
+    credential->lease = lease;
+    credential->record = record;
+    credential->id = lease->id;
+    credential->mount = lease_mount(req, lease->mount_uuid);
+    return lease_origin(req, lease, &credential->origin);
+}
+
+static int describe_lease(struct request *req, const struct credential *credential, struct details *ret)
+{
+    const struct lease *lease = credential->lease;
+    *ret = (struct details){"lease",          lease_status(req, lease), lease->issued_s,
+                            lease->expires_s, "sys/leases/revoke",      "lease_id"};
+    return OK;
+}
+
+/* A lease of an earlier version gets its origin now: it is about to lose the token that has it. */
+static int revoke_lease(struct request *req, const struct credential *credential)
+{
+    struct lease *lease = credential->lease;
+    json_object_set(lease->record, "origin", credential->origin);
+    return lease->state == LEASE_REVOKING ? lease_store(req, lease) : lease_expire_now(req, lease);
+}
+
+/* ---- What engines store ---- */
+
+static const struct credential_store *store_of(const struct mount *mount)
+{
+    return mount != NULL && mount->engine != NULL && !mount->is_disabled ? mount->engine->credential_store : NULL;
+}
+
+static int load_stored(struct request *req, struct credential *credential)
+{
+    const char *uuid = credential->dir + strlen(MOUNTS_DIR);
+    json_t *record;
+    credential->mount = lease_mount(req, arena_strndup(&req->arena, uuid, strcspn(uuid, "/")));
+    const struct credential_store *store = store_of(credential->mount);
+    if (store == NULL)
+        return ERR_NOTFOUND;
+    int rc = txn_get(req->txn, arena_join(&req->arena, credential->dir, credential->name, NULL), &record);
+    if (rc != OK)
+        return rc;
+    request_own(req, record);
+    credential->record = record;
+    credential->id = store->id_member != NULL ? json_str(record, store->id_member, "") : credential->name;
+    credential->origin = json_pack("{s:O*}", "created_by", json_map_at(record, "created_by"));
+    request_own(req, credential->origin);
+    return OK;
+}
+
+static int describe_stored(struct request *req, const struct credential *credential, struct details *ret)
+{
+    const struct credential_store *store = credential->mount->engine->credential_store;
+    const struct mount *own = req->mount;
+    struct stored_credential stored;
+    req->mount = credential->mount;
+    int rc = store->describe(req, credential->name, credential->record, &stored);
+    req->mount = own;
+    if (rc != OK)
+        return rc;
+    const char *path = arena_join(&req->arena, credential->mount->path, stored.revoke_path, NULL);
+    *ret = (struct details){store->type, STATUS_ACTIVE, stored.issued_s, stored.expires_s, path, store->id_field};
+    return OK;
+}
+
+static int revoke_stored(struct request *req, const struct credential *credential)
+{
+    const struct mount *own = req->mount;
+    req->mount = credential->mount;
+    int rc = req->mount->engine->credential_store->revoke(req, credential->name, credential->record);
+    req->mount = own;
+    return rc;
+}
+
+/* ---- Tokens: a name is "<path where it was created>/<hash>" ---- */
+
+static const char *hash_of(const struct credential *credential)
+{
+    const char *slash = strrchr(credential->name, '/');
+    return slash != NULL ? slash + 1 : credential->name;
+}
+
+/* Not token_lookup_hash(): a million tokens would push those in use out of its cache. */
+static int load_token(struct request *req, struct credential *credential)
+{
+    const char *hash = hash_of(credential);
+    json_t *record;
+    int rc = txn_get(req->txn, token_record_path(req, hash), &record);
+    if (rc != OK)
+        return rc;
+    request_own(req, record);
+    credential->record = record;
+    credential->id = token_is_named(hash) ? hash + 1 : json_str(record, "accessor", "");
+    credential->mount = mount_table_find(req->mounts, credential->name);
+    credential->origin = origin_of_token(record, hash);
+    request_own(req, credential->origin);
+    return OK;
+}
+
+/* ERR_NOTFOUND if it has expired or lost its parent: then the expiry worker removes it. */
+static int find_live_token(struct request *req, const struct credential *credential, struct token **ret_token)
+{
+    int rc = token_lookup_hash(req, hash_of(credential), ret_token);
+    if (rc != ERR_DENIED)
+        return rc;
+    req->err = (struct err){0};
+    return ERR_NOTFOUND;
+}
+
+static int describe_token(struct request *req, const struct credential *credential, struct details *ret)
+{
+    struct token *token;
+    int rc = find_live_token(req, credential, &token);
+    if (rc == OK)
+        *ret = (struct details){
+            "token", STATUS_ACTIVE, token->created_s, token->expires_s, "auth/token/revoke-accessor", "accessor"};
+    return rc;
+}
+
+static int revoke_token(struct request *req, const struct credential *credential)
+{
+    struct token *token;
+    int rc = find_live_token(req, credential, &token);
+    return rc == OK ? token_revoke(req, token) : rc;
+}
+
+/* ---- All kinds ---- */
+
+static const struct kind {
+    int (*load)(struct request *req, struct credential *credential);
+    int (*describe)(struct request *req, const struct credential *credential, struct details *ret);
+    int (*revoke)(struct request *req, const struct credential *credential);
+} kinds[] = {
+    [CREDENTIAL_LEASE] = {load_lease, describe_lease, revoke_lease},
+    [CREDENTIAL_STORED] = {load_stored, describe_stored, revoke_stored},
+    [CREDENTIAL_TOKEN] = {load_token, describe_token, revoke_token},
+};
+
+const json_t *credential_dirs(struct request *req)
+{
+    json_t *dirs = json_pack("[s, s]", LEASE_ID_DIR, CREDENTIAL_TOKEN_DIR);
+    for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
+        const struct mount *mount = mount_table_at(req->mounts, i);
+        const struct credential_store *store = store_of(mount);
+        if (store != NULL)
+            json_array_append_new(dirs, json_sprintf(MOUNTS_DIR "%s/%s", mount->uuid, store->dir));
+    }
+    json_t *sorted = json_list_sorted(dirs);
+    json_decref(dirs);
+    request_own(req, sorted);
+    return sorted;
+}
+
+int credential_load(struct request *req, const char *dir, const char *name, struct credential *ret)
+{
+    *ret = (struct credential){.kind = CREDENTIAL_STORED, .dir = dir, .name = name};
+    if (strcmp(dir, LEASE_ID_DIR) == 0)
+        ret->kind = CREDENTIAL_LEASE;
+    else if (strcmp(dir, CREDENTIAL_TOKEN_DIR) == 0)
+        ret->kind = CREDENTIAL_TOKEN;
+    return kinds[ret->kind].load(req, ret);
+}
+
+bool credential_has_name(struct request *req, const struct credential *credential, const char *name)
+{
+    return strcasecmp(credential->id, name) == 0 ||
+           (credential->lease != NULL && lease_has_name(req, credential->lease, name));
+}
+
+static json_t *item_of(struct request *req, const struct credential *credential, const struct details *details)
+{
+    const struct lease *lease = credential->lease;
+    json_t *item = json_pack("{s:s, s:s, s:s, s:s, s:s}", "type", details->type, "id", credential->id, "namespace",
+                             req->namespace->path, "mount", credential->mount != NULL ? credential->mount->path : "",
+                             "state", lease_status_names[details->status]);
+    json_object_set_new(item, "names", lease != NULL ? lease_names(req, lease) : json_array());
+    json_object_set_new(item, "issue_time", time_or_null(details->issued_s));
+    json_object_set_new(item, "expire_time", time_or_null(details->expires_s));
+    json_object_set_new(item, "holder", origin_describe(req, credential->origin));
+    json_object_set_new(item, "created_by", origin_describe(req, json_map_at(credential->origin, "created_by")));
+    json_object_set_new(item, "revoke",
+                        json_pack("{s:s, s:s}", "path", details->revoke_path, "field", details->id_field));
+    json_object_set_new(item, "locked_out", json_boolean(lease != NULL && lease->is_locked_out));
+    json_object_set_new(item, "revoke_error", json_string(lease != NULL ? lease->error : ""));
+    return item;
+}
+
+int credential_append(struct request *req, const struct credential *credential, json_t *list, json_t **ret_item)
+{
+    struct details details;
+    int rc = kinds[credential->kind].describe(req, credential, &details);
+    *ret_item = rc == OK ? item_of(req, credential, &details) : NULL;
+    json_array_append_new(list, *ret_item);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int credential_revoke(struct request *req, const struct credential *credential)
+{
+    int rc = kinds[credential->kind].revoke(req, credential);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * credential_walk.c — all credentials of a tree of namespaces, page by page.
+ *
+ * Namespaces come in descending order of their paths, so children before their parents. A cursor is {"namespace",
+ * "dir", "after"}, and stays valid when what it names is deleted.
+ */
+#include <string.h>
+
+#include "base/encoding.h"
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/engine/carried.h"
+#include "core/records/credential/credential.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "storage/txn/leaves.h"
+
+#define EXAMINED_MAX 2500 /* records and directories for one page */
+#define FOUND_MAX    250
+#define CURSOR_TTL_S 3600
+
+struct walker {
+    const struct credential_walk *walk;
+    const json_t *from; /* the cursor, while the walk is in its namespace; else NULL */
+    size_t n_examined;
+    struct credential_page page; /* it is complete once it has a cursor */
+};
+
+int credential_in_namespace(struct request *req, const struct namespace *namespace,
+                            int (*fn)(struct request *req, void *arg), void *arg)
+{
+    struct mount_table *own = req->mounts;
+    const struct namespace *was = namespace_visit(req, namespace);
+    int rc = mount_table_get(req, &req->mounts);
+    if (rc == OK) {
+        rc = fn(req, arg);
+        mount_table_unref(req->mounts);
+    }
+    req->mounts = own;
+    namespace_visit(req, was);
+    return rc;
+}
+
+/* Counts one step, or ends the page before it. */
+static bool take_step(struct request *req, struct walker *walker, const char *dir, const char *after)
+{
+    if (walker->n_examined++ < EXAMINED_MAX && json_array_size(walker->page.found) < FOUND_MAX)
+        return true;
+    walker->page.cursor = json_pack("{s:s, s:s, s:s}", "namespace", req->namespace->path, "dir", dir, "after", after);
+    request_own(req, walker->page.cursor);
+    return false;
+}
+
+static int visit(struct request *req, const struct walker *walker, const char *dir, const char *name)
+{
+    struct credential credential;
+    int rc = credential_load(req, dir, name, &credential);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    return walker->walk->visit(req, &credential, walker->page.found, walker->walk->arg);
+}
+
+/* txn_leaves() returns one name more than there is room for, and that one ends the page. */
+static int walk_dir(struct request *req, struct walker *walker, const char *dir, const char *after)
+{
+    json_t *names;
+    if (!take_step(req, walker, dir, after))
+        return OK;
+    int rc = txn_leaves(req->txn, dir, after, EXAMINED_MAX - walker->n_examined, &names);
+    if (rc != OK)
+        return rc;
+    request_own(req, names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names) && take_step(req, walker, dir, after); i++) {
+        after = json_string_value(json_array_get(names, i));
+        rc = visit(req, walker, dir, after);
+    }
+    return rc;
+}
+
+static int walk_dirs(struct request *req, void *arg)
+{
+    struct walker *walker = arg;
+    const json_t *dirs = credential_dirs(req);
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(dirs) && walker->page.cursor == NULL; i++) {
+        const char *dir = json_string_value(json_array_get(dirs, i));
+        int order = strcmp(dir, json_str(walker->from, "dir", ""));
+        if (order >= 0 && !(walker->walk->skips_tokens && strcmp(dir, CREDENTIAL_TOKEN_DIR) == 0))
+            rc = walk_dir(req, walker, dir, order == 0 ? json_str(walker->from, "after", "") : "");
+    }
+    return rc;
+}
+
+static int walk_namespace(struct request *req, struct walker *walker, const char *path)
+{
+    const struct credential_walk *walk = walker->walk;
+    const struct namespace *namespace;
+    size_t len;
+    int rc = namespace_resolve(req, path, &namespace, &len);
+    if (rc != OK || (walk->may_enter != NULL && !walk->may_enter(req, namespace, walk->arg)))
+        return rc;
+    if (!namespace->is_sealed)
+        return credential_in_namespace(req, namespace, walk_dirs, walker);
+    json_array_append_new(walker->page.sealed, json_string(namespace->path));
+    return OK;
+}
+
+int credential_walk_page(struct request *req, const struct credential_walk *walk, const json_t *cursor,
+                         struct credential_page *ret_page)
+{
+    struct walker walker = {.walk = walk, .page = {.found = json_array(), .sealed = json_array()}};
+    struct names *below = names_new(NULL, 0);
+    request_own(req, walker.page.found);
+    request_own(req, walker.page.sealed);
+    names_add(below, "");
+    int rc = namespace_names(req, true, below);
+    names_sort(below);
+    for (size_t i = names_count(below); rc == OK && i > 0 && walker.page.cursor == NULL; i--) {
+        const char *path = request_whole_path(req, names_at(below, i - 1));
+        int order = cursor != NULL ? strcmp(path, json_str(cursor, "namespace", "")) : -1;
+        walker.from = order == 0 ? cursor : NULL;
+        if (order <= 0)
+            rc = walk_namespace(req, &walker, path);
+    }
+    names_free(below);
+    *ret_page = walker.page;
+    return rc;
+}
+
+/* ---- For clients, a cursor is encrypted: it names somebody else's credential ---- */
+
+static int cursor_key(struct request *req, const char **ret_key)
+{
+    unsigned char mac[32];
+    char *hex = arena_alloc(&req->arena, 2 * sizeof mac + 1);
+    int rc = request_mac(req, "credential-cursor", request_whole_path(req, req->path), mac);
+    if (rc == OK)
+        hex_encode(mac, sizeof mac, hex);
+    secret_wipe(mac, sizeof mac);
+    *ret_key = hex;
+    return rc;
+}
+
+int credential_walk_reply(struct request *req, const struct credential_walk *walk)
+{
+    const char *given = field_str(req, "cursor", ""), *key = NULL;
+    struct credential_page page;
+    json_t *cursor = NULL;
+    int rc = request_takes_time(req);
+    if (rc != OK || (rc = cursor_key(req, &key)) != OK)
+        return rc;
+    if (*given != '\0' && carried_open(req, key, given, &cursor) != OK)
+        return fail(req, ERR_INVALID, "invalid cursor: pass the next_cursor of the previous page, within an hour");
+    if ((rc = credential_walk_page(req, walk, cursor, &page)) != OK)
+        return rc;
+    reply_data(req,
+               json_pack("{s:O, s:O, s:s}", "credentials", page.found, "sealed_namespaces", page.sealed, "next_cursor",
+                         page.cursor != NULL ? carried_seal(req, key, page.cursor, CURSOR_TTL_S) : ""));
+    return OK;
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/credential/entity_sweep.h"
+
+#include "base/failpoint.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/secret.h"
+#include "core/records/credential/credential.h"
+#include "core/records/identity/origin.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/lease/lease_warnings.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/namespace/namespace_former.h"
+#include "core/records/request/request_run.h"
+#include "storage/txn/txn.h"
+
+#define SWEPT_FOR "swept_for" /* in a lease's record: the entity whose sweep has revoked it */
+#define QUEUE     "entities"  /* one for each tenant, so that sweeps do not hold up the removal of tokens */
+#define UNDATED_S 86400       /* how long a warning without a time is shown */
+
+/* ---- Warnings: {"warnings", "updated"} ---- */
+
+static const char *warnings_path(struct request *req, const char *entity_id)
+{
+    const char *root = namespace_root_of(req, namespace_current_name(req, entity_id));
+    return arena_join(&req->arena, root, "identity/revocation-warnings/", entity_id, NULL);
+}
+
+int entity_sweep_warnings(struct request *req, const char *entity_id, json_t **ret_warnings)
+{
+    json_t *record = NULL, *until;
+    const char *text;
+    *ret_warnings = json_object();
+    request_own(req, *ret_warnings);
+    int rc = txn_get(req->txn, warnings_path(req, entity_id), &record);
+    json_object_foreach(json_map_at(record, "warnings"), text, until)
+    {
+        int64_t until_s = json_integer_value(until);
+        if ((until_s != 0 ? until_s : json_int(record, "updated", 0) + UNDATED_S) > request_time_s(req))
+            json_object_set(*ret_warnings, text, until);
+    }
+    json_decref(record);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int entity_sweep_add_warnings(struct request *req, const struct lease *lease, const json_t *warnings)
+{
+    const char *entity_id = json_str(lease->record, SWEPT_FOR, NULL);
+    json_t *all;
+    if (entity_id == NULL || json_object_size(warnings) == 0)
+        return OK;
+    int rc = entity_sweep_warnings(req, entity_id, &all);
+    if (rc != OK || !lease_warnings_merge(all, warnings))
+        return rc;
+    json_t *record = json_pack("{s:O, s:I}", "warnings", all, "updated", (json_int_t)request_time_s(req));
+    request_own(req, record);
+    return txn_put(req->txn, warnings_path(req, entity_id), record);
+}
+
+/* ---- The sweep ---- */
+
+int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations)
+{
+    char random[25];
+    int64_t when_s;
+    int rc = expiry_outside_quarantine(req, request_time_s(req), &when_s);
+    if (rc != OK)
+        return rc;
+    random_base62(random, sizeof random - 1);
+    const char *uid = arena_join(&req->arena, random, namespace_suffix(req), NULL);
+    return expiry_file_entry(
+        req, when_s, 'e', uid,
+        json_pack("{s:s, s:s, s:s, s:O}", "to", uid, "mount", QUEUE, "entity", entity_id, "revocations", revocations));
+}
+
+/* One page. It is found and revoked in separate transactions, or each new lease of anybody would be a conflict. */
+struct step {
+    const struct due *due;
+    json_t *sweep;       /* the entry; NULL if it is gone */
+    json_t *found;       /* [{"namespace", "dir", "name"}] */
+    const json_t *place; /* the one of those that is being revoked */
+    bool has_more;
+};
+
+static int note_revoked(struct request *req, const struct credential *credential, json_t *found, void *revocations)
+{
+    if (origin_match(credential->origin, revocations).is_revoked)
+        json_array_append_new(found, json_pack("{s:s, s:s, s:s}", "namespace", req->namespace->id, "dir",
+                                               credential->dir, "name", credential->name));
+    return OK;
+}
+
+static int find_page(struct request *req, void *arg)
+{
+    struct step *step = arg;
+    struct credential_page page;
+    int rc = txn_get(req->txn, step->due->entry, &step->sweep);
+    if (rc == OK)
+        rc = namespace_enter_id(req, namespace_id_in(step->due->target));
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    const struct credential_walk walk = {.visit = note_revoked, .arg = json_map_at(step->sweep, "revocations")};
+    if ((rc = credential_walk_page(req, &walk, json_map_at(step->sweep, "cursor"), &page)) != OK)
+        return rc;
+    step->found = json_incref(page.found);
+    step->has_more = page.cursor != NULL;
+    json_object_set(step->sweep, "cursor", page.cursor);
+    return OK;
+}
+
+static int revoke_one(struct request *req, void *arg)
+{
+    const struct step *step = arg;
+    struct credential credential;
+    int rc = credential_load(req, json_str(step->place, "dir", ""), json_str(step->place, "name", ""), &credential);
+    if (rc == OK && credential.lease != NULL) {
+        json_object_set(credential.lease->record, SWEPT_FOR, json_object_get(step->sweep, "entity"));
+        rc = entity_sweep_add_warnings(req, credential.lease, lease_preview_warnings(req, credential.lease));
+    }
+    return rc == OK ? credential_revoke(req, &credential) : rc;
+}
+
+static int revoke_page(struct request *req, void *arg)
+{
+    struct step *step = arg;
+    for (size_t i = 0; i < json_array_size(step->found); i++) {
+        const struct namespace *namespace;
+        step->place = json_array_get(step->found, i);
+        int rc = namespace_find(req, json_str(step->place, "namespace", ""), &namespace);
+        if (rc == OK)
+            rc = credential_in_namespace(req, namespace, revoke_one, step);
+        if (rc != OK && rc != ERR_NOTFOUND)
+            return rc;
+    }
+    return step->has_more ? txn_put(req->txn, step->due->entry, step->sweep) : txn_delete(req->txn, step->due->entry);
+}
+
+int entity_sweep_run(struct core *core, uint64_t epoch, const struct due *due)
+{
+    struct err err = {0};
+    struct step step;
+    int rc;
+    do {
+        step = (struct step){.due = due};
+        (void)failpoint("entity_sweep.before_page");
+        rc = request_run_internal(core, epoch, find_page, &step, &err);
+        if (rc == OK && step.sweep != NULL)
+            rc = request_run_internal(core, epoch, revoke_page, &step, &err);
+        json_decref(step.sweep);
+        json_decref(step.found);
+    } while (rc == OK && step.has_more);
+    if (rc != OK)
+        log_warn("lease", "the revocation of an entity was interrupted, and will continue: %s", err_text(&err));
+    return rc;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * entity_sweep.h — revoking the credentials of an entity in the background.
+ *
+ * A sweep is an entry of kind 'e' in the order of expiry: {"entity", "revocations", "cursor"}. So the next leader
+ * continues it. What the engines could not end is stored for the same reason, in identity/revocation-warnings/<id>.
+ */
+#ifndef COFFER_CORE_ENTITY_SWEEP_H
+#define COFFER_CORE_ENTITY_SWEEP_H
+
+#include "core/engine/request.h"
+
+struct due;
+
+/* The entity is of the request's namespace. revocations: as for origin_match(). */
+int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations) MUST_CHECK;
+/* The expiry worker's part. Waits. */
+int entity_sweep_run(struct core *core, uint64_t epoch, const struct due *due) MUST_CHECK;
+
+/* Warnings are objects as in core/records/lease/lease_warnings.h. Stores those about a lease that a sweep has revoked.
+ */
+int entity_sweep_add_warnings(struct request *req, const struct lease *lease, const json_t *warnings) MUST_CHECK;
+/* Those that still apply. Owned by the request. */
+int entity_sweep_warnings(struct request *req, const char *entity_id, json_t **ret_warnings) MUST_CHECK;
+
+#endif

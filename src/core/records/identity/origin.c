@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/records/identity/origin.h"
+
+#include <string.h>
+
+#include "base/json.h"
+#include "core/engine/credential_store.h"
+#include "core/records/identity/holder.h"
+#include "core/records/namespace/namespace_former.h"
+#include "core/records/token/token.h"
+#include "storage/txn/txn.h"
+
+static const char *entity_of(const json_t *origin)
+{
+    return json_str(origin, "entity", "");
+}
+
+static json_t *creator_of(const json_t *origin)
+{
+    return json_map_at(origin, "created_by");
+}
+
+/* ---- Recording ---- */
+
+static void set_text(json_t *origin, const char *name, const char *text)
+{
+    if (*text != '\0')
+        json_object_set_new(origin, name, json_string(text));
+}
+
+json_t *origin_of_token(const json_t *record, const char *hash)
+{
+    static const char *const copied[] = {"entity", "generation", "display_name", "path", "created_by"};
+    const json_t *meta = json_map_at(record, "meta");
+    const char *role = json_str(record, "role", "");
+    json_t *origin = json_object();
+    for (size_t i = 0; i < sizeof copied / sizeof copied[0]; i++)
+        json_object_set(origin, copied[i], json_object_get(record, copied[i]));
+    set_text(origin, "role", *role != '\0' ? role : json_str(meta, "role", json_str(meta, "role_name", "")));
+    set_text(origin, "namespace", namespace_id_in(hash));
+    return origin;
+}
+
+/* A token without an entity acts for its creator, so a chain of orphan tokens hides nobody. */
+static json_t *acting_origin(const struct token *token)
+{
+    if (*token->entity_id == '\0' && creator_of(token->record) != NULL)
+        return json_incref(creator_of(token->record));
+    json_t *origin = origin_of_token(token->record, token->hash);
+    json_object_del(origin, "created_by");
+    return origin;
+}
+
+json_t *origin_creator(struct request *req, const char *entity_id)
+{
+    const struct token *token = req->token;
+    if (*token->entity_id == '\0' || (entity_id != NULL && strcmp(entity_id, token->entity_id) == 0))
+        return creator_of(token->record);
+    json_t *origin = acting_origin(token);
+    request_own(req, origin);
+    return origin;
+}
+
+void credential_set_creator(const struct request *req, json_t *record)
+{
+    if (req->token != NULL)
+        json_object_set_new(record, "created_by", acting_origin(req->token));
+}
+
+/* ---- Generations ---- */
+
+static const char *revocation_path(struct request *req, const char *entity_id)
+{
+    const char *root = namespace_root_of(req, namespace_current_name(req, entity_id));
+    return arena_join(&req->arena, root, "identity/revocation/", entity_id, NULL);
+}
+
+/* NULL if there is none, as for nearly every entity. */
+static int load(struct request *req, const char *entity_id, json_t **ret_revocation)
+{
+    *ret_revocation = NULL;
+    int rc =
+        *entity_id != '\0' ? txn_get_shared(req->txn, revocation_path(req, entity_id), ret_revocation) : ERR_NOTFOUND;
+    if (rc == OK)
+        request_own(req, *ret_revocation);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int origin_get_revocation(struct request *req, const char *entity_id, json_t **ret_revocation)
+{
+    json_t *shared;
+    int rc = load(req, entity_id, &shared);
+    if (rc != OK)
+        return rc;
+    *ret_revocation = shared != NULL ? json_copy(shared) : json_object();
+    request_own(req, *ret_revocation);
+    return OK;
+}
+
+int origin_revoke(struct request *req, const char *entity_id, bool with_created, json_t **ret_revocation)
+{
+    int rc = origin_get_revocation(req, entity_id, ret_revocation);
+    if (rc != OK)
+        return rc;
+    json_int_t next = json_int(*ret_revocation, "held", 0) + 1;
+    json_object_set_new(*ret_revocation, "held", json_integer(next));
+    if (with_created)
+        json_object_set_new(*ret_revocation, "created", json_integer(next));
+    return txn_put(req->txn, revocation_path(req, entity_id), *ret_revocation);
+}
+
+int origin_set_generation(struct request *req, json_t *record)
+{
+    json_t *revocation;
+    int rc = load(req, entity_of(record), &revocation);
+    if (revocation != NULL)
+        json_object_set(record, "generation", json_object_get(revocation, "held"));
+    return rc;
+}
+
+static bool is_revoked(const json_t *origin, const json_t *of_holder, const json_t *of_creator)
+{
+    return json_int(origin, "generation", 0) < json_int(of_holder, "held", 0) ||
+           json_int(creator_of(origin), "generation", 0) < json_int(of_creator, "created", 0);
+}
+
+int origin_check(struct request *req, const json_t *origin)
+{
+    json_t *of_holder, *of_creator = NULL;
+    int rc = load(req, entity_of(origin), &of_holder);
+    if (rc == OK)
+        rc = load(req, entity_of(creator_of(origin)), &of_creator);
+    return rc == OK && is_revoked(origin, of_holder, of_creator) ? fail(req, ERR_DENIED, "permission denied") : rc;
+}
+
+void origin_put_key(const json_t *origin, struct buf *key)
+{
+    const json_t *creator = creator_of(origin);
+    const int64_t generations[] = {json_int(origin, "generation", 0), json_int(creator, "generation", 0)};
+    buf_put(key, generations, sizeof generations);
+    buf_put_block(key, entity_of(origin), strlen(entity_of(origin)));
+    buf_put_block(key, entity_of(creator), strlen(entity_of(creator)));
+}
+
+struct origin_match origin_match(const json_t *origin, const json_t *revocations)
+{
+    const json_t *of_holder = json_object_get(revocations, entity_of(origin));
+    const json_t *of_creator = json_object_get(revocations, entity_of(creator_of(origin)));
+    return (struct origin_match){.is_held = of_holder != NULL,
+                                 .is_created = of_creator != NULL,
+                                 .is_revoked = is_revoked(origin, of_holder, of_creator)};
+}
+
+/* ---- Showing ---- */
+
+/* NULL if the caller must not know of it. */
+static const struct namespace *visible_namespace(struct request *req, const char *id)
+{
+    const struct namespace *namespace;
+    return namespace_find(req, id, &namespace) == OK && namespace_is_within(namespace, req->token->namespace)
+               ? namespace
+               : NULL;
+}
+
+/* A merged entity is shown as the one that it has become; a deleted one has no name. */
+static void describe_entity(struct request *req, const char *id, json_t *shown)
+{
+    const struct namespace *namespace = visible_namespace(req, namespace_id_in(namespace_current_name(req, id)));
+    const json_t *entity;
+    if (*id == '\0' || namespace == NULL)
+        return;
+    if (holder_find(req, id, &entity) != OK)
+        entity = NULL;
+    json_object_update_new(shown, json_pack("{s:s, s:s, s:s}", "entity_id", json_str(entity, "id", id), "entity_name",
+                                            json_str(entity, "name", ""), "entity_namespace", namespace->path));
+}
+
+json_t *origin_describe(struct request *req, const json_t *origin)
+{
+    if (json_object_get(origin, "path") == NULL || visible_namespace(req, json_str(origin, "namespace", "")) == NULL)
+        return NULL;
+    json_t *shown = json_pack("{s:s, s:s, s:s}", "display_name", json_str(origin, "display_name", ""), "login_path",
+                              json_str(origin, "path", ""), "role", json_str(origin, "role", ""));
+    describe_entity(req, entity_of(origin), shown);
+    return shown;
+}
