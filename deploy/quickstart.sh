@@ -542,6 +542,39 @@ bring_it_back() {
     use_server "$new"
 }
 
+# ---- 11. ----
+
+stage_leak() {
+    say "Turn on the audit log, and let the application read a stored secret too:"
+    run coffer audit enable file file_path="$DIR/audit.log"
+    run coffer secrets enable -path=secret -version=2 kv
+    run coffer kv put secret/payments api_key=s3cret
+    echo 'path "secret/data/payments" { capabilities = ["read"] }' >>"$DIR/aws-dynamic-read.hcl"
+    (cd "$DIR" && run coffer policy write aws-dynamic-read aws-dynamic-read.hcl)
+    coffer write aws/config/lease lease=1h lease_max=24h >/dev/null
+    say "The application reads the secret, and requests an access key:"
+    use_token "$APP_TOKEN"
+    run coffer kv get -field=api_key secret/payments
+    ask_for_credentials "$APP_TOKEN"
+    must allowed ec2
+    echo
+}
+
+respond_to_leak() {
+    chapter "11. A key has leaked"
+    stage_leak
+    say "Now $KEY turns up in a public repository. Whose is it?"
+    run coffer lease find "$KEY"
+    entity=$(awk '$1 == "holder_entity_id" { print $2 }' "$DIR/output")
+    say "The application's token may have leaked with it. Revoke everything that the application holds:"
+    run coffer entity revoke -yes "$entity"
+    must refused ec2
+    echo
+    say "A stored secret cannot be revoked. The audit log shows which ones you have to change:"
+    run coffer audit search -entity="$entity" -to-rotate "$DIR/audit.log"
+    grep -q payments "$DIR/output" || fail "the secret that the application has read is not listed" "See above."
+}
+
 # ---- The end ----
 
 alive() {
@@ -575,10 +608,9 @@ END
         echo
     fi
     cat <<'END'
-    coffer secrets enable -path=secret -version=2 kv
     coffer kv put secret/app/db password=s3cret
     coffer kv get secret/app/db
-    coffer audit enable file file_path=/tmp/coffer-audit.log
+    coffer lease list
     coffer operator step-down
 
 Clients of Vault and OpenBao work too: set VAULT_ADDR to the address of a server.
@@ -611,6 +643,7 @@ main() {
     let_it_run_out
     kill_the_leader
     bring_it_back
+    respond_to_leak
     end
 }
 

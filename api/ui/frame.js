@@ -12,7 +12,8 @@ import {homeOf, namespace, restart, session} from "./base/session.js";
 const MENU = [
   ["", [
     {text: "Secrets", page: "secrets", image: "key"},
-    {text: "Leases", page: "leases", image: "clock", needs: ["list sys/leases/lookup/*"]}]],
+    {text: "Leases", page: "leases", image: "clock", needs: ["list sys/leases/lookup/*"]},
+    {text: "Trace a key", page: "trace", image: "search", needs: ["sudo sys/leases/find"]}]],
   ["Access", [
     {text: "People", page: "people", image: "people", needs: ["list identity/entity/id/", "list identity/group/id/", "list auth/*"]},
     {text: "Policies", page: "policies", image: "shield", needs: ["list sys/policies/acl/", "any sys/policies/acl/*"]},

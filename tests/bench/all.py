@@ -20,7 +20,7 @@ from sections import FOLDER_VARIABLE
 from lib import settings
 from lib.process import wait_for
 
-BENCHMARKS = ("cpu", "growth", "bench", "writes", "credentials", "scale", "tokens", "many_namespaces", "namespaces", "fair", "plugin",
+BENCHMARKS = ("cpu", "growth", "bench", "writes", "credentials", "scale", "search", "tokens", "many_namespaces", "namespaces", "fair", "plugin",
               "fleet", "events", "budgets", "who_can", "first_page", "audit_search", "migration", "shares", "instructions")
 PAGES = (settings.TOP / "docs/performance.md", settings.TOP / "README.md")
 PICTURE = settings.TOP / "docs/performance.svg"

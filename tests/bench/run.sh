@@ -24,7 +24,7 @@ for library in new_sessions client_certificate; do
 done
 bench=bench
 case ${1:-} in
-all | who-can | audit-search | cpu | plugin | growth | credentials | scale | tokens | writes | fair | instructions | shares | \
+all | who-can | audit-search | cpu | plugin | growth | credentials | scale | search | tokens | writes | fair | instructions | shares | \
     migration | namespaces | many-namespaces | first-page | fleet | budgets | events)
     bench=$(echo "$1" | tr - _)
     shift

@@ -33,16 +33,16 @@ def disk_mb(node):
     return sum(path.stat().st_blocks for path in pathlib.Path(node.folder).rglob("*") if path.is_file()) / 2048
 
 
-def make_leases(bed, count):
+def make_leases(bed, count, work=MAKE, token=None):
     """In portions, so that the way there can be seen."""
-    bed.token, own = bed.cluster.root_token, bed.token
+    bed.token, own = token or bed.cluster.root_token, bed.token
     made, rate = 0, 20_000
     while made < count:
         seconds = min(20, int((count - made) / rate / 2))
         if seconds == 0:  # wrk runs for whole seconds: a single client makes the last ones, so that there are not too many
-            made += int(bed.run(MAKE, 1, 1)["rate"])
+            made += int(bed.run(work, 1, 1)["rate"])
             continue
-        rate = max(1, bed.run(MAKE, MAKERS, seconds)["rate"])
+        rate = max(1, bed.run(work, MAKERS, seconds)["rate"])
         made += int(rate * seconds)
         say(f"  {made:,} leases, {rate:,.0f}/s")
     bed.token = own

@@ -82,11 +82,11 @@ export function searchField(label, oninput, onEnter) {
   return {input, element: h("div", {className: "find", role: "search"}, icon("search"), input)};
 }
 
-/** A search field above view(hits, typed), the items whose text(item) has all typed words. Enter opens the first. */
-export function filtered(label, items, view, {text = String, value = ""} = {}) {
+/** A search field above view(hits, typed), the items whose text(item) has all typed words, or select(items, typed). Enter opens the first. */
+export function filtered(label, items, view, {text = String, select, value = ""} = {}) {
   const results = h("div");
   const show = () => {
-    const words = wordsOf(input.value), hits = items.filter(item => matches(text(item), words));
+    const words = wordsOf(input.value), hits = select?.(items, input.value.trim()) ?? items.filter(item => matches(text(item), words));
     results.replaceChildren(hits.length > 0 ? panel(null, view(hits, input.value.trim())) : empty(`None of the ${items.length.toLocaleString("en")} matches.`));
   };
   const {element, input} = searchField(label, show, () => openFirst(results));

@@ -3,7 +3,7 @@
 import {REVOKING} from "../base/answer.js";
 import {attempt, each, mounts, read, revokeAt, write} from "../base/api.js";
 import {again, h, link} from "../base/dom.js";
-import {filtered, folderListing, longTable} from "../base/list.js";
+import {filtered, folderListing, longTable, matches, wordsOf} from "../base/list.js";
 import {announce} from "../base/messages.js";
 import {badge, button, countdown, counted, empty, head, incomplete, problem, when} from "../base/parts.js";
 import {may} from "../base/rights.js";
@@ -48,6 +48,13 @@ function holderOf({display_name: name = "", meta}) {
 }
 
 const textOf = lease => `${prefixOf(lease)} ${lease.role} ${holderOf(lease)} ${STATES[lease.state]?.[0] ?? ""}`;
+const identifiersOf = lease => [lease.lease_id, ...(lease.names ?? []), holderOf(lease)];
+
+/** A whole ID, key or holder selects exactly that: "userpass-dev" must not revoke the leases of "userpass-dev2". */
+function select(leases, typed) {
+  const exact = typed ? leases.filter(lease => identifiersOf(lease).includes(typed)) : [], words = wordsOf(typed);
+  return exact.length > 0 ? exact : leases.filter(lease => matches(textOf(lease), words));
+}
 
 /** "auth/userpass/login/ann/" → "Logins of ann"; "database/creds/shop/" → "Credentials for shop" */
 function purpose(prefix, role) {
@@ -101,7 +108,7 @@ function timeOf({state, expire_time: ends, revoke_error: error}) {
 
 function leaseRow(lease, title) {
   const {lease_id: id, issue_time: issued, renewable, entity_id: entity} = lease;
-  const holder = holderOf(lease), short = id.split("/").at(-1).slice(0, 16), time = h("span", null, timeOf(lease));
+  const holder = holderOf(lease), short = lease.names?.[0] ?? id.split("/").at(-1).slice(0, 16), time = h("span", null, timeOf(lease));
   const renew = async () => time.replaceChildren(countdown((await write("sys/leases/renew", {lease_id: id})).lease_duration));
   const end = async () => {
     const warnings = await revoke(lease);
@@ -125,6 +132,6 @@ export default async function leasesPage(prefix, {role, filter = ""}) {
   const leases = isGroup ? all.filter(lease => prefixOf(lease) === prefix && (!isLogin(prefix) || lease.role === role)) : all;
   const top = head(title, prefix ? {trail: [["Leases", link("leases")]], about: prefix} : {about: "Credentials and logins that are in use now. Each works until it expires or you revoke it."});
   if (leases.length === 0) return [top, refused ? problem(refused) : empty("There are no active leases here that you may list.")];
-  return [top, filtered("Filter by role, holder or path", leases, isGroup ? leasesView(title) : groupsView, {text: textOf, value: filter}),
+  return [top, filtered("Filter by role, holder or path", leases, isGroup ? leasesView(title) : groupsView, {select, value: filter}),
     incomplete("Some leases may be missing", refused)];
 }

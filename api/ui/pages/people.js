@@ -3,6 +3,7 @@
 import {link} from "../base/dom.js";
 import {head, tabs} from "../base/parts.js";
 import {applicationsPage} from "./people/applications.js";
+import {credentialsPage} from "./people/credentials.js";
 import {groupPage, groupsPage} from "./people/groups.js";
 import {listPage, newPage} from "./people/list.js";
 import {entityPage, userPage} from "./people/person.js";
@@ -15,7 +16,7 @@ async function view(name) {
     tabs("Kinds", Object.entries(VIEWS).map(([page, [text, , needs]]) => [text, link("people", page), page === name, needs])), content];
 }
 
-const DEEPER = {entity: entityPage, user: userPage, group: groupPage, new: newPage};
+const DEEPER = {entity: entityPage, credentials: credentialsPage, user: userPage, group: groupPage, new: newPage};
 
 export default function peoplePage(path) {
   const [name, ...rest] = path.split("/");

@@ -20,6 +20,7 @@ static void merge_warnings(json_t *all, const json_t *more)
     }
 }
 
+/* The first page gives `all` its members, and later ones add to them. */
 static void add_page(json_t *all, json_t *page)
 {
     json_array_extend(json_list_at(all, "credentials"), json_list_at(page, "credentials"));

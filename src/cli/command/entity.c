@@ -58,6 +58,8 @@ static int entity_revoke(struct cli *cli)
 {
     const char *name = cli->argv[0], *mount = option_text(cli, "mount");
     json_t *matches = cli_keep(cli, json_object());
+    if (*name == '\0' || json_object_size(cli_keep(cli, json_pack("{s:o*}", "name", json_string(name)))) == 0)
+        return cli_mistake("ENTITY must be UTF-8, and not empty");
     api_stop_wrapping(cli);
     if (mount == NULL && looks_like_id(name))
         return entity_revoke_by_id(cli, name);

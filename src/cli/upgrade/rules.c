@@ -604,7 +604,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "where it could get 404. A member of a cluster then repairs itself; a single node exits.",
      .page = "damage.md"},
     {.id = "lease-holder",
-     .from = UP_TO_A63F8F64,
+     .from = FROM_A75B8110 | FROM_A63F8F64,
      .change =
          "`sys/leases/lookup` returns `display_name`, `entity_id` and `meta` only to the lease's holder, and to tokens "
          "that may list the lease. Any token that knew the lease ID got them.",

@@ -106,9 +106,9 @@ def test_revoking_a_prefix_as_if_it_were_a_lease_is_no_success(server: Node, cli
     assert (done.returncode, done.stdout) == (2, "") and "lease revoke -prefix auth/token/create" in done.stderr
     assert "does not look like a lease ID" in cli("lease", "revoke", "auth/token/create", token=revoker).stderr
     lease_id = "auth/token/create/" + server.root.list("sys/leases/lookup/auth/token/create").data["keys"][0]
-    for _ in range(2):
+    for note in ("", "Nothing was revoked"):
         done = cli("lease", "revoke", "-sync", lease_id)
-        assert (done.returncode, done.stderr) == (0, "")
+        assert (done.returncode, done.stderr.split(":")[0]) == (0, note)
 
 
 @pytest.mark.parametrize(("path", "capability", "warning"), [

@@ -130,7 +130,7 @@ def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, i
 def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: Node, aws: Mount, iam: GatedAws) -> None:
     lease_id = aws.creds().ok(200).lease_id
     with Terminal(server, "lease", "revoke", "-prefix", lease_id) as terminal:
-        assert terminal.finish() == (0, QUEUED)
+        assert terminal.finish() == (0, "Revoking 1 lease.\n" + QUEUED)
     wait_for("its user is gone", lambda: len(iam.moto.users()) == 3 and not aws.is_leased(lease_id))
     server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
 
@@ -138,7 +138,7 @@ def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: No
 def test_without_a_terminal_the_command_only_queues(server: Node, aws: Mount, iam: GatedAws) -> None:
     iam.hold("DeleteAccessKey")
     done = server.cli("lease", "revoke", "-prefix", aws.path, token=server.keys.root_token)
-    assert (done.returncode, done.stdout, done.stderr) == (0, QUEUED, "")
+    assert (done.returncode, done.stdout, done.stderr) == (0, QUEUED, "Revoking 3 leases.\n")
     iam.hold()
     assert server.cli("lease", "watch", aws.path, token=server.keys.root_token).returncode == 0 and not iam.moto.users()
 
@@ -150,7 +150,7 @@ def test_a_revocation_that_is_not_to_be_watched_is_only_queued(server: Node, aws
                                                                policy: str, uses: int, options: list[str]) -> None:
     iam.hold("DeleteAccessKey")
     with Terminal(server, "lease", "revoke", "-prefix", *options, aws.path, token=policy_token(policy, num_uses=uses).token) as terminal:
-        assert terminal.finish() == (0, QUEUED)
+        assert terminal.finish() == (0, "Revoking 3 leases.\n" + QUEUED)
     iam.hold()
     aws.wait_gone()
 

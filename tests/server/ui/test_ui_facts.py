@@ -30,6 +30,17 @@ def logins(site: Node, role: str, count: int) -> list[str]:
         return list(pool.map(lambda _: root.write("auth/approle/login", **given).ok(200).auth["client_token"], range(count)))
 
 
+def test_a_whole_holder_or_lease_id_in_the_filter_selects_nothing_similar(site: Node, tab: Browser) -> None:
+    site.root.write("auth/token/roles/staff").ok()
+    for name in ("dev", "dev", "dev2"):
+        site.root.write("auth/token/create/staff", display_name=name).ok()
+    first = site.root.list("sys/leases/lookup/auth/token/create/staff").data["keys"][0]
+    log_in(site, tab, site.keys.root_token, "#/leases/?filter=token-dev")
+    tab.sees("Revoke these 2")
+    visit(tab, f"#/leases/?filter=auth/token/create/staff/{first}")
+    tab.sees("Revoke these 1")
+
+
 def test_the_logins_of_one_role_are_found_among_all_and_revoked_together(site: Node, tab: Browser) -> None:
     others, leaked = logins(site, "usual", PAGE_OF_LEASES + 1), logins(site, "leaked", 5)
     log_in(site, tab, token_with(site, "responder", rules({"sys/leases/lookup/*": "list sudo", "sys/leases/revoke": "update"})), "#/leases")

@@ -217,6 +217,10 @@ ACCESS = {
     "lock somebody out": Job(
         made_in="pages/people/person:locking", given=AN_ENTITY, rights={ENTITY: "read update"}, page="people/entity/$id", steps=[press("Lock out"), confirm("Lock out", "Lock out $name?")],
         says="Locked out", record=get(ENTITY), becomes={"disabled": True}, colleague=[delete(ENTITY)], warns="not found"),
+    "revoke all that somebody holds": Job(
+        made_in="pages/people/credentials:credentialsPage", given=AN_ENTITY, rights={ENTITY: "read", f"{ENTITY}/credentials": "read sudo", f"{ENTITY}/revoke": "update sudo"},
+        page="people/entity/$id", steps=[press("Tokens and credentials"), press("Revoke all that they hold"), confirm("Revoke", "Lock out $name and revoke 0")],
+        says="Revoked 0 credentials", record=get(ENTITY), becomes={"disabled": True}, colleague=[delete(ENTITY)], warns="The entity was deleted"),
     "create a group": creation(
         "identity/group/name/$name", {"policies": ["theirs"]}, rights={"identity/group": "update"}, made_in="pages/people/groups:newPage", page="people/group/",
         steps=[fill(name="$name"), press("Save")], becomes={"name": "$name"}),
@@ -251,6 +255,12 @@ ACCESS = {
     "revoke a lease": Job(
         made_in="pages/leases:leaseRow", given=A_LOGIN, rights={**LOOKUP, "sys/leases/revoke": "update"}, page=LOGINS, steps=[press("Revoke"), confirm("Revoke", "Logins of $name")],
         says="revoked", record=LOGIN, colleague=END_LOGIN, warns="revoked"),
+    "trace a token": Job(
+        made_in="pages/trace:tracePage", given=A_LOGIN, rights={"sys/leases/find": "update sudo"}, page="trace", steps=[fill(value="$client_token"), press("Trace")],
+        says="userpass-$name", colleague=END_LOGIN, warns="No credential matches"),
+    "revoke a traced token": Job(
+        made_in="pages/trace:result", given=A_LOGIN, rights={"sys/leases/find": "update sudo", "auth/token/revoke-accessor": "update"}, page="trace",
+        steps=[fill(value="$client_token"), press("Trace"), press("Revoke only this"), confirm("Revoke", "$accessor")], says="revoked", record=LOGIN, colleague=END_LOGIN, warns="revoked"),
     "revoke all leases of a row": Job(
         made_in="pages/leases:revokeAll", given=A_LOGIN, rights={**LOOKUP, "sys/leases/revoke": "update"}, page=LOGINS, steps=[press("Revoke all"), confirm("Revoke", "revoke 1 lease?")],
         says="Revoked 1 of 1 lease", record=LOGIN, colleague=END_LOGIN, warns="Revoked 1 of 1 lease"),

@@ -57,9 +57,11 @@ async function groupSource(id) {
   return {id, through: `group ${group?.name ?? id}`, href: link("people", `group/${id}`), policies: group?.policies ?? [], gap: refused && `You may not read the group ${id}.`};
 }
 
+const KEYS_STAY = "Locking out does not end their AWS keys and database users: revoke those under \"Tokens and credentials\".";
+
 const locking = (path, entity) => button(entity.disabled ? "Let in again" : "Lock out", () => write(path, {disabled: !entity.disabled}).then(again), {
   kind: entity.disabled ? "main" : "danger", needs: `update ${path}`,
-  asks: !entity.disabled && [`Lock out ${nameOf(entity)}?`, {about: "None of their logins and tokens works until you let them in again.", verb: "Lock out"}]});
+  asks: !entity.disabled && [`Lock out ${nameOf(entity)}?`, {about: `None of their logins and tokens works until you let them in again. ${KEYS_STAY}`, verb: "Lock out"}]});
 
 /** Somebody who has logged in, by whichever way: an entity. */
 export async function entityPage(id) {
@@ -69,8 +71,8 @@ export async function entityPage(id) {
   const [groups, logins] = await Promise.all([each(entity.group_ids ?? [], groupSource), each(aliases, loginSource)]);
   const isInherited = group => (entity.inherited_group_ids ?? []).includes(group.id);
   return [
-    head(nameOf(entity), {trail: TRAIL, actions: locking(path, entity)}),
-    entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works.")),
+    head(nameOf(entity), {trail: TRAIL, actions: [action("Tokens and credentials", link("people", `credentials/${id}`), {needs: `sudo ${path}/credentials`}), locking(path, entity)]}),
+    entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works. ", KEYS_STAY)),
     grantsPanel([...logins, {through: "assigned directly", policies: entity.policies ?? []}, ...groups]),
     await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity}),
     groups.length > 0 && panel("Groups", groups.map(group => [h("a", {href: group.href}, group.through), " ", isInherited(group) && badge("through another group"), h("br")])),

@@ -174,6 +174,9 @@ int lease_activate_in(struct request *own, void *granted_lease)
     /* Its token may have been revoked meanwhile, and the lease with it. */
     if (lease_get(own, granted->id, &lease) != OK || lease->state != LEASE_PENDING)
         return fail(own, ERR_UNAVAILABLE, "the lease was revoked while its secret was being created");
+    int rc = origin_check(own, json_map_at(lease->record, "origin")); /* the entity's sweep may not have reached it */
+    if (rc != OK)
+        return rc;
     lease->state = LEASE_ACTIVE;
     lease->issued_s = granted->issued_s = lease_now_s(own);
     lease->ttl_s = granted->ttl_s = cut(granted->ttl_s, lease->issued_s, granted->not_after_s);
@@ -181,7 +184,7 @@ int lease_activate_in(struct request *own, void *granted_lease)
     lease->deadline_s = 0;
     json_object_update(lease->data, granted->data);
     lease_tell_issued(own, lease, granted->event_type);
-    int rc = lease_forget_pending(own, lease);
+    rc = lease_forget_pending(own, lease);
     return rc == OK ? lease_refile(own, lease, lease->expires_s) : rc;
 }
 

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// Searches for credentials: by a name, or by their holder.
+import {h} from "./dom.js";
+import {notice, when} from "./parts.js";
+
+export const TYPES = {lease: "Lease", token: "Token", certificate: "Certificate", secret_id: "Secret ID"};
+
+/** All pages of a search, as one. page(cursor) asks for one. warnings: message → until when, in seconds, or 0. */
+export async function search(page) {
+  const all = {credentials: [], sealed: [], warnings: new Map(), unattributed: 0};
+  let cursor = "";
+  do {
+    const {data} = await page(cursor);
+    all.name = data.entity_name;
+    all.credentials.push(...data.credentials);
+    all.sealed.push(...data.sealed_namespaces);
+    all.unattributed += data.unattributed ?? 0;
+    for (const [text, until] of Object.entries(data.revoke_warnings ?? {})) all.warnings.set(text, Math.max(until, all.warnings.get(text) ?? 0));
+    cursor = data.next_cursor;
+  } while (cursor);
+  return all;
+}
+
+export const sealedNotice = ({sealed}) => sealed.length > 0 && notice("warn", h("p", null, `Sealed, and not searched: ${sealed.join(", ")}. Unseal and try again.`));
+
+export const expiry = ({expire_time: time}) => (time ? when(time) : "never");
+
+export const publicName = ({names, id}) => names[0] ?? id;

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The drill after a leak, judged at PostgreSQL and IAM."""
+import json
+import pathlib
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from lib.browser import Browser
+from lib.databases import PostgreSQL
+from lib.incident import Team, on_call_policy
+from lib.process import wait_for
+from lib.production import NAMESPACE
+from lib.strict_iam import StrictIam
+from lib.terminal import Terminal
+
+pytestmark = pytest.mark.coffer_only
+
+
+@pytest.fixture
+def iam() -> Iterator[StrictIam]:
+    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def database() -> Iterator[PostgreSQL]:
+    made = PostgreSQL()
+    yield made
+    made.close()
+
+
+def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: StrictIam, database: PostgreSQL, tmp_path: pathlib.Path) -> None:
+    gate = tmp_path / "gate"
+    production = nodes.production(env={"COFFER_FAILPOINTS": f"entity_sweep.before_page=hold:{gate}@2"})
+    team, cluster = Team(production.admin, iam, database), production.cluster
+    dev, batch, other = team.log_in("dev").take(90), team.log_in("dev", "batch").take(10), team.log_in("dev2").take(3)
+    for _ in range(60):  # more than one page of the sweep
+        dev.client.write("auth/token/create").ok(200)
+    session = dev.client.read("aws/creds/session").ok(200).data["access_key"]
+    for name, reader in {"seen": dev, "rotated": dev, "unseen": other}.items():
+        team.admin.write(f"secret/data/{name}", data={"password": name}).ok()
+        reader.client.read(f"secret/data/{name}").ok(200)
+    team.admin.write("secret/data/rotated", data={"password": "new"}).ok()
+    node = cluster.nodes[0]
+    on_call = {"token": production.with_policy(on_call_policy()).token, "env": {"VAULT_ADDR": production.address, "VAULT_NAMESPACE": NAMESPACE}}
+
+    found = node.cli("lease", "find", batch.keys[0], **on_call).stdout
+    assert "auth/userpass/login/dev\n" in found
+    gate.touch()
+    with Terminal(node, *re.search(r"coffer (entity revoke .*)", found)[1].split(), **on_call) as terminal:
+        terminal.wait_for(r"Credentials to revoke: 262\.(?s:.*)Continue\?")
+        with iam.hanging():
+            terminal.type("y\n")
+            wait_for("the sweep is half done", lambda: gate.stat().st_size, timeout=60)
+            terminal.wait_for(r"#.*/262 ended")
+            cluster.kill_leader()
+            gate.unlink()
+        wait_for("the command reports", lambda: re.search("-to-rotate|Error", terminal.text()), timeout=120)
+        status, report = terminal.finish()
+    assert status == 0 and "Revoked 261 credentials" in report
+    assert re.search(rf"(?s)STILL WORKING.*{session}.*until\s+\d{{4}}-", report)
+    team.assert_only_works_for(other)
+
+    production.wait_balanced()
+    assert [person.client.read("secret/data/unseen").status for person in (dev, batch, other)] == [403, 403, 200]
+    files = [one.audit_file for one in cluster.nodes if one.audit_file.exists()]
+    to_rotate = node.cli(*re.search(r"coffer (audit search .*) FILE", report)[1].split(), *files, **on_call)
+    assert re.findall(r"secret/(?:data/)?(\w+)", to_rotate.stdout) == ["seen"], to_rotate.stderr
+
+
+def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: StrictIam, database: PostgreSQL) -> None:
+    node = nodes.released("a63f8f64")
+    team, token = Team(node.root, iam, database), node.keys.root_token
+    dev, batch, other = team.log_in("dev").take(2), team.log_in("dev", "batch").take(1), team.log_in("dev2").take(1)
+    node.upgrade()
+    for value in (dev.keys[0], iam.live_keys()[dev.keys[0]], *dev.users):
+        assert node.cli("lease", "find", "-field=entity_id", value, token=token).stdout == dev.entity_id
+    assert "not recorded" in node.cli("lease", "find", batch.keys[0], token=token).stdout
+    listed = node.cli("lease", "list", "-holders", "aws", token=token).stdout
+    assert re.search(rf"userpass-dev2 +{other.keys[0]}", listed)
+    assert len(node.root.list("sys/leases/lookup/", detailed="true", credential=other.keys[0]).data["leases"]) == 1
+
+    report = json.loads(wait_for("the format is raised", lambda: node.cli("entity", "revoke", "-format=json", "dev", token=token).stdout))
+    assert [one["outcome"] for one in report["credentials"]] == ["revoked"] * 5 and report["unattributed"] == 2
+    team.assert_only_works_for(batch, other)
+    node.root.write(f"identity/entity/id/{dev.entity_id}", disabled=False).ok()
+    batch.client.read("auth/token/lookup-self").refused(403)
+
+
+def test_a_lease_that_cannot_be_revoked_is_reported_as_such(server: Any, iam: StrictIam, database: PostgreSQL) -> None:
+    dev = Team(server.root, iam, database).log_in("dev").take(1)
+    iam.allowed = set()
+    done = server.cli("entity", "revoke", "dev", token=server.keys.root_token)
+    assert done.returncode == 2 and re.search(rf"(?s)Revoked 2 credentials.*NOT REVOKED YET.*{dev.keys[0]}.*AccessDenied", done.stdout)
+
+
+def test_an_on_call_engineer_ends_a_leak_in_the_browser(nodes: Any, browser: Browser, iam: StrictIam, database: PostgreSQL, tmp_path: pathlib.Path) -> None:
+    production = nodes.production(config_extra="ui = true\n")
+    team = Team(production.admin, iam, database)
+    dev, other = team.log_in("dev").take(3), team.log_in("dev2").take(1)
+    session = dev.client.read("aws/creds/session").ok(200).data["access_key"]
+    dev.client.write("auth/token/create-orphan").ok(200)
+    team.admin.write("sys/policies/acl/on-call", policy=on_call_policy()).ok()
+    browser.open(f"{production.address}/ui/?namespace={NAMESPACE}")
+    browser.driver.execute_script("sessionStorage.setItem('token', arguments[0])", team.admin.write("auth/token/create", policies=["on-call"]).ok(200).auth["client_token"])
+    browser.driver.refresh()
+
+    def sees(text: str, picture: str) -> None:
+        browser.sees(text)
+        browser.driver.save_screenshot(tmp_path / f"{picture}.png")
+
+    browser.press("Trace a key")
+    browser.fill(value=dev.keys[0])
+    browser.press("Trace")
+    sees("auth/userpass/login/dev", "found")
+    browser.press("Everything that its holder has")
+    sees("Held (8)", "held")
+    with iam.hanging():
+        browser.press("Revoke all that they hold")
+        browser.confirm("Revoke", "Lock out dev and revoke 8 credentials?")
+        sees("5 of 8 revoked", "progress")
+        production.cluster.kill_leader()
+    wait_for("the keys are gone", lambda: len(iam.users()) == 1, timeout=60)
+    sees("Revoked 7 credentials", "done")
+    assert re.search(rf"(?s)-entity={dev.entity_id} -to-rotate.*Still working.*{session}.*Created by them", browser.text())
+    team.assert_only_works_for(other)

@@ -1,0 +1,263 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finding a credential's holder, and revoking an entity. The drills with real targets are in tests/cluster."""
+import json
+import pathlib
+import shlex
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import pytest
+
+from lib.client import Client
+from lib.incident import ALLOW_EC2
+from lib.node import Node
+from lib.process import wait_for
+from lib.strict_iam import StrictIam
+from lib.tenants import ADMIN, below, create_sealable
+from lib.terminal import Terminal
+
+pytestmark = pytest.mark.coffer_only
+
+
+class Tenant:
+    """A namespace with AppRole logins, and SSH one-time passwords as cheap leases."""
+
+    def __init__(self, node: Node, parent: Client, name: str, exists: bool = False) -> None:
+        if not exists:
+            parent.write(f"sys/namespaces/{name}").ok()
+        self.node, self.root = node, below(parent, name)
+        self.root.write("sys/policies/acl/admin", policy=ADMIN).ok()
+        self.root.write("sys/auth/approle", type="approle").ok()
+        self.root.write("sys/mounts/ssh", type="ssh").ok()
+        self.root.write("ssh/roles/otp", key_type="otp", default_user="u", cidr_list="127.0.0.0/8").ok()
+
+    def client(self, token: str) -> Client:
+        return self.root.within(self.root.namespace, token)
+
+    def log_in(self, name: str, token_type: str = "service") -> Client:
+        self.root.write(f"auth/approle/role/{name}", role_id=name, token_policies="admin", token_type=token_type).ok()
+        secret_id = self.root.write(f"auth/approle/role/{name}/secret-id").data["secret_id"]
+        return self.client(self.root.write("auth/approle/login", role_id=name, secret_id=secret_id).ok(200).auth["client_token"])
+
+    def with_policy(self, policy: str) -> Client:
+        self.root.write("sys/policies/acl/own", policy=policy).ok()
+        return self.client(self.root.write("auth/token/create-orphan", policies=["own"]).ok(200).auth["client_token"])
+
+    def lease(self, holder: Client) -> str:
+        return self.client(holder.token).write("ssh/creds/otp", ip="127.0.0.1").ok(200).lease_id
+
+    def has(self, lease_id: str) -> bool:
+        return self.root.write("sys/leases/lookup", lease_id=lease_id).status == 200
+
+    def cli(self, *words: str, token: str | None = None, **options: Any) -> subprocess.CompletedProcess[str]:
+        return self.node.cli(*words, token=token or self.root.token, env={"VAULT_NAMESPACE": self.root.namespace}, **options)
+
+    def revoke(self, *words: str) -> list[str]:
+        done = self.cli("entity", "revoke", "-format=json", *words)
+        assert done.returncode == 0, done.stderr
+        return sorted(f"{one['outcome']} {one['type']}" for one in json.loads(done.stdout)["credentials"])
+
+    def enable_pki(self) -> None:
+        self.root.write("sys/mounts/pki", type="pki").ok()
+        self.root.write("pki/root/generate/internal", common_name="Root", key_type="ec").ok()
+        self.root.write("pki/roles/web", allow_any_name=True, key_type="ec", ttl="1h").ok()
+
+
+@pytest.fixture
+def team(server: Node, unique: str) -> Tenant:
+    return Tenant(server, server.root, unique)
+
+
+def entity_of(client: Client) -> str:
+    return client.read("auth/token/lookup-self").ok(200).data["entity_id"]
+
+
+def works(client: Client) -> bool:
+    return client.read("auth/token/lookup-self").ok(200, 403).status == 200
+
+
+def find(client: Client, value: str) -> list[dict]:
+    return client.write("sys/leases/find", value=value).ok(200).data["credentials"]
+
+
+# ---- Revoking an entity ----
+
+@pytest.mark.quick
+def test_a_dry_run_lists_what_the_revocation_then_ends(team: Tenant) -> None:
+    ann, batch, bob = team.log_in("ann"), team.log_in("ann", "batch"), team.log_in("bob")
+    child = team.client(ann.write("auth/token/create").auth["client_token"])
+    leases = {holder: team.lease(holder) for holder in (ann, batch, child, bob)}
+    assert team.revoke("-dry-run", "ann") == ["would_revoke lease"] * 3 + ["would_revoke token"] * 2
+    assert all(works(holder) and team.has(lease) for holder, lease in leases.items())
+    assert team.revoke("ann") == ["revoked lease"] * 3 + ["revoked token"] * 2
+    assert [(works(holder), team.has(lease)) for holder, lease in leases.items()] == [(False, False)] * 3 + [(True, True)]
+    assert "Revoked 0 credentials" in team.cli("entity", "revoke", "ann").stdout
+
+
+def test_enabling_the_entity_before_the_sweep_revives_nothing_and_loses_nothing_new(nodes: Any, tmp_path: pathlib.Path) -> None:
+    gate = tmp_path / "gate"
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"entity_sweep.before_page=hold:{gate}"})
+    node.start()
+    team = Tenant(node, node.ready().root, "team")
+    old = [team.log_in("ann"), team.log_in("ann", "batch")]
+    old_lease, path = team.lease(old[1]), f"identity/entity/id/{entity_of(old[0])}"
+    gate.touch()
+    team.root.write(f"{path}/revoke").ok(202)
+    team.root.write(path, disabled=False).ok()
+    new = [team.log_in("ann"), team.log_in("ann", "batch")]
+    new_leases = [team.lease(holder) for holder in new]
+    assert not any(map(works, old))
+    gate.unlink()
+    wait_for("the old lease is gone", lambda: not team.has(old_lease))
+    assert all(map(works, new)) and all(map(team.has, new_leases))
+    team.root.write("auth/token/lookup", token=old[1].token).refused(403)
+
+
+@pytest.mark.parametrize("role", ["user", "session"])
+def test_a_credential_that_is_being_created_is_not_handed_out(team: Tenant, role: str) -> None:
+    with StrictIam(latency=0, visible_within=0) as iam, ThreadPoolExecutor() as pool:
+        team.root.write("sys/mounts/aws", type="aws").ok()
+        team.root.write("aws/config/root", **iam.root_config()).ok()
+        team.root.write("aws/roles/user", credential_type="iam_user", policy_document=ALLOW_EC2).ok()
+        team.root.write("aws/roles/session", credential_type="assumed_role", role_arns=iam.roles.add("r", ALLOW_EC2).arn).ok()
+        ann = team.log_in("ann", "batch")
+        with iam.hanging():
+            asked = pool.submit(ann.read, f"aws/creds/{role}")
+            wait_for("AWS is called", lambda: iam.connections)
+            team.root.write(f"identity/entity/id/{entity_of(ann)}/revoke").ok(202)
+        assert asked.result().data is None
+        wait_for("no key works", lambda: not iam.live_keys(), timeout=60)
+
+
+def test_merging_neither_hides_credentials_nor_revives_them(team: Tenant) -> None:
+    def merge(entity: str) -> str:
+        into = team.root.write("identity/entity").data["id"]
+        team.root.write("identity/entity/merge", from_entity_ids=[entity], to_entity_id=into).ok()
+        return into
+    ann = team.log_in("ann", "batch")
+    lease, first = team.lease(ann), entity_of(ann)
+    second = merge(first)
+    assert find(team.root, lease)[0]["holder"]["entity_id"] == second
+    team.root.write(f"identity/entity/id/{first}/revoke").refused(400, f"merged into {second}")
+    assert team.revoke(second) == ["revoked lease"]
+    merge(second)
+    assert not works(ann) and works(team.log_in("ann"))
+
+
+def test_the_credentials_of_a_deleted_entity_can_be_revoked(team: Tenant) -> None:
+    ann = team.log_in("ann")
+    lease, entity = team.lease(ann), entity_of(ann)
+    team.root.delete(f"identity/entity/id/{entity}").ok()
+    assert team.revoke(find(team.root, lease)[0]["holder"]["entity_id"]) == ["revoked lease", "revoked token"]
+    assert not team.has(lease) and "Nothing was revoked" in team.cli("entity", "revoke", entity).stderr
+
+
+@pytest.mark.quick
+def test_what_an_entity_created_is_revoked_only_on_request(team: Tenant) -> None:
+    team.enable_pki()
+    ann = team.log_in("ann")
+    orphan = team.client(ann.write("auth/token/create-orphan").auth["client_token"])
+    second, batch = (team.client(orphan.write("auth/token/create-orphan", type=kind).auth["client_token"]) for kind in ("service", "batch"))
+    team.root.write("auth/approle/role/app", role_id="app").ok()
+    secret_ids = [maker.write("auth/approle/role/app/secret-id").data["secret_id"] for maker in (second, team.root)]
+    serial, lease = ann.write("pki/issue/web", common_name="a").data["serial_number"], team.lease(batch)
+
+    def alive() -> list[bool]:
+        return [*map(works, (orphan, second, batch)), team.has(lease), not team.root.read(f"pki/cert/{serial}").data["revocation_time"],
+                *(team.root.write("auth/approle/login", role_id="app", secret_id=one).status == 200 for one in secret_ids)]
+    kinds = ["certificate", "lease", "secret_id", "token", "token"]
+    assert team.revoke("ann") == [*(f"kept {kind}" for kind in kinds), "revoked token"] and all(alive())
+    assert team.revoke("-created", "ann") == [f"revoked {kind}" for kind in kinds] and alive() == [False] * 6 + [True]
+    assert b"approle" not in team.root.read(f"pki/cert/{serial}").raw
+
+
+def test_child_namespaces_are_covered_over_several_pages_and_a_sealed_one_is_named(server: Node, team: Tenant) -> None:
+    share = create_sealable(team.root, "vault")
+    child, sealed, ann = Tenant(server, team.root, "child"), Tenant(server, team.root, "vault", exists=True), team.log_in("ann", "batch")
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda tenant: tenant.lease(ann), [child] * 260 + [team, sealed]))
+    team.root.write("sys/namespaces/vault/seal").ok()
+    done = team.cli("entity", "revoke", "ann")
+    assert done.returncode == 2 and "Revoked 261 credentials" in done.stdout and "vault/ is sealed" in done.stderr
+    team.root.write("sys/namespaces/vault/unseal", key=share).ok()
+    assert team.revoke("ann") == ["revoked lease"]
+    sealed.lease(sealed.log_in("bob"))
+    assert sealed.revoke("bob") == ["revoked lease", "revoked token"]
+    assert [tenant.root.list("sys/leases/lookup/ssh").status for tenant in (team, child, sealed)] == [404] * 3
+
+
+def test_a_name_that_matches_two_entities_or_none_revokes_nothing(team: Tenant) -> None:
+    ann = team.log_in("ann")
+    team.root.write("identity/entity", name="ann").ok()
+    for name in ("ann", "nobody"):
+        done = team.cli("entity", "revoke", name)
+        assert done.returncode == 2 and "Nothing was revoked" in done.stderr
+    assert team.cli("entity", "revoke", "\udcff").returncode != 0 and works(ann)
+    assert team.cli("entity", "revoke", "-detach", "-mount=approle", "ann").returncode == 0 and not works(ann)
+
+
+# ---- Finding ----
+
+@pytest.mark.quick
+def test_each_kind_is_found_with_a_command_that_revokes_it(team: Tenant) -> None:
+    team.enable_pki()
+    ann = team.log_in("ann")
+    tokens = [ann.write("auth/token/create").auth for _ in range(2)]
+    serial = ann.write("pki/issue/web", common_name="a").data["serial_number"].replace(":", "").upper()
+    for value in (serial, team.lease(ann), tokens[0]["client_token"], tokens[1]["accessor"], ann.write("auth/approle/role/ann/secret-id").data["secret_id_accessor"]):
+        shown = team.cli("lease", "find", "-", stdin=f"{value}\n").stdout
+        assert entity_of(ann) in shown and tokens[0]["client_token"] not in shown
+        assert team.cli(*shlex.split(shown.split("    coffer ")[1].splitlines()[0])).returncode == 0
+        assert team.cli("lease", "find", value).returncode == 2
+
+
+def test_a_tenant_learns_nothing_of_its_parent_or_its_siblings(server: Node, team: Tenant) -> None:
+    ours, theirs = Tenant(server, team.root, "ours"), Tenant(server, team.root, "theirs")
+    boss, ann, bob = team.log_in("boss"), ours.log_in("ann"), theirs.log_in("bob")
+    assert "holder" not in find(ann, ours.lease(boss))[0]
+    for tenant, other in ((team, boss), (theirs, bob)):
+        assert find(ann, tenant.lease(other)) == find(ann, other.token) == []
+        ann.write(f"identity/entity/id/{entity_of(other)}/revoke").refused(400)
+        ann.read(f"identity/entity/id/{entity_of(other)}/credentials").refused(400)
+    finder, lease = team.with_policy('path "sys/leases/find" { capabilities = ["update", "sudo"] }'), ours.lease(ann)
+    assert find(finder, lease) == find(finder, ann.token) == [] and find(boss, lease)[0]["holder"]["role"] == "ann"
+
+
+@pytest.mark.parametrize("body", [{}, {"value": " "}, {"value": "a" * 9000}, {"value": "a", "cursor": "x"}], ids=["none", "blank", "long", "cursor"])
+def test_a_bad_search_is_refused(root: Client, body: dict[str, str]) -> None:
+    root.write("sys/leases/find", **body).refused(400)
+
+
+# ---- Leases ----
+
+def test_a_lookup_names_the_holder_only_to_the_holder_and_to_who_may_list(team: Tenant) -> None:
+    lease = team.lease(team.log_in("ann"))
+    login = "auth/approle/login/" + team.root.list("sys/leases/lookup/auth/approle/login").data["keys"][0]
+    own, stranger = (team.client(team.log_in(name).write("auth/token/create", policies=["default"]).auth["client_token"]) for name in ("ann", "bob"))
+    lister = team.with_policy('path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }')
+    for lease_id in (lease, login):
+        shown = [client.write("sys/leases/lookup", lease_id=lease_id).ok(200).data.keys() for client in (own, lister, stranger)]
+        assert [len(keys & {"display_name", "entity_id", "meta"}) for keys in shown] == [3, 3, 0]
+
+
+@pytest.mark.parametrize("rule", ["*", "sys/leases/lookup/*"])
+def test_a_wildcard_rule_is_enough_to_list_all_mounts(team: Tenant, rule: str) -> None:
+    lease = team.lease(team.root)
+    lister = team.with_policy(f'path "{rule}" {{ capabilities = ["list", "sudo"] }}\npath "sys/leases/lookup/auth/*" {{ capabilities = ["deny"] }}')
+    listed = team.cli("lease", "list", token=lister.token).stdout
+    assert lease in listed and "auth/" not in listed
+
+
+def test_a_revocation_says_how_many_leases_it_ended(team: Tenant) -> None:
+    for _ in range(3):
+        team.lease(team.root)
+    assert team.cli("lease", "revoke", "-sync", "-prefix", "ssh").stderr == "Revoked 3 leases.\n"
+    assert "0 leases match" in team.cli("lease", "revoke", "-sync", "-prefix", "ssh").stderr
+
+
+@pytest.mark.parametrize("flag", ["-sync", "-prefix"])
+def test_revoking_a_key_id_is_no_success_and_points_to_the_search(server: Node, flag: str) -> None:
+    with Terminal(server, "lease", "revoke", flag, "AKIAIOSFODNN7EXAMPLE") as terminal:
+        _, text = terminal.finish()
+    assert "coffer lease find" in text and "success" not in text.lower() and "-prefix" not in text
