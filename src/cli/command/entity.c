@@ -16,6 +16,14 @@ static bool looks_like_id(const char *text)
            (text[UUID_LENGTH] == '\0' || text[UUID_LENGTH] == '.') && strchr(text, '/') == NULL;
 }
 
+static bool is_utf8(const char *text)
+{
+    json_t *value = json_string(text);
+    bool is_valid = value != NULL;
+    json_decref(value);
+    return is_valid;
+}
+
 /* Adds the entity, if there is one, to `matches`: ID → how it was found. The query is consumed. */
 static int look_up(struct cli *cli, json_t *query, const char *how, json_t *matches)
 {
@@ -58,7 +66,7 @@ static int entity_revoke(struct cli *cli)
 {
     const char *name = cli->argv[0], *mount = option_text(cli, "mount");
     json_t *matches = cli_keep(cli, json_object());
-    if (*name == '\0' || json_object_size(cli_keep(cli, json_pack("{s:o*}", "name", json_string(name)))) == 0)
+    if (*name == '\0' || !is_utf8(name))
         return cli_mistake("ENTITY must be UTF-8, and not empty");
     api_stop_wrapping(cli);
     if (mount == NULL && looks_like_id(name))
