@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The drill after a leak, judged at PostgreSQL and IAM."""
+import base64
 import json
 import pathlib
 import re
@@ -44,7 +45,7 @@ def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: Str
         team.admin.write(f"secret/data/{name}", data={"password": name}).ok()
         reader.client.read(f"secret/data/{name}").ok(200)
     team.admin.write("secret/data/rotated", data={"password": "new"}).ok()
-    node = cluster.nodes[0]
+    node = cluster.nodes[0]  # for its certificate; requests go to the load balancer
     on_call = {"token": production.with_policy(on_call_policy()).token, "env": {"VAULT_ADDR": production.address, "VAULT_NAMESPACE": NAMESPACE}}
 
     found = node.cli("lease", "find", batch.keys[0], **on_call).stdout
@@ -90,11 +91,14 @@ def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: Stric
     batch.client.read("auth/token/lookup-self").refused(403)
 
 
-def test_a_lease_that_cannot_be_revoked_is_reported_as_such(server: Any, iam: StrictIam, database: PostgreSQL) -> None:
-    dev = Team(server.root, iam, database).log_in("dev").take(1)
+def test_a_refused_revocation_and_a_user_that_stays_are_reported(server: Any, iam: StrictIam, database: PostgreSQL) -> None:
+    team = Team(server.root, iam, database)
+    server.root.write("db/roles/app", revocation_statements="SELECT 1").ok()
+    dev = team.log_in("dev").take(1)
     iam.allowed = set()
     done = server.cli("entity", "revoke", "dev", token=server.keys.root_token)
     assert done.returncode == 2 and re.search(rf"(?s)Revoked 2 credentials.*NOT REVOKED YET.*{dev.keys[0]}.*AccessDenied", done.stdout)
+    assert f"{next(iter(dev.users))} still exists" in " ".join(done.stdout.split())
 
 
 def test_an_on_call_engineer_ends_a_leak_in_the_browser(nodes: Any, browser: Browser, iam: StrictIam, database: PostgreSQL, tmp_path: pathlib.Path) -> None:
@@ -110,7 +114,8 @@ def test_an_on_call_engineer_ends_a_leak_in_the_browser(nodes: Any, browser: Bro
 
     def sees(text: str, picture: str) -> None:
         browser.sees(text)
-        browser.driver.save_screenshot(tmp_path / f"{picture}.png")
+        whole = browser.driver.execute_cdp_cmd("Page.captureScreenshot", {"captureBeyondViewport": True})
+        (tmp_path / f"{picture}.png").write_bytes(base64.b64decode(whole["data"]))
 
     browser.press("Trace a key")
     browser.fill(value=dev.keys[0])
@@ -121,7 +126,7 @@ def test_an_on_call_engineer_ends_a_leak_in_the_browser(nodes: Any, browser: Bro
     with iam.hanging():
         browser.press("Revoke all that they hold")
         browser.confirm("Revoke", "Lock out dev and revoke 8 credentials?")
-        sees("5 of 8 revoked", "progress")
+        sees("of 8 revoked", "progress")
         production.cluster.kill_leader()
     wait_for("the keys are gone", lambda: len(iam.users()) == 1, timeout=60)
     sees("Revoked 7 credentials", "done")

@@ -88,3 +88,21 @@ const char *credential_printable(struct cli *cli, const char *text)
     }
     return copy;
 }
+
+const char *credential_shell_word(struct cli *cli, const char *text)
+{
+    char *word = arena_alloc(&cli->arena, 2 * strlen(text) + 1), *to = word;
+    for (const char *at = credential_printable(cli, text); *at != '\0'; at++) {
+        if (*at == ' ' || (ispunct((unsigned char)*at) && strchr("-_./:@", *at) == NULL))
+            *to++ = '\\';
+        *to++ = *at;
+    }
+    return word;
+}
+
+const char *credential_namespace_flag(struct cli *cli, const char *namespace)
+{
+    return namespace != NULL && *namespace != '\0'
+               ? cli_printf(cli, " -namespace=%s", credential_shell_word(cli, namespace))
+               : "";
+}

@@ -14,6 +14,10 @@ void credentials_warn_of_sealed(const json_t *all);
 
 /* With '?' for what would steer a terminal. */
 const char *credential_printable(struct cli *cli, const char *text);
+/* One word for a shell: others have chosen the names in the commands that are suggested. */
+const char *credential_shell_word(struct cli *cli, const char *text);
+/* " -namespace=a/b/"; "" for NULL and for the root namespace. */
+const char *credential_namespace_flag(struct cli *cli, const char *namespace);
 
 /* entity_revoke.c: returns the exit code. */
 int entity_revoke_by_id(struct cli *cli, const char *id);

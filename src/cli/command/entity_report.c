@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "cli/command/credentials.h"
+#include "cli/options.h"
 #include "cli/output/output.h"
 
 #define ROWS_MAX 50
@@ -70,7 +71,8 @@ static void print_lists(struct cli *cli, const json_t *report)
         {"unconfirmed", "NOT REVOKED YET; the server keeps trying", "Error", "revoke_error"},
         {"outlives_lease", "STILL WORKING, because revoking the lease does not end them", "Lease expiry",
          "expire_time"},
-        {"kept", "Created by this entity, and revoked only with -created", "Expires", "expire_time"},
+        {"kept", "Created by this entity; except for child tokens, revoked only with -created", "Expires",
+         "expire_time"},
     };
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         const json_t *credentials = with_outcome(cli, report, lists[i].outcome);
@@ -119,6 +121,8 @@ static void print_summary(struct cli *cli, const json_t *report)
     printf("%s %zu credential%s, and any batch tokens.\n", is_dry_run ? "Dry run: would revoke" : "Revoked",
            json_array_size(ended), json_array_size(ended) == 1 ? "" : "s");
     print_counts(cli, ended);
+    if (!is_dry_run && json_object_size(json_map_at(report, "revoke_warnings")) > 0)
+        puts("Some may still work: see the warnings below.");
 }
 
 int entity_report_print(struct cli *cli, const json_t *report)
@@ -131,6 +135,7 @@ int entity_report_print(struct cli *cli, const json_t *report)
     print_paragraph(
         "Not covered: its own password or secret ID, SSH and no_store certificates, identity tokens, and the "
         "static secrets that it has read. To list the secrets to rotate:");
-    printf("\n    coffer audit search -entity=%s -to-rotate FILE...\n", json_str(report, "entity_id", ""));
+    printf("\n    coffer audit search%s -entity=%s -to-rotate FILE...\n",
+           credential_namespace_flag(cli, option_text(cli, "namespace")), json_str(report, "entity_id", ""));
     return EXIT_OK;
 }

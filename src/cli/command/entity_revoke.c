@@ -144,20 +144,26 @@ static int with_failover(struct revocation *revocation, int (*request)(struct re
     return rc;
 }
 
+/* The server may need as long as a listing takes to reach the next credential. */
+static bool has_stalled(const struct revocation *revocation, int64_t listing_ms)
+{
+    bool all_fail = revocation->tally.left == revocation->tally.failing;
+    return clock_steady_ms() - revocation->progressed_ms >
+           (all_fail ? FAILING_MS_MAX : STALLED_MS_MAX + 2 * listing_ms);
+}
+
 /* Pauses as long as a listing took: searching a million leases must not keep the server busy all the time. */
 static int follow(struct revocation *revocation)
 {
-    const struct tally *tally = &revocation->tally;
     revocation->progressed_ms = clock_steady_ms();
     for (;;) {
         int64_t before_ms = clock_steady_ms();
         show(revocation, true);
         int rc = with_failover(revocation, list);
-        int64_t now_ms = clock_steady_ms(),
-                patience_ms = tally->left == tally->failing ? FAILING_MS_MAX : STALLED_MS_MAX;
-        if (rc != OK || tally->left == 0 || now_ms - revocation->progressed_ms > patience_ms)
+        int64_t took_ms = clock_steady_ms() - before_ms;
+        if (rc != OK || revocation->tally.left == 0 || has_stalled(revocation, took_ms))
             return rc;
-        usleep((useconds_t)MIN(MAX(now_ms - before_ms, PAUSE_MS_MIN), PAUSE_MS_MAX) * 1000);
+        usleep((useconds_t)MIN(MAX(took_ms, PAUSE_MS_MIN), PAUSE_MS_MAX) * 1000);
     }
 }
 
@@ -204,7 +210,9 @@ static int revoke_and_wait(struct revocation *revocation)
 static bool is_unknown(const struct revocation *revocation)
 {
     const json_t *listing = revocation->listing;
-    return *json_str(listing, "entity_name", "") == '\0' && json_array_size(json_list_at(listing, "credentials")) == 0;
+    return *json_str(listing, "entity_name", "") == '\0' &&
+           json_array_size(json_list_at(listing, "credentials")) == 0 &&
+           json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
 }
 
 static int run(struct revocation *revocation)

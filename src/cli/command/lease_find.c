@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lease_find.c — `coffer lease find`. */
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,23 +18,6 @@ static const char *names_of(struct cli *cli, const json_t *credential)
     for (size_t i = 0; i < json_array_size(names); i++)
         text = cli_printf(cli, "%s%s%s", text, i > 0 ? ", " : "", cli_text(json_array_get(names, i)));
     return text;
-}
-
-/* Others have chosen the names in the commands that are suggested. */
-static const char *shell_word(struct cli *cli, const char *text)
-{
-    char *word = arena_alloc(&cli->arena, 2 * strlen(text) + 1), *to = word;
-    for (const char *at = credential_printable(cli, text); *at != '\0'; at++) {
-        if (*at == ' ' || (ispunct((unsigned char)*at) && strchr("-_./:@", *at) == NULL))
-            *to++ = '\\';
-        *to++ = *at;
-    }
-    return word;
-}
-
-static const char *names_ofpace_flag(struct cli *cli, const char *namespace)
-{
-    return *namespace != '\0' ? cli_printf(cli, " -namespace=%s", shell_word(cli, namespace)) : "";
 }
 
 static void add_row(struct table *table, const char *key, const char *value)
@@ -73,22 +55,22 @@ static void print_facts(struct cli *cli, const json_t *credential)
 static void suggest_revoking(struct cli *cli, const json_t *credential)
 {
     const json_t *revoke = json_map_at(credential, "revoke");
-    const char *flag = names_ofpace_flag(cli, json_str(credential, "namespace", ""));
-    const char *id = shell_word(cli, json_str(credential, "id", ""));
+    const char *flag = credential_namespace_flag(cli, json_str(credential, "namespace", ""));
+    const char *id = credential_shell_word(cli, json_str(credential, "id", ""));
     fputs("\nTo revoke it:\n\n    coffer ", stdout);
     if (strcmp(json_str(credential, "type", ""), "lease") == 0)
         printf("lease revoke%s -sync %s\n", flag, id);
     else
-        printf("write%s %s %s=%s\n", flag, shell_word(cli, json_str(revoke, "path", "")),
-               shell_word(cli, json_str(revoke, "field", "")), id);
+        printf("write%s %s %s=%s\n", flag, credential_shell_word(cli, json_str(revoke, "path", "")),
+               credential_shell_word(cli, json_str(revoke, "field", "")), id);
 }
 
 static void suggest_entity(struct cli *cli, const json_t *origin, const char *purpose, const char *words)
 {
     if (*json_str(origin, "entity_id", "") != '\0')
         printf("\n%s:\n\n    coffer entity %s%s %s\n", purpose, words,
-               names_ofpace_flag(cli, json_str(origin, "entity_namespace", "")),
-               shell_word(cli, json_str(origin, "entity_id", "")));
+               credential_namespace_flag(cli, json_str(origin, "entity_namespace", "")),
+               credential_shell_word(cli, json_str(origin, "entity_id", "")));
 }
 
 static int print_found(struct cli *cli, const json_t *found)

@@ -21,6 +21,7 @@ FEATURES = [
     ("auth/aws/config/client", {"role_arn": ARN, "identity_token_audience": "sts", **ENDPOINTS}),
     ("sys/auth/aws/tune", {"case_sensitive_alias": True}),
     ("sys/rotate/batch-tokens", {}),
+    ("identity/entity/id/00000000-0000-0000-0000-000000000000/revoke", {}),
     ("sys/mounts/plugin", {"type": "scripted"}),
     ("pki/roles/r", {"subject_order": "legacy"}),
 ]

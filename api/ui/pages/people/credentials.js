@@ -5,6 +5,7 @@ import {h, link} from "../../base/dom.js";
 import {expiry, publicName, sealedNotice, search, TYPES} from "../../base/holdings.js";
 import {longTable} from "../../base/list.js";
 import {badge, button, copier, counted, empty, head, notice, panel, problem} from "../../base/parts.js";
+import {namespace} from "../../base/session.js";
 import {nameOf} from "./methods.js";
 
 const PAUSE_MS = 500;
@@ -16,8 +17,9 @@ async function load(id) {
 
 const stateOf = ({state, revoked, revoke_error: error}) => (state === "failing" ? [badge("cannot be revoked", "bad"), h("small", null, " ", error)] : revoked && badge("being revoked", "warn"));
 
-const listPanel = (title, credentials) => credentials.length > 0 && panel(`${title} (${credentials.length.toLocaleString("en")})`,
-  longTable(["Credential", "Type", "Mount", "Expires", "State"], credentials, one => [h("code", null, publicName(one)), TYPES[one.type], one.namespace + one.mount, expiry(one), stateOf(one)]));
+const row = one => [[h("code", null, publicName(one)), h("br"), h("small", null, `${TYPES[one.type]} at ${one.namespace}${one.mount}`)], stateOf(one) || expiry(one)];
+
+const listPanel = (title, credentials) => credentials.length > 0 && panel(`${title} (${credentials.length.toLocaleString("en")})`, longTable(["Credential", "Expires"], credentials, row));
 
 const listingView = listing => [
   !listing.name && notice("warn", h("p", null, "The entity was deleted, so it cannot be locked out. Remove its logins.")),
@@ -31,19 +33,21 @@ const listingView = listing => [
 const progressView = (total, left, note = "") => h("form", {className: "panel"}, h("p", null, `${total - left} of ${total} revoked${note}. The server continues if you leave this page.`),
   h("progress", {max: total, value: total - left, ariaLabel: "Revoked"}));
 
-function doneView(id, targets) {
-  const surviving = targets.filter(one => one.outlives_lease), command = `coffer audit search -entity=${id} -to-rotate FILE...`;
+function doneView(id, targets, {warnings, sealed, unattributed}) {
+  const hasGaps = warnings.size + sealed.length + unattributed > 0;
+  const surviving = targets.filter(one => one.outlives_lease), command = `coffer audit search ${namespace() && `-namespace=${namespace()} `}-entity=${id} -to-rotate FILE...`;
   return [
-    notice("", h("p", null, `Revoked ${counted(targets.length - surviving.length, "credential")}, and any batch tokens.`)),
+    notice(hasGaps ? "warn" : "", h("p", null, `Revoked ${counted(targets.length - surviving.length, "credential")}, and any batch tokens.`,
+      hasGaps && " Some may still work: see the warnings below.")),
     panel("What is left to do", h("p", null, "Their own password or secret ID, SSH and unstored certificates, identity tokens, and the static secrets that they have read are not revoked. This lists the secrets to rotate:"),
       h("pre", null, command), copier(() => command)),
     listPanel("Still working, because revoking the lease does not end them", surviving.map(one => ({...one, revoked: false}))),
   ];
 }
 
-/** null while there is no leader. */
+/** null while there is no leader. An error with a link leads to the new one. */
 const poll = id => load(id).catch(error => {
-  if (error.view || (error instanceof Refused && error.status < 500 && error.status !== 429)) throw error;
+  if (error.link || (error instanceof Refused && error.status < 500 && error.status !== 429)) throw error;
   return null;
 });
 
@@ -58,7 +62,7 @@ async function follow(id, known, place) {
     left = listing?.credentials.filter(({revoked}) => revoked) ?? left;
     for (const one of left) targets.set(one.id, one);
     const isDone = listing && left.length === 0;
-    show(isDone ? doneView(id, [...targets.values()]) : progressView(targets.size, left.length, listing ? "" : "; reconnecting"), listing && listingView(listing));
+    show(isDone ? doneView(id, [...targets.values()], listing) : progressView(targets.size, left.length, listing ? "" : "; reconnecting"), listing && listingView(listing));
     if (isDone) break;
     await new Promise(resolve => setTimeout(resolve, Math.max(PAUSE_MS, Date.now() - began))); // a long search must not run all the time
   }
