@@ -36,6 +36,13 @@ class LargeHAProxy(HAProxy):
         return super()._config(re.sub(r"maxconn \d+", f"maxconn {min(20_000, FILES_MAX // 2 - 100)}", text))
 
 
+class PatientBao(Bao):
+    """With its default timeouts, so that the load does not cause elections."""
+
+    def config(self) -> str:
+        return super().config().replace("performance_multiplier = 1", "")
+
+
 class Fleet:
     """A cluster, and what is measured at it: each row gets its size, and returns its cell."""
 
@@ -145,7 +152,7 @@ class Fleet:
         finally:
             leader.process.resume()
         self.cluster.wait_voters(len(self.cluster.nodes))
-        return f"{result}{', possibly stale' if self.cluster.cls is Bao else ''}"
+        return f"{result}{', possibly stale' if self.cluster.cls is PatientBao else ''}"
 
     def forwarded(self, n: int) -> str:
         direct, forwarded = (self.write(node, [f"kv/data/{node.name}/{i}" for i in range(n)]) / n * 1e6
@@ -153,7 +160,7 @@ class Fleet:
         return f"{forwarded / direct:.2f} times: {forwarded:,.0f} µs to {direct:,.0f} µs"
 
     def paging(self, n: int) -> str:
-        n = max(1, n // 5) if self.cluster.cls is Bao else n  # or it takes minutes
+        n = max(1, n // 5) if self.cluster.cls is PatientBao else n  # or it takes minutes
         few, many = self.page_through(n), self.page_through(10 * n)
         return f"{many / few:.1f} times: {many:.2f} s for {10 * n:,}, {few:.3f} s for {n:,}"
 
@@ -169,7 +176,7 @@ ROWS: dict[Callable[[Fleet, int], str], tuple[int, str]] = {
     Fleet.balancer: (10_000, "{:,} clients behind HAProxy log in, read five secrets and renew"),
 }
 REAL_ROWS = ["leader", "standby", "balancer"]
-SERVERS = {"Coffer": (Coffer, production.CONFIG), "OpenBao": (Bao, "")}
+SERVERS = {"Coffer": (Coffer, production.CONFIG), "OpenBao": (PatientBao, "")}
 
 
 def measure(name: str, authority: Authority, api: StandIn | RealApi, jwts: list[str], sizes: dict[Callable, int]) -> tuple[dict, bool]:
