@@ -107,7 +107,8 @@ static int call(struct request *req, const struct fetch *fetch, struct response 
     if ((rc = curl_check_url(namespace_host_access(req), fetch->url, err)) != OK)
         return rc;
     pool_wait_begin();
-    rc = fetch_paced(req, fetch, response, err);
+    rc = fetch->is_unpaced ? fetch_call(namespace_host_access(req), fetch, response, err)
+                           : fetch_paced(req, fetch, response, err);
     pool_wait_end();
     return rc;
 }

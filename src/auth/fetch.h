@@ -38,6 +38,7 @@ struct fetch {
     const char *account; /* whose rate limit the call counts against; NULL: the bearer's */
     /* Recognizes throttling that has neither 429 nor Retry-After; or NULL. */
     bool (*is_throttled)(int status, const struct buf *body);
+    bool is_unpaced;     /* the caller handles throttling */
     int64_t patience_ms; /* for throttling; 0: until the request is LOGIN_WAIT_MS_MAX old */
 };
 

@@ -22,10 +22,10 @@ class Provider:
     """tests/clients/oidc-provider. by: the way of showing the secret that it takes; redirect: where a page on the web gets people back,
     instead of a command line."""
 
-    def __init__(self, folder, by="client_secret_basic", redirect=None):
+    def __init__(self, folder, by="client_secret_basic", redirect=None, **more):
         port = settings.free_port()
         client = {"client_id": CLIENT_ID, "client_secret": SECRET, "token_endpoint_auth_method": by, "application_type": "web" if redirect else "native",
-                  "redirect_uris": [redirect or "http://localhost/oidc/callback"]}
+                  "redirect_uris": [redirect or "http://localhost/oidc/callback"], **more}
         try:
             command = build("oidc-provider")
         except Unavailable as why:

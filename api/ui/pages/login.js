@@ -56,6 +56,7 @@ async function providerUrl(mount, role) {
   const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
   const {data} = await anonymous(`auth/${mount}/oidc/auth_url`, {role, redirect_uri: redirect});
   if (!data.auth_url) throw new Error(`The server returned no login URL. Does the role allow ${redirect}?`);
+  if (data.user_code) throw new Error("This role is for the command line: its callback_mode is device. Choose another role.");
   return data.auth_url;
 }
 

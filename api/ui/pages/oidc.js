@@ -54,7 +54,7 @@ const roleInputs = async role => [
   commaList("oidc_scopes", "Scopes besides openid", {value: role.oidc_scopes, placeholder: "email, groups"}),
   timeSpan("token_ttl", "Logins expire after", {value: role.token_ttl, help: "For example 1h. Leave empty for the login method's default"}),
   timeSpan("token_max_ttl", "Maximum, including renewals", {value: role.token_max_ttl}),
-  lines("allowed_redirect_uris", "Redirect URIs", {value: role.allowed_redirect_uris, required: role.role_type !== "jwt", help: "One on each line. Add those of the other nodes, unless all have one address"}),
+  lines("allowed_redirect_uris", "Redirect URIs", {value: role.allowed_redirect_uris, required: role.role_type !== "jwt" && role.callback_mode !== "device", help: "One on each line. Add those of the other nodes, unless all have one address"}),
 ];
 
 const ABOUT_ROLE = "Everybody who can log in at the provider gets these policies, unless you set bound_claims under All options.";

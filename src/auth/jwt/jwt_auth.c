@@ -49,7 +49,8 @@ static const struct field role_fields[] = {
     {"not_before_leeway", FIELD_SIGNED_DURATION,
      "How long before its exp a token without nbf and iat becomes valid; -1 for no time. Default: 150s."},
     {"allowed_redirect_uris", FIELD_LIST, "oidc only: the URLs that the provider may redirect the browser to."},
-    {"callback_mode", FIELD_STRING, "oidc only: must be client, if given."},
+    {"callback_mode", FIELD_STRING,
+     "oidc only: client, or device for a login with a browser on another machine. Default: client."},
     {"oidc_scopes", FIELD_LIST, "oidc only: the scopes to request in addition to openid, such as email or groups."},
     {"oauth2_metadata", FIELD_LIST, "Not supported; must be empty."},
     {"verbose_oidc_logging", FIELD_BOOL, "Has no effect: claims are not logged."},
@@ -81,6 +82,11 @@ static const struct field callback_fields[] = {
     {"id_token", FIELD_STRING, "Has no effect."},
     {0}};
 
+static const struct field poll_fields[] = {
+    {"state", FIELD_STRING, "The state that oidc/auth_url returned."},
+    {"client_nonce", FIELD_STRING, "The client_nonce that the login was started with."},
+    {0}};
+
 static const struct route jwt_routes[] = {
     {"login", OP_UPDATE, jwt_login, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS, "Log in with a JWT.", login_fields,
      NULL},
@@ -88,6 +94,8 @@ static const struct route jwt_routes[] = {
      "Start a login with a browser and return the provider's URL.", auth_url_fields, NULL},
     {"oidc/callback", OP_READ, oidc_callback, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS,
      "Complete a login with a browser.", callback_fields, NULL},
+    {"oidc/poll", OP_UPDATE, oidc_poll, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS,
+     "Complete a login by the device flow, once the user has entered the code.", poll_fields, NULL},
     {"config", OP_READ, jwt_config_read, ROUTE_BLOCKS, "Read which tokens are accepted.", config_fields, NULL},
     {"config", OP_UPDATE, jwt_config_write, ROUTE_BLOCKS, "Configure which tokens are accepted.", config_fields, NULL},
     {"role/", OP_LIST, jwt_role_list, 0, "List the roles.", list_fields, NULL},

@@ -52,6 +52,7 @@ int jwt_role_exists(struct request *req, bool *ret_exists);
 int jwt_role_read(struct request *req);
 int jwt_role_delete(struct request *req);
 int jwt_role_list(struct request *req);
+bool jwt_role_is_device(const json_t *role);
 /* The request's. ERR_NOTFOUND without a sentence. */
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 
@@ -87,10 +88,24 @@ int jwt_renew(struct request *req, const json_t *data, struct renew_terms *renew
 
 int oidc_auth_url(struct request *req);
 int oidc_callback(struct request *req);
+int oidc_poll(struct request *req);
+void oidc_put_scopes(struct buf *query, const json_t *role);
+bool oidc_uses_basic_auth(const json_t *told);
+/* Sends a form with the client's credentials, and closes it. endpoint: a member of `told`. Results as of fetch_json().
+ */
+int oidc_post(struct request *req, const json_t *config, const json_t *told, const char *endpoint, struct buf *form,
+              int *ret_status, json_t **ret_answer, struct err *err) MUST_CHECK;
 /* Runs a check of claims.c on an ID token, with the provider as its issuer and this client as its audience. */
 typedef int claims_checker(struct request *req, const json_t *config, const json_t *role, const json_t *claims);
 int oidc_check_claims(struct request *req, claims_checker *check, const json_t *config, const json_t *role,
                       const json_t *claims) MUST_CHECK;
+
+/* ---- oidc_device.c: errors set the request's message ---- */
+
+int oidc_device_begin(struct request *req, const json_t *config, const char *role_name, const json_t *role) MUST_CHECK;
+/* The provider's tokens, owned by the request. Until the user has logged in: ERR_INVALID, "authorization_pending". */
+int oidc_device_exchange(struct request *req, const json_t *config, const json_t *told, const json_t *login,
+                         json_t **ret_tokens) MUST_CHECK;
 
 /* jwt_import.c: data of OpenBao and Vault. */
 extern const struct importer jwt_importer;

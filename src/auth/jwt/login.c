@@ -4,6 +4,7 @@
 
 #include "auth/jwt/jwt_private.h"
 #include "base/json.h"
+#include "core/engine/carried.h"
 #include "core/engine/mount_keys.h"
 #include "crypto/jwt.h"
 #include "core/engine/token_params.h"
@@ -151,11 +152,22 @@ int jwt_login(struct request *req)
     return rc == OK ? jwt_admit(req, role_name, role, claims) : rc;
 }
 
+static int role_of_poll(struct request *req, const json_t *config, const char **ret_name)
+{
+    json_t *login;
+    int rc = carried_open(req, json_str(config, "state_key", ""), field_str(req, "state", ""), &login);
+    if (rc == OK)
+        *ret_name = json_str(login, "role", "");
+    return rc;
+}
+
 int jwt_login_role(struct request *req, const char **ret_name)
 {
     const json_t *config;
     json_t *role;
     int rc = jwt_config_load(req, &config);
+    if (rc == OK && req->route->handler == oidc_poll)
+        return role_of_poll(req, config, ret_name);
     return rc == OK ? jwt_find_role(req, config, ret_name, &role) : rc;
 }
 

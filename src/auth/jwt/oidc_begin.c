@@ -26,7 +26,7 @@ static void put_challenge(struct buf *query, const char *verifier)
     url_put_pair(query, "code_challenge_method", "S256");
 }
 
-static void put_scopes(struct buf *query, const json_t *role)
+void oidc_put_scopes(struct buf *query, const json_t *role)
 {
     struct buf scopes = BUF_INIT;
     const json_t *scope;
@@ -59,7 +59,7 @@ static const char *make_url(struct request *req, const json_t *config, const jso
     url_put_pair(&query, "nonce", nonce);
     url_put_pair(&query, "redirect_uri", redirect_uri);
     url_put_pair(&query, "response_type", "code");
-    put_scopes(&query, role);
+    oidc_put_scopes(&query, role);
     url_put_pair(&query, "state", carried_seal(req, json_str(config, "state_key", ""), login, GOOD_FOR_S));
     const char *url =
         arena_join(&req->arena, provider, strchr(provider, '?') != NULL ? "&" : "?", buf_str(&query), NULL);
@@ -86,6 +86,8 @@ int oidc_auth_url(struct request *req)
         rc = jwt_find_role(req, config, &role_name, &role);
     if (rc != OK)
         return rc;
+    if (jwt_role_is_device(role))
+        return oidc_device_begin(req, config, role_name, role);
     if (redirect_uri[0] == '\0')
         return fail(req, ERR_INVALID, "missing redirect_uri");
     if (!oauth_may_return_to(req, json_list_at(role, "allowed_redirect_uris"), redirect_uri))

@@ -21,7 +21,7 @@ static int refuse(struct request *req, const char *why)
 
 /* How the provider wants to know who asks (RFC 6749, 2.3.1): the usual way, unless it says that it takes others only.
  */
-static bool asks_by_header(const json_t *told)
+bool oidc_uses_basic_auth(const json_t *told)
 {
     const json_t *ways = json_list_at(told, "token_endpoint_auth_methods_supported");
     return ways == NULL || json_list_has(ways, "client_secret_basic");
@@ -31,7 +31,7 @@ static bool asks_by_header(const json_t *told)
 static void put_secret(const json_t *config, const json_t *told, struct buf *form, struct buf *basic)
 {
     const char *id = json_str(config, "oidc_client_id", ""), *secret = json_str(config, "oidc_client_secret", "");
-    if (!asks_by_header(told)) {
+    if (!oidc_uses_basic_auth(told)) {
         url_put_pair(form, "client_id", id);
         url_put_pair(form, "client_secret", secret);
         return;
@@ -41,24 +41,32 @@ static void put_secret(const json_t *config, const json_t *told, struct buf *for
     url_put_escaped(basic, secret, "");
 }
 
+int oidc_post(struct request *req, const json_t *config, const json_t *told, const char *endpoint, struct buf *form,
+              int *ret_status, json_t **ret_answer, struct err *err)
+{
+    struct buf basic = BUF_INIT;
+    put_secret(config, told, form, &basic);
+    const struct fetch fetch = {.url = json_str(told, endpoint, ""),
+                                .ca_pem = json_str(config, "oidc_discovery_ca_pem", ""),
+                                .form = buf_str(form),
+                                .is_unpaced = req->route->handler == oidc_poll, /* slow_down may come as 429 */
+                                .is_once = true, /* a provider revokes the tokens of a code that it sees twice */
+                                .basic = basic.len > 0 ? buf_str(&basic) : NULL};
+    int rc = fetch_json(req, &fetch, ret_status, ret_answer, err);
+    buf_close(form);
+    buf_close(&basic);
+    return rc;
+}
+
 static int ask_for_tokens(struct request *req, const json_t *config, const json_t *told, const json_t *login,
                           int *ret_status, json_t **ret_tokens, struct err *err)
 {
-    struct buf form = BUF_INIT, basic = BUF_INIT;
+    struct buf form = BUF_INIT;
     url_put_pair(&form, "grant_type", "authorization_code");
     url_put_pair(&form, "code", field_str(req, "code", ""));
     url_put_pair(&form, "redirect_uri", json_str(login, "redirect_uri", ""));
     url_put_pair(&form, "code_verifier", json_str(login, "verifier", ""));
-    put_secret(config, told, &form, &basic);
-    const struct fetch fetch = {.url = json_str(told, "token_endpoint", ""),
-                                .ca_pem = json_str(config, "oidc_discovery_ca_pem", ""),
-                                .form = buf_str(&form),
-                                .is_once = true, /* a provider revokes the tokens of a code that it sees twice */
-                                .basic = basic.len > 0 ? buf_str(&basic) : NULL};
-    int rc = fetch_json(req, &fetch, ret_status, ret_tokens, err);
-    buf_close(&form);
-    buf_close(&basic);
-    return rc;
+    return oidc_post(req, config, told, "token_endpoint", &form, ret_status, ret_tokens, err);
 }
 
 /* The tokens that a code stands for; the request's. A code is good once, and this handler may start over. */
@@ -155,7 +163,7 @@ static int finish(struct request *req, const json_t *config, const json_t *told,
                   const json_t *login)
 {
     json_t *tokens, *claims;
-    int rc = exchange(req, config, told, login, &tokens);
+    int rc = (jwt_role_is_device(role) ? oidc_device_exchange : exchange)(req, config, told, login, &tokens);
     if (rc == OK)
         rc = jwt_check_signature(req, config, json_str(tokens, "id_token", ""), &claims);
     if (rc == OK)
@@ -172,21 +180,29 @@ static int finish(struct request *req, const json_t *config, const json_t *told,
 /* ---- The request ---- */
 
 /* What the provider says of why it let nobody in is one of a few words: section 3.1.2.6. */
-static int check_answer(struct request *req, const json_t *config, const json_t *login)
+static int check_answer(struct request *req, const json_t *config)
 {
     const char *error = field_str(req, "error", ""), *issuer = json_str(config, "oidc_discovery_url", "");
-    const char *client_nonce = json_str(login, "client_nonce", "");
     if (error[0] != '\0')
         return refuse(req, error[strspn(error, "abcdefghijklmnopqrstuvwxyz_")] == '\0' ? error
                                                                                        : "The provider let nobody in.");
     if (strcmp(field_str(req, "iss", issuer), issuer) != 0) /* RFC 9207 */
         return refuse(req, "The response comes from another provider.");
-    if (client_nonce[0] != '\0' && !secret_equal_str(field_str(req, "client_nonce", ""), client_nonce))
-        return fail(req, ERR_INVALID, "invalid client_nonce");
     return field_str(req, "code", "")[0] != '\0' ? OK : refuse(req, "No code or id_token received.");
 }
 
-int oidc_callback(struct request *req)
+/* A state is good for one flow only: that of a device has no nonce and no PKCE verifier. */
+static int check_state(struct request *req, const json_t *role, const json_t *login, bool is_poll)
+{
+    const char *client_nonce = json_str(login, "client_nonce", "");
+    if (is_poll != (json_object_get(login, "device_code") != NULL) || is_poll != jwt_role_is_device(role))
+        return refuse(req, "The login was started with another callback_mode.");
+    if (client_nonce[0] != '\0' && !secret_equal_str(field_str(req, "client_nonce", ""), client_nonce))
+        return fail(req, ERR_INVALID, "invalid client_nonce");
+    return OK;
+}
+
+static int complete(struct request *req, bool is_poll)
 {
     struct err err = {0};
     const json_t *config;
@@ -201,8 +217,10 @@ int oidc_callback(struct request *req)
     rc = jwt_role_load(req, json_str(login, "role", ""), &role);
     if (rc == ERR_NOTFOUND)
         return refuse(req, "Role could not be found");
+    if (rc == OK && !is_poll)
+        rc = check_answer(req, config);
     if (rc == OK)
-        rc = check_answer(req, config, login);
+        rc = check_state(req, role, login, is_poll);
     if (rc != OK)
         return rc;
     if ((rc = login_check_address(req, json_list_at(role, "token_bound_cidrs"))) != OK)
@@ -212,4 +230,14 @@ int oidc_callback(struct request *req)
         return rc == ERR_UPSTREAM ? refuse(req, err_text(&err)) : fail_with(req, &err);
     request_own(req, told);
     return finish(req, config, told, role, login);
+}
+
+int oidc_callback(struct request *req)
+{
+    return complete(req, false);
+}
+
+int oidc_poll(struct request *req)
+{
+    return complete(req, true);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "auth/jwt/jwt_private.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/request.h"
@@ -31,6 +32,12 @@ static const struct record_kind role_records = {.dir = "role/", .ignores_case = 
 int jwt_role_load(struct request *req, const char *name, json_t **ret_role)
 {
     return record_load(req, &role_records, name, ret_role);
+}
+
+bool jwt_role_is_device(const json_t *role)
+{
+    return strcmp(json_str(role, "role_type", ""), "oidc") == 0 &&
+           strcmp(json_str(role, "callback_mode", ""), "device") == 0;
 }
 
 /* ---- Checking ---- */
@@ -97,15 +104,15 @@ static int check_mappings(struct request *req, const json_t *role)
 
 static int check_browser(struct request *req, const json_t *role)
 {
-    if (json_array_size(json_list_at(role, "allowed_redirect_uris")) == 0)
+    bool is_device = jwt_role_is_device(role);
+    if (!is_device && json_array_size(json_list_at(role, "allowed_redirect_uris")) == 0)
         return fail(req, ERR_INVALID, "'allowed_redirect_uris' must be set if 'role_type' is 'oidc' or unspecified.");
-    if (strcmp(json_str(role, "callback_mode", ""), "client") != 0)
-        return fail(req, ERR_INVALID,
-                    "callback_mode can only be client: the browser comes back to who began the login");
+    if (!is_device && strcmp(json_str(role, "callback_mode", ""), "client") != 0)
+        return fail(req, ERR_INVALID, "callback_mode can only be client or device");
     if (json_array_size(json_list_at(role, "oauth2_metadata")) > 0)
         return fail(req, ERR_INVALID,
                     "oauth2_metadata is not supported: it would put secrets into metadata, which is logged");
-    return OK;
+    return is_device ? request_require_format(req, FORMAT_2_2, "callback_mode=device") : OK;
 }
 
 /* What would let somebody in who must not be is not there, or bound to something. */

@@ -67,7 +67,7 @@ static json_t *read_keys(const json_t *answer)
 static json_t *take(const json_t *discovered, const json_t *keys)
 {
     static const char *const members[] = {"authorization_endpoint", "token_endpoint", "userinfo_endpoint",
-                                          "token_endpoint_auth_methods_supported"};
+                                          "device_authorization_endpoint", "token_endpoint_auth_methods_supported"};
     json_t *told = json_pack("{s:o}", "keys", read_keys(keys));
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
         json_t *value = json_object_get(discovered, members[i]);

@@ -170,7 +170,8 @@ static const struct login_method methods[] = {
     {"oidc", login_with_browser, "[role=ROLE] [skip_browser=true]",
      "Logs in at your company's identity provider in a browser. The browser is then redirected to port=8250 on "
      "listenaddress=localhost, where this command waits for two minutes. If the redirect must use another address, set "
-     "callbackmethod, callbackhost and callbackport."},
+     "callbackmethod, callbackhost and callbackport. With a role whose callback_mode is device, you get a code to "
+     "enter in a browser on any machine instead."},
     {"kubernetes", login_with_pairs, "role=ROLE jwt=@/var/run/secrets/kubernetes.io/serviceaccount/token",
      "Logs in with the service account token of a pod."},
     {0},

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,7 +16,8 @@
 #include "cli/client/api.h"
 #include "cli/client/callback.h"
 
-#define WAIT_MS 120000
+#define WAIT_MS     120000
+#define SLOW_DOWN_S 5 /* RFC 8628, section 3.5 */
 
 extern char **environ;
 
@@ -36,7 +38,7 @@ static void open_browser(const char *url)
 
 /* Where the user has to go, and that he is expected back here. */
 static int ask_for_url(struct cli *cli, const char *mount, const json_t *config, const char *client_nonce,
-                       const char **ret_url)
+                       const json_t **ret_data)
 {
     const char *port = json_str(config, "callbackport", json_str(config, "port", "8250"));
     const char *redirect_uri = cli_printf(cli, "%s://%s:%s/oidc/callback", json_str(config, "callbackmethod", "http"),
@@ -48,8 +50,8 @@ static int ask_for_url(struct cli *cli, const char *mount, const json_t *config,
     api_set_token(cli, "");
     if (api_write(cli, cli_printf(cli, "auth/%s/oidc/auth_url", mount), body, &secret))
         return cli_fail(cli, "Error authenticating");
-    *ret_url = json_str(json_map_at(secret, "data"), "auth_url", "");
-    if (cli->is_dry_run || (*ret_url)[0] != '\0')
+    *ret_data = json_map_at(secret, "data");
+    if (cli->is_dry_run || json_str(*ret_data, "auth_url", "")[0] != '\0')
         return EXIT_OK;
     return cli_refuse("Error authenticating: Unable to authorize role \"%s\" with redirect_uri \"%s\". Check that the "
                       "role's allowed_redirect_uris include it. The server log has more details.",
@@ -87,16 +89,50 @@ static int wait_for_login(struct cli *cli, const char *mount, int listener, cons
     return code;
 }
 
+static bool has_failed_with(struct cli *cli, const char *error)
+{
+    json_t *answer = cli->status == 400 ? json_read(cli->body.data, cli->body.len) : NULL;
+    bool has = json_list_has(json_list_at(answer, "errors"), error);
+    json_decref(answer);
+    return has;
+}
+
+/* The browser is on another machine. The server ends the polling when the code has expired. */
+static int login_as_device(struct cli *cli, const char *mount, const json_t *data, const char *client_nonce,
+                           json_t **ret_secret)
+{
+    const char *path = cli_printf(cli, "auth/%s/oidc/poll", mount), *state = json_str(data, "state", "");
+    unsigned interval_s = (unsigned)strtoul(json_str(data, "poll_interval", ""), NULL, 10);
+    fprintf(stderr,
+            "Complete the login via your OIDC provider. Open the following link in any browser:\n\n    %s\n\n"
+            "When prompted, enter code %s\n\nWaiting for OIDC authentication to complete...\n",
+            json_str(data, "auth_url", ""), json_str(data, "user_code", ""));
+    for (;;) {
+        sleep(interval_s > 0 ? interval_s : SLOW_DOWN_S);
+        if (api_write(cli, path, json_pack("{s:s, s:s}", "state", state, "client_nonce", client_nonce), ret_secret) ==
+            OK)
+            return *ret_secret != NULL ? EXIT_OK
+                                       : cli_refuse("Error authenticating: the server returned an empty response");
+        if (has_failed_with(cli, "slow_down"))
+            interval_s += SLOW_DOWN_S;
+        else if (!has_failed_with(cli, "authorization_pending"))
+            return cli_fail(cli, "Error authenticating");
+    }
+}
+
 int login_with_browser(struct cli *cli, const char *mount, json_t *config, json_t **ret_secret)
 {
     char client_nonce[21];
-    const char *url = "";
+    const json_t *data = NULL;
     struct err err = {0};
     int listener;
     random_base62(client_nonce, sizeof client_nonce - 1);
-    int code = ask_for_url(cli, mount, config, client_nonce, &url);
+    int code = ask_for_url(cli, mount, config, client_nonce, &data);
     if (code || cli->is_dry_run)
         return code;
+    if (json_object_get(data, "user_code") != NULL)
+        return login_as_device(cli, mount, data, client_nonce, ret_secret);
+    const char *url = json_str(data, "auth_url", "");
     if (callback_listen(json_str(config, "listenaddress", "localhost"), json_str(config, "port", "8250"), &listener,
                         &err))
         return cli_mistake("Error authenticating: %s", err_text(&err));

@@ -12,6 +12,7 @@ async function main([port, client]) {
     clients: [JSON.parse(client)],
     claims: { openid: ['sub'], ...PERSON },
     scopes: ['openid', ...Object.keys(PERSON)],
+    features: { deviceFlow: { enabled: true } },
     pkce: { methods: ['S256'], required: () => true },
     findAccount: (_, name) => ({
       accountId: name,
