@@ -51,12 +51,26 @@ static json_t *owned(struct request *page, json_t *value)
     return value;
 }
 
+/* Filling the templates of one principal can take megabytes, which must not add up over a page. */
+static int visit_in_scratch_memory(struct request *page, const struct walk *walk, struct principal *principal)
+{
+    const struct arena arena = page->arena;
+    const size_t n_owned = page->n_owned;
+    arena_init(&page->arena);
+    int rc = walk->visit(page, principal, walk->arg);
+    while (page->n_owned > n_owned)
+        json_decref(page->owned[--page->n_owned]);
+    arena_close(&page->arena);
+    page->arena = arena;
+    return rc;
+}
+
 static int visit_one(struct request *page, const struct walk *walk, struct principal principal)
 {
     principal.token.namespace = page->namespace;
     int rc = request_in_time(page);
     if (rc == OK)
-        rc = walk->visit(page, &principal, walk->arg);
+        rc = visit_in_scratch_memory(page, walk, &principal);
     return rc == ERR_DENIED ? OK : rc;
 }
 
