@@ -174,6 +174,13 @@ def test_the_advised_rules_take_no_capability_away(project: Project, filled: Nod
     assert project.sh("echo $P", *options, VAULT_TOKEN=token) == "dev-pw"
 
 
+def test_the_advice_names_the_deciding_rules_and_does_not_outrank_a_deny(project: Project, root: Client, unique: str) -> None:
+    policy = 'path "secret/data/+/db" { capabilities = ["read"] }\npath "sys/events/*" { capabilities = ["deny"] }'
+    assert project.sh("true", "-secret=secret/dev/db", "-on-change=restart", VAULT_TOKEN=token_for(root, unique, policy)) is None
+    assert 'the rule for "sys/events/*" denies' in project.errors and 'path "sys/events' not in project.errors
+    assert 'replaces the rule for "secret/data/+/db"' in project.errors
+
+
 # ---- Settings of the program ----
 
 def test_a_passed_token_comes_with_its_namespace(project: Project) -> None:
