@@ -123,7 +123,7 @@ def test_a_request_beyond_its_budget_is_refused_by_name_and_changes_nothing(smal
         admin.write("kv/data/b", data={}).ok()
         socket.next()
         admin.write("sys/kv/move", **{"from": "kv/a", "to": "other/a"}).refused(429, "tenant memory budget exceeded")
-    admin.write("kv/destroy/a", versions=list(range(1, 9))).ok()
+    admin.write("kv/destroy/a", versions=list(range(1, 12))).ok()
     admin.write("sys/kv/move", **{"from": "kv/a", "to": "other/a"}).ok()
 
 

@@ -664,6 +664,8 @@ static void test_too_large(void **state)
     assert_int_equal(txn_put(txn, "b", value), OK);
     assert_int_equal(txn_seal(txn, &batch, &f->err), OK);
     batch_free(batch);
+    assert_int_equal(txn_put(txn, "c", value), ERR_TOO_LARGE);
+    json_string_setn(value, text, (8u << 20) - 100); /* it fits until it is encrypted */
     assert_int_equal(txn_put(txn, "c", value), OK);
     assert_int_equal(txn_seal(txn, &batch, &f->err), ERR_TOO_LARGE);
     txn_free(txn);

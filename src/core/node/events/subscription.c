@@ -25,7 +25,7 @@ static bool is_started(const struct subscription *sub)
 static void move(struct subscription *sub, int state, struct subscriptions *list)
 {
     sub->after = subscription_position(sub);
-    if (sub->cursor == &sub->events->live)
+    if (sub->cursor != NULL && sub->cursor == &sub->events->live)
         sub->tenant->n_live--;
     sub->cursor = NULL;
     sub->awaits_keys = false;
