@@ -25,13 +25,13 @@ static bool is_started(const struct subscription *sub)
 static void move(struct subscription *sub, int state, struct subscriptions *list)
 {
     sub->after = subscription_position(sub);
-    if (sub->cursor != NULL && sub->cursor == &sub->events->live)
+    if (sub->cursor == &sub->events->live)
         sub->tenant->n_live--;
     sub->cursor = NULL;
     sub->awaits_keys = false;
     if (sub->state != SUB_NEW)
         LIST_REMOVE(sub, entry);
-    if (list != NULL)
+    if (state != SUB_ENDED)
         LIST_INSERT_HEAD(list, sub, entry);
     sub->events->n_started -= is_started(sub);
     sub->state = state;
