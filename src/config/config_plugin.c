@@ -11,6 +11,7 @@
 #include "config/config_keys.h"
 
 #define PROCESSES_MAX   4096
+#define REQUESTS_MAX    128
 #define MEMORY_MB_MAX   (1 << 24)
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
@@ -54,6 +55,8 @@ const struct config_key config_plugin_keys[] = {
     {"ports", KEY_TEXTS, 0, NULL, "all", "The only TCP ports that it may connect to."},
     {"memory_limit_mb", KEY_COUNT, 0, NULL, "`1024`",
      "How much memory each of its processes may use; `0` for no limit."},
+    {"max_concurrent_requests", KEY_COUNT, 0, NULL, "`16`",
+     "How many requests each mount of a secrets engine or auth method sends it at once, up to 128. Others wait."},
     {"confine", KEY_BOOL, 0, NULL, "`true`",
      "With `false`, it runs without Landlock and seccomp, and can do whatever the server's user can."},
     {0},
@@ -94,6 +97,8 @@ static int check_setting(const char *name, const json_t *value, struct err *err)
         return err_set(err, ERR_INVALID, "a plugin has no such setting");
     if (key->kind == KEY_BOOL)
         return json_is_boolean(value) ? OK : err_set(err, ERR_INVALID, "it must be true or false");
+    if (strcmp(name, "max_concurrent_requests") == 0)
+        return check_number(value, 1, REQUESTS_MAX, err);
     if (key->kind == KEY_COUNT)
         return check_number(value, 0, MEMORY_MB_MAX, err);
     return key->kind == KEY_TEXTS ? check_list(key, value, err) : check_text(key, value, err);

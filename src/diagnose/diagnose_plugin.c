@@ -2,6 +2,7 @@
 /* diagnose_plugin.c — whether the declared plugins may run, and how far this kernel confines them. None is started. */
 #include <unistd.h>
 
+#include "base/json.h"
 #include "diagnose/diagnose_private.h"
 #include "plugin/grpc/grpc.h"
 #include "plugin/host.h"
@@ -62,9 +63,14 @@ static void check_plugin(struct report *report, struct plugin_spec spec)
 void diagnose_plugins(struct diagnosis *diagnosis)
 {
     const json_t *declared = plugin_declared();
-    if (json_array_size(declared) == 0 && plugin_host_directory() == NULL)
+    bool lacks_some = json_flag(diagnosis->health, "plugins_missing", false);
+    if (!plugin_host_is_configured() && !lacks_some)
         return;
     report_begin(diagnosis->report, "Check Plugins");
+    if (lacks_some)
+        report_add(diagnosis->report, VERDICT_FAIL, "Check Plugins Of Mounts",
+                   "the running server cannot start a plugin that a mount needs. Its log and \"coffer operator raft "
+                   "autopilot state\" name it");
     check_needs(diagnosis->report);
     check_kernel(diagnosis->report);
     for (size_t i = 0; i < json_array_size(declared); i++)

@@ -16,6 +16,7 @@ struct import {
     json_t *mounts;     /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
     json_t *cubbyholes; /* of the tokens that came: their ids there → the tokens' hashes here */
     json_t *enrollments; /* entity id → method id → the parameters of its TOTP key; identity.c finds them for mfa.c */
+    json_t *plugin_trials;  /* the results of plugins.c; or NULL */
     json_t *token_config;   /* of auth/token/ in the root namespace */
     json_t *namespace_keys; /* path → key shares, of the namespaces with a seal that have not been found yet */
     /* The namespace that is being filled (namespaces.c), and where its records lie there; "" of the root's. */
@@ -52,6 +53,9 @@ void import_check_lease(struct import *import, const json_t *lease);
 const struct engine *import_engine_of(struct import *import, const json_t *row);
 /* The row of the mount that a path lies in; NULL for none that comes. */
 const json_t *import_mount_at(const struct import *import, const char *path);
+
+/* For the mount that was just filled. A plugin that does not run is reported, and no error. */
+int import_try_plugins(struct import *import) MUST_CHECK;
 
 /* ---- The core's records, in this order; `import` is entered as of the core ---- */
 

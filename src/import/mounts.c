@@ -314,6 +314,8 @@ static int fill(struct import *import, const json_t *row)
     int rc = import_enter(import, base, row);
     if (rc == OK)
         rc = engine->import->records(import);
+    if (rc == OK && engine->list_plugins != NULL)
+        rc = import_try_plugins(import);
     if (rc != OK && import->err->code == OK) /* an engine's function has told its request */
         rc = err_set(import->err, rc, "%s cannot be imported: %s", json_str(row, "path", ""),
                      err_text(&import_request(import)->err));

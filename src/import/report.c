@@ -11,7 +11,7 @@
 #define NAMES_BYTES_MAX 250 /* in an error */
 
 struct import_report {
-    json_t *imported, *left_out;
+    json_t *imported, *left_out, *failed_plugins;
     json_t *restrictions; /* by name */
 };
 
@@ -20,6 +20,7 @@ struct import_report *import_report_new(void)
     struct import_report *report = must_have(calloc(1, sizeof *report));
     report->imported = json_array();
     report->left_out = json_array();
+    report->failed_plugins = json_array();
     report->restrictions = json_object();
     return report;
 }
@@ -31,6 +32,7 @@ void import_report_free(struct import_report *report)
     json_decref(report->imported);
     json_decref(report->left_out);
     json_decref(report->restrictions);
+    json_decref(report->failed_plugins);
     free(report);
 }
 
@@ -95,6 +97,11 @@ void import_report_restriction(struct import_report *report, const char *name, c
     json_object_set_new_nocheck(report->restrictions, name, row);
 }
 
+void import_report_failed_plugin(struct import_report *report, const char *path, const char *reason)
+{
+    json_array_append_new(report->failed_plugins, json_pack("{s:s, s:s}", "path", path, "reason", reason));
+}
+
 int import_report_accept(struct import_report *report, const json_t *names, struct err *err)
 {
     struct buf refused = BUF_INIT;
@@ -125,6 +132,6 @@ json_t *import_report_json(const struct import_report *report)
     json_t *restrictions = json_array(), *row;
     const char *name;
     json_object_foreach(report->restrictions, name, row) json_array_append(restrictions, row);
-    return json_pack("{s:O, s:O, s:o}", "imported", report->imported, "left_out", report->left_out, "lost_restrictions",
-                     restrictions);
+    return json_pack("{s:O, s:O, s:o, s:O}", "imported", report->imported, "left_out", report->left_out,
+                     "lost_restrictions", restrictions, "failed_plugins", report->failed_plugins);
 }

@@ -21,11 +21,14 @@ void import_report_leave_out(struct import_report *report, const char *place, co
                              const char *advice);
 /* Each name is listed, once. */
 void import_report_restriction(struct import_report *report, const char *name, const char *reason, const char *advice);
+/* A mount or connection that is imported, but whose plugin does not run. */
+void import_report_failed_plugin(struct import_report *report, const char *path, const char *reason);
 /* Marks the restrictions that an array names as accepted. ERR_INVALID, naming them, if there are others. */
 int import_report_accept(struct import_report *report, const json_t *names, struct err *err) MUST_CHECK;
 /*
  * {"imported": [{"path", "type", "counts": {what: n}}], "left_out": [{"path", "count", "examples", "reason",
- * "advice"}], "lost_restrictions": [{"name", "reason", "advice", "accepted"}]}: a new reference.
+ * "advice"}], "lost_restrictions": [{"name", "reason", "advice", "accepted"}], "failed_plugins": [{"path", "reason"}]}:
+ * a new reference.
  */
 json_t *import_report_json(const struct import_report *report);
 

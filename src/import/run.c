@@ -172,6 +172,7 @@ int import_run(struct core *core, uint64_t epoch, const struct file_range *file,
     json_decref(import.namespace_keys);
     json_decref(import.enrollments);
     json_decref(import.token_config);
+    json_decref(import.plugin_trials);
     json_decref(import.cubbyholes);
     json_decref(import.mounts);
     import_report_free(import.report);

@@ -27,6 +27,11 @@ const char *plugin_host_directory(void)
     return json_str(registry.settings, "directory", NULL);
 }
 
+bool plugin_host_is_configured(void)
+{
+    return json_array_size(plugin_declared()) > 0 || plugin_host_directory() != NULL;
+}
+
 /* A container with a read-only root has at least /dev/shm. */
 const char *plugin_host_tmpdir(void)
 {
@@ -42,17 +47,19 @@ const char *plugin_host_tmpdir(void)
 
 struct selection {
     const char *namespace_id, *namespace_prefix, *name; /* NULL: any */
+    enum plugin_type type;                              /* counts only with a name; PLUGIN_TYPES: any */
     bool has_seals, only_failed;
 };
 
 static bool is_selected(const struct process *process, struct selection selection)
 {
     const char *id = process->namespace_id, *prefix = selection.namespace_prefix;
+    bool has_type = selection.type == PLUGIN_TYPES || selection.type == process->spec.type;
     return (process->spec.type != PLUGIN_KMS || selection.has_seals) &&
            (process->state == PROCESS_ENDED || !selection.only_failed) &&
            (selection.namespace_id == NULL || strcmp(id, selection.namespace_id) == 0) &&
            (prefix == NULL || strncmp(id, prefix, strlen(prefix)) == 0) &&
-           (selection.name == NULL || strcmp(process->spec.name, selection.name) == 0);
+           (selection.name == NULL || (has_type && strcmp(process->spec.name, selection.name) == 0));
 }
 
 static void for_each(struct selection selection, void (*fn)(struct process *process))
@@ -97,9 +104,9 @@ void plugin_host_fence_namespaces(const char *id_prefix)
     for_each((struct selection){.namespace_prefix = id_prefix}, fence);
 }
 
-void plugin_host_reload(const char *namespace_id, const char *name)
+void plugin_host_reload(const char *namespace_id, enum plugin_type type, const char *name)
 {
-    for_each((struct selection){.namespace_id = namespace_id, .name = name}, registry_retire_process);
+    for_each((struct selection){.namespace_id = namespace_id, .type = type, .name = name}, registry_retire_process);
 }
 
 void plugin_host_reload_users(const char *namespace_id, const char *key_prefix)

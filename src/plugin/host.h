@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "base/semver.h"
-#include "plugin/spec.h"
+#include "plugin/plugin.h"
 
 /* Before other threads run. settings: config->plugins, which may be NULL. */
 void plugin_host_open(json_t *settings);
@@ -32,9 +32,9 @@ void plugin_host_fence_namespaces(const char *id_prefix);
 
 /*
  * Replaces processes: calls in progress finish in the old ones, and a pause after a failure ends. Those of seals stay.
- * namespace_id and name: NULL for all.
+ * namespace_id: NULL for all. type: PLUGIN_TYPES for any.
  */
-void plugin_host_reload(const char *namespace_id, const char *name);
+void plugin_host_reload(const char *namespace_id, enum plugin_type type, const char *name);
 /* The same for the processes of the instances whose key begins so. */
 void plugin_host_reload_users(const char *namespace_id, const char *key_prefix);
 
@@ -43,11 +43,21 @@ const char *plugin_host_directory(void);
 /* Where the directories of the processes are made. */
 const char *plugin_host_tmpdir(void);
 
+/* Whether the configuration has a stanza or a plugin_directory. */
+bool plugin_host_is_configured(void);
+
+struct plugin_facts {
+    bool has_answered;         /* false if it starts, but cannot be asked without storage */
+    char version[SEMVER_SIZE]; /* "" if it tells none */
+};
+
+/* plugin_try() that also asks for its type and version. ERR_INVALID if it is of another type. */
+int plugin_inspect(struct plugin_user user, struct plugin_facts *ret_facts, struct err *err) MUST_CHECK;
 /*
- * Starts a plugin in a process of its own to see that it runs, and asks for its version: "" if it tells none. Waits.
- * Errors as of plugin_acquire(); ERR_INVALID if it is of another type.
+ * Checks the files that a start needs, and starts nothing. cache: an object that the caller keeps between calls, so
+ * that an unchanged file is not hashed again.
  */
-int plugin_inspect(struct plugin_spec spec, uint64_t epoch, char ret_version[SEMVER_SIZE], struct err *err) MUST_CHECK;
+int plugin_verify(struct plugin_spec spec, json_t *cache, struct err *err) MUST_CHECK;
 
 struct plugin_stats {
     const char *label; /* "secret/ldap" */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inspect.c — the trial run of a plugin that is being registered. */
+/* inspect.c — trial runs of a plugin, before something relies on it. */
 #include <stdio.h>
 
 #include "base/protobuf.h"
@@ -60,31 +60,41 @@ static void ask_version(struct plugin_instance *instance, struct buf *reply, cha
         ret_version[0] = '\0';
 }
 
-static int question(struct plugin_instance *instance, const char *uuid, char ret_version[SEMVER_SIZE], struct err *err)
+static int question(struct plugin_instance *instance, void *arg, struct err *err)
 {
+    struct plugin_facts *facts = arg;
     struct buf reply = BUF_INIT;
+    char uuid[37];
+    random_uuid(uuid);
     bool is_backend = plugin_running(instance).type != PLUGIN_DATABASE;
-    bool can_tell = !is_backend || set_up_backend(instance, uuid, &reply);
-    int rc = is_backend && can_tell ? check_backend_type(instance, &reply, err) : OK;
-    ret_version[0] = '\0';
-    if (rc == OK && can_tell)
-        ask_version(instance, &reply, ret_version);
+    facts->has_answered = !is_backend || set_up_backend(instance, uuid, &reply);
+    int rc = is_backend && facts->has_answered ? check_backend_type(instance, &reply, err) : OK;
+    if (rc == OK && facts->has_answered)
+        ask_version(instance, &reply, facts->version);
     buf_close(&reply);
     return rc;
 }
 
-int plugin_inspect(struct plugin_spec spec, uint64_t epoch, char ret_version[SEMVER_SIZE], struct err *err)
+int plugin_try(struct plugin_user user, struct err *err)
 {
-    static const struct plugin_ops ops = {0};
+    static const struct plugin_ops no_ops = {0};
     struct plugin_instance *instance = NULL;
-    char uuid[37];
-    random_uuid(uuid); /* also as its namespace, so that it shares neither a process nor a pause with a mount */
-    struct plugin_user user = {
-        .spec = spec, .ops = &ops, .key = uuid, .namespace_id = uuid, .host = HOST_UNRESTRICTED, .epoch = epoch};
+    char key[37];
+    random_uuid(key);
+    user.key = key;
+    user.is_trial = true;
+    user.ops = user.ops != NULL ? user.ops : &no_ops;
     int rc = plugin_acquire(&user, PLUGIN_START_MS + CALL_MS, &instance, err);
-    if (rc == OK)
-        rc = question(instance, uuid, ret_version, err);
     plugin_release(instance);
-    plugin_host_reload(uuid, NULL);
+    plugin_drop(key);
     return rc;
+}
+
+int plugin_inspect(struct plugin_user user, struct plugin_facts *ret_facts, struct err *err)
+{
+    static const struct plugin_ops ops = {.set_up = question};
+    *ret_facts = (struct plugin_facts){0};
+    user.ops = &ops;
+    user.arg = ret_facts;
+    return plugin_try(user, err);
 }

@@ -81,6 +81,7 @@ struct plugin_user {
     const char *namespace_id; /* NULL for a seal */
     struct host_access host;  /* of that namespace; HOST_UNRESTRICTED for a seal */
     uint64_t epoch;           /* the request's. Ignored for PLUGIN_KMS, which runs on every node, also a sealed one */
+    bool is_trial; /* it gets a new process, shares it with nobody, and neither waits for a pause nor causes one */
 };
 
 /*
@@ -91,6 +92,8 @@ struct plugin_user {
  */
 int plugin_acquire(const struct plugin_user *user, int64_t timeout_ms, struct plugin_instance **ret_instance,
                    struct err *err) MUST_CHECK;
+/* Sets an instance up as a trial, and drops it. Needs no `key`, and `ops` may be NULL. Errors as above. */
+int plugin_try(struct plugin_user user, struct err *err) MUST_CHECK;
 /* NULL is fine. */
 void plugin_release(struct plugin_instance *instance);
 /* Drops the instances whose key begins so, once their holders are done. A process ends with its last. Does not block.
@@ -128,7 +131,7 @@ struct plugin_call {
  * A unary call, which is sent once and waits for its reply.
  *
  * ERR_UPSTREAM: the plugin answered with an error status; the message is its text alone. ERR_UNSUPPORTED: it lacks the
- * method. ERR_TIMEOUT: its handler may still be running. ERR_UNAVAILABLE: the process has ended; the message has the
+ * method. ERR_TIMEOUT: the outcome is unknown. ERR_UNAVAILABLE: the process has ended; the message has the
  * cause and its last words. ERR_TOO_LARGE: the request is.
  */
 int plugin_call(struct plugin_instance *instance, struct plugin_call *call, struct err *err) MUST_CHECK;

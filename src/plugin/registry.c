@@ -92,7 +92,8 @@ static int check_pause(const struct process *failed, struct err *err)
 static int check_room(const struct plugin_user *user, struct err *err)
 {
     const struct process *process;
-    int max = processes_max(), n = 0, n_tenants = 0, n_own = 0;
+    int spare = user->is_trial; /* a plugin can be upgraded at the limit, too */
+    int max = processes_max(), n = -spare, n_tenants = -spare, n_own = -spare;
     LIST_FOREACH(process, &registry.processes, link)
     {
         if (process->state == PROCESS_ENDED || process->spec.type == PLUGIN_KMS || process->stop_at_ms != 0)
@@ -157,6 +158,7 @@ static int start_process(const struct plugin_user *user, json_t *plan, struct pr
         prepare_first_start();
     process->namespace_id = must_have(strdup(namespace_of(user)));
     process->is_tenants = !user->host.is_unrestricted;
+    process->is_retired = user->is_trial;
     process->counters = counters_of(user->spec);
     metric_count(&process->counters->starts);
     LIST_INSERT_HEAD(&registry.processes, process, link);
@@ -168,7 +170,8 @@ static int start_process(const struct plugin_user *user, json_t *plan, struct pr
 
 int registry_find_process(const struct plugin_user *user, struct process **ret_process, struct err *err)
 {
-    struct process *shared = find_shared(user), *failed = find_failed(user);
+    struct process *shared = user->is_trial ? NULL : find_shared(user);
+    struct process *failed = user->is_trial ? NULL : find_failed(user);
     json_t *plan = NULL;
     if (shared != NULL) {
         *ret_process = shared;

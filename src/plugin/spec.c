@@ -33,6 +33,11 @@ struct plugin_spec plugin_spec_of(json_t *record)
     return spec;
 }
 
+int plugin_requests_max(struct plugin_spec spec)
+{
+    return (int)json_int(spec.record, "max_concurrent_requests", PLUGIN_REQUESTS_DEFAULT);
+}
+
 static bool is_preferred(const char *version, const char *other)
 {
     return other[0] != '\0' && (version[0] == '\0' || semver_compare(version, other) > 0);
@@ -56,4 +61,11 @@ bool plugin_choose(const json_t *records, enum plugin_type type, const char *nam
         is_found = true;
     }
     return is_found;
+}
+
+bool plugin_choose_successor(enum plugin_type type, const char *name, const char *version, struct plugin_spec *ret_spec)
+{
+    char former[SEMVER_SIZE];
+    return semver_normalize(version, former) && plugin_choose(plugin_declared(), type, name, "", ret_spec) &&
+           ret_spec->version[0] != '\0' && semver_compare(ret_spec->version, former) > 0;
 }

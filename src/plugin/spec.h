@@ -42,12 +42,19 @@ struct plugin_spec {
 
 struct plugin_spec plugin_spec_of(json_t *record);
 
+#define PLUGIN_REQUESTS_DEFAULT 16
+/* How many requests one mount may have at the plugin at once. */
+int plugin_requests_max(struct plugin_spec spec);
+
 /*
  * Chooses from an array of records. With an empty version: the one without a version, or else the highest version.
  * False if there is none.
  */
 bool plugin_choose(const json_t *records, enum plugin_type type, const char *name, const char *version,
                    struct plugin_spec *ret_spec) MUST_CHECK;
+/* For a version that is no longer installed: the stanza that has replaced it, if its version is higher. */
+bool plugin_choose_successor(enum plugin_type type, const char *name, const char *version,
+                             struct plugin_spec *ret_spec) MUST_CHECK;
 /* The records of the configuration's stanzas, or NULL. They live as long as the server. */
 const json_t *plugin_declared(void);
 

@@ -53,7 +53,7 @@ static int status_of(const json_t *reply)
     case ERROR_PERMISSION_DENIED:
         return 403;
     default:
-        return error_in_data(reply) != NULL ? 400 : 500;
+        return error_in_data(reply) != NULL || strcmp(answer_error_text(reply), WRONG_SECRET) == 0 ? 400 : 500;
     }
 }
 
@@ -124,10 +124,10 @@ static bool is_allowed(const struct request *req, const char *name)
     return false;
 }
 
-static void add_headers(struct request *req, json_t *headers)
+void answer_add_headers(struct request *req, const json_t *response)
 {
     const char *name;
-    json_t *header;
+    json_t *headers = json_map_at(response, "headers"), *header;
     json_object_foreach(headers, name, header)
     {
         const json_t *values = is_allowed(req, name) ? json_list_at(header, "values") : NULL;
@@ -187,9 +187,15 @@ static bool is_empty_list(const json_t *response)
     return json_object_size(data) == 0 && json_list_at(response, "warnings") == NULL;
 }
 
-static void set_data(struct request *req, const json_t *response)
+void answer_add_warnings(struct request *req, const json_t *response)
 {
     const json_t *warnings = json_list_at(response, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings) && i < WARNINGS_MAX; i++)
+        reply_warn(req, "%s", json_string_value(json_array_get(warnings, i)));
+}
+
+static void set_data(struct request *req, const json_t *response)
+{
     const char *redirect = json_str(response, "redirect", "");
     if (redirect[0] != '\0') {
         add_header(req, "Location", redirect);
@@ -197,8 +203,7 @@ static void set_data(struct request *req, const json_t *response)
         return;
     }
     reply_data(req, json_incref(json_map_at(response, "data")));
-    for (size_t i = 0; i < json_array_size(warnings) && i < WARNINGS_MAX; i++)
-        reply_warn(req, "%s", json_string_value(json_array_get(warnings, i)));
+    answer_add_warnings(req, response);
 }
 
 int answer_set(struct request *req, const json_t *response)
@@ -211,10 +216,8 @@ int answer_set(struct request *req, const json_t *response)
     if (response == NULL)
         return OK;
     req->wrap_ttl_s = ttl_lesser(req->wrap_ttl_s, message_seconds(json_map_at(response, "wrapping"), "ttl"));
-    int rc = is_raw ? set_raw(req, data) : OK;
-    if (!is_raw)
-        set_data(req, response);
-    if (rc == OK)
-        add_headers(req, json_map_at(response, "headers"));
-    return rc;
+    if (is_raw)
+        return set_raw(req, data);
+    set_data(req, response);
+    return OK;
 }

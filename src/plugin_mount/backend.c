@@ -27,11 +27,11 @@
 #define REFUSALS      16
 #define REFUSAL_MS    2000
 
-/* Only `link`, `is_listed` and `is_stopped` change once it is set up. */
+/* Only `link`, `is_listed` and the atomic members change once it is set up. */
 struct backend {
     LIST_ENTRY(backend) link;
-    bool is_listed;
-    atomic_bool is_stopped;
+    bool is_listed, is_trial;
+    atomic_bool is_stopped, was_write_refused;
     char *mount_uuid, *namespace_id;
     uint64_t epoch;
     json_t *paths;   /* the reply of SpecialPaths */
@@ -92,6 +92,10 @@ int backend_run(struct plugin_instance *instance, enum operation operation, int 
     struct core *core;
     if (operation_writes(operation) && plugin_is_fenced(instance))
         return err_set(err, ERR_NOTLEADER, "%s", err_default_text(ERR_NOTLEADER));
+    if (operation_writes(operation) && backend->is_trial) {
+        atomic_store(&backend->was_write_refused, true);
+        return err_set(err, ERR_UNAVAILABLE, "a trial run cannot write");
+    }
     if (atomic_load(&backend->is_stopped))
         return err_set(err, ERR_UNAVAILABLE, "the mount is disabled");
     int rc = enter(backend->epoch, &core, err);
@@ -217,12 +221,14 @@ struct refusal {
 
 static struct refusal refusals[REFUSALS]; /* under the mutex */
 
-static int note_refusal(const struct mount *mount, const struct err *err)
+static int note_refusal(const struct backend *backend, const struct err *err)
 {
+    if (backend->is_trial)
+        return err->code;
     struct refusal refusal = {.until_ms = clock_steady_ms() + REFUSAL_MS, .err = *err};
-    snprintf(refusal.mount_uuid, sizeof refusal.mount_uuid, "%s", mount->uuid);
+    snprintf(refusal.mount_uuid, sizeof refusal.mount_uuid, "%s", backend->mount_uuid);
     pthread_mutex_lock(&all.mutex);
-    refusals[bucket_of(mount->uuid) % REFUSALS] = refusal;
+    refusals[bucket_of(backend->mount_uuid) % REFUSALS] = refusal;
     pthread_mutex_unlock(&all.mutex);
     return err->code;
 }
@@ -283,7 +289,7 @@ static int call_setup(struct request *req, struct plugin_instance *instance, str
         return rc;
     err_set(err, ERR_UNAVAILABLE, "the plugin %s cannot set up the mount: %s", req->mount->type,
             json_str(reply, "text", ""));
-    return note_refusal(req->mount, err);
+    return note_refusal(plugin_data(instance), err);
 }
 
 static int check_type(struct request *req, struct plugin_instance *instance, struct err *err)
@@ -295,7 +301,7 @@ static int check_type(struct request *req, struct plugin_instance *instance, str
         return rc;
     err_set(err, ERR_UNAVAILABLE, "the plugin %s is not %s", req->mount->type,
             is_auth ? "an auth method" : "a secrets engine");
-    return note_refusal(req->mount, err);
+    return note_refusal(plugin_data(instance), err);
 }
 
 static int read_paths(struct request *req, struct plugin_instance *instance, struct err *err)
@@ -349,6 +355,22 @@ static int set_up(struct plugin_instance *instance, void *arg, struct err *err)
     return rc;
 }
 
+/*
+ * Without Initialize, which may start work such as rotations beside the instance that still serves. A Setup that fails
+ * because it could not write proves nothing.
+ */
+static int set_up_trial(struct plugin_instance *instance, void *arg, struct err *err)
+{
+    struct request *req = arg;
+    struct backend *backend = backend_new(req, plugin_running(instance));
+    backend->is_trial = true;
+    plugin_set_data(instance, backend);
+    int rc = call_setup(req, instance, err);
+    if (rc != OK)
+        return atomic_load(&backend->was_write_refused) ? OK : rc;
+    return check_type(req, instance, err);
+}
+
 static void tear_down(struct plugin_instance *instance)
 {
     struct plugin_call call = {.method = "/pb.Backend/Cleanup", .timeout_ms = BACKEND_SHORT_MS};
@@ -358,6 +380,7 @@ static void tear_down(struct plugin_instance *instance)
 }
 
 static const struct plugin_ops ops = {.set_up = set_up, .tear_down = tear_down, .free_data = free_backend};
+static const struct plugin_ops trial_ops = {.set_up = set_up_trial, .free_data = free_backend};
 
 /* ---- Using one ---- */
 
@@ -365,7 +388,7 @@ static int find_spec(struct request *req, struct plugin_spec *ret_spec)
 {
     const struct mount *mount = req->mount;
     const char *version = json_str(mount->plugin, "version", "");
-    int rc = plugin_lookup(req, backend_type(mount->engine->kind), mount->type, version, ret_spec);
+    int rc = plugin_resolve(req, backend_type(mount->engine->kind), mount->type, version, ret_spec);
     if (rc != ERR_NOTFOUND)
         return rc;
     return fail(req, ERR_UNAVAILABLE,
@@ -382,6 +405,12 @@ static const char *revision_of(struct request *req)
     return revision;
 }
 
+static int as_unavailable(struct request *req, int rc)
+{
+    bool is_plugins_fault = rc == ERR_UPSTREAM || rc == ERR_UNSUPPORTED || rc == ERR_TOO_LARGE;
+    return is_plugins_fault ? (req->err.code = ERR_UNAVAILABLE) : rc;
+}
+
 static int acquire(struct request *req, struct plugin_spec spec, struct plugin_instance **ret_instance)
 {
     struct plugin_user user = plugin_user_of(req, spec);
@@ -389,9 +418,7 @@ static int acquire(struct request *req, struct plugin_spec spec, struct plugin_i
     user.arg = req;
     user.revision = revision_of(req);
     txn_release(req->txn);
-    int rc = plugin_acquire(&user, BACKEND_SHORT_MS, ret_instance, &req->err);
-    bool is_plugins_fault = rc == ERR_UPSTREAM || rc == ERR_UNSUPPORTED || rc == ERR_TOO_LARGE;
-    return is_plugins_fault ? (req->err.code = ERR_UNAVAILABLE) : rc;
+    return as_unavailable(req, plugin_acquire(&user, BACKEND_SHORT_MS, ret_instance, &req->err));
 }
 
 int backend_acquire(struct request *req, struct plugin_instance **ret_instance)
@@ -412,4 +439,23 @@ void backend_release(struct plugin_instance *instance)
 {
     plugin_release(instance);
     leave();
+}
+
+int backend_try(struct request *req)
+{
+    struct plugin_spec spec;
+    int rc = find_spec(req, &spec);
+    if (rc != OK)
+        return rc;
+    struct plugin_user user = plugin_user_of(req, spec);
+    user.ops = &trial_ops;
+    user.arg = req;
+    txn_release(req->txn);
+    return as_unavailable(req, plugin_try(user, &req->err));
+}
+
+int backend_requests_max(struct request *req)
+{
+    struct plugin_spec spec;
+    return find_spec(req, &spec) == OK ? plugin_requests_max(spec) : PLUGIN_REQUESTS_DEFAULT;
 }

@@ -22,6 +22,10 @@ enum plugin_type backend_type(enum engine_kind kind);
 /* The instance of req->mount, which is started if necessary. Blocks; releases the snapshot. Errors have a message. */
 int backend_acquire(struct request *req, struct plugin_instance **ret_instance) MUST_CHECK;
 void backend_release(struct plugin_instance *instance);
+/* See try_out() in struct external_engines. */
+int backend_try(struct request *req) MUST_CHECK;
+/* How many requests req->mount may have at its plugin; others wait without a thread. */
+int backend_requests_max(struct request *req);
 enum path_access backend_access(const struct plugin_instance *instance, const char *path);
 
 /* ---- Those that run. These do not block. ---- */

@@ -11,11 +11,10 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/json_text.h"
+#include "base/pool.h"
 #include "core/engine/internal.h"
 #include "core/records/token/token.h"
 #include "target/target.h"
-
-#define CALLS_MAX 16 /* at once, for one mount; others wait without a thread */
 
 /* ---- Who asks ---- */
 
@@ -110,6 +109,10 @@ static void put_client(struct buf *out, struct request *req)
         protobuf_end(out, wrapping);
     }
     protobuf_put_varint(out, 19, has_flag(req, ROUTE_UNAUTH));
+}
+
+static void put_connection(struct buf *out, struct request *req)
+{
     size_t connection = protobuf_begin(out, 20);
     protobuf_put_string(out, 1, req->remote_addr);
     protobuf_put_varint(out, 3, (uint64_t)req->remote_port);
@@ -145,6 +148,8 @@ static void put_request(struct buf *out, struct request *req, const struct backe
     protobuf_put_string(out, 14, req->mount->accessor);
     if (call->is_clients)
         put_client(out, req);
+    if (call->is_clients || call->auth != NULL) /* auth methods check the address again at a renewal */
+        put_connection(out, req);
     protobuf_end(out, start);
 }
 
@@ -187,7 +192,9 @@ static int accept_reply(struct request *req, struct plugin_instance *instance, j
 int backend_send(struct request *req, struct plugin_instance *instance, struct backend_call *call, json_t **ret_reply)
 {
     struct buf reply = BUF_INIT;
+    pool_wait_begin();
     int rc = exchange(req, instance, "/pb.Backend/HandleRequest", call, &reply);
+    pool_wait_end();
     if (rc == OK)
         rc = accept_reply(req, instance, *ret_reply = message_read_reply(&reply));
     buf_close(&reply);
@@ -196,7 +203,7 @@ int backend_send(struct request *req, struct plugin_instance *instance, struct b
 
 int backend_check_existence(struct request *req, struct plugin_instance *instance, bool *ret_exists)
 {
-    struct backend_call call = backend_client_call(req, "create");
+    struct backend_call call = backend_client_call(req, "update");
     struct buf message = BUF_INIT;
     json_t *reply = NULL;
     call.timeout_ms = BACKEND_SHORT_MS;
@@ -231,8 +238,9 @@ static int run_in_slot(struct request *req, struct target_slot *slot,
 int backend_in_turn(struct request *req, int (*fn)(struct request *req, struct plugin_instance *instance, void *arg),
                     void *arg)
 {
-    const struct target_spec spec = {
-        .key = req->mount->uuid, .label = request_whole_path(req, req->mount->path), .slots_max = CALLS_MAX};
+    const struct target_spec spec = {.key = req->mount->uuid,
+                                     .label = request_whole_path(req, req->mount->path),
+                                     .slots_max = backend_requests_max(req)};
     struct target_slot *slot = NULL;
     int rc = target_enter(request_caller(req), &spec, &slot, &req->err);
     if (rc == OK)

@@ -48,6 +48,9 @@ const char *answer_error_text(const json_t *reply);
 int answer_check(struct request *req, const json_t *reply) MUST_CHECK;
 /* Sets the client's reply, but for a lease or a token. response may be NULL. */
 int answer_set(struct request *req, const json_t *response) MUST_CHECK;
+/* Those that the mount allows. They accompany errors too, such as the challenge of a 401. */
+void answer_add_headers(struct request *req, const json_t *response);
+void answer_add_warnings(struct request *req, const json_t *response);
 
 /* ---- secret.c ---- */
 

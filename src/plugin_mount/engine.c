@@ -14,10 +14,10 @@
 #include "core/engine/internal.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/records/mount/mount.h"
+#include "plugin/well_known.h"
 #include "plugin_mount/call.h"
 #include "plugin_mount/import.h"
 #include "plugin_mount/rollback.h"
-#include "plugin_mount/well_known.h"
 
 #define REROUTES_MAX 3
 #define OPENAPI_MS   2000
@@ -39,7 +39,8 @@ static int check_route(struct request *req, const struct plugin_instance *instan
 
 static int send_request(struct request *req, struct plugin_instance *instance, json_t **ret_reply)
 {
-    struct backend_call call = backend_client_call(req, operation_name(req->operation));
+    bool is_head = req->is_head && req->operation == OP_READ; /* a read may create a credential */
+    struct backend_call call = backend_client_call(req, is_head ? "header" : operation_name(req->operation));
     int rc = backend_send(req, instance, &call, ret_reply);
     req->called_nothing = !call.was_sent;
     if (rc != OK && call.was_sent && req->mount->engine->kind == ENGINE_SECRET && req->operation != OP_HELP)
@@ -60,6 +61,7 @@ static int forward(struct request *req, struct plugin_instance *instance)
         rc = fail(req, ERR_UPSTREAM, "the plugin asked for a token on a path that is no login");
     if (rc == OK)
         rc = answer_set(req, response);
+    answer_add_headers(req, response);
     return secret_settle(req, instance, response, rc);
 }
 
@@ -75,6 +77,7 @@ static int log_in(struct request *req, struct plugin_instance *instance)
     rc = answer_check(req, reply);
     if (rc == OK)
         rc = answer_set(req, response);
+    answer_add_headers(req, response);
     return login_finish(req, reply, secret_settle(req, instance, response, rc));
 }
 
@@ -150,12 +153,21 @@ static const struct route *routes_of(const struct request *req)
     return access == PATH_SUDO ? sudo_routes : ordinary_routes;
 }
 
+static int list_plugins(struct request *req, json_t *uses)
+{
+    const struct mount *mount = req->mount;
+    plugin_note_use(req, uses, "", backend_type(mount->engine->kind), mount->type,
+                    json_str(mount->plugin, "version", ""));
+    return OK;
+}
+
 static const struct engine secret_engine = {
     .type = EXTERNAL_TYPE,
     .kind = ENGINE_SECRET,
     .routes_of = routes_of,
     .revoke = secret_revoke,
     .renew = secret_renew,
+    .list_plugins = list_plugins,
     .import = &plugin_importer,
     .external = &plugin_mounts,
 };
@@ -167,6 +179,7 @@ static const struct engine auth_engine = {
     .lockout = LOCKOUT_LOWER_CASE,
     .renew = login_renew,
     .login_role = login_find_role,
+    .list_plugins = list_plugins,
     .import = &plugin_importer,
     .external = &plugin_mounts,
 };
@@ -177,18 +190,19 @@ static int find(struct request *req, enum engine_kind kind, const char *name, co
                 struct external_entry *ret_entry)
 {
     struct plugin_spec spec;
-    int rc = plugin_lookup(req, backend_type(kind), name, version, &spec);
+    int rc = plugin_select(req, backend_type(kind), name, version, &spec);
     if (rc == OK)
         *ret_entry = (struct external_entry){.version = spec.version, .is_declared = spec.is_declared};
     if (rc != ERR_NOTFOUND)
         return rc;
-    const char *source = version[0] == '\0' ? well_known_source(kind, name) : NULL;
+    const char *source = version[0] == '\0' ? well_known_source(backend_type(kind), name) : NULL;
     if (source == NULL)
         return mount_say_no_plugin(req, name, version);
     return fail(
         req, rc,
         "plugin not found in the catalog: %s. It is not built in, but runs as a plugin: get it from %s, and add "
-        "a stanza plugin \"%s\" \"%s\" with its file and checksum to the configuration of each server",
+        "a stanza plugin \"%s\" \"%s\" with its file and checksum to the configuration of each server. "
+        "See " WELL_KNOWN_RECIPES,
         name, source, plugin_type_names[backend_type(kind)], name);
 }
 
@@ -235,6 +249,7 @@ const struct external_engines plugin_mounts = {
     .auth = &auth_engine,
     .find = find,
     .start = start,
+    .try_out = backend_try,
     .prepare = prepare,
     .stop = backend_stop,
     .describe = backend_describe,

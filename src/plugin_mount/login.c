@@ -11,9 +11,8 @@
 #include "base/cidr.h"
 #include "base/json.h"
 #include "core/engine/identity.h"
+#include "core/records/token/token.h"
 #include "plugin_mount/call.h"
-
-#define WRONG_SECRET "invalid credentials" /* the SDKs have no error type for it */
 
 /* ---- Before the login ---- */
 
@@ -187,7 +186,12 @@ int login_renew(struct request *req, const json_t *stored, struct renew_terms *r
     struct backend_call call = {.operation = "renew",
                                 .path = backend_path_of(req, stored),
                                 .auth = json_map_at(stored, "auth"),
-                                .renewal = {renewal->issued_s, renewal->increment_s}};
+                                .renewal = {.issued_s = renewal->issued_s,
+                                            .increment_s = renewal->increment_s,
+                                            .accessor = renewal->token->accessor,
+                                            .entity_id = renewal->token->entity_id,
+                                            .mount_type = req->mount->type,
+                                            .mount_accessor = req->mount->accessor}};
     const json_t *response;
     int rc = backend_renew(req, &call, &response);
     if (rc != OK)

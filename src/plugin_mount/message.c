@@ -181,11 +181,13 @@ void message_put_secret(struct buf *out, uint32_t number, const json_t *given, s
     protobuf_end(out, start);
 }
 
-static void put_alias(struct buf *out, uint32_t number, const json_t *given)
+static void put_alias(struct buf *out, uint32_t number, const json_t *given, struct message_renewal renewal)
 {
     if (!json_is_object(given))
         return;
     size_t start = protobuf_begin(out, number);
+    protobuf_put_string(out, 1, renewal.mount_type);
+    protobuf_put_string(out, 2, renewal.mount_accessor);
     protobuf_put_string(out, 3, json_str(given, "name", NULL));
     protobuf_put_map(out, 4, json_map_at(given, "metadata"));
     protobuf_end(out, start);
@@ -199,11 +201,13 @@ void message_put_auth(struct buf *out, uint32_t number, const json_t *given, str
     protobuf_put_string(out, 3, json_str(given, "display_name", NULL));
     put_texts(out, 4, json_list_at(given, "policies"));
     protobuf_put_map(out, 5, json_map_at(given, "metadata"));
+    protobuf_put_string(out, 7, renewal.accessor);
     put_int(out, 8, given, "period");
     put_int(out, 9, given, "num_uses");
-    put_alias(out, 11, json_map_at(given, "alias"));
+    protobuf_put_string(out, 10, renewal.entity_id);
+    put_alias(out, 11, json_map_at(given, "alias"), renewal);
     for (size_t i = 0; i < json_array_size(groups); i++)
-        put_alias(out, 12, json_array_get(groups, i));
+        put_alias(out, 12, json_array_get(groups, i), renewal);
     put_texts(out, 13, json_list_at(given, "bound_cidrs"));
     put_texts(out, 14, json_list_at(given, "policies")); /* methods compare these with the role's */
     put_int(out, 16, given, "explicit_max_ttl");

@@ -29,6 +29,8 @@ enum error_type {
     ERROR_PERMISSION_DENIED,
 };
 
+#define WRONG_SECRET "invalid credentials" /* the SDKs have no error type for it */
+
 /* ---- Reading. Each returns a new reference, or NULL if the message is malformed or exceeds a limit. ---- */
 
 extern const struct protobuf_row message_text[], message_number[], message_error[], message_special_paths[],
@@ -51,6 +53,8 @@ bool message_paths_match(const json_t *patterns, const char *path);
 
 struct message_renewal {
     int64_t issued_s, increment_s;
+    /* What the core has added to an auth since its login; NULL for a secret. */
+    const char *accessor, *entity_id, *mount_type, *mount_accessor;
 };
 
 void message_put_secret(struct buf *out, uint32_t number, const json_t *secret, struct message_renewal renewal);

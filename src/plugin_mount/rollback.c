@@ -136,7 +136,7 @@ static int64_t work(void *arg)
 
 void rollback_start(struct core *core, uint64_t epoch)
 {
-    if (json_array_size(plugin_declared()) == 0 && plugin_host_directory() == NULL)
+    if (!plugin_host_is_configured())
         return;
     current = must_have(calloc(1, sizeof *current));
     *current =

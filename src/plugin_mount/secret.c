@@ -108,11 +108,22 @@ int secret_settle(struct request *req, struct plugin_instance *instance, const j
 
 /* ---- Renewing ---- */
 
+/* Without new data, the revocation still gets those of the first response. */
+static void take_data(struct request *req, json_t *data, json_t *stored)
+{
+    reply_data(req, json_incref(data));
+    if (json_object_size(data) == 0)
+        return;
+    char *text = json_format(data);
+    json_object_set_new(stored, "data", json_string(text));
+    json_text_free(text);
+}
+
 int secret_renew(struct request *req, const json_t *stored, struct renew_terms *renewal)
 {
     struct backend_call call = call_about(req, "renew", stored);
     const json_t *response;
-    call.renewal = (struct message_renewal){renewal->issued_s, renewal->increment_s};
+    call.renewal = (struct message_renewal){.issued_s = renewal->issued_s, .increment_s = renewal->increment_s};
     int rc = backend_renew(req, &call, &response);
     if (rc != OK)
         return rc;
@@ -123,5 +134,7 @@ int secret_renew(struct request *req, const json_t *stored, struct renew_terms *
     renewal->max_ttl_s = message_seconds(json_map_at(secret, "terms"), "max_ttl");
     request_own(req, renewal->data = json_copy((json_t *)stored));
     json_object_set(renewal->data, "secret", secret);
+    take_data(req, json_map_at(response, "data"), renewal->data);
+    answer_add_warnings(req, response);
     return OK;
 }

@@ -11,6 +11,7 @@
 #include "base/failpoint.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/records/plugin/monitor.h"
 #include "sys/handlers.h"
 
 #define MIN_QUORUM     3
@@ -124,14 +125,15 @@ static const char *status_of(const struct cluster_member *member)
 }
 
 /* Vault's fields, then what only Coffer knows. */
-static json_t *describe_server(const struct cluster_member *member, uint64_t last_index)
+static json_t *describe_server(struct core *core, const struct cluster_member *member, bool is_healthy,
+                               uint64_t last_index)
 {
     bool is_well = member->stable_for_ms >= 0;
     json_t *server =
         json_pack("{s:s, s:s, s:s, s:s, s:o, s:I, s:I, s:b, s:o, s:s, s:s, s:s}", "id", member->node_id, "name",
                   member->node_id, "address", member->cluster_addr, "node_status", is_well ? "alive" : "failed",
                   "last_contact", duration_ms(member->last_contact_ms < 0 ? 0 : member->last_contact_ms), "last_term",
-                  (json_int_t)member->match_term, "last_index", (json_int_t)member->match_index, "healthy", is_well,
+                  (json_int_t)member->match_term, "last_index", (json_int_t)member->match_index, "healthy", is_healthy,
                   "stable_since", time_ago(member->stable_for_ms), "status", status_of(member), "version",
                   member->version, "node_type", member->non_voter ? "non-voter" : "voter");
     json_object_set_new(server, "behind", json_integer((json_int_t)(last_index - member->match_index)));
@@ -141,6 +143,8 @@ static json_t *describe_server(const struct cluster_member *member, uint64_t las
         json_object_set_new(server, "disk_slow", json_true());
     if (member->damaged)
         json_object_set_new(server, "state_damaged", json_true());
+    if (member->degraded)
+        json_object_set_new(server, "missing_plugins", plugin_monitor_missing(core, member->node_id));
     return server;
 }
 
@@ -149,9 +153,9 @@ struct tally {
     const char *leader;
 };
 
-static void count_server(struct tally *tally, const struct cluster_member *member, uint64_t last_index)
+static void count_server(struct tally *tally, const struct cluster_member *member, json_t *server)
 {
-    json_object_set_new(tally->servers, member->node_id, describe_server(member, last_index));
+    json_object_set_new(tally->servers, member->node_id, server);
     json_array_append_new(member->voter ? tally->voters : tally->non_voters, json_string(member->node_id));
     if (member->leader)
         tally->leader = member->node_id;
@@ -165,8 +169,10 @@ int sys_autopilot_state(struct request *req)
     int n = cluster_members(core_cluster(req->core), members, &index);
     cluster_status(core_cluster(req->core), &status);
     struct tally tally = {json_object(), json_array(), json_array(), ""};
-    for (int i = 0; i < n; i++)
-        count_server(&tally, &members[i], status.last_index);
+    for (int i = 0; i < n; i++) {
+        bool is_healthy = autopilot_is_healthy(&members[i], members, n);
+        count_server(&tally, &members[i], describe_server(req->core, &members[i], is_healthy, status.last_index));
+    }
     struct autopilot_health health = autopilot_judge(members, n);
     json_t *data =
         json_pack("{s:b, s:i, s:s, s:o, s:o}", "healthy", health.is_healthy, "failure_tolerance",

@@ -6,6 +6,7 @@
 #define COFFER_SYS_HANDLERS_H
 
 #include "core/engine/engine.h"
+#include "plugin/spec.h"
 
 /* lifecycle.c */
 int sys_init_read(struct request *req);
@@ -105,14 +106,27 @@ int sys_version_history(struct request *req);
 int sys_plugins_list(struct request *req);
 int sys_plugins_read(struct request *req);
 int sys_plugins_read_untyped(struct request *req);
-int sys_plugins_reload(struct request *req);
-extern const struct field sys_plugin_fields[], sys_plugin_reload_fields[];
+extern const struct field sys_plugin_fields[];
 /* type: NULL for any. version: "" for any. */
 bool sys_plugin_is_built_in(struct request *req, const char *type, const char *name, const char *version);
 
 /* plugins_register.c */
 int sys_plugins_register(struct request *req);
 int sys_plugins_deregister(struct request *req);
+/* Any type that the catalog has. ERR_INVALID, with a message. */
+int sys_plugin_type(struct request *req, const char *name, enum plugin_type *ret_type) MUST_CHECK;
+
+/* plugins_reload.c */
+extern const struct field sys_plugin_reload_fields[], sys_plugin_reload_named_fields[];
+int sys_plugins_reload(struct request *req);
+int sys_plugins_reload_named(struct request *req);
+
+/* plugins_pins.c */
+extern const struct field sys_plugin_pin_fields[];
+int sys_plugin_pins_list(struct request *req);
+int sys_plugin_pin_read(struct request *req);
+int sys_plugin_pin_write(struct request *req);
+int sys_plugin_pin_delete(struct request *req);
 
 /* events.c */
 int sys_events_subscribe(struct request *req);

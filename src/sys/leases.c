@@ -151,10 +151,8 @@ int sys_leases_renew(struct request *req)
         rc = fail(req, ERR_INVALID, "lease not found");
     if (rc == OK)
         rc = lease_renew(req, lease, field_int(req, "increment", 0));
-    if (rc == OK) {
-        req->lease = lease;
+    if (rc == OK && !req->has_reply) /* a plugin may have returned data */
         reply_data(req, NULL);
-    }
     return rc;
 }
 

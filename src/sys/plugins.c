@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugins.c — sys/plugins: listing what is built in, declared or registered, and reloading it.
+ * plugins.c — sys/plugins: listing what is built in, declared or registered.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -28,13 +28,6 @@ const struct field sys_plugin_fields[] = {
     {"oci", FIELD_BOOL, "Not supported: plugins do not run from images."},
     {"oci_image", FIELD_STRING, "Not supported: plugins do not run from images."},
     {"download", FIELD_BOOL, "Not supported: plugins are not downloaded."},
-    {0},
-};
-
-const struct field sys_plugin_reload_fields[] = {
-    {"plugin", FIELD_STRING, "The name of a plugin, to reload all its mounts."},
-    {"mounts", FIELD_LIST, "The paths of mounts to reload, instead of plugin."},
-    {"scope", FIELD_STRING, "Has no effect: plugins run on the active node alone."},
     {0},
 };
 
@@ -224,60 +217,4 @@ int sys_plugins_read_untyped(struct request *req)
     reply_warn(req, "Deprecated API endpoint, cannot read plugin information from catalog for \"%s\"",
                capture(req, "name"));
     return OK;
-}
-
-/* ---- Reloading: an engine that is built in has no process, and keeps nothing between requests ---- */
-
-/* As it is for OpenBao, a path below a mount is that mount; so the first of "a/,b/", which `bao` sends as one, is. */
-static int reload_mounts(struct request *req, const json_t *paths)
-{
-    const json_t *path;
-    size_t i;
-    json_array_foreach(paths, i, path)
-    {
-        const char *text = json_string_value(path);
-        size_t len = strlen(text);
-        text = arena_join(&req->arena, text, len > 0 && text[len - 1] == '/' ? NULL : "/", NULL);
-        const struct mount *mount = mount_table_find(req->mounts, text);
-        if (mount == NULL)
-            return fail(req, ERR_INVALID, "1 error occurred:\n\t* cannot fetch mount entry on \"%s\"\n\n", text);
-        if (mount->engine == NULL || type_of(mount->engine) == NULL)
-            return fail(req, ERR_INVALID,
-                        "1 error occurred:\n\t* cannot reload plugin on \"%s\": singleton plugin cannot be reloaded: "
-                        "\"%s\"\n\n",
-                        text, mount->type);
-        plugin_host_reload_users(request_namespace_id(req), mount->uuid);
-    }
-    return OK;
-}
-
-/* In the root namespace, for all namespaces. */
-static int reload_plugin(struct request *req, const char *name)
-{
-    struct plugin_spec spec;
-    int rc = ERR_NOTFOUND;
-    for (enum plugin_type type = PLUGIN_AUTH; rc == ERR_NOTFOUND && type < PLUGIN_KMS; type++)
-        rc = plugin_lookup(req, type, name, "", &spec);
-    if (rc == OK)
-        plugin_host_reload(namespace_is_top(req->namespace) ? NULL : request_namespace_id(req), name);
-    if (rc != ERR_NOTFOUND)
-        return rc;
-    if (sys_plugin_is_built_in(req, NULL, name, ""))
-        return OK;
-    return fail(req, ERR_INVALID, "plugin not found in the catalog: \"%s\"", name);
-}
-
-int sys_plugins_reload(struct request *req)
-{
-    const char *plugin = field_str(req, "plugin", "");
-    const json_t *mounts = field_json(req, "mounts");
-    bool has_mounts = json_array_size(mounts) > 0;
-    if (plugin[0] != '\0' && has_mounts)
-        return fail(req, ERR_INVALID, "plugin and mounts cannot be set at the same time");
-    if (plugin[0] == '\0' && !has_mounts)
-        return fail(req, ERR_INVALID, "plugin or mounts must be provided");
-    int rc = has_mounts ? reload_mounts(req, mounts) : reload_plugin(req, plugin);
-    if (rc == OK)
-        reply_data(req, json_pack("{s:s}", "reload_id", req->id));
-    return rc;
 }

@@ -4,15 +4,20 @@
  */
 #include <string.h>
 
+#include "base/file.h"
 #include "base/json.h"
+#include "base/log.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/plugin/catalog.h"
+#include "core/records/plugin/uses.h"
 #include "plugin/host.h"
 #include "sys/handlers.h"
 
 #define NAME_LENGTH_MAX 100
+#define USERS_SHOWN     10
 
 static int check_namespace(struct request *req)
 {
@@ -60,6 +65,24 @@ static int check_program(struct request *req)
     return OK;
 }
 
+/* Turns "file -flag" into the fields command and args, unless a file has that whole name. */
+static int split_command(struct request *req)
+{
+    char *rest, *command = arena_strdup(&req->arena, field_str(req, "command", ""));
+    if (command[0] == ' ' || strchr(command, ' ') == NULL ||
+        (strchr(command, '/') == NULL &&
+         file_exists(arena_join(&req->arena, plugin_host_directory(), "/", command, NULL))))
+        return OK;
+    if (json_array_size(field_json(req, "args")) > 0)
+        return fail(req, ERR_INVALID, "must not specify args in command and args field");
+    json_t *args = json_array();
+    json_object_set_new(req->fields, "command", json_string(strtok_r(command, " ", &rest)));
+    for (const char *arg; (arg = strtok_r(NULL, " ", &rest)) != NULL;)
+        json_array_append_new(args, json_string(arg));
+    json_object_set_new(req->fields, "args", args);
+    return OK;
+}
+
 static int check_env(struct request *req)
 {
     const json_t *env = field_json(req, "env");
@@ -74,11 +97,20 @@ static int check_env(struct request *req)
     return OK;
 }
 
+int sys_plugin_type(struct request *req, const char *name, enum plugin_type *ret_type)
+{
+    if (plugin_type_parse(name, ret_type) && *ret_type != PLUGIN_KMS)
+        return OK;
+    return fail(req, ERR_INVALID, "the type of a plugin must be auth, database or secret");
+}
+
+/* ret_type stays as it is if none is given, for which Go's clients send 0 or "unknown". */
 static int read_identity(struct request *req, enum plugin_type *ret_type, char ret_version[SEMVER_SIZE])
 {
     const char *type = capture(req, "type") != NULL ? capture(req, "type") : field_str(req, "type", "");
-    if (!plugin_type_parse(type, ret_type) || *ret_type == PLUGIN_KMS)
-        return fail(req, ERR_INVALID, "the type of a plugin must be auth, database or secret");
+    bool is_given = type[0] != '\0' && strcmp(type, "0") != 0 && strcmp(type, "unknown") != 0;
+    if (is_given && sys_plugin_type(req, type, ret_type) != OK)
+        return ERR_INVALID;
     if (strlen(capture(req, "name")) > NAME_LENGTH_MAX)
         return fail(req, ERR_INVALID, "the name of a plugin has at most %d characters", NAME_LENGTH_MAX);
     if (!semver_normalize(field_str(req, "version", ""), ret_version) || strstr(ret_version, "+builtin") != NULL)
@@ -97,17 +129,36 @@ static struct plugin_spec spec_of(struct request *req, enum plugin_type type, co
     return plugin_spec_of(record);
 }
 
-/* A version that the plugin tells must be the given one, or becomes the entry's. */
-static int try_out(struct request *req, enum plugin_type type, char version[SEMVER_SIZE])
+static int inspect(struct request *req, enum plugin_type type, const char *version, struct plugin_facts *ret_facts)
 {
-    struct err err = {0};
-    char told[SEMVER_SIZE];
     int rc = request_still_leading(req);
     if (rc != OK)
         return rc;
-    rc = plugin_inspect(spec_of(req, type, version), req->epoch, told, &err);
+    rc = plugin_inspect(plugin_user_of(req, spec_of(req, type, version)), ret_facts, &req->err);
+    return rc == OK || rc == ERR_NOTLEADER ? rc : (req->err.code = ERR_INVALID);
+}
+
+/* Tries each type in turn. If none fits, the error is that of the commonest. */
+static int detect_type(struct request *req, const char *version, enum plugin_type *ret_type,
+                       struct plugin_facts *ret_facts)
+{
+    int rc = inspect(req, *ret_type = PLUGIN_SECRET, version, ret_facts);
+    const struct err first = req->err;
+    for (enum plugin_type type = PLUGIN_AUTH; rc == ERR_INVALID && type < PLUGIN_SECRET; type++)
+        rc = inspect(req, *ret_type = type, version, ret_facts);
+    if (rc == OK && !ret_facts->has_answered)
+        return fail(req, ERR_INVALID, "the plugin does not tell its type: register it as auth or secret");
+    return rc == ERR_INVALID ? fail_with(req, &first) : rc;
+}
+
+/* A version that the plugin tells must be the given one, or becomes the entry's. */
+static int try_out(struct request *req, enum plugin_type *type, char version[SEMVER_SIZE])
+{
+    struct plugin_facts facts = {0};
+    const char *told = facts.version;
+    int rc = *type == PLUGIN_TYPES ? detect_type(req, version, type, &facts) : inspect(req, *type, version, &facts);
     if (rc != OK)
-        return fail(req, rc == ERR_NOTLEADER ? rc : ERR_INVALID, "%s", err_text(&err));
+        return rc;
     if (told[0] == '\0' || strstr(told, "+builtin") != NULL)
         return OK;
     if (version[0] != '\0' && semver_compare(version, told) != 0)
@@ -130,7 +181,7 @@ static int store(struct request *req, enum plugin_type type, const char *version
 
 int sys_plugins_register(struct request *req)
 {
-    enum plugin_type type = PLUGIN_SECRET;
+    enum plugin_type type = PLUGIN_TYPES;
     char version[SEMVER_SIZE];
     int rc = check_program(req);
     if (rc == OK)
@@ -140,22 +191,77 @@ int sys_plugins_register(struct request *req)
     if (rc == OK)
         rc = read_identity(req, &type, version);
     if (rc == OK)
-        rc = try_out(req, type, version);
-    return rc == OK ? store(req, type, version) : rc;
+        rc = split_command(req);
+    if (rc == OK)
+        rc = try_out(req, &type, version);
+    if (rc == OK)
+        rc = store(req, type, version);
+    if (rc == OK)
+        plugin_warn_of_nodes(req, type, capture(req, "name"), version);
+    return rc;
 }
 
 /* ---- Deregistering ---- */
 
+static int check_not_pinned(struct request *req, struct plugin_spec spec)
+{
+    const char *pin;
+    int rc = catalog_get_pin(req, spec.type, spec.name, &pin);
+    if (rc == OK && pin[0] != '\0' && strcmp(pin, spec.version) == 0)
+        return fail(req, ERR_INVALID, "cannot deregister %s of \"%s\" while that version is pinned", pin, spec.name);
+    return rc;
+}
+
+/* Appends the paths of those that run the entry, or would without a pin. */
+static int name_users(struct request *req, struct plugin_spec entry, struct buf *paths)
+{
+    struct plugin_spec fallback;
+    json_t *uses = NULL;
+    size_t n = 0;
+    int rc = plugin_uses_find(req, entry.type, entry.name, &uses);
+    bool is_default =
+        plugin_resolve(req, entry.type, entry.name, "", &fallback) == OK && json_equal(fallback.record, entry.record);
+    for (size_t i = 0; i < json_array_size(uses); i++) {
+        struct plugin_spec use = plugin_spec_of(json_array_get(uses, i));
+        bool is_user = use.version[0] != '\0' ? strcmp(use.version, entry.version) == 0 : is_default;
+        if (is_user && n++ < USERS_SHOWN)
+            buf_printf(paths, "%s%s", n > 1 ? ", " : "", json_str(use.record, "path", ""));
+    }
+    if (n > USERS_SHOWN)
+        buf_printf(paths, " and %zu more", n - USERS_SHOWN);
+    return rc;
+}
+
+/* An entry in use is not refused: Terraform changes a version by deleting the old entry first. */
 static int remove_entry(struct request *req, struct plugin_spec spec)
 {
+    struct buf users = BUF_INIT;
     int rc = spec.is_declared ? refuse_declared(req) : check_namespace(req);
     if (rc == OK)
-        rc = catalog_delete(req, spec);
+        rc = check_not_pinned(req, spec);
     if (rc == OK)
-        rc = request_commit(req);
+        rc = catalog_delete(req, spec, true); /* first: users without a version may have another entry to go to */
     if (rc == OK)
-        plugin_host_reload(NULL, capture(req, "name"));
+        rc = name_users(req, spec, &users);
+    if (rc == OK && users.len == 0)
+        rc = catalog_delete(req, spec, false);
+    if (rc == OK && users.len > 0) {
+        log_warn("plugin", "%s %s is deregistered, but still used by %s", spec.name, spec.version, buf_str(&users));
+        reply_warn_in_header(
+            req, "this version is still used by %s. Keep its file until they are switched to another or disabled",
+            buf_str(&users));
+    }
+    buf_close(&users);
     return rc;
+}
+
+/* Deregistering an entry again removes it once its last user is gone. */
+static bool find_deregistered(struct request *req, enum plugin_type type, const char *version,
+                              struct plugin_spec *ret_spec)
+{
+    return namespace_is_top(req->namespace) &&
+           catalog_find_entry(req, type, capture(req, "name"), version, ret_spec) == OK &&
+           (version[0] != '\0' || ret_spec->version[0] == '\0');
 }
 
 /* What is not there is gone already. */
@@ -180,7 +286,10 @@ int sys_plugins_deregister(struct request *req)
     if (capture(req, "type") == NULL || !plugin_type_parse(capture(req, "type"), &type))
         return answer_absent(req, false);
     int rc = find_exactly(req, type, field_str(req, "version", ""), &spec);
+    bool has_versions = spec.record != NULL;
+    if (rc == ERR_NOTFOUND && find_deregistered(req, type, field_str(req, "version", ""), &spec))
+        rc = OK;
     if (rc == ERR_NOTFOUND)
-        return answer_absent(req, spec.record != NULL);
+        return answer_absent(req, has_versions);
     return rc == OK ? remove_entry(req, spec) : rc;
 }

@@ -80,7 +80,7 @@ struct target *target_find(const char *key)
 
 struct target *target_get(const struct target_spec *spec)
 {
-    assert((spec->slots_max > 0 && spec->slots_max <= TARGET_SLOTS_MAX) || spec->slots_max == TARGET_SLOTS_UNLIMITED);
+    assert(spec->slots_max > 0);
     struct target *target = target_find(spec->key);
     if (target == NULL)
         target = target_new(spec->key);

@@ -88,7 +88,7 @@ static void add_autopilot(json_t *list, const struct cluster_status *status, con
     add(list, M_HEALTHY, health.is_healthy);
     add(list, M_TOLERANCE, health.failure_tolerance);
     for (int i = 0; i < n; i++)
-        add_labelled(list, M_NODE_HEALTHY, members[i].node_id, members[i].stable_for_ms >= 0);
+        add_labelled(list, M_NODE_HEALTHY, members[i].node_id, autopilot_is_healthy(&members[i], members, n));
 }
 
 /* The same of its followers. */

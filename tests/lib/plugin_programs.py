@@ -12,6 +12,9 @@ from collections.abc import Iterable
 import pytest
 from plugins.build import Unavailable, build
 
+# Root then obeys the modes of files, like any other user.
+WITHOUT_OVERRIDE = ["setpriv", "--bounding-set=-dac_override"]
+
 
 def program(name: str) -> pathlib.Path:
     """The path of a built program. Skips the test if it cannot be built here."""
@@ -30,6 +33,15 @@ def install(name: str, folder: pathlib.Path) -> pathlib.Path:
     """Copies a program into a plugin directory, under its own name."""
     folder.mkdir(parents=True, exist_ok=True)
     return pathlib.Path(shutil.copy(program(name), folder))
+
+
+def install_read_only(name: str, file: pathlib.Path) -> pathlib.Path:
+    """Copies a program so that the catalog of a server with the launcher WITHOUT_OVERRIDE accepts it. Needs root."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copy(program(name), file)
+    file.chmod(0o555)
+    file.parent.chmod(0o555)
+    return file
 
 
 def stanza(kind: str, name: str, built: str, **settings: object) -> str:

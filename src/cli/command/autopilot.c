@@ -38,6 +38,7 @@ static const struct row server_rows[] = {
     {"non_leader", "Non Leader", "NonLeader"},
     {"disk_slow", "Disk Slow", "DiskSlow"},
     {"state_damaged", "State Damaged", "StateDamaged"},
+    {"missing_plugins", "Missing Plugins", "MissingPlugins"},
 };
 
 static json_t *server_as_json(const json_t *server)

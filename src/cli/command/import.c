@@ -229,6 +229,16 @@ static void print_restrictions(const json_t *rows)
     }
 }
 
+static void print_failed_plugins(const json_t *rows)
+{
+    if (json_array_size(rows) > 0)
+        printf("\nPlugins that do not run. Until they do, these mounts cannot serve requests or revoke leases:\n");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        printf("\n%s: %s\n", json_str(row, "path", ""), json_str(row, "reason", ""));
+    }
+}
+
 static void print_report(struct cli *cli, const json_t *report)
 {
     json_t *left_out = json_list_at(report, "left_out"), *row;
@@ -246,6 +256,7 @@ static void print_report(struct cli *cli, const json_t *report)
         printf("\nNot imported:\n");
     json_array_foreach(left_out, i, row) print_left_out(row);
     print_restrictions(json_list_at(report, "lost_restrictions"));
+    print_failed_plugins(json_list_at(report, "failed_plugins"));
 }
 
 static int conclude_check(struct cli *cli, const json_t *report)
@@ -285,6 +296,15 @@ static int conclude_import(struct cli *cli, const json_t *report)
                             "now those of this one.");
 }
 
+static int show_report(struct cli *cli, json_t *report, bool only_checks)
+{
+    if (cli->format != FORMAT_TABLE)
+        return output_value(cli, report);
+    print_report(cli, report);
+    printf("\n");
+    return only_checks ? conclude_check(cli, report) : conclude_import(cli, report);
+}
+
 static int operator_import(struct cli *cli)
 {
     bool only_checks = option_flag(cli, "check");
@@ -303,11 +323,10 @@ static int operator_import(struct cli *cli)
     json_t *reply = cli_keep(cli, json_read(cli->body.data, cli->body.len)), *report = json_map_at(reply, "data");
     if (born != NULL)
         add_credentials(born, report);
-    if (cli->format != FORMAT_TABLE)
-        return output_value(cli, report);
-    print_report(cli, report);
-    printf("\n");
-    return only_checks ? conclude_check(cli, report) : conclude_import(cli, report);
+    code = show_report(cli, report, only_checks);
+    if (!code && only_checks && json_array_size(json_list_at(report, "failed_plugins")) > 0)
+        return cli_refuse("Some plugins do not run. Correct that before the import.");
+    return code;
 }
 
 static const struct option_def import_options[] = {

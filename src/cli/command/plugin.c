@@ -182,9 +182,11 @@ static int plugin_reload(struct cli *cli)
 
 static int plugin_register(struct cli *cli)
 {
-    const char *type = cli_trim(cli, cli->argv[0], ""), *name = cli_trim(cli, cli->argv[1], "");
+    const char *type = cli->argc > 1 ? cli_trim(cli, cli->argv[0], "") : NULL;
+    const char *name = cli_trim(cli, cli->argv[cli->argc - 1], "");
+    const char *path = type != NULL ? cli_printf(cli, "%s/%s", type, name) : name;
     json_t *reply;
-    if (!is_type(type))
+    if (type != NULL && !is_type(type))
         return cli_refuse("\"%s\" is not a supported plugin type", type);
     if (option_text(cli, "sha256") == NULL)
         return cli_mistake("SHA256 is required for all plugins, please provide -sha256");
@@ -193,7 +195,7 @@ static int plugin_register(struct cli *cli)
     option_into(cli, "sha256", body, NULL);
     option_into(cli, "version", body, NULL);
     option_into(cli, "env", body, NULL);
-    if (api_write(cli, cli_printf(cli, "sys/plugins/catalog/%s/%s", type, name), body, &reply))
+    if (api_write(cli, cli_printf(cli, "sys/plugins/catalog/%s", path), body, &reply))
         return cli_fail(cli, "Error registering plugin %s", name);
     return cli_success(cli, "Success! Registered plugin: %s", name);
 }
@@ -251,13 +253,13 @@ const struct command plugin_commands[] = {
      "Shows the version of a plugin, whether it is built in, and how the server's kernel confines it.\n\n"
      "$ coffer plugin info auth approle\n",
      info_options, 2, 2, COMMAND_FIELD},
-    {"plugin register", plugin_register, "Add an external plugin to the catalog", "TYPE NAME",
+    {"plugin register", plugin_register, "Add an external plugin to the catalog", "[TYPE] NAME",
      "Registers a file in the server's plugin_directory as a plugin of the type auth, database or secret. The server "
-     "starts it once to see that it runs.\n\n"
+     "starts it once to see that it runs, and asks for its type if none is given.\n\n"
      "$ coffer plugin register -sha256=d3f0a8b... -command=vault-plugin-secrets-openldap secret ldap\n",
-     register_options, 2, 2, 0},
+     register_options, 1, 2, 0},
     {"plugin deregister", plugin_deregister, "Remove an external plugin from the catalog", "TYPE NAME",
-     "Removes one version of a registered plugin. Mounts that use it fail until it is registered again.\n\n"
+     "Removes one version of a registered plugin. Mounts that use it keep running it, and are named in a warning.\n\n"
      "$ coffer plugin deregister -version=v0.17.0 secret ldap\n",
      info_options, 2, 2, 0},
     {"plugin reload", plugin_reload, "Reload an engine or auth method", "",

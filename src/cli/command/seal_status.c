@@ -72,6 +72,8 @@ static void put_version_rows(const json_t *seal, struct table *table)
         table_row(table, "Quarantine", "since a restore: see operator raft quarantine");
     if (json_flag(seal, "disk_slow", false))
         table_row(table, "Disk", "slow: see the log of this node");
+    if (json_flag(seal, "plugins_missing", false))
+        table_row(table, "Plugins", "some are missing: see the log of this node");
     if (json_flag(seal, "state_damaged", false))
         table_row(table, "State", "damaged: waiting for the state of another node");
 }

@@ -520,6 +520,23 @@ const struct upgrade_rule upgrade_rules[] = {
                "fails without changing the password is no longer carried out later. Overlapping rotations of one login "
                "wait for each other.",
      .page = "root-rotation.md#how-a-rotation-works"},
+    {.id = "plugin-trials",
+     .from = FROM_A63F8F64,
+     .change = "A tune or reload is refused if the plugin would not start, and `operator import -check` exits with 2. "
+               "Mounts keep running a deregistered plugin, and follow a stanza whose version was raised. All of these "
+               "left mounts at 503.",
+     .advice = "To stop a plugin, disable its mounts.",
+     .page = "plugin-mounts.md#versions"},
+    {.id = "plugin-files",
+     .from = FROM_A63F8F64,
+     .change = "A node that lacks the file of a plugin in use is unhealthy in autopilot, and hands leadership over.",
+     .advice = "Install a new version beside the old file, not over it.",
+     .page = "plugin-mounts.md#a-node-that-lacks-a-plugin"},
+    {.id = "plugin-replies",
+     .from = FROM_A63F8F64,
+     .change = "`HEAD` on a plugin's mount is no longer a read, which could create a credential; most plugins answer "
+               "405. A plugin's `invalid credentials` is 400, not 500.",
+     .advice = "Use `GET`."},
     {.id = "plugin-error",
      .from = UP_TO_A75B8110,
      .change = "For a well-known type such as `azure`, the error `plugin not found in the catalog` continues with "

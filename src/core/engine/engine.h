@@ -154,6 +154,7 @@ struct renew_terms {
     /* Of tokens, both borrowed, and both may be NULL. */
     const json_t *metadata;    /* in: the token's */
     const json_t *login_cidrs; /* out: the networks that a login has to come from now */
+    const struct token *token; /* in: the one that is renewed, or NULL; only for plugins */
     int64_t increment_s;       /* in: what the client asks for */
     int64_t issued_s;          /* in: when the token or lease was created */
     json_t *data;              /* out: replaces the engine's stored data; owned by the request; or NULL */
@@ -202,7 +203,7 @@ struct engine {
     const struct type_alias *aliases;
     const struct unsupported *unsupported;
     const struct policy_source *policy_sources; /* of an auth method: see policy_source.h */
-    const struct event_effect *event_effects; /* event.h */
+    const struct event_effect *event_effects;   /* event.h */
     enum lockout_names lockout;
     const char
         *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */

@@ -30,6 +30,8 @@ struct external_engines {
                 struct external_entry *ret_entry);
     /* Starts the plugin for req->mount, which is committed. Waits. */
     int (*start)(struct request *req);
+    /* Sets req->mount up in a trial process that cannot write, while the mount's own goes on serving. Waits. */
+    int (*try_out)(struct request *req);
     /* Before routing, which needs the plugin's sudo and login paths. Errors: those of request_waits_early(). */
     int (*prepare)(struct request *req);
     /* The mount is about to be wiped: its plugin's writes are refused from now on. */

@@ -25,6 +25,7 @@
 #include "core/pipeline/metrics_routes.h"
 #include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
+#include "core/records/plugin/monitor.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/quota/quota_storage.h"
@@ -97,6 +98,7 @@ static struct core *core_new(const struct core_options *options)
     core->storage_quotas = storage_quotas_new(core);
     core->in_flight = in_flight_new();
     core->node->events = events_new(core);
+    core->plugin_monitor = plugin_monitor_new(core);
     core->system_mount = bare_system_mount(core);
     return core;
 }
@@ -144,6 +146,7 @@ static void on_note(void *ctx, const char *node_id, const void *note, size_t len
 {
     const struct core *core = ctx;
     if (!events_take_note(core->node->events, node_id, note, len) &&
+        !plugin_monitor_take_note(core->plugin_monitor, node_id, note, len) &&
         !seal_peers_take_note(core->node->seal_peers, node_id, note, len))
         realm_on_note(ctx, node_id, note, len);
 }
@@ -199,6 +202,7 @@ void core_close_files(struct core *core)
     if (core->store != NULL)
         store_close(core->store);
     mount_cache_free(core->mount_cache);
+    plugin_monitor_free(core->plugin_monitor);
     seal_monitor_free(core->node->seal_monitor);
     seal_peers_free(core->node->seal_peers);
     json_decref(core->node->reloaded_seals);
@@ -274,6 +278,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     join_retry_start(core);
     core->node->locator = locator_start(core);
     seal_auto_start(core);
+    plugin_monitor_start(core->plugin_monitor);
     *ret_core = core;
     return OK;
 }
@@ -295,6 +300,7 @@ void core_end_work(struct core *core, int drain_ms)
     seal_auto_stop(core);
     events_stop(core->node->events);
     core_await_requests(core, drain_ms);
+    plugin_monitor_stop(core->plugin_monitor);
     realm_keeper_stop(core->node->realm_keeper);
     lifecycle_stop(core);
     end_pools(core);

@@ -13,6 +13,7 @@
 #include "base/stall.h"
 #include "core/node/node_private.h"
 #include "core/records/audit/audit_writer.h"
+#include "core/records/plugin/monitor.h"
 #include "raft/contact.h"
 
 #define TICK_MS       250
@@ -188,6 +189,8 @@ void watchdog_describe(struct core *core, json_t *status)
         json_object_set_new(status, "ha_connection_healthy", json_false());
     if (health == NODE_REMOVED)
         json_object_set_new(status, "removed_from_cluster", json_true());
+    if (plugin_monitor_is_degraded(core))
+        json_object_set_new(status, "plugins_missing", json_true());
 }
 
 void watchdog_note_audit(struct core *core, bool is_taken)

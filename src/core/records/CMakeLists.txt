@@ -15,7 +15,7 @@ coffer_layer(coffer_core_records SOURCES
     namespace/namespace.c namespace/namespace_cache.c namespace/namespace_former.c namespace/namespace_registry.c namespace/namespace_rules.c
     namespace/namespace_size.c namespace/realm.c namespace/realm_usage.c
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
-    plugin/catalog.c
+    plugin/catalog.c plugin/monitor.c plugin/needs.c plugin/uses.c
     policy/password.c policy/password_store.c policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c
     policy/policy_describe.c policy/policy_match.c policy/policy_parameters.c policy/policy_record.c policy/policy_rights.c policy/policy_store.c
     policy/policy_events.c policy/policy_values.c policy/salvage_lock.c

@@ -10,6 +10,7 @@
 
 #define TIMEOUTS_MAX 3
 #define HANG_MS_MIN  1000 /* a call that had less time says nothing about the plugin */
+#define LATE_MS      500  /* for the error with which a plugin gives up at its deadline */
 
 static void wake_caller(void *arg)
 {
@@ -18,7 +19,7 @@ static void wake_caller(void *arg)
 
 static void send_and_wait(struct process *process, struct grpc_call *sent, const struct buf *request)
 {
-    struct timespec deadline = cond_deadline(sent->timeout_ms);
+    struct timespec deadline = cond_deadline(sent->timeout_ms + LATE_MS);
     grpc_call_start(process->client, sent, request);
     if (process->peer.fault != NULL)
         process_wake(process);
@@ -42,9 +43,8 @@ static int note_timeout(struct process *process, const struct plugin_call *call,
         grpc_peer_fail(&process->peer, "hung: three calls in a row timed out");
     else
         process_check_health(process);
-    const char *words = process->output.last_words;
-    return err_set(err, ERR_TIMEOUT, "the plugin \"%s\" did not answer within %.1f s%s%s", process->spec.name,
-                   (double)call->timeout_ms / 1000, words[0] != '\0' ? ". Its last words: " : "", words);
+    return err_set(err, ERR_TIMEOUT, "the plugin \"%s\" did not answer within %.1f s", process->spec.name,
+                   (double)call->timeout_ms / 1000);
 }
 
 static int take_answer(struct process *process, struct plugin_call *call, struct grpc_call *sent, struct err *err)
@@ -62,13 +62,25 @@ static int take_answer(struct process *process, struct plugin_call *call, struct
     return OK;
 }
 
+/* Not ERR_UPSTREAM, which callers take for a refusal: the plugin's service may still act. */
+static int take_late_error(struct process *process, const struct plugin_call *call, const struct grpc_call *sent,
+                           struct err *err)
+{
+    metric_count(&process->counters->timeouts);
+    return err_set(err, ERR_TIMEOUT, "the plugin \"%s\" gave up after %.1f s: %s", process->spec.name,
+                   (double)call->timeout_ms / 1000, sent->text);
+}
+
 static int conclude(struct process *process, struct plugin_call *call, struct grpc_call *sent, int64_t started_ms,
                     struct err *err)
 {
     bool is_late = clock_steady_ms() - started_ms >= call->timeout_ms;
     call->was_sent = sent->was_sent;
-    if (sent->is_done && sent->has_status && (sent->status != GRPC_DEADLINE_EXCEEDED || !is_late))
+    bool is_answered = sent->is_done && sent->has_status;
+    if (is_answered && (sent->status == GRPC_OK || !is_late))
         return take_answer(process, call, sent, err);
+    if (is_answered && sent->status != GRPC_DEADLINE_EXCEEDED)
+        return take_late_error(process, call, sent, err);
     if (process->has_ended)
         return err_set(err, ERR_UNAVAILABLE, "%s", process->failure.text);
     if (is_late || !sent->is_done)

@@ -47,7 +47,7 @@ static const char *check_fields(enum plugin_type type, char *const fields[FIELDS
     if (fields[PROTOCOL] == NULL || strcmp(fields[CORE_VERSION], "1") != 0)
         return "printed something else than a plugin's handshake";
     if (!speaks(type, fields[APP_VERSION]) || strcmp(fields[PROTOCOL], "grpc") != 0)
-        return "speaks an unsupported version of the protocol. Build it with the SDK of Vault 1.12 or later";
+        return "speaks an unsupported version of the protocol. " HANDSHAKE_REBUILD;
     if (strcmp(fields[NETWORK], "unix") != 0 || !take_socket(fields[ADDRESS], ret))
         return "named a socket that is not in its own directory";
     if (fields[CERTIFICATE] == NULL || !text_bytes(fields[CERTIFICATE], &ret->certificate))
@@ -63,4 +63,9 @@ const char *handshake_parse(enum plugin_type type, const char *line, struct hand
     const char *fault = check_fields(type, fields, ret);
     free(copy);
     return fault;
+}
+
+bool handshake_is_legacy_error(const char *line)
+{
+    return strstr(line, "error parsing wrapping token") != NULL;
 }

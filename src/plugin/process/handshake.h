@@ -24,4 +24,8 @@ json_t *handshake_environment(enum plugin_type type, const char *certificate);
  */
 const char *handshake_parse(enum plugin_type type, const char *line, struct handshake *ret);
 
+/* Plugins from before Vault 1.12 want their TLS key in a wrapping token, and exit with this instead of a handshake. */
+bool handshake_is_legacy_error(const char *line);
+#define HANDSHAKE_REBUILD "Build it with the SDK of Vault 1.12 or later: see docs/plugins.md#old-plugins"
+
 #endif

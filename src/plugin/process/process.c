@@ -309,18 +309,22 @@ static void report_ready(struct process *process)
 static void explain_end(struct process *process, int status)
 {
     const char *name = process->spec.name, *words = process->output.last_words;
-    char cause[160];
+    char cause[200];
     if (WIFEXITED(status) && WEXITSTATUS(status) == LAUNCHER_FAILED && !process->has_greeted) {
         err_set(&process->failure, ERR_UNAVAILABLE, "the plugin \"%s\" cannot be started: %s", name, words);
         return;
     }
-    if (process->peer.fault == grpc_disconnected && WIFEXITED(status))
+    if (!process->has_greeted && handshake_is_legacy_error(words))
+        snprintf(cause, sizeof cause, "was built for Vault 1.11 or older. " HANDSHAKE_REBUILD);
+    else if (process->peer.fault == grpc_disconnected && WIFEXITED(status))
         snprintf(cause, sizeof cause, "exited with code %d", WEXITSTATUS(status));
     else if (process->peer.fault == grpc_disconnected && WTERMSIG(status) != SIGKILL)
         snprintf(cause, sizeof cause, "was ended by signal %d", WTERMSIG(status));
     else
         snprintf(cause, sizeof cause, "%s", process->peer.fault);
-    bool has_words = words[0] != '\0' && process->peer.fault != stopped;
+    /* The last line of a process that was killed at work may be about any of the mounts that share it. */
+    bool is_about_end = process->ready_ms == 0 || process->peer.fault == grpc_disconnected;
+    bool has_words = words[0] != '\0' && is_about_end && process->peer.fault != stopped;
     err_set(&process->failure, ERR_UNAVAILABLE, "the plugin \"%s\" %s%s%s", name, cause,
             has_words ? ". Its last words: " : "", has_words ? words : "");
 }

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -38,6 +39,18 @@ static int make_dir(struct child *child, const char *tmpdir, struct err *err)
     return OK;
 }
 
+/* Not file_remove_tree(), which recurses: a plugin can nest folders deeply enough to overflow the stack. */
+static void remove_dir(const char *path)
+{
+    FTS *tree = fts_open((char *[]){(char *)path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    if (tree == NULL)
+        return;
+    for (const FTSENT *entry; (entry = fts_read(tree)) != NULL;)
+        if (entry->fts_info != FTS_D)
+            (void)remove(entry->fts_path);
+    fts_close(tree);
+}
+
 static void remove_if_stale(const char *path)
 {
     struct stat status;
@@ -46,7 +59,7 @@ static void remove_if_stale(const char *path)
         return;
     if (fstat(fd, &status) == 0 && status.st_uid == geteuid() && status.st_mtime < time(NULL) - STALE_S &&
         flock(fd, LOCK_EX | LOCK_NB) == 0)
-        file_remove_tree(path, NULL);
+        remove_dir(path);
     close(fd);
 }
 
@@ -168,7 +181,7 @@ int child_kill(struct child *child)
 void child_close(struct child *child)
 {
     if (child->dir_fd >= 0)
-        file_remove_tree(child->dir, NULL);
+        remove_dir(child->dir);
     close_if_open(child->dir_fd);
     close_if_open(child->out);
     close_if_open(child->err);

@@ -34,6 +34,7 @@ enum {
     FS_OF_FILES = FS_EXECUTE | FS_WRITE_FILE | FS_READ_FILE | FS_TRUNCATE | FS_IOCTL_DEV | FS_RESOLVE_UNIX,
     FS_READ = FS_READ_FILE | FS_READ_DIR,
     FS_WRITE = FS_READ | FS_WRITE_FILE | FS_TRUNCATE | FS_MAKE_REG | FS_REMOVE_FILE,
+    FS_WRITE_TREE = FS_WRITE | FS_MAKE_DIR | FS_REMOVE_DIR | FS_REFER,
 };
 enum { NET_BIND_TCP = 1 << 0, NET_CONNECT_TCP = 1 << 1 };
 enum { SCOPE_ABSTRACT_SOCKETS = 1 << 0, SCOPE_SIGNALS = 1 << 1, ABI_SCOPES = 6 };
@@ -111,7 +112,7 @@ static int allow_defaults(const struct ruleset *rules, const struct program *pro
     if (is_dynamic && !allow_path(rules, program->interpreter, FS_READ_FILE | FS_EXECUTE))
         return err_set(err, ERR_INVALID, "it needs %.200s: %s", program->interpreter, strerror(errno));
     if (!allow_fd(rules, program->fd, FS_READ_FILE | FS_EXECUTE) || !allow_path(rules, "/dev/null", FS_WRITE) ||
-        !allow_path(rules, ".", FS_WRITE | FS_MAKE_SOCK | FS_RESOLVE_UNIX))
+        !allow_path(rules, ".", FS_WRITE_TREE | FS_MAKE_SOCK | FS_RESOLVE_UNIX))
         return err_set(err, ERR_IO, "Landlock refused a rule: %s", strerror(errno));
     return OK;
 }
@@ -121,9 +122,7 @@ static int allow_granted_paths(const struct ruleset *rules, const json_t *plan, 
     static const struct {
         const char *name;
         uint64_t rights;
-    } grants[] = {{"read_paths", FS_READ},
-                  {"write_paths", FS_WRITE | FS_MAKE_DIR | FS_REMOVE_DIR | FS_REFER},
-                  {"sockets", FS_RESOLVE_UNIX}};
+    } grants[] = {{"read_paths", FS_READ}, {"write_paths", FS_WRITE_TREE}, {"sockets", FS_RESOLVE_UNIX}};
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++) {
         const json_t *paths = json_list_at(plan, grants[i].name);
         for (size_t k = 0; k < json_array_size(paths); k++) {

@@ -145,17 +145,27 @@ static int find_interpreter(struct program *program, struct err *err)
     return OK;
 }
 
-int program_open(const json_t *plan, struct program *ret_program, struct err *err)
+int program_find(const json_t *plan, struct program *ret_program, struct err *err)
 {
     *ret_program = (struct program){.fd = -1};
     int rc = resolve(plan, ret_program->path, err);
     if (rc == OK)
         rc = open_file(plan, ret_program, err);
-    if (rc == OK)
-        rc = check_hash(ret_program, json_str(plan, "sha256", ""), err);
-    if (rc == OK)
-        rc = find_interpreter(ret_program, err);
     if (rc != OK && ret_program->fd >= 0)
+        close(ret_program->fd);
+    return rc;
+}
+
+int program_check(const json_t *plan, struct program *program, struct err *err)
+{
+    int rc = check_hash(program, json_str(plan, "sha256", ""), err);
+    return rc == OK ? find_interpreter(program, err) : rc;
+}
+
+int program_open(const json_t *plan, struct program *ret_program, struct err *err)
+{
+    int rc = program_find(plan, ret_program, err);
+    if (rc == OK && (rc = program_check(plan, ret_program, err)) != OK)
         close(ret_program->fd);
     return rc;
 }

@@ -57,6 +57,9 @@ struct program {
 
 /* Opens the plan's file, if the server cannot write to it or its directory and it has the checksum. ERR_INVALID. */
 int program_open(const json_t *plan, struct program *ret_program, struct err *err) MUST_CHECK;
+/* Its two halves. The first is cheap; the second reads the whole file, and leaves it open. */
+int program_find(const json_t *plan, struct program *ret_program, struct err *err) MUST_CHECK;
+int program_check(const json_t *plan, struct program *program, struct err *err) MUST_CHECK;
 
 /* ---- landlock.c and seccomp.c. Both restrict the calling thread for good. ---- */
 

@@ -5,18 +5,26 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/engine/request.h"
+#include "plugin/well_known.h"
 #include "secrets/database/database_private.h"
 
 /* ---- Settings ---- */
+
+static int refuse_plugin(struct request *req, const char *name)
+{
+    const char *source = well_known_source(PLUGIN_DATABASE, name);
+    return fail(req, ERR_INVALID,
+                "the plugin %.64s is not supported: use postgresql-database-plugin or mysql-database-plugin"
+                ", or install it with a stanza plugin \"database\" (docs/plugins.md)%s",
+                name,
+                source != NULL ? arena_printf(&req->arena, ". Get it from %s: see " WELL_KNOWN_RECIPES, source) : "");
+}
 
 static int check(struct request *req, const json_t *config)
 {
     const char *plugin = json_str(config, "plugin_name", "");
     if (sql_driver_find(plugin) == NULL)
-        return fail(req, ERR_INVALID,
-                    "the plugin %.64s is not supported: use postgresql-database-plugin or mysql-database-plugin"
-                    ", or install it with a stanza plugin \"database\" (docs/plugins.md)",
-                    plugin);
+        return refuse_plugin(req, plugin);
     const char *authentication = json_str(config, "password_authentication", "");
     if (authentication[0] != '\0' && strcmp(authentication, "password") != 0 && !database_hashes_passwords(config))
         return fail(req, ERR_INVALID,

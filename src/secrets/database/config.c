@@ -10,8 +10,10 @@
 #include "core/engine/event.h"
 #include "core/engine/event_outcome.h"
 #include "core/engine/lease.h"
+#include "core/engine/plugin_lookup.h"
 #include "core/engine/request.h"
 #include "core/engine/root_rotation.h"
+#include "import/import.h"
 #include "secrets/database/rotate.h"
 
 #define CONNECTION_FIELDS                                                                                              \
@@ -292,6 +294,9 @@ int database_config_write(struct request *req)
         rc = try_out(req, config);
     if (rc != OK)
         return rc;
+    if (database_is_plugin(config) && !import_is_caller(req))
+        plugin_warn_of_nodes(req, PLUGIN_DATABASE, json_str(config, "plugin_name", ""),
+                             json_str(config, "plugin_version", ""));
     const char *url = json_str(config, "connection_url", "");
     if (strcmp(shown_url(req, url), url) != 0)
         reply_warn(req,

@@ -15,6 +15,7 @@
 #include "core/engine/password_store.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
+#include "secrets/database/key_pair.h"
 
 #define NAME_TRIES 16
 
@@ -57,11 +58,22 @@ static int choose_name(struct request *req, struct database *database, struct ne
     return rc == OK ? OK : fail_with(req, &err);
 }
 
-int database_make_password(struct request *req, const json_t *config, const json_t *role, struct buf *ret_password)
+int database_make_secret(struct request *req, const json_t *config, const json_t *role, struct buf *ret_password)
 {
     const char *policy = json_str(json_object_get(role, "credential_config"), "password_policy",
                                   json_str(config, "password_policy", ""));
-    return password_by_policy(req, policy, ret_password);
+    return key_pair_is_wanted(role) ? key_pair_generate(req, role, ret_password)
+                                    : password_by_policy(req, policy, ret_password);
+}
+
+static int choose_secret(struct request *req, const struct database *database, struct order *order)
+{
+    bool is_key = key_pair_is_wanted(order->user.role);
+    int rc = is_key ? key_pair_check_support(req, database) : OK;
+    if (rc == OK)
+        rc = database_make_secret(req, order->config, order->user.role, &order->password);
+    order->user.password = buf_str(&order->password);
+    return rc == OK && is_key ? key_pair_public(req, order->user.password, &order->user.public_key) : rc;
 }
 
 static int take_order(struct request *req, struct order *order)
@@ -118,7 +130,6 @@ static void take_back_lease(struct request *req, const struct order *order)
 static int make_user(struct request *req, struct database *database, struct order *order)
 {
     struct err err = {0};
-    order->user.password = buf_str(&order->password);
     if (expiration_create_user(database, &order->user, &err) == OK)
         return OK;
     int rc = fail_with(req, &err);
@@ -152,7 +163,8 @@ static int hand_out(struct request *req, struct database *database, const struct
     (void)failpoint("database.before_activate");
     int rc = lease_activate(req);
     if (rc == OK)
-        reply_data(req, json_pack("{s:s, s:s}", "username", user->name, "password", user->password));
+        reply_data(req, json_pack("{s:s, s:s}", "username", user->name,
+                                  user->public_key != NULL ? CREDENTIAL_RSA : "password", user->password));
     else if (!is_intended)
         drop_at_once(req, database, order);
     return rc;
@@ -169,7 +181,7 @@ int database_creds_make(struct request *req)
     if (rc == OK)
         rc = choose_name(req, &database, &order.user);
     if (rc == OK)
-        rc = database_make_password(req, order.config, order.user.role, &order.password);
+        rc = choose_secret(req, &database, &order);
     if (rc == OK)
         rc = begin(req, &order);
     if (rc == OK)

@@ -6,6 +6,7 @@
 #include "secrets/database/database_private.h"
 
 static const struct field name_fields[] = {{"name", FIELD_STRING, "Name of the connection or role."}, {0}};
+static const struct field reload_fields[] = {{"plugin_name", FIELD_STRING, "Name of the plugin."}, {0}};
 static const struct field creds_fields[] = {
     {"name", FIELD_STRING, "Name of the role."},
     {"ttl", FIELD_DURATION, "Lease duration of this user, up to the role's max_ttl; default: the role's default_ttl."},
@@ -22,6 +23,8 @@ static const struct route routes[] = {
      "Delete a connection; users already created remain until their leases expire.", name_fields, NULL},
     {"reset/:name", OP_UPDATE, database_reset, ROUTE_BLOCKS,
      "Close the connections that are kept open, and test a new one.", name_fields, NULL},
+    {"reload/:plugin_name", OP_UPDATE, dbplugin_reload, ROUTE_BLOCKS,
+     "Restart a plugin, and reopen the connections that use it.", reload_fields, NULL},
     {"rotate-root/:name", OP_UPDATE, database_rotate_root, ROUTE_BLOCKS | ROUTE_FREES,
      "Change the password of the connection's user to a new one known only to this server.", name_fields, NULL},
     {"roles/", OP_LIST, database_role_list, 0, "List the roles.", list_fields, NULL},
@@ -86,6 +89,7 @@ const struct engine database_engine = {
     .extend = database_extend,
     .tidy = tidy,
     .credential_names = PARAMETERS("username"),
+    .list_plugins = dbplugin_list_uses,
     .import = &database_importer,
     .unsupported = unsupported,
 };

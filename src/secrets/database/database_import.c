@@ -4,10 +4,13 @@
  * may still be at work.
  */
 #include "import/import.h"
+#include "base/format.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "import/params.h"
 #include "secrets/database/database_private.h"
+#include "secrets/database/key_pair.h"
 
 static const char *path_of(struct import *import, const char *dir, const char *name)
 {
@@ -35,12 +38,19 @@ static int import_connection(struct import *import, const char *name, json_t *va
     return rc;
 }
 
-/* Other kinds than passwords are numbered from 1 on. */
-static bool has_password(struct import *import, const char *path, const json_t *role)
+/* By its number there; NULL for client certificates. */
+static const char *credential_type_of(const json_t *role)
 {
-    if (json_int(role, "credential_type", 0) == 0)
+    int64_t type = json_int(role, "credential_type", 0);
+    return type == 0 ? "password" : type == 1 ? CREDENTIAL_RSA : NULL;
+}
+
+static bool has_known_type(struct import *import, const char *path, const json_t *role)
+{
+    if (credential_type_of(role) != NULL)
         return true;
-    import_leave_out(import, path, "Coffer creates database users with passwords, and with no other credentials.",
+    import_leave_out(import, path,
+                     "Coffer creates database users with passwords or RSA keys, and with no other credentials.",
                      "Write a role with passwords for its clients.");
     return false;
 }
@@ -58,6 +68,7 @@ static json_t *role_params(const json_t *value)
         json_map_at(value, "statements") != NULL ? json_copy(json_map_at(value, "statements")) : json_object();
     import_params(params, statements);
     json_object_set_new(params, "db_name", json_string(json_str(value, "db_name", "")));
+    json_object_set_new(params, "credential_type", json_string(credential_type_of(value)));
     if (json_object_size(json_map_at(value, "credential_config")) > 0)
         json_object_set(params, "credential_config", json_map_at(value, "credential_config"));
     return params;
@@ -68,7 +79,7 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     const char *path = path_of(import, "roles/", name);
     bool done;
     (void)arg;
-    if (!has_password(import, path, value))
+    if (!has_known_type(import, path, value))
         return OK;
     import_check_members(import, "roles", value,
                          "db_name statements default_ttl max_ttl credential_type credential_config");
@@ -79,6 +90,14 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     if (rc == OK && done)
         import_count(import, "roles");
     return rc;
+}
+
+static void take_private_key(json_t *account)
+{
+    struct buf pem = BUF_INIT;
+    if (text_bytes(json_str(account, "private_key", ""), &pem))
+        json_object_set_new(account, "password", json_string(buf_str(&pem)));
+    buf_close(&pem);
 }
 
 /* The password is known, and stays until its time has come. */
@@ -94,25 +113,28 @@ static int import_static_role(struct import *import, const char *name, json_t *v
     };
     json_t *account = json_map_at(value, "static_account");
     (void)arg;
-    if (!has_password(import, path_of(import, "static-roles/", name), value))
+    if (!has_known_type(import, path_of(import, "static-roles/", name), value))
         return OK;
     import_check_members(import, "static-roles", value,
                          "db_name statements static_account credential_type credential_config");
     import_check_members(import, "static-roles", account,
                          "username password last_vault_rotation next_vault_rotation rotation_period "
-                         "rotation_schedule rotation_window revoke_user_on_delete");
+                         "rotation_schedule rotation_window revoke_user_on_delete private_key");
     json_t *role = role_params(value);
     int64_t rotated_s = import_time_ns(json_object_get(account, "last_vault_rotation")) / 1000000000;
+    if (key_pair_is_wanted(role))
+        take_private_key(account);
     import_params(account, params);
     json_object_update(role, account);
     json_object_set_new(role, "rotated", json_integer(rotated_s));
-    json_object_set_new(role, "credential_type", json_string("password"));
     if (json_list_at(role, "rotation_statements") == NULL)
         json_object_set_new(role, "rotation_statements", json_array());
     struct request *req = import_request(import);
     req->path =
         arena_join(&req->arena, req->mount->path, "static-roles/", name, NULL); /* what its lease is called by */
-    int rc = database_static_take_over(req, name, role);
+    int rc = key_pair_is_wanted(role) ? request_require_format(req, FORMAT_2_2, CREDENTIAL_RSA) : OK;
+    if (rc == OK)
+        rc = database_static_take_over(req, name, role);
     json_decref(role);
     if (rc == OK)
         import_count(import, "static roles");

@@ -184,9 +184,9 @@ int database_rotate_when_due(struct request *req, const json_t *data) MUST_CHECK
 /* Why the password of a connection cannot be rotated; NULL if it can. */
 const char *database_rotation_obstacle(const json_t *config);
 
-/* By the policy of the role, or else of the connection. Appends it. */
-int database_make_password(struct request *req, const json_t *config, const json_t *role,
-                           struct buf *ret_password) MUST_CHECK;
+/* Appends a private key (key_pair.h), or a password by the policy of the role or else of the connection. */
+int database_make_secret(struct request *req, const json_t *config, const json_t *role,
+                         struct buf *ret_password) MUST_CHECK;
 /*
  * Only while this node leads. statements: blank for the driver's own way. ERR_INVALID: the database refused, and it is
  * as it was; other codes: nobody knows. All are said.

@@ -38,9 +38,10 @@ struct new_user {
     const json_t *role;
     const char *name; /* "" if the plugin chooses it. create_user() sets the real one, owned by the request */
     const char *password;
-    json_t *accounts;  /* see accounts_find(); NULL with a plugin */
-    int64_t expires_s; /* 0: never */
-    bool may_exist;    /* result of a create_user() that failed */
+    const char *public_key; /* if `password` is a private key, which the database must not get; else NULL */
+    json_t *accounts;       /* see accounts_find(); NULL with a plugin */
+    int64_t expires_s;      /* 0: never */
+    bool may_exist;         /* result of a create_user() that failed */
 };
 
 struct leased_user {
@@ -133,7 +134,20 @@ void dbplugin_close(struct database *database);
 int dbplugin_try_login(struct database *database, const json_t *config, struct err *err);
 /* Whether the open plugin gives a new user the role name that it is sent, as its whole name. */
 bool dbplugin_takes_names(const struct database *database);
+/* Whether it offers credential_type=rsa_private_key. */
+bool dbplugin_takes_keys(const struct database *database);
 /* As plugin_call(); sets the timeout. */
 int dbplugin_call(struct database *database, struct plugin_call *call, struct err *err) MUST_CHECK;
+
+/* ---- plugin_users.c ---- */
+
+/* Errors as of set_password(). */
+int dbplugin_set_public_key(struct database *database, const char *username, const char *public_key,
+                            const json_t *statements, struct err *err) MUST_CHECK;
+
+/* ---- plugin_reload.c ---- */
+
+int dbplugin_list_uses(struct request *req, json_t *uses);
+int dbplugin_reload(struct request *req);
 
 #endif

@@ -3,6 +3,7 @@
  * plugin_connection.c — instances of a database plugin (dbplugin.v5). A connection has one that stays, until its record
  * changes; the plugin pools the connections to the database itself. Each test of a login gets an instance of its own.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/encoding.h"
@@ -12,27 +13,65 @@
 #include "core/engine/request.h"
 #include "import/import.h"
 #include "secrets/database/database_private.h"
+#include "secrets/database/key_pair.h"
 
 #define CALL_MS ((int64_t)SQL_TIMEOUT_S * 1000)
+/* Drivers such as MongoDB's try for 30 s before they say why they cannot connect. */
+#define VERIFY_MS    35000
+#define SETTINGS_MAX (512 << 10) /* bytes of a reply that are parsed */
 
 struct setup {
     const json_t *config;
     bool verifies;
 };
 
+/* An instance's data. */
+struct abilities {
+    bool takes_names, takes_keys;
+};
+
 /* ---- Setting an instance up ---- */
+
+/* The reply of Initialize is a Struct of settings, and one of them may list the types of credentials. */
+static bool offers_keys(const struct buf *reply)
+{
+    static const struct protobuf_row text[] = {{3, PROTOBUF_TEXT, "text", NULL}, {0}};
+    static const struct protobuf_row list[] = {{1, PROTOBUF_MESSAGES, "values", text}, {0}};
+    static const struct protobuf_row value[] = {{6, PROTOBUF_MESSAGE, "list", list}, {0}};
+    static const struct protobuf_row settings[] = {{1, PROTOBUF_MAP, "fields", value}, {0}};
+    struct protobuf_field field;
+    if (!protobuf_find(reply->data, reply->len, 1, &field) || !field.is_block || field.len > SETTINGS_MAX)
+        return false;
+    json_t *read = protobuf_json(field.data, field.len, settings);
+    const json_t *setting = json_map_at(json_map_at(read, "fields"), "supported_credential_types");
+    const json_t *types = json_list_at(json_map_at(setting, "list"), "values");
+    bool is_offered = false;
+    for (size_t i = 0; i < json_array_size(types); i++)
+        is_offered |= strcmp(json_str(json_array_get(types, i), "text", ""), CREDENTIAL_RSA) == 0;
+    json_decref(read);
+    return is_offered;
+}
+
+static struct abilities *abilities_of(const struct plugin_instance *instance)
+{
+    return plugin_data(instance);
+}
 
 static int initialize(struct plugin_instance *instance, json_t *settings, bool verifies, struct err *err)
 {
-    struct buf request = BUF_INIT;
-    struct plugin_call call = {
-        .method = "/dbplugin.v5.Database/Initialize", .request = &request, .timeout_ms = CALL_MS};
+    struct buf request = BUF_INIT, reply = BUF_INIT;
+    struct plugin_call call = {.method = "/dbplugin.v5.Database/Initialize",
+                               .request = &request,
+                               .timeout_ms = verifies ? VERIFY_MS : CALL_MS,
+                               .reply = &reply};
     dbplugin_put_struct(&request, 1, settings);
     protobuf_put_varint(&request, 2, verifies);
     int rc = plugin_call(instance, &call, err);
     if (rc != OK)
         conceal_secret(err, json_str(settings, "password", ""));
+    abilities_of(instance)->takes_keys = rc == OK && offers_keys(&reply);
     buf_close(&request);
+    buf_close(&reply);
     return rc;
 }
 
@@ -42,7 +81,6 @@ static int initialize(struct plugin_instance *instance, json_t *settings, bool v
  */
 static int take_over_naming(struct plugin_instance *instance, json_t *settings, struct err *err)
 {
-    static char takes_names;
     struct err why = {0};
     json_t *probe = json_copy(settings);
     json_object_set_new(probe, "username_template", json_string("{{"));
@@ -50,7 +88,7 @@ static int take_over_naming(struct plugin_instance *instance, json_t *settings, 
     json_decref(probe);
     if (rc == ERR_UPSTREAM && strstr(err_text(&why), "unclosed action") != NULL) {
         json_object_set_new(settings, "username_template", json_string("{{.RoleName}}"));
-        plugin_set_data(instance, &takes_names);
+        abilities_of(instance)->takes_names = true;
     }
     return rc == OK || rc == ERR_UPSTREAM ? OK : err_set(err, rc, "%s", err_text(&why));
 }
@@ -60,6 +98,7 @@ static int set_up(struct plugin_instance *instance, void *arg, struct err *err)
 {
     const struct setup *setup = arg;
     json_t *settings = dbplugin_settings(setup->config), *next = json_object_get(setup->config, "next_password");
+    plugin_set_data(instance, must_have(calloc(1, sizeof(struct abilities))));
     int rc = take_over_naming(instance, settings, err);
     if (rc == OK)
         rc = initialize(instance, settings, setup->verifies || next != NULL, err);
@@ -81,13 +120,13 @@ static void tear_down(struct plugin_instance *instance)
 static int acquire(struct request *req, const char *key, struct setup setup, struct plugin_instance **ret_instance,
                    struct err *err)
 {
-    static const struct plugin_ops ops = {.set_up = set_up, .tear_down = tear_down};
+    static const struct plugin_ops ops = {.set_up = set_up, .tear_down = tear_down, .free_data = free};
     const char *name = json_str(setup.config, "plugin_name", ""),
                *version = json_str(setup.config, "plugin_version", "");
     unsigned char digest[TARGET_SETTINGS_SIZE];
     char revision[2 * sizeof digest + 1];
     struct plugin_spec spec;
-    int rc = plugin_lookup(req, PLUGIN_DATABASE, name, version, &spec);
+    int rc = plugin_resolve(req, PLUGIN_DATABASE, name, version, &spec);
     if (rc == ERR_NOTFOUND)
         return err_set(err, ERR_UNAVAILABLE, "the database plugin %s%s%s is not installed on this node", name,
                        version[0] != '\0' ? " " : "", version);
@@ -115,7 +154,7 @@ static int try_settings(struct request *req, struct setup setup, struct err *err
     return rc;
 }
 
-/* Without verify_connection the plugin still judges its settings. An import starts no plugin. */
+/* Without verify_connection the plugin still judges its settings. An import tries the plugin itself. */
 int dbplugin_check(struct request *req, const json_t *config)
 {
     struct err err = {0};
@@ -161,7 +200,12 @@ void dbplugin_close(struct database *database)
 
 bool dbplugin_takes_names(const struct database *database)
 {
-    return plugin_data(database->instance) != NULL;
+    return abilities_of(database->instance)->takes_names;
+}
+
+bool dbplugin_takes_keys(const struct database *database)
+{
+    return abilities_of(database->instance)->takes_keys;
 }
 
 /* After a refusal: the settings to try again with, if a rotation may have changed the password meanwhile; or NULL. */

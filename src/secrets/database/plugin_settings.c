@@ -55,7 +55,7 @@ static int choose_driver(struct request *req, json_t *config)
 {
     const char *name = json_str(config, "plugin_name", ""), *version = arena_strdup(&req->arena, version_of(config));
     struct plugin_spec spec;
-    int rc = plugin_lookup(req, PLUGIN_DATABASE, name, version, &spec);
+    int rc = plugin_select(req, PLUGIN_DATABASE, name, version, &spec);
     if (rc == ERR_NOTFOUND && version[0] != '\0')
         return fail(req, ERR_INVALID, "version %.64s of the database plugin %.64s is not installed", version, name);
     without(config, NAMES("is_plugin", "plugin_version"));

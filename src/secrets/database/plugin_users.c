@@ -19,6 +19,8 @@
 
 /* ---- Messages ---- */
 
+enum { CREDENTIAL_TYPE_RSA = 1 };
+
 /* Present even if it is empty: some plugins do not check. */
 static void put_statements(struct buf *out, uint32_t number, const json_t *statements)
 {
@@ -35,7 +37,12 @@ static void put_new_user(struct buf *out, struct request *req, const struct new_
     protobuf_put_string(out, 1, template_clean_name(&req->arena, request_display_name(req)));
     protobuf_put_string(out, 2, user->name[0] != '\0' ? user->name : user->role_name);
     protobuf_end(out, names);
-    protobuf_put_string(out, 2, user->password);
+    if (user->public_key != NULL) {
+        protobuf_put_varint(out, 6, CREDENTIAL_TYPE_RSA);
+        protobuf_put_string(out, 7, user->public_key);
+    } else {
+        protobuf_put_string(out, 2, user->password);
+    }
     protobuf_put_time(out, 3, user->expires_s * 1000000000);
     put_statements(out, 4, json_list_at(user->role, "creation_statements"));
     put_statements(out, 5, json_list_at(user->role, "rollback_statements"));
@@ -128,7 +135,8 @@ static int create_user(struct database *database, struct new_user *user, struct 
     /* A user that existed already is somebody else's. */
     user->may_exist =
         rc == ERR_UPSTREAM ? !is_name_taken(err_text(err), user->name) && !undo(database, user) : call.was_sent;
-    statements_conceal_as_if_run(err, json_list_at(user->role, "creation_statements"), &values);
+    if (user->public_key == NULL)
+        statements_conceal_as_if_run(err, json_list_at(user->role, "creation_statements"), &values);
     return err_wrap(err, "cannot create the user in %s", database->name);
 }
 
@@ -147,6 +155,19 @@ static int set_password(struct database *database, const char *username, const c
     if (rc != OK)
         statements_conceal_as_if_run(err, statements, &(struct statement_values){username, password, 0});
     return rc;
+}
+
+int dbplugin_set_public_key(struct database *database, const char *username, const char *public_key,
+                            const json_t *statements, struct err *err)
+{
+    struct buf request = BUF_INIT;
+    protobuf_put_string(&request, 1, username);
+    size_t change = protobuf_begin(&request, 4);
+    protobuf_put_string(&request, 1, public_key);
+    put_statements(&request, 2, statements);
+    protobuf_end(&request, change);
+    protobuf_put_varint(&request, 5, CREDENTIAL_TYPE_RSA);
+    return send_request(database, "/dbplugin.v5.Database/UpdateUser", &request, err);
 }
 
 static int renew_user(struct database *database, const char *username, int64_t until_s, const json_t *statements,

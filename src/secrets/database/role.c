@@ -8,6 +8,7 @@
 #include "core/engine/record.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
+#include "secrets/database/key_pair.h"
 
 const struct field database_role_fields[] = {
     {"name", FIELD_STRING, "Name of the role."},
@@ -23,8 +24,9 @@ const struct field database_role_fields[] = {
     {"rollback_statements", FIELD_STRINGS, "SQL statements to run when creating a user has failed."},
     {"default_ttl", FIELD_DURATION, "Lease duration of a user; 0 for the mount's default."},
     {"max_ttl", FIELD_DURATION, "Maximum lifetime of a user, including renewals; 0 for the mount's maximum."},
-    {"credential_type", FIELD_STRING, "Type of credentials; only password is supported."},
-    {"credential_config", FIELD_KV, "password_policy: the password policy for generated passwords."},
+    {"credential_type", FIELD_STRING, "password (default), or rsa_private_key if the plugin offers it."},
+    {"credential_config", FIELD_KV,
+     "password_policy: the password policy for generated passwords. key_bits: 2048 (default), 3072 or 4096."},
     {0},
 };
 
@@ -109,9 +111,9 @@ int database_role_write(struct request *req)
     database_take_given(req, database_role_fields, role);
     if (json_str(role, "db_name", "")[0] == '\0')
         return fail(req, ERR_INVALID, "database name is required");
-    if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
-        return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
-    rc = check_object_owner(req, role);
+    rc = key_pair_check_role(req, role);
+    if (rc == OK)
+        rc = check_object_owner(req, role);
     if (rc == OK)
         rc = record_save(req, &role_records, capture(req, "name"), role);
     return event_if_ok(req, rc, event, "roles/", capture(req, "name"));

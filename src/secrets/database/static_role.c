@@ -8,6 +8,7 @@
 #include "core/engine/event_outcome.h"
 #include "core/engine/schedule.h"
 #include "core/engine/static_index.h"
+#include "secrets/database/key_pair.h"
 #include "secrets/database/rotate.h"
 
 const struct field database_static_fields[] = {
@@ -31,8 +32,9 @@ const struct field database_static_fields[] = {
      "How late a scheduled password change may still be made, at least 1h; default 0: without limit."},
     {"rotation_statements", FIELD_STRINGS,
      "SQL statements that change the password; default: the database's own command."},
-    {"credential_type", FIELD_STRING, "Type of credentials; only password is supported."},
-    {"credential_config", FIELD_KV, "password_policy: the password policy for generated passwords."},
+    {"credential_type", FIELD_STRING, "password (default), or rsa_private_key if the plugin offers it."},
+    {"credential_config", FIELD_KV,
+     "password_policy: the password policy for generated passwords. key_bits: 2048 (default), 3072 or 4096."},
     {0},
 };
 
@@ -119,9 +121,7 @@ static int take_given(struct request *req, json_t *role, bool is_new)
                     is_new && !field_given(req, "rotation_period")
                         ? "rotation_period is required to create static accounts"
                         : "rotation_period must be 5 seconds or more");
-    if (strcmp(json_str(role, "credential_type", ""), "password") != 0)
-        return fail(req, ERR_INVALID, "invalid credential_type \"%.32s\"", json_str(role, "credential_type", ""));
-    return OK;
+    return key_pair_check_role(req, role);
 }
 
 static bool changes(const struct request *req, const json_t *role, const char *field)
@@ -239,8 +239,9 @@ int database_static_creds(struct request *req)
         return rc;
     if (json_object_get(role, "password") == NULL)
         return fail(req, ERR_INVALID, "the password is not known until the role's first rotation");
+    const char *kind = key_pair_is_key(json_str(role, "password", "")) ? CREDENTIAL_RSA : "password";
     json_t *data = json_pack("{s:s, s:O, s:o}", "username",
-                             database_static_username(role, json_flag(role, "uses_alternate", false)), "password",
+                             database_static_username(role, json_flag(role, "uses_alternate", false)), kind,
                              json_object_get(role, "password"), "last_vault_rotation", time_text(role));
     if (schedule_is_on(role)) { /* a ttl of 0 would make clients poll without a pause */
         json_object_set_new(data, "ttl", json_integer(schedule_left_s(req, role)));

@@ -15,6 +15,7 @@
 #include "core/engine/schedule.h"
 #include "core/engine/settings.h"
 #include "core/engine/static_index.h"
+#include "secrets/database/key_pair.h"
 #include "secrets/database/rotate.h"
 
 #define RECHECK_S 60
@@ -135,7 +136,7 @@ static int connect_anew(struct request *req, struct change *change)
 static int choose_password(struct request *req, struct change *change)
 {
     struct buf password = BUF_INIT;
-    int rc = database_make_password(req, change->config, change->role, &password);
+    int rc = database_make_secret(req, change->config, change->role, &password);
     change->password = arena_strdup(&req->arena, buf_str(&password));
     buf_close(&password);
     return rc;
@@ -157,8 +158,10 @@ static int stage(struct request *req, void *arg)
 static int apply(struct request *req, void *arg)
 {
     struct change *change = arg;
-    int rc = database_set_password(req, &change->database, json_list_at(change->role, "rotation_statements"),
-                                   username_of(change), change->password);
+    const json_t *statements = json_list_at(change->role, "rotation_statements");
+    int rc = key_pair_is_key(change->password)
+                 ? key_pair_set(req, &change->database, statements, username_of(change), change->password)
+                 : database_set_password(req, &change->database, statements, username_of(change), change->password);
     if (!change->is_new)
         (void)failpoint("database.after_static_rotate");
     return rc;
@@ -168,6 +171,8 @@ static int try_new(struct request *req, void *arg)
 {
     struct change *change = arg;
     struct err err = {0};
+    if (key_pair_is_key(change->password))
+        return OK; /* plugins have no common setting for logging in with a key */
     int rc = database_try_password(&change->database, username_of(change), change->password, &err);
     return rc == OK ? OK
                     : fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot log in as %s to verify the password: %s",
@@ -181,7 +186,8 @@ static bool old_works(struct request *req, void *arg)
     struct err err = {0};
     bool is_current = change->is_alternate == json_flag(change->role, "uses_alternate", false);
     const char *password = json_str(change->role, is_current ? "password" : "previous_password", req->mount->uuid);
-    return database_try_password(&change->database, username_of(change), password, &err) == OK;
+    return !key_pair_is_key(password) &&
+           database_try_password(&change->database, username_of(change), password, &err) == OK;
 }
 
 /* Many users may log in only from their application's hosts. */
@@ -236,6 +242,16 @@ static int activate(struct request *req, void *arg)
     return event_if_ok(req, save_finished(req, change), "database/rotate", "rotate-role/", change->name);
 }
 
+/* Without a login to tell what a refusal has left, a key stays staged until the database accepts one. */
+static int run_steps(struct request *req, struct rotation_steps steps, struct change *change)
+{
+    if (key_pair_is_key(change->password)) {
+        steps.old_works = NULL;
+        steps.discard = NULL;
+    }
+    return rotation_run(req, &steps, change);
+}
+
 /* ---- Rotating ---- */
 
 /* It connects first, so that a database that is down leaves nothing to finish. */
@@ -247,7 +263,7 @@ static int attempt(struct request *req, struct change *change, bool resumes)
     int rc = resumes ? OK : choose_password(req, change);
     if (rc == OK)
         rc = connect_anew(req, change);
-    return rc == OK ? rotation_run(req, &steps, change) : rc;
+    return rc == OK ? run_steps(req, steps, change) : rc;
 }
 
 static bool is_alternate_next(const json_t *role)
@@ -373,7 +389,7 @@ static int set_first_password(struct request *req, struct change *change)
     if (rc == OK)
         rc = connect_anew(req, change);
     if (rc == OK)
-        rc = rotation_run(req, &steps, change);
+        rc = run_steps(req, steps, change);
     return event_if_failed(req, rc, "database/static-creds-create", "static-creds/", change->name);
 }
 

@@ -18,6 +18,7 @@ from lib.client import Client
 from lib.databases import PASSWORD, MariaDB, PostgreSQL
 from lib.moto import Moto
 from lib.node import Node
+from lib.plugin_programs import WITHOUT_OVERRIDE, install_read_only, sha256
 
 HERE = pathlib.Path(__file__).resolve().parent
 pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
@@ -174,3 +175,16 @@ def test_the_namespaces_of_a_team_are_made_with_all_that_is_in_them_and_removed(
     teams.do("destroy", "-auto-approve", "-no-color")
     assert contents(server.root) == before
     assert server.root.list("sys/namespaces").status == 404
+
+
+@pytest.mark.needs_root
+def test_a_mount_serves_while_its_plugin_is_upgraded_and_pinned(tofu_in: Callable[..., Tofu], nodes, tmp_path: pathlib.Path) -> None:
+    file = install_read_only("probe", tmp_path / "installed/probe")
+    node = nodes.node(config_extra=f'plugin_directory = "{file.parent}"\n', launcher=WITHOUT_OVERRIDE)
+    node.start()
+    tofu = tofu_in("plugins", sha256=sha256("probe"))
+    tofu.env |= {"VAULT_ADDR": node.address, "VAULT_TOKEN": node.ready().keys.root_token}
+    for release, pins, running in (("v1.0.0", 0, "v1.0.0"), ("v2.0.0", 0, "v1.0.0"), ("v2.0.0", 1, "v2.0.0")):
+        tofu.apply(release=release, pins=pins)
+        assert node.root.write("probe/args").ok(200).data["outcome"] == [running]
+        tofu.expect_no_change(release=release, pins=pins)

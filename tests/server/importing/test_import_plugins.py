@@ -60,3 +60,31 @@ def test_a_lease_of_a_plugin_is_revoked_and_its_records_and_tokens_work(nodes: A
         assert ldap_works(slapd, user.data)
         root.write("sys/leases/revoke", lease_id=user.lease_id).ok(204)
         assert not ldap_works(slapd, user.data)
+
+
+def test_the_check_fails_and_names_each_mount_whose_plugin_would_not_run(nodes: Any, tmp_path: pathlib.Path) -> None:
+    bao: Node = nodes.node(cls=Bao, config_extra=bao_directory(tmp_path / "plugins", "echo", "authorized-keys"))
+    bao.start()
+    register_at_bao(bao.ready(), "database", "keys", "authorized-keys")
+    bao.root.write("sys/mounts/db", type="database").ok(204)
+    bao.root.write("db/config/a", plugin_name="keys", folder="/nonexistent").ok()
+    for name in ("echo", "old"):
+        register_at_bao(bao, "secret", name, "echo")
+        bao.root.write(f"sys/mounts/{name}", type=name).ok(204)
+    for namespace in ("trusted", "other"):
+        bao.root.write(f"sys/namespaces/{namespace}").ok()
+        bao.root.within(namespace).write("sys/mounts/echo", type="echo").ok(204)
+    (tmp_path / "old.snap").write_bytes(bao.root.read("sys/storage/raft/snapshot").ok(200).raw)
+
+    coffer: Node = nodes.node(config_extra=stanza("secret", "echo", "echo") + stanza("secret", "old", "echo", args=["legacy"])
+                              + stanza("database", "keys", "authorized-keys", sha256="0" * 64)
+                              + 'namespace "trusted/" { trusted_plugins = ["echo"] }\n')
+    coffer.start()
+    arguments = ("-unseal-key", bao.keys.shares[0], tmp_path / "old.snap")
+    done = coffer.ready().cli("operator", "import", "-check", "-format=json", *arguments, token=coffer.keys.root_token)
+    assert done.returncode == 2, done.stderr
+    failed = {row["path"]: row["reason"] for row in json.loads(done.stdout)["failed_plugins"]}
+    assert failed.keys() == {"old/", "other/echo/", "db/config/a"}
+    assert "#old-plugins" in failed["old/"] and "trusted_plugins" in failed["other/echo/"] and "checksums" in failed["db/config/a"]
+    done = coffer.cli("operator", "import", *arguments, token=coffer.keys.root_token)
+    assert done.returncode == 0 and "Plugins that do not run" in done.stdout

@@ -9,15 +9,13 @@ import pytest
 
 from lib.client import Answer, Client
 from lib.node import Node
-from lib.plugin_programs import install, sha256
+from lib.plugin_programs import WITHOUT_OVERRIDE, install, sha256
 from lib.probe import Probe
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
 CATALOG = "sys/plugins/catalog"
 SCRIPT = b"#!/bin/sh\n"
-# Root then obeys the modes of files, like any other user.
-WITHOUT_OVERRIDE = ["setpriv", "--bounding-set=-dac_override"]
 
 
 @pytest.fixture(scope="module")
@@ -117,7 +115,8 @@ def test_the_file_is_checked_at_every_start(root: Client, directory: pathlib.Pat
     pid = probe.pid()
     (directory / "probe").chmod(0o755)
     try:
-        root.write("sys/plugins/reload/backend", plugin=unique).ok(200)
+        root.write("sys/plugins/reload/backend", plugin=unique).refused(400, "can write to")
+        probe.ask("crash").refused(503)
         probe.ask("pid").refused(503, "can write to")
     finally:
         (directory / "probe").chmod(0o555)
@@ -173,6 +172,7 @@ def test_the_commands_register_show_reload_and_deregister(server: Node, unique: 
     ('"secret" "a/b"', "", "its name must be"),
     ('"secret" "a"', "netwrok = false", "a plugin has no such setting"),
     ('"secret" "a"', 'network = "false"', "it must be true or false"),
+    ('"secret" "a"', "max_concurrent_requests = 0", "from 1 to 128"),
     ('"secret" "a"', "ports = [70000]", "from 1 to 65535"),
     ('"secret" "a"', 'read_paths = ["etc"]', "not an absolute path"),
     ('"secret" "a"', "confine = false\nports = [1]", "cannot be enforced"),

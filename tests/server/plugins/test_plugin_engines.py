@@ -8,6 +8,7 @@ import json
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from plugins.recipes.run import RECIPES
 
 from lib.events import Subscriber, metadata
 from lib.plugin_mounts import SECOND, children, metric
@@ -78,17 +79,35 @@ def test_a_well_known_type_that_is_not_installed_says_where_to_get_it(root: Clie
     assert root.write("sys/mounts/other", type="other").refused(400).errors == ["plugin not found in the catalog: other"]
 
 
+def test_each_type_that_has_a_recipe_is_refused_with_a_link_to_it(root: Client, unique: str) -> None:
+    root.write(f"sys/mounts/{unique}", type="database").ok(204)
+    paths = {"secret": f"sys/mounts/{unique}-new", "auth": f"sys/auth/{unique}", "database": f"{unique}/config/db"}
+    assert {"auth-okta", "database-mssql"} <= RECIPES.keys()
+    for recipe in RECIPES.values():
+        root.write(paths[recipe.kind], type=recipe.name, plugin_name=recipe.name).refused(400, "docs/plugins.md#building-a-plugin")
+
+
 def test_a_plugin_that_cannot_be_set_up_leaves_no_mount(root: Client) -> None:
     root.write("sys/mounts/wrong", type="no-engine").refused(400, "is not a secrets engine")
     assert "wrong/" not in root.read("sys/mounts").ok(200).data
 
 
-def test_a_mount_that_its_plugin_refuses_says_why_to_those_who_may_use_it_until_it_is_tuned_back(
-        root: Client, at: str, policy_token: Callable[..., Client]) -> None:
-    root.write(f"sys/mounts/{at}/tune", options={"refuse": "a bad option"}).ok(204)
+def test_options_that_the_plugin_refuses_are_not_stored(root: Client, at: str) -> None:
+    root.write(f"{at}/x").ok(204)
+    root.write(f"sys/mounts/{at}/tune", options={"refuse": "a bad option"}).refused(400, "a bad option")
+    assert len(seen(root, at, "update")) == 1 and not root.read(f"sys/mounts/{at}").data["options"]
+
+
+def test_a_mount_that_its_plugin_refuses_says_why_to_those_who_may_use_it_until_it_is_tuned_back(nodes: Any) -> None:
+    node, at = nodes.released("a63f8f64", config_extra=stanza("secret", "scripted", "scripted")), "refused"
+    for path in (at, "keeps-it-running"):
+        node.root.write(f"sys/mounts/{path}", type="scripted").ok(204)
+    node.root.write(f"sys/mounts/{at}/tune", options={"refuse": "a bad option"}).ok(204)
+    node.upgrade()
+    root = node.root
     root.read(f"{at}/x").refused(503, "a bad option")
     root.write("keeps-it-running/x").ok(204)
-    other = policy_token('path "other" { capabilities = ["read"] }')
+    other = node.client(root.write("auth/token/create", policies=["default"]).ok(200).auth["client_token"])
     assert other.read(f"{at}/", help=1).refused(503).errors == ["the plugin of this mount is not available"]
     root.write(f"sys/mounts/{at}/tune", options={"refuse": ""}).ok(204)
     wait_for("it is set up again", lambda: root.write(f"{at}/x").status == 204)

@@ -159,7 +159,7 @@ def test_a_plugin_that_hangs_or_freezes_is_replaced_while_others_answer(nodes) -
                  pool.submit(lambda: [node.root.write("sys/mounts/silent", type="silent")])]
         wait_for("all are answered", lambda: bystander.pid() == other and all(wait.done() for wait in waits), timeout=30, every=0.2)
     for answer in waits[0].result() + waits[1].result():
-        answer.refused(503, "did not answer within")
+        assert "last words" not in answer.refused(503, "did not answer within").errors[0]
     assert "did not get ready in time" in waits[2].result()[0].errors[0]
     wait_for("both are killed", lambda: children(node) == {other})
     assert metric(node, "timeouts_total", "probe") == 3 and metric(node, "processes", "probe") == 0

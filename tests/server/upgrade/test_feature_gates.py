@@ -74,4 +74,6 @@ def test_new_aws_and_database_fields_are_refused_beside_an_a63f8f64_member(nodes
     for path, body, fields in CREDENTIAL_FIELDS:
         for name, value in fields.items():
             assert name in cluster.root.write(path, **body, **{name: value}).refused(400, "runs an older version").errors[0]
+    cluster.root.write("database/roles/r", db_name="d", credential_type="rsa_private_key").refused(400, "runs an older version")
+    cluster.root.write("sys/plugins/pins/secret/a", version="v1.0.0").refused(400, "runs an older version")
     cluster.root.write("aws/roles/r", **SESSION, revoke_sessions=False, source_identity="").ok(204)

@@ -67,15 +67,27 @@ int autopilot_load(struct core *core, uint64_t epoch, struct err *err)
     return request_run_internal(core, epoch, tell, NULL, err);
 }
 
+bool autopilot_is_healthy(const struct cluster_member *member, const struct cluster_member *members, int n)
+{
+    bool is_leader_degraded = false;
+    for (int i = 0; i < n; i++)
+        is_leader_degraded |= members[i].leader && members[i].degraded;
+    return member->stable_for_ms >= 0 && (!member->degraded || member->non_leader || is_leader_degraded);
+}
+
+/* A degraded voter still votes, so it lowers the tolerance only if too few others could lead. */
 struct autopilot_health autopilot_judge(const struct cluster_member *members, int n)
 {
-    int n_voters = 0, n_healthy_voters = 0, n_healthy = 0;
+    int n_voters = 0, n_stable_voters = 0, n_healthy_voters = 0, n_healthy = 0;
     for (int i = 0; i < n; i++) {
-        bool is_well = members[i].stable_for_ms >= 0;
-        n_healthy += is_well;
+        bool is_healthy = autopilot_is_healthy(&members[i], members, n);
+        n_healthy += is_healthy;
         n_voters += members[i].voter;
-        n_healthy_voters += members[i].voter && is_well;
+        n_stable_voters += members[i].voter && members[i].stable_for_ms >= 0;
+        n_healthy_voters += members[i].voter && is_healthy;
     }
-    int tolerance = n_healthy_voters - (n_voters / 2 + 1);
+    int tolerance = n_stable_voters - (n_voters / 2 + 1);
+    if (tolerance > n_healthy_voters - 1)
+        tolerance = n_healthy_voters - 1;
     return (struct autopilot_health){n_healthy == n, tolerance > 0 ? tolerance : 0};
 }

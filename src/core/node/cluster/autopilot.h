@@ -24,5 +24,7 @@ struct autopilot_health {
     int failure_tolerance;
 };
 struct autopilot_health autopilot_judge(const struct cluster_member *members, int n);
+/* Whether one of the members keeps up, and could serve what the leader serves. */
+bool autopilot_is_healthy(const struct cluster_member *member, const struct cluster_member *members, int n);
 
 #endif

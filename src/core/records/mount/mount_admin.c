@@ -268,5 +268,7 @@ int mount_tune(struct request *req, const struct mount *mount, const json_t *par
         rc = mount_tune_options(req, mount, json_map_at(params, "options"), row);
     if (rc == OK)
         rc = mount_read_settings(req, params, row, false);
-    return rc == OK ? mount_row_replace(req, mount->path, row) : rc;
+    if (rc == OK)
+        rc = mount_row_replace(req, mount->path, row);
+    return rc == OK && mount->plugin != NULL ? mount_switch_plugin(req, mount, row) : rc;
 }

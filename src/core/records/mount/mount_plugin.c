@@ -10,6 +10,7 @@
 #include "core/context/core.h"
 #include "core/engine/external.h"
 #include "core/engine/internal.h"
+#include "core/engine/plugin_lookup.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/request/request_run.h"
 
@@ -67,6 +68,12 @@ static int take_back(struct request *req, const struct mount *mount, int rc)
     return fail(req, rc == ERR_UNAVAILABLE ? ERR_INVALID : rc, "%s", err_text(&why));
 }
 
+static void warn_of_nodes(struct request *req, const struct mount *mount)
+{
+    plugin_warn_of_nodes(req, mount_is_auth(mount) ? PLUGIN_AUTH : PLUGIN_SECRET, mount->type,
+                         json_str(mount->plugin, "version", ""));
+}
+
 /* A plugin uses its storage as it starts, so the row is committed first. */
 int mount_start_plugin(struct request *req, const json_t *row)
 {
@@ -81,6 +88,8 @@ int mount_start_plugin(struct request *req, const json_t *row)
     req->mount = &mount;
     rc = mount.engine->external->start(req);
     req->mount = was;
+    if (rc == OK)
+        warn_of_nodes(req, &mount);
     return rc == OK ? OK : take_back(req, &mount, rc);
 }
 
@@ -98,6 +107,37 @@ int mount_tune_plugin(struct request *req, const struct mount *mount, const char
         return fail(req, ERR_INVALID, "%s runs a built-in engine, whose records a plugin cannot read", mount->path);
     json_object_set_new(json_map_at(row, "plugin"), "version", json_string(entry.version));
     return OK;
+}
+
+static bool needs_restart(const struct mount *before, const struct mount *after)
+{
+    bool has_options = json_object_size(before->options) + json_object_size(after->options) > 0;
+    return !json_equal(before->plugin, after->plugin) || (has_options && !json_equal(before->options, after->options));
+}
+
+static int try_out(struct request *req, const struct mount *mount)
+{
+    const struct mount *was = req->mount;
+    req->mount = mount;
+    int rc = mount->engine->external->try_out(req);
+    req->mount = was;
+    return rc == ERR_UNAVAILABLE ? (req->err.code = ERR_INVALID) : rc;
+}
+
+int mount_switch_plugin(struct request *req, const struct mount *mount, const json_t *row)
+{
+    struct mount tuned;
+    mount_parse(req, row, &tuned);
+    if (tuned.engine == NULL || !needs_restart(mount, &tuned))
+        return OK;
+    int rc = request_waits_outside(req);
+    if (rc == OK)
+        rc = try_out(req, &tuned);
+    if (rc == OK)
+        rc = request_commit(req);
+    if (rc == OK)
+        warn_of_nodes(req, &tuned);
+    return rc;
 }
 
 void mount_describe_plugin(const struct mount *mount, json_t *info)

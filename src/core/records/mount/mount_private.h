@@ -59,6 +59,8 @@ int mount_choose_plugin(struct request *req, enum engine_kind kind, const char *
 int mount_start_plugin(struct request *req, const json_t *row) MUST_CHECK;
 /* Sets the version that the mount runs; NULL: it stays. ERR_INVALID. */
 int mount_tune_plugin(struct request *req, const struct mount *mount, const char *version, json_t *row) MUST_CHECK;
+/* The last step of a tune: if the row has another version or options, commits it only after a trial with them. */
+int mount_switch_plugin(struct request *req, const struct mount *mount, const json_t *row) MUST_CHECK;
 void mount_describe_plugin(const struct mount *mount, json_t *info);
 
 /* mount_disable.c: revokes what a tainted mount has given out, wipes its storage and forgets it. */

@@ -11,6 +11,9 @@
 
 #define DIR "/core/plugin-catalog/"
 
+enum entry_list { REGISTERED, DEREGISTERED, ENTRY_LISTS };
+static const char *const entry_lists[ENTRY_LISTS] = {"versions", "deregistered"};
+
 static const char *path_of(struct request *req, enum plugin_type type, const char *name)
 {
     return arena_join(&req->arena, DIR, plugin_type_names[type], "/", name, NULL);
@@ -44,17 +47,49 @@ json_t *catalog_record(enum plugin_type type, const char *name, const json_t *en
                                strings_of(json_list_at(entry, "env"), true)));
 }
 
-/* A new reference to an array, which is empty for a name that no entry can have. */
-static int read_versions(struct request *req, enum plugin_type type, const char *name, json_t **ret_versions)
+/* An object that the request owns; it is empty for a name that no entry can have. */
+static int load(struct request *req, enum plugin_type type, const char *name, json_t **ret_stored)
 {
     json_t *stored = NULL;
     int rc = txn_get(req->txn, path_of(req, type, name), &stored);
     if (rc != OK && rc != ERR_NOTFOUND && rc != ERR_INVALID)
         return store_failed(req, rc);
-    json_t *versions = json_list_at(stored, "versions");
-    *ret_versions = versions != NULL ? json_incref(versions) : json_array();
+    request_own(req, *ret_stored = json_is_object(stored) ? json_incref(stored) : json_object());
     json_decref(stored);
     return OK;
+}
+
+int catalog_names(struct request *req, enum plugin_type type, json_t **ret_names)
+{
+    int rc = txn_list(req->txn, path_of(req, type, ""), NULL, 0, ret_names);
+    if (rc != OK)
+        return store_failed(req, rc);
+    request_own(req, *ret_names);
+    return OK;
+}
+
+int catalog_get_pin(struct request *req, enum plugin_type type, const char *name, const char **ret_version)
+{
+    json_t *stored = NULL;
+    int rc = load(req, type, name, &stored);
+    *ret_version = json_str(stored, "pin", "");
+    return rc;
+}
+
+int catalog_find_entry(struct request *req, enum plugin_type type, const char *name, const char *version,
+                       struct plugin_spec *ret_spec)
+{
+    json_t *stored = NULL, *records = json_array();
+    request_own(req, records);
+    int rc = load(req, type, name, &stored);
+    for (size_t i = 0; rc == OK && i < ENTRY_LISTS; i++) {
+        const json_t *entries = json_list_at(stored, entry_lists[i]);
+        for (size_t k = 0; k < json_array_size(entries); k++)
+            json_array_append_new(records, catalog_record(type, name, json_array_get(entries, k)));
+        if (plugin_choose(records, type, name, version, ret_spec))
+            return OK;
+    }
+    return rc == OK ? ERR_NOTFOUND : rc;
 }
 
 static bool is_declared(enum plugin_type type, const char *name, const char *version)
@@ -65,26 +100,23 @@ static bool is_declared(enum plugin_type type, const char *name, const char *ver
 
 static int add_registered(struct request *req, enum plugin_type type, const char *name, json_t *records)
 {
-    json_t *versions = NULL;
-    int rc = read_versions(req, type, name, &versions);
+    json_t *stored = NULL;
+    int rc = load(req, type, name, &stored);
+    const json_t *versions = json_list_at(stored, entry_lists[REGISTERED]);
     for (size_t i = 0; i < json_array_size(versions); i++) {
         const json_t *entry = json_array_get(versions, i);
         if (!is_declared(type, name, json_str(entry, "version", "")))
             json_array_append_new(records, catalog_record(type, name, entry));
     }
-    json_decref(versions);
     return rc;
 }
 
 static int add_all_registered(struct request *req, enum plugin_type type, json_t *records)
 {
     json_t *names = NULL;
-    int rc = txn_list(req->txn, path_of(req, type, ""), NULL, 0, &names);
-    if (rc != OK)
-        return store_failed(req, rc);
+    int rc = catalog_names(req, type, &names);
     for (size_t i = 0; rc == OK && i < json_array_size(names); i++)
         rc = add_registered(req, type, json_string_value(json_array_get(names, i)), records);
-    json_decref(names);
     return rc;
 }
 
@@ -114,33 +146,60 @@ int catalog_list(struct request *req, enum plugin_type type, const char *name, j
 
 /* ---- Writing ---- */
 
-/* Removes the entry of that version, and adds `entry` unless it is NULL. */
-static int replace(struct request *req, struct plugin_spec spec, json_t *entry)
+static int save(struct request *req, enum plugin_type type, const char *name, json_t *stored)
 {
-    const char *path = path_of(req, spec.type, spec.name);
-    json_t *versions = NULL;
-    int rc = read_versions(req, spec.type, spec.name, &versions);
-    if (rc != OK)
-        return rc;
-    for (size_t i = json_array_size(versions); i-- > 0;)
-        if (strcmp(json_str(json_array_get(versions, i), "version", ""), spec.version) == 0)
-            json_array_remove(versions, i);
-    if (entry != NULL)
-        json_array_append(versions, entry);
-    json_t *stored = json_pack("{s:o}", "versions", versions);
-    rc = json_array_size(versions) > 0 ? txn_put(req->txn, path, stored) : txn_delete(req->txn, path);
-    json_decref(stored);
+    const char *path = path_of(req, type, name);
+    for (size_t i = 0; i < ENTRY_LISTS; i++)
+        if (json_array_size(json_list_at(stored, entry_lists[i])) == 0)
+            json_object_del(stored, entry_lists[i]);
+    int rc = json_object_size(stored) > 0 ? txn_put(req->txn, path, stored) : txn_delete(req->txn, path);
     return rc == OK ? OK : store_failed(req, rc);
+}
+
+/* A new array. */
+static json_t *without_version(const json_t *entries, const char *version)
+{
+    json_t *others = json_array();
+    for (size_t i = 0; i < json_array_size(entries); i++)
+        if (strcmp(json_str(json_array_get(entries, i), "version", ""), version) != 0)
+            json_array_append(others, json_array_get(entries, i));
+    return others;
+}
+
+/* Afterwards the entry of that version is in this list alone; with ENTRY_LISTS, in none. */
+static int move_entry(struct request *req, struct plugin_spec spec, enum entry_list to)
+{
+    json_t *stored = NULL;
+    int rc = load(req, spec.type, spec.name, &stored);
+    for (enum entry_list list = 0; rc == OK && list < ENTRY_LISTS; list++) {
+        json_t *entries = without_version(json_list_at(stored, entry_lists[list]), spec.version);
+        if (list == to)
+            json_array_append(entries, spec.record);
+        json_object_set_new(stored, entry_lists[list], entries);
+    }
+    return rc == OK ? save(req, spec.type, spec.name, stored) : rc;
 }
 
 int catalog_put(struct request *req, struct plugin_spec spec)
 {
-    return replace(req, spec, spec.record);
+    return move_entry(req, spec, REGISTERED);
 }
 
-int catalog_delete(struct request *req, struct plugin_spec spec)
+int catalog_delete(struct request *req, struct plugin_spec spec, bool is_in_use)
 {
-    return replace(req, spec, NULL);
+    return move_entry(req, spec, is_in_use ? DEREGISTERED : ENTRY_LISTS);
+}
+
+int catalog_set_pin(struct request *req, enum plugin_type type, const char *name, const char *version)
+{
+    json_t *stored = NULL;
+    int rc = load(req, type, name, &stored);
+    if (rc != OK)
+        return rc;
+    json_object_del(stored, "pin");
+    if (version[0] != '\0')
+        json_object_set_new(stored, "pin", json_string(version));
+    return save(req, type, name, stored);
 }
 
 /* ---- For engines ---- */
@@ -154,6 +213,32 @@ int plugin_lookup(struct request *req, enum plugin_type type, const char *name, 
         return rc;
     request_own(req, records);
     return plugin_choose(records, type, name, version, ret_spec) ? OK : ERR_NOTFOUND;
+}
+
+int plugin_resolve(struct request *req, enum plugin_type type, const char *name, const char *version,
+                   struct plugin_spec *ret_spec)
+{
+    const char *pin;
+    int rc = catalog_get_pin(req, type, name, &pin);
+    const char *wanted = pin[0] != '\0' ? pin : version;
+    if (rc == OK)
+        rc = plugin_lookup(req, type, name, wanted, ret_spec);
+    if (rc == ERR_NOTFOUND)
+        rc = catalog_find_entry(req, type, name, wanted, ret_spec);
+    return rc == ERR_NOTFOUND && plugin_choose_successor(type, name, wanted, ret_spec) ? OK : rc;
+}
+
+int plugin_select(struct request *req, enum plugin_type type, const char *name, const char *version,
+                  struct plugin_spec *ret_spec)
+{
+    const char *pin;
+    int rc = catalog_get_pin(req, type, name, &pin);
+    if (rc == OK)
+        rc = plugin_lookup(req, type, name, version[0] != '\0' ? version : pin, ret_spec);
+    if (rc == OK && pin[0] != '\0' && strcmp(ret_spec->version, pin) != 0)
+        return fail(req, ERR_INVALID, "cannot choose %s of the plugin \"%s\": it is pinned to %s", ret_spec->version,
+                    name, pin);
+    return rc;
 }
 
 struct plugin_user plugin_user_of(struct request *req, struct plugin_spec spec)

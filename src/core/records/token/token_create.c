@@ -386,6 +386,7 @@ static int renew_within_limits(struct request *req, const struct token *token, s
     const struct mount *mount = req->mount;
     if (mount->plugin == NULL && strcmp(mount->type, "token") != 0)
         renewal->login_cidrs = json_null(); /* token_params_limits() replaces it */
+    renewal->token = token;
     int rc = mount->engine->renew(req, token->internal, renewal);
     if (rc == OK && json_is_null(renewal->login_cidrs))
         return fail(req, ERR_INTERNAL, "the auth method did not apply the limits of the token's role");

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* well_known.h — where to get the types that Vault or OpenBao has built in, and Coffer has not. */
+#ifndef COFFER_PLUGIN_WELL_KNOWN_H
+#define COFFER_PLUGIN_WELL_KNOWN_H
+
+#include "plugin/spec.h"
+
+#define WELL_KNOWN_RECIPES "docs/plugins.md#building-a-plugin"
+
+/* The repository of the plugin; NULL for any other name. */
+const char *well_known_source(enum plugin_type type, const char *name);
+
+#endif
