@@ -6,7 +6,7 @@ install(TARGETS coffer RUNTIME DESTINATION bin)
 install(PROGRAMS deploy/package/set-up deploy/package/make-certificate DESTINATION libexec/coffer)
 install(FILES deploy/package/coffer.hcl DESTINATION libexec/coffer)
 install(FILES deploy/coffer.hcl.example DESTINATION share/doc/coffer RENAME coffer.hcl)
-install(FILES README.md docs/deploying.md docs/configuration.md docs/unsealing.md docs/metrics.md DESTINATION share/doc/coffer)
+install(FILES README.md docs/operating/deploying.md docs/operating/configuration.md docs/operating/unsealing.md docs/operating/metrics.md DESTINATION share/doc/coffer)
 install(FILES LICENSE DESTINATION share/doc/coffer RENAME copyright)
 if(COFFER_PORTABLE) # written by deploy/release/build.sh
     install(FILES ${CMAKE_BINARY_DIR}/THIRD-PARTY-NOTICES DESTINATION share/doc/coffer)

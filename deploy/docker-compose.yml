@@ -6,7 +6,7 @@
 #   docker-compose -f deploy/docker-compose.yml run --rm cli kv list secret  any command
 #
 # From outside: https://127.0.0.1:8200 (the load balancer), http://127.0.0.1:9090 (Prometheus); COFFER_PORT and
-# PROMETHEUS_PORT choose others. docs/docker-compose.md says more.
+# PROMETHEUS_PORT choose others. docs/operating/docker-compose.md says more.
 
 x-build: &build
   context: ..

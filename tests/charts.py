@@ -81,7 +81,7 @@ class ApiServer:
 
 
 def make_secrets(folder: pathlib.Path) -> dict[str, pathlib.Path]:
-    """As docs/kubernetes.md has them made."""
+    """As docs/operating/kubernetes.md has them made."""
     tls, unseal = folder / "coffer-tls", folder / "coffer-unseal"
     tls.mkdir()
     unseal.mkdir()

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # A release's packages, installed by apt in bare systems of Debian 12 and 13, where there is no compiler. README.md and
-# docs/deploying.md promise what is checked here.
+# docs/operating/deploying.md promise what is checked here.
 #
 #   sh tests/packages.sh DIR                the packages in DIR, which deploy/release.sh has made
 #   sh tests/packages.sh DIR trixie         in one release of Debian

@@ -276,7 +276,7 @@ chaos_lacks() {
     fi
 }
 
-# A short form of what docs/reliability.md records.
+# A short form of what docs/developing/reliability.md records.
 chaos_once() {
     COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" tests/cluster/chaos/run.py \
         --seconds "$CHAOS_SECONDS" --longest 6 --seed "$CHAOS_SEED"

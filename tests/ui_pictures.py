@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the pictures of docs/user-interface.md, each light and dark, with the newest build and the data of lib/example.py:
+"""Makes the pictures of docs/using/user-interface.md, each light and dark, with the newest build and the data of lib/example.py:
 
     build/venv/bin/python tests/ui_pictures.py [FOLDER]
 """
@@ -18,7 +18,7 @@ from lib.browser import Browser
 from lib.certs import Authority
 from lib.node import Coffer
 
-FOLDER = settings.TOP / "docs/user-interface"
+FOLDER = settings.TOP / "docs/using/user-interface"
 WIDE, PHONE = (1100, 700), (390, 700)
 QUALITY = 60
 

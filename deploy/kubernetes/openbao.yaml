@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Coffer by the Helm chart of OpenBao: three nodes with TLS that unseal themselves. docs/kubernetes.md says what they need.
+# Coffer by the Helm chart of OpenBao: three nodes with TLS that unseal themselves. docs/operating/kubernetes.md says what they need.
 #
 #   helm install coffer openbao/openbao -f deploy/kubernetes/openbao.yaml
 fullnameOverride: coffer

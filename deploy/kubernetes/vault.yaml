@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Coffer by the Helm chart of Vault: three nodes with TLS that unseal themselves. docs/kubernetes.md says what they need.
+# Coffer by the Helm chart of Vault: three nodes with TLS that unseal themselves. docs/operating/kubernetes.md says what they need.
 #
 #   helm install coffer hashicorp/vault -f deploy/kubernetes/vault.yaml
 fullnameOverride: coffer

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # An NLB and an ALB in front of Coffer's nodes; take one of them. The nodes have request_forwarding = true and
-# drain_time = "15s". docs/load-balancers.md says which settings of their listeners belong to each, and what the
+# drain_time = "15s". docs/operating/load-balancers.md says which settings of their listeners belong to each, and what the
 # numbers mean.
 
 variable "vpc_id" {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What to look at (records), and what to be woken for (alerts). docs/metrics.md says what the numbers mean.
+# What to look at (records), and what to be woken for (alerts). docs/operating/metrics.md says what the numbers mean.
 groups:
   - name: coffer
     rules:

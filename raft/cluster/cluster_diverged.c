@@ -14,7 +14,7 @@
 #define PATH_SIZE 4200
 #define ADVICE                                                                                                         \
     "This node may have the only copy of acknowledged writes: keep its data directory. Were other nodes restored "     \
-    "from older copies? To choose a history, see \"Two histories\" in docs/recovery.md"
+    "from older copies? To choose a history, see \"Two histories\" in docs/operating/recovery.md"
 
 static void mark_path(const struct cluster *cluster, char ret[PATH_SIZE])
 {

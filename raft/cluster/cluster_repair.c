@@ -27,7 +27,7 @@
 
 #define ADVICE_ALONE                                                                                                   \
     "Keep the data directory: it has the writes since the last snapshot. \"coffer operator salvage\" saves its sound " \
-    "records: see docs/recovery.md"
+    "records: see docs/operating/recovery.md"
 
 bool cluster_is_damaged(struct cluster *cluster)
 {

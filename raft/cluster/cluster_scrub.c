@@ -57,7 +57,7 @@ bool cluster_files_verify(struct cluster *cluster)
     if (are_replaced && !were_replaced)
         log_error("raft", CLUSTER_FILES_REPLACED
                   ", so it acknowledges no writes. A restart loses what the files now at that path lack. Move the "
-                  "original files back, or save a snapshot first: see docs/recovery.md");
+                  "original files back, or save a snapshot first: see docs/operating/recovery.md");
     else if (were_replaced && !are_replaced)
         log_info("raft", "the files of the data directory are back in place");
     return !are_replaced;

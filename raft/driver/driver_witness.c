@@ -49,7 +49,7 @@ static bool objects(struct driver *driver, const struct peer *voter, uint64_t ca
     if (has_more(driver, voter, last))
         snprintf(why, sizeof why,
                  "it lacks acknowledged writes that %s has, up to entry %llu. If that node is never elected, see "
-                 "\"Copies of disks\" in docs/recovery.md",
+                 "\"Copies of disks\" in docs/operating/recovery.md",
                  driver_name_of(driver, voter->id, &member), (unsigned long long)voter->committed.index);
     else if (voter->id != candidate && is_awaited(driver, voter))
         snprintf(why, sizeof why, "this node has just started, and has not heard from %s yet",

@@ -31,7 +31,7 @@ struct settings {
 static const struct config_key config_keys[] = {
     {"api_addr", KEY_PLACE, CONFIG(api_addr), config_check_url, "the address of the first `tcp` listener",
      "URL at which clients and other nodes reach this node. It must be different on each node. It may contain a "
-     "[template](../configuration.md#addresses-from-templates)."},
+     "[template](../operating/configuration.md#addresses-from-templates)."},
     {"cluster_addr", KEY_PLACE, CONFIG(cluster_addr), config_check_url, "`api_addr` with the next port",
      "URL at which the other nodes reach this node's Raft port. Only its host and port are used. It may contain a "
      "template."},
@@ -48,7 +48,7 @@ static const struct config_key config_keys[] = {
     {"log_rotate_max_files", KEY_GIVEN, CONFIG(log_rotates), NULL, NULL, NULL},
     {"disable_mlock", KEY_BOOL, CONFIG(disable_mlock), NULL, "`false`",
      "Do not lock memory that holds secrets. Turn swap off if you set this."},
-    {"ui", KEY_BOOL, CONFIG(ui), NULL, "`false`", "Serve the [web UI](../user-interface.md) at `/ui/`."},
+    {"ui", KEY_BOOL, CONFIG(ui), NULL, "`false`", "Serve the [web UI](../using/user-interface.md) at `/ui/`."},
     {"default_lease_ttl", KEY_SECONDS, CONFIG(default_lease_ttl_s), NULL, "`768h`",
      "Lifetime of tokens and leases if neither the request, the role nor the mount sets one."},
     {"max_lease_ttl", KEY_SECONDS, CONFIG(max_lease_ttl_s), NULL, "`768h`",
@@ -56,27 +56,27 @@ static const struct config_key config_keys[] = {
     {"default_max_request_duration", KEY_SECONDS, CONFIG(max_request_duration_s), NULL, "`90s`",
      "`max_request_duration` of listeners that do not set it."},
     {"request_forwarding", KEY_BOOL, CONFIG(request_forwarding), NULL, "`false`",
-     "Whether a standby [forwards requests](../load-balancers.md) to the active node instead of redirecting clients "
+     "Whether a standby [forwards requests](../operating/load-balancers.md) to the active node instead of redirecting clients "
      "there."},
     {"unseal_with_recovery_keys", KEY_BOOL, CONFIG(unseal_with_recovery_keys), NULL, "`false`",
      "Let the shares of the recovery key [unseal the cluster without its "
-     "seal](../seals.md#unsealing-with-the-recovery-keys). "
+     "seal](../operating/seals.md#unsealing-with-the-recovery-keys). "
      "Their holders can then decrypt its data and snapshots."},
     {"enable_multiseal", KEY_OTHER, 0, NULL, NULL, NULL}, /* Vault asks for it; several seal stanzas are enough here */
     {"allow_audit_log_prefixing", KEY_BOOL, CONFIG(allow_audit_log_prefixing), NULL, "`false`",
      "Allow audit devices with the option `prefix`."},
     {"raw_storage_endpoint", KEY_BOOL, CONFIG(raw_storage_endpoint), NULL, "`false`",
-     "Enable `sys/raw`, which [shows stored records](../sys.md#reading-raw-storage)."},
+     "Enable `sys/raw`, which [shows stored records](../using/sys.md#reading-raw-storage)."},
     {"enable_response_header_hostname", KEY_BOOL, CONFIG(enable_response_header_hostname), NULL, "`false`",
      "Add the header `X-Vault-Hostname` to responses."},
     {"enable_response_header_raft_node_id", KEY_BOOL, CONFIG(enable_response_header_raft_node_id), NULL, "`false`",
      "Add the header `X-Vault-Raft-Node-ID` to responses."},
     {"drain_time", KEY_SECONDS, CONFIG(drain_s), NULL, "`0`",
      "How long a node reports in health checks that it is about to step down or stop, while it still [serves "
-     "requests](../load-balancers.md#draining). At most `60s`."},
+     "requests](../operating/load-balancers.md#draining). At most `60s`."},
     {"plugin_directory", KEY_TEXT, CONFIG(plugin_directory), NULL, NULL,
      "Directory of the plugins' files. Without it, no plugin can be [registered through the "
-     "API](../plugin-confinement.md#the-catalog)."},
+     "API](../operating/plugin-confinement.md#the-catalog)."},
     {"plugin_tmpdir", KEY_TEXT, CONFIG(plugin_tmpdir), NULL, "`$RUNTIME_DIRECTORY`, `$TMPDIR`, `/tmp` or `/dev/shm`",
      "Where each process of a plugin gets a directory for its sockets."},
     {"plugin_max_processes", KEY_COUNT, CONFIG(plugin_max_processes), NULL, "`64`",
@@ -120,42 +120,42 @@ const struct config_block config_blocks[] = {
      config_join_keys},
     {"listener", config_read_listener, "listener \"tcp\"",
      "An address on which the node serves clients. There may be several. `unix` listens on a [Unix "
-     "socket](../configuration.md#unix-sockets).",
+     "socket](../operating/configuration.md#unix-sockets).",
      config_listener_keys},
     {"seal", config_read_seal, "seal \"static\"",
-     "[Unseals the node](../unsealing.md) with a key from a file, a variable or the configuration. Without a "
-     "`seal`, people enter key shares. There may be [several](../seals.md), of any types. Other types "
-     "than those here are [plugins](../plugins.md#seal-plugins).",
+     "[Unseals the node](../operating/unsealing.md) with a key from a file, a variable or the configuration. Without a "
+     "`seal`, people enter key shares. There may be [several](../operating/seals.md), of any types. Other types "
+     "than those here are [plugins](../operating/plugins.md#seal-plugins).",
      config_static_keys},
-    {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../unsealing.md#aws-kms).",
+    {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../operating/unsealing.md#aws-kms).",
      config_awskms_keys},
     {"seal", config_read_seal, "seal \"transit\"",
      "Unseals the node with a key in the [transit engine of another "
-     "server](../unsealing.md#transit-engine-of-another-server).",
+     "server](../operating/unsealing.md#transit-engine-of-another-server).",
      config_transit_keys},
-    {"seal", config_read_seal, "seal \"pkcs11\"", "Unseals the node with a key in an [HSM](../unsealing.md#hsm).",
+    {"seal", config_read_seal, "seal \"pkcs11\"", "Unseals the node with a key in an [HSM](../operating/unsealing.md#hsm).",
      config_pkcs11_keys},
-    {"telemetry", config_read_telemetry, "telemetry", "Where the node sends its [metrics](../metrics.md).",
+    {"telemetry", config_read_telemetry, "telemetry", "Where the node sends its [metrics](../operating/metrics.md).",
      config_telemetry_keys},
     {"audit", config_read_audit, "audit \"file\" \"main\"",
-     "An [audit device](../audit.md#devices-in-the-configuration) with its type and its name. The types are `file`, "
+     "An [audit device](../operating/audit.md#devices-in-the-configuration) with its type and its name. The types are `file`, "
      "`socket` and `syslog`.",
      config_audit_keys},
     {"user_lockout", config_read_lockout, "user_lockout \"all\"",
-     "[Protection against guessing](../auth/lockout.md), for `all` auth methods or for one of `userpass`, `ldap` and "
+     "[Protection against guessing](../using/auth/lockout.md), for `all` auth methods or for one of `userpass`, `ldap` and "
      "`approle`.",
      config_lockout_keys},
     {"namespace", config_read_namespace, "namespace \"*\"",
-     "[What a namespace may use of the server](../namespaces.md#limit-what-a-team-may-use-of-the-server). The label is "
+     "[What a namespace may use of the server](../using/namespaces.md#limit-what-a-team-may-use-of-the-server). The label is "
      "its path, or `*` for all but the root namespace. Each setting comes from the nearest block at or above the "
      "namespace that has it.",
      config_namespace_keys},
     {"plugin", config_read_plugin, "plugin \"secret\" \"name\"",
-     "A plugin of Vault or OpenBao, with its type and name, and [what it may use](../plugin-confinement.md#grants). "
+     "A plugin of Vault or OpenBao, with its type and name, and [what it may use](../operating/plugin-confinement.md#grants). "
      "The types are `secret`, `auth`, `database` and `kms`.",
      config_plugin_keys},
     {"initialize", config_read_initialize, "initialize \"name\"",
-     "[Requests that set up a new cluster](../configuration.md#initialising-a-cluster-from-its-configuration), each in "
+     "[Requests that set up a new cluster](../operating/configuration.md#initialising-a-cluster-from-its-configuration), each in "
      "a "
      "block `request \"name\"` with these settings.",
      config_request_keys},

@@ -25,7 +25,7 @@ const char *config_block_type(const char *file, const struct hcl_item *item, str
 const struct config_key config_listener_keys[] = {
     {"address", KEY_PLACE, LISTENER(address), NULL, "`127.0.0.1:8200`; `unix`: `/run/vault.sock`",
      "Address and port to listen on, or the path of a `unix` listener's socket. It may contain a "
-     "[template](../configuration.md#addresses-from-templates)."}, /* check_place() */
+     "[template](../operating/configuration.md#addresses-from-templates)."}, /* check_place() */
     {"socket_mode", KEY_TEXT, LISTENER(socket_mode), config_check_file_mode, NULL,
      "File mode of a `unix` listener's socket, such as `\"0660\"`."},
     {"socket_user", KEY_TEXT, LISTENER(socket_user), NULL, NULL,
@@ -56,7 +56,7 @@ const struct config_key config_listener_keys[] = {
     {"tls_disable_client_certs", KEY_BOOL, LISTENER(tls_disable_client_certs), NULL, "`false`",
      "Do not ask clients for a certificate. The auth method `cert` does not work on this listener then."},
     {"tls_auto_reload", KEY_BOOL, LISTENER(tls_auto_reload), NULL, "`false`",
-     "[Reload the certificate](../configuration.md#renewing-certificates), its key and `tls_client_ca_file` when their "
+     "[Reload the certificate](../operating/configuration.md#renewing-certificates), its key and `tls_client_ca_file` when their "
      "contents change, without SIGHUP."},
     {"tls_auto_reload_interval", KEY_SECONDS, LISTENER(tls_auto_reload_interval_s), NULL, "`30s`",
      "How often `tls_auto_reload` compares the files."},
@@ -69,7 +69,7 @@ const struct config_key config_listener_keys[] = {
      "Time after which a request is aborted."},
     {"proxy_protocol_behavior", KEY_TEXT, LISTENER(proxy_protocol_behavior), config_check_proxy_behavior, NULL,
      "Accept the PROXY protocol: `use_always`, `allow_authorized` or `deny_unauthorized`. See [client "
-     "addresses](../load-balancers.md#client-addresses)."},
+     "addresses](../operating/load-balancers.md#client-addresses)."},
     {"proxy_protocol_authorized_addrs", KEY_BLOCKS, LISTENER(proxy_protocol_authorized_addrs), NULL, NULL,
      "Addresses of the load balancers whose PROXY headers are used."},
     {"x_forwarded_for_authorized_addrs", KEY_BLOCKS, LISTENER(x_forwarded_for_authorized_addrs), NULL, NULL,
@@ -82,14 +82,14 @@ const struct config_key config_listener_keys[] = {
      "Refuse requests without `X-Forwarded-For`."},
     {"x_forwarded_for_client_cert_header", KEY_TEXT, LISTENER(client_cert.header), NULL, NULL,
      "Header in which those load balancers send the [client's "
-     "certificate](../listeners.md#client-certificates-from-a-proxy)."},
+     "certificate](../operating/listeners.md#client-certificates-from-a-proxy)."},
     {"x_forwarded_for_client_cert_decoders", KEY_TEXTS, 0, NULL, "none: DER in base64",
      "How to decode that header, in order: `URL`, `PEM`, `RFC9440`, `Envoy`. Vault's `DER` and `BASE64` work too."},
     {"x_forwarded_for_client_cert_keep_not_forwarded", KEY_BOOL, LISTENER(client_cert.keep_not_forwarded), NULL,
      "`false`", "Use that header also in requests without `X-Forwarded-For`."},
     {"x_forwarded_for_client_cert_keep_unauthorized", KEY_WARN, 0, NULL, NULL, NULL},
     {"chroot_namespace", KEY_TEXT, LISTENER(chroot_namespace), NULL, NULL,
-     "Namespace that all requests are [relative to](../listeners.md#a-port-for-one-namespace)."},
+     "Namespace that all requests are [relative to](../operating/listeners.md#a-port-for-one-namespace)."},
     {"redact_addresses", KEY_BOOL, LISTENER(redact_addresses), NULL, "`false`",
      "Return empty addresses from `sys/leader`. Redirects still name the leader."},
     {"redact_cluster_name", KEY_BOOL, LISTENER(redact_cluster_name), NULL, "`false`",
@@ -106,13 +106,13 @@ const struct config_key config_listener_keys[] = {
     {"max_request_json_memory", KEY_OTHER, 0, NULL, NULL, NULL},
     {"max_request_json_strings", KEY_OTHER, 0, NULL, NULL, NULL},
     {"disable_unauthed_rekey_endpoints", KEY_BOOL, LISTENER(disable_unauthed_rekey_endpoints), NULL, "`true`",
-     "Require a token for [rekeying](../keys.md)."},
+     "Require a token for [rekeying](../operating/keys.md)."},
     {"disable_unauthed_generate_root_endpoints", KEY_BOOL, LISTENER(disable_unauthed_generate_root_endpoints), NULL,
-     "`true`", "Require a token for [generating a root token](../keys.md)."},
+     "`true`", "Require a token for [generating a root token](../operating/keys.md)."},
     {"telemetry", KEY_BLOCK, 0, NULL, NULL,
-     "`unauthenticated_metrics_access = true`: serve [metrics](../metrics.md) without a token, also on a sealed node. "
+     "`unauthenticated_metrics_access = true`: serve [metrics](../operating/metrics.md) without a token, also on a sealed node. "
      "`metrics_only`, `metrics_path` and `disallow_metrics` give them [a port of their "
-     "own](../listeners.md#a-port-for-metrics). All are off by default."}, /* config_access.c */
+     "own](../operating/listeners.md#a-port-for-metrics). All are off by default."}, /* config_access.c */
     {"profiling", KEY_OTHER, 0, NULL, NULL, NULL},
     {"inflight_requests_logging", KEY_BLOCK, 0, NULL, NULL,
      "`unauthenticated_in_flight_requests_access = true`: serve `sys/in-flight-req` without a token. Default: "
@@ -251,13 +251,13 @@ const struct config_key config_storage_keys[] = {
      "Name of the node in the cluster."},
     {"performance_multiplier", KEY_COUNT, STORAGE(performance_multiplier), NULL, "`1`",
      "Multiplies the timeouts between nodes, for [slow machines and "
-     "networks](../configuration.md#slow-machines-and-networks). At most `10`."},
+     "networks](../operating/configuration.md#slow-machines-and-networks). At most `10`."},
     {"election_ms", KEY_COUNT, STORAGE(election_ms), NULL, "`300`",
      "Milliseconds without a heartbeat after which the other nodes elect a new leader."},
     {"heartbeat_ms", KEY_COUNT, STORAGE(heartbeat_ms), NULL, "`50`",
      "Milliseconds between the leader's heartbeats. At most a third of `election_ms`."},
     {"retry_join", KEY_BLOCK, 0, NULL, NULL,
-     "A node to [join](../cluster.md#joining) when this one starts for the first time. Write one block for each of the "
+     "A node to [join](../operating/cluster.md#joining) when this one starts for the first time. Write one block for each of the "
      "other nodes; its settings are [below](#retry_join)."}, /* below */
     {"trailing_logs", KEY_OTHER, 0, NULL, NULL, NULL},
     {"snapshot_threshold", KEY_OTHER, 0, NULL, NULL, NULL},

@@ -48,7 +48,7 @@ const struct config_key config_namespace_keys[] = {
     {"allowed_auth_methods", KEY_TEXTS, 0, NULL, "all", "The types of auth methods that may be enabled in it."},
     {"trusted_plugins", KEY_TEXTS, 0, NULL, "none",
      "Names of the plugins that it may use although they [are not held to these "
-     "rules](../plugin-confinement.md#namespaces)."},
+     "rules](../operating/plugin-confinement.md#namespaces)."},
     {MAX_NAMESPACES, KEY_COUNT, 0, NULL, "no limit",
      "How many namespaces there may be below it, at any depth. In the block `*`: below each top-level namespace."},
     {0},

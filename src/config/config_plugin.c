@@ -41,7 +41,7 @@ static int check_path(const char *text, struct err *err)
 const struct config_key config_plugin_keys[] = {
     {"command", KEY_TEXT, 0, NULL, NULL,
      "The plugin's file: an absolute path, or a name in `plugin_directory`. Required. The server [must not be able to "
-     "write](../plugin-confinement.md#which-files-may-run) to it or its directory."},
+     "write](../operating/plugin-confinement.md#which-files-may-run) to it or its directory."},
     {"sha256", KEY_TEXT, 0, check_sha256, NULL, "The file's checksum, which is verified at every start. Required."},
     {"sha256sum", KEY_TEXT, 0, check_sha256, NULL, "OpenBao's name for `sha256`."},
     {"version", KEY_TEXT, 0, check_version, "none", "Its version, such as `v1.2.3`. Write one block for each version."},

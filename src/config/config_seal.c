@@ -20,10 +20,10 @@ struct seal_settings {
 /* What every automatic seal has. */
 /* clang-format off */
 #define COMMON_KEYS \
-    {"name", KEY_TEXT, 0, NULL, "the type", "Tells [several seals](../seals.md) apart: up to 32 letters, digits, `-` and `_`."}, \
+    {"name", KEY_TEXT, 0, NULL, "the type", "Tells [several seals](../operating/seals.md) apart: up to 32 letters, digits, `-` and `_`."}, \
     {"priority", KEY_TEXT, 0, NULL, "the order of the stanzas", "Seals are tried in this order, 1 first."}, \
     {"disabled", KEY_BOOL, 0, NULL, "`false`", \
-     "Marks the seal that is [being replaced](../unsealing.md#changing-the-type-of-seal)."}
+     "Marks the seal that is [being replaced](../operating/unsealing.md#changing-the-type-of-seal)."}
 /* clang-format on */
 
 #define HOW_TO_CHANGE "to change from one to another, add disabled = \"true\" to the old one"
@@ -38,7 +38,7 @@ const struct config_key config_static_keys[] = {
      "The key: 32 bytes, raw, in hex or in base64. Required. `file://PATH` and `env://NAME` take it from a file or a "
      "variable."},
     {"previous_key_id", KEY_TEXT, 0, NULL, NULL,
-     "Name of the previous key, while you [change the key](../unsealing.md#changing-the-key-of-a-seal)."},
+     "Name of the previous key, while you [change the key](../operating/unsealing.md#changing-the-key-of-a-seal)."},
     {"previous_key", KEY_TEXT, 0, NULL, NULL, "The previous key."},
     COMMON_KEYS,
     {0},
@@ -49,7 +49,7 @@ const struct config_key config_awskms_keys[] = {
     {"region", KEY_TEXT, 0, NULL, "`AWS_REGION`", "Region of the key."},
     {"access_key", KEY_TEXT, 0, NULL, "the machine's role",
      "ID of an access key. Without one, Coffer uses the [standard AWS credential "
-     "chain](../secrets/aws.md#without-a-key-of-its-own)."},
+     "chain](../using/secrets/aws.md#without-a-key-of-its-own)."},
     {"secret_key", KEY_TEXT, 0, NULL, NULL, "The secret access key."},
     {"session_token", KEY_TEXT, 0, NULL, NULL, "Session token of temporary credentials."},
     {"endpoint", KEY_TEXT, 0, NULL, "the region's", "URL of the KMS API."},

@@ -75,7 +75,7 @@ static struct place place_of(const struct engine *engine)
     struct place place;
     snprintf(place.mount, sizeof place.mount, "%s%s/", is_auth ? "auth/" : "", name);
     snprintf(place.page, sizeof place.page, "api/%s%s", is_auth ? "auth-" : "", name);
-    snprintf(place.manual, sizeof place.manual, "../../%s%s.md", folder, name);
+    snprintf(place.manual, sizeof place.manual, "../../using/%s%s.md", folder, name);
     return place;
 }
 
@@ -132,7 +132,7 @@ static const char beginning[] =
 static const char ending[] = "\n## Long lists\n\n"
                              "Most lists can be read in parts: `limit` is the maximum number of names to return, and "
                              "`after` the name after which "
-                             "to continue, which need not exist. [An example](../sys.md#long-lists) shows how.\n";
+                             "to continue, which need not exist. [An example](../using/sys.md#long-lists) shows how.\n";
 
 int reference_write(const char *dir, const struct engine *const *engines, const struct cli_foreign *foreign)
 {

@@ -9,7 +9,7 @@
 static const char beginning[] =
     "# Commands\n\n"
     "Every command of `coffer` with its options. `coffer COMMAND -help` and `man coffer-COMMAND` show the same. [The "
-    "manual](../command-line.md) has more on environment variables, exit codes and shell completion.\n\n"
+    "manual](../using/command-line.md) has more on environment variables, exit codes and shell completion.\n\n"
     "Options come before the arguments: `coffer kv get -version=2 secret/app`. Commands that contact a server also "
     "have "
     "the [common options](#common-options).\n\n"

@@ -5,7 +5,7 @@
 static const char beginning[] =
     "# Configuration\n\n"
     "Every setting of the server's configuration file, which may be written in HCL or JSON. `coffer operator "
-    "validate-config -config=PATH` checks a file. [The manual](../configuration.md) explains how to "
+    "validate-config -config=PATH` checks a file. [The manual](../operating/configuration.md) explains how to "
     "configure "
     "a node, and `deploy/coffer.hcl.example` is a file to start with.\n\n"
     "Durations are a number of seconds, or a string such as `\"90s\"`, `\"15m\"` or `\"768h\"`. Lists of addresses "

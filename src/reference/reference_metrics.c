@@ -5,7 +5,7 @@
 static const char beginning[] =
     "# Metrics\n\n"
     "Every metric, by its name in the Prometheus format. In JSON and statsd, dots take the place of most underscores: "
-    "`vault.core.active`. [The manual](../metrics.md) explains how to fetch them.\n\n"
+    "`vault.core.active`. [The manual](../operating/metrics.md) explains how to fetch them.\n\n"
     "A summary measures milliseconds: it has a sum, a count, and the quantiles 0.5, 0.9 and 0.99 of the last few "
     "seconds. A histogram measures seconds. `vault_route_…` stands for several metrics, each of which appears after "
     "its "

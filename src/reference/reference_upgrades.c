@@ -8,7 +8,7 @@ static const char introduction[] =
     "Where this version behaves differently from earlier releases. Two of them report the same version, so releases "
     "are named by their commits. `coffer operator upgrade-check` tells which one you run. For the rules marked "
     "*checked*, it also names what is affected; check the others yourself. "
-    "The steps are in [the how-to](../how-to/upgrading.md).\n\n"
+    "The steps are in [the how-to](../operating/how-to/upgrading.md).\n\n"
     "| release | version |\n|---|---|\n";
 
 static void put_rule(struct buf *page, const struct upgrade_rule *rule)

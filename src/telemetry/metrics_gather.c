@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * metrics_gather.c — what this node counts. Every number is there already: looking at a busy node does not make it
- * busier. docs/metrics.md lists them.
+ * busier. docs/operating/metrics.md lists them.
  */
 #include "telemetry/metrics_gather.h"
 

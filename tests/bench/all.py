@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs every benchmark, and then replaces all figures in docs/performance.md and the README. Run it with `run.sh all`.
+"""Runs every benchmark, and then replaces all figures in docs/developing/performance.md and the README. Run it with `run.sh all`.
 
 Each benchmark starts only when the machine is idle. The docs are changed only when all have succeeded."""
 import argparse
@@ -22,8 +22,8 @@ from lib.process import wait_for
 
 BENCHMARKS = ("cpu", "growth", "bench", "writes", "credentials", "scale", "search", "tokens", "many_namespaces", "namespaces", "fair", "plugin",
               "fleet", "events", "budgets", "who_can", "first_page", "audit_search", "migration", "shares", "instructions")
-PAGES = (settings.TOP / "docs/performance.md", settings.TOP / "README.md")
-PICTURE = settings.TOP / "docs/performance.svg"
+PAGES = (settings.TOP / "docs/developing/performance.md", settings.TOP / "README.md")
+PICTURE = settings.TOP / "docs/developing/performance.svg"
 SECTION = re.compile(r"(<!-- ([\w-]+): begin -->\n).*?(<!-- \2: end -->)", re.DOTALL)
 IDLE_SHARE = 0.95
 IDLE_S = 3

@@ -309,7 +309,7 @@ def headline(ours, theirs):
             f"writes per second: {reads / their_reads:.1f} and {writes / their_writes:.1f} times as many as OpenBao",
             f"on the same machine. An idle node takes {ours[1]['new']:.0f} MB of memory (OpenBao: {theirs[1]['new']:.0f}). "
             "When the leader is killed, a write succeeds again after",
-            f"{statistics.median(ours[3]['failover']):.2f} s. See [all figures](docs/performance.md)."]
+            f"{statistics.median(ours[3]['failover']):.2f} s. See [all figures](docs/developing/performance.md)."]
 
 
 def arguments():

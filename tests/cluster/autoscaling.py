@@ -5,7 +5,7 @@
     python3 tests/cluster/autoscaling.py --nodes 5 --rounds 20
     python3 tests/cluster/autoscaling.py --threshold 10       quicker; below 60 s it needs a test build
 
-The configuration and the autopilot command are read from docs/cluster.md. EC2 and KMS are moto's. Nobody acts on the cluster after
+The configuration and the autopilot command are read from docs/operating/cluster.md. EC2 and KMS are moto's. Nobody acts on the cluster after
 its set-up. Ends with 0 if no acknowledged write is lost, and the cluster was whole again within 30 s of each dead node's threshold.
 """
 import argparse
@@ -34,7 +34,7 @@ from lib.moto import Moto
 from lib.node import Coffer
 from lib.process import wait_for
 
-MANUAL = (settings.TOP / "docs/cluster.md").read_text().partition("### An Auto Scaling group in AWS")[2].partition("\n### ")[0]
+MANUAL = (settings.TOP / "docs/operating/cluster.md").read_text().partition("### An Auto Scaling group in AWS")[2].partition("\n### ")[0]
 CONFIG, COMMAND = re.findall(r"```(?:hcl|sh)\n(.*?)```", MANUAL, re.DOTALL)
 PERMISSIONS = re.findall(r"`((?:ec2|kms):\w+)`", MANUAL)
 WITHIN_S = 30

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What is left of a cluster whose majority is lost for good: raft/peers.json, as docs/recovery.md says."""
+"""What is left of a cluster whose majority is lost for good: raft/peers.json, as docs/operating/recovery.md says."""
 import json
 import shutil
 import subprocess

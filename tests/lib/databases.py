@@ -24,8 +24,8 @@ def _program(name, folder):
 
 
 def on_the_page(pattern):
-    """A part of docs/secrets/database.md, with a password in it."""
-    page = (settings.TOP / "docs/secrets/database.md").read_text()
+    """A part of docs/using/secrets/database.md, with a password in it."""
+    page = (settings.TOP / "docs/using/secrets/database.md").read_text()
     return re.search(pattern, page, re.S | re.M)[1].replace("'…'", f"'{PASSWORD}'")
 
 

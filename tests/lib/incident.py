@@ -15,7 +15,7 @@ DEVELOPER = 'path "+/creds/*" { capabilities = ["read"] }\npath "secret/*" { cap
 
 def on_call_policy() -> str:
     """The one that the manual gives."""
-    return re.search(r"```hcl\n(.*?)```", (settings.TOP / "docs/holders.md").read_text(), re.DOTALL)[1]
+    return re.search(r"```hcl\n(.*?)```", (settings.TOP / "docs/using/holders.md").read_text(), re.DOTALL)[1]
 
 
 @dataclasses.dataclass

@@ -50,7 +50,7 @@ class Rule:
         return f'path "{self.path}" {{\n capabilities = {json.dumps(self.capabilities)}\n {self.constraint}\n}}\n'
 
     def denied_if_unfilled(self, values: dict[str, str], forbidden: tuple[str, ...]) -> str | None:
-        """A glob of what Coffer denies because a template's value is missing or forbidden (docs/identity.md)."""
+        """A glob of what Coffer denies because a template's value is missing or forbidden (docs/using/identity.md)."""
         used = [values.get(template) for template in TEMPLATE.findall(self.path)]
         if self.constraint == EXPIRED or all(value and value not in forbidden for value in used):
             return None

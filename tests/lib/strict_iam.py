@@ -44,7 +44,7 @@ DEFAULT_TO_CALLER = {"GetUser", "CreateAccessKey", "ListAccessKeys", "UpdateAcce
 
 def documented_actions() -> set[str]:
     """Those in the policy that the manual gives Coffer's own user."""
-    page = (settings.TOP / "docs/secrets/aws.md").read_text()
+    page = (settings.TOP / "docs/using/secrets/aws.md").read_text()
     policy = re.search(r"^## What Coffer may do$.*?^```json$(.*?)^```$", page, re.DOTALL | re.MULTILINE)[1]
     return set(re.findall(r'"(?:iam|sts):(\w+)"', policy))
 

@@ -43,7 +43,7 @@ coffer auth enable userpass >/dev/null
 coffer write auth/userpass/users/app password=secret >/dev/null
 coffer write auth/userpass/login/app password=secret >/dev/null || fail "a password does not log in"
 
-# As docs/deploying.md says.
+# As docs/operating/deploying.md says.
 groupadd app
 mkdir /etc/systemd/system/coffer.service.d
 printf '[Service]\nSupplementaryGroups=app\nPrivateUsers=no\n' >/etc/systemd/system/coffer.service.d/socket.conf

@@ -43,7 +43,7 @@ TOP = pathlib.Path(__file__).parents[2]
 PAGES = [TOP / "README.md", TOP / "CONTRIBUTING.md", *sorted((TOP / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^(?:<!-- not run: (?P<why>[^\n]+) -->\n)?^```(?P<language>\w*)\n(?P<text>.*?)^```\n(?P<gap>\n?)", re.S | re.M)
 END = "---- the end of block"
-HOW_TO = TOP / "docs/how-to"
+HOW_TO = TOP / "docs/using/how-to"
 NAMES_A_PLACE = re.compile(r"\w\.example\.com|/var/|/etc/|127\.0\.0\.1:\d")
 
 
@@ -261,7 +261,7 @@ def new_server(nodes, port=None, config=""):
 def test_the_examples_of_a_page_do_what_it_says(page, request, place):
     examples = examples_of(page)
     has_own_server = any("server -dev" in example.text for example in examples)
-    has_own_machine = page.parent == HOW_TO and any(NAMES_A_PLACE.search(example.text) for example in examples)
+    has_own_machine = page.parent.name == "how-to" and any(NAMES_A_PLACE.search(example.text) for example in examples)
     if has_own_machine:
         request.getfixturevalue("machine")
     plugins = with_built_programs(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")
@@ -272,7 +272,7 @@ def test_the_examples_of_a_page_do_what_it_says(page, request, place):
 def follow(page, examples, node, request, place):
     first = re.findall("<!-- first: (.+) -->", page.read_text())
     script = "set -eu\n" + "".join(f"({line}) >/dev/null\n" for line in first) + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
-    script = as_written(script, request) if page.parent == HOW_TO else adapted(script, request, place)
+    script = as_written(script, request) if page.parent.name == "how-to" else adapted(script, request, place)
     output, errors, code = run(with_moto(script, page, request), place, session_env(place, node))
     printed = output.split(f"{END}\n")
     assert code == 0, f"{is_named(page)}:{examples[min(len(printed), len(examples)) - 1].line} fails:\n{printed[-1]}{errors}"

@@ -7,7 +7,7 @@ import shutil
 from typing import Any
 
 import pytest
-from test_docs import HOW_TO, Example, blocks_of, examples_of, follow, machine, new_server, place  # noqa: F401 (fixtures)
+from test_docs import HOW_TO, TOP, Example, blocks_of, examples_of, follow, machine, new_server, place  # noqa: F401 (fixtures)
 
 from lib.auto_seal import initialise, wait_open
 from lib.databases import PASSWORD, PostgreSQL
@@ -18,7 +18,7 @@ from lib.static_seal import StaticSeal
 pytestmark = pytest.mark.coffer_only
 
 
-@pytest.mark.parametrize("page", sorted(HOW_TO.glob("*.md")), ids=lambda page: page.name)
+@pytest.mark.parametrize("page", sorted(TOP.glob("docs/*/how-to/*.md")), ids=lambda page: page.name)
 def test_a_how_to_has_no_hidden_setup(page: pathlib.Path) -> None:
     text = page.read_text()
     assert "<!-- first:" not in text
@@ -61,7 +61,7 @@ def auto_unsealed(nodes: Any, seal: StaticSeal) -> Node:
 @pytest.mark.usefixtures("machine")
 def test_the_restore_drill_works_for_a_cluster_with_auto_unseal(
         auto_unsealed: Node, seal: StaticSeal, request: pytest.FixtureRequest, place: pathlib.Path) -> None:  # noqa: F811
-    page = HOW_TO / "backup-and-restore.md"
+    page = TOP / "docs/operating/how-to/backup-and-restore.md"
     drill = next(Example(line, block["text"]) for line, block in blocks_of(page) if 'seal "static"' in block["text"])
     shutil.copy(seal.file, "/etc/coffer/unseal-2026-1.key")
     follow(page, [drill if "$KEY1" in example.text else example for example in examples_of(page)], auto_unsealed, request, place)

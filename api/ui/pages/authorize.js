@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Logging in to an application with what one is here: the server is its identity provider, and has sent the browser to
-// this page (authorization_endpoint, in docs/identity.md). It goes back with a code, or with the reason why there is none.
+// this page (authorization_endpoint, in docs/using/identity.md). It goes back with a code, or with the reason why there is none.
 import {Refused, read} from "../base/api.js";
 import {h} from "../base/dom.js";
 import {session} from "../base/session.js";

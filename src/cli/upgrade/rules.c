@@ -3,7 +3,7 @@
 
 #include "cli/upgrade/detect.h"
 
-#define LENDING_PAGE "namespaces.md#limit-what-a-team-may-use-of-the-server"
+#define LENDING_PAGE "using/namespaces.md#limit-what-a-team-may-use-of-the-server"
 
 const struct upgrade_release upgrade_releases[] = {
     {"58f3790", "2.0.0", FROM_58F3790, NULL},
@@ -110,7 +110,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "cannot log in until they have a key.",
      .advice = "To keep the old scope, list `auth_method_accessors` instead before the upgrade. Otherwise generate "
                "keys for those users right after it.",
-     .page = "auth/mfa.md#in-namespaces",
+     .page = "using/auth/mfa.md#in-namespaces",
      .mount = "identity",
      .path = "mfa/login-enforcement/",
      .affects = detect_inherited_mfa},
@@ -148,7 +148,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A `deny` rule whose template cannot be filled was left out. Now it denies every path that it could "
                "match, also for tokens without an entity.",
      .advice = "Before the upgrade, give each entity with this policy a value, or take the policy away from it.",
-     .page = "identity.md#one-policy-for-everybody",
+     .page = "using/identity.md#one-policy-for-everybody",
      .mount = "sys",
      .path = "policies/acl/",
      .affects = detect_templated_deny},
@@ -157,7 +157,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "If a template's value contains `/`, `*` or `+`, a request must be allowed both without the rule and "
                "with it. a63f8f64 denied the rule's paths; earlier releases left the rule out.",
      .advice = "If entities have such values, check that the rule grants all that they need on its paths.",
-     .page = "identity.md#one-policy-for-everybody",
+     .page = "using/identity.md#one-policy-for-everybody",
      .mount = "sys",
      .path = "policies/acl/",
      .affects = detect_templated_grant},
@@ -170,7 +170,7 @@ const struct upgrade_rule upgrade_rules[] = {
          "`{\"env\":\"prod\",\"host\":\"a\"}`. A denied object also denies objects that contain it. An entry also "
          "covers a parameter's other name, such as `policies` for `token_policies`, unless that has its own.",
      .advice = "If clients send a value that is now refused, add it to the policy.",
-     .page = "policies.md#how-values-are-compared",
+     .page = "using/policies.md#how-values-are-compared",
      .mount = "sys",
      .path = "policies/acl/",
      .affects = detect_parameter_limits},
@@ -178,7 +178,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = FROM_A63F8F64,
      .change = "If a rule lists both names of a parameter, such as `token_policies` and `policies`, each follows its "
                "own entry. Denied values still hold for both.",
-     .page = "policies.md#how-values-are-compared",
+     .page = "using/policies.md#how-values-are-compared",
      .mount = "sys",
      .path = "policies/acl/",
      .affects = detect_parameter_limits},
@@ -196,7 +196,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "periodic token ends, and its leases with it.",
      .advice = "Before the upgrade, grant the reviewer `get` on `serviceaccounts` and `pods`; `system:auth-delegator` "
                "is not enough. Set `token_reviewer_jwt` unless Coffer uses its own pod's token.",
-     .page = "auth/kubernetes.md#renewal",
+     .page = "using/auth/kubernetes.md#renewal",
      .mount = "auth/kubernetes",
      .path = "config"},
     {.id = "login-renewal",
@@ -206,7 +206,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "`oidc` are renewed until the role's `bound_…` parameters are narrowed; imported ones of `cert` never; "
                "those of other methods but `kubernetes` as before.",
      .advice = "To end an older token, revoke it.",
-     .page = "auth/token.md#renewing-the-token-of-a-login",
+     .page = "using/auth/token.md#renewing-the-token-of-a-login",
      .mount = "auth/userpass auth/approle auth/jwt auth/oidc auth/cert",
      .path = ""},
     {.id = "login-unchanged",
@@ -220,7 +220,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .advice = "Check that aliases are spelled as the provider sends them: another spelling gets a new entity and does "
                "not join the group. After the upgrade, run `coffer auth tune -case-sensitive-alias=true PATH`. For the "
                "old rule on a new mount, enable it with `-case-sensitive-alias=false`.",
-     .page = "identity.md#upper-and-lower-case",
+     .page = "using/identity.md#upper-and-lower-case",
      .mount = "auth/jwt auth/oidc auth/cert auth/kubernetes auth/aws auth/approle",
      .path = ""},
     {.id = "ldap-userfilter",
@@ -230,7 +230,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "not find cannot log in or renew.",
      .advice = "Without `binddn`, let users read their own entry. For logins by account name, use `{{.UserAttr}}` in "
                "the filter. To admit everybody, write `userfilter=\"\"`.",
-     .page = "auth/ldap.md",
+     .page = "using/auth/ldap.md",
      .mount = "auth/ldap",
      .path = "config",
      .affects = detect_ignored_userfilter},
@@ -240,7 +240,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "Terraform or of a configuration that you have read. With the default, `tls12`, a directory that "
                "requires TLS 1.3 is then unreachable.",
      .advice = "Write `tls_max_version=tls13`.",
-     .page = "auth/ldap.md",
+     .page = "using/auth/ldap.md",
      .mount = "auth/ldap",
      .path = "config"},
     {.id = "lockout-counter",
@@ -257,7 +257,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "`{{expiration}}` was the latest time to which a lease could be renewed. Where Coffer can move it, it "
                "is now the lease's end: each renewal moves it, and fails if the database is unreachable.",
      .advice = "To renew without the database, leave `VALID UNTIL` out of the role.",
-     .page = "secrets/database.md",
+     .page = "using/secrets/database.md",
      .mount = "database",
      .path = "roles/",
      .affects = detect_expiration},
@@ -266,7 +266,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "`max_open_connections` takes effect, and is 4 by default. Idle connections stay open for a minute, "
                "during which PostgreSQL refuses `DROP DATABASE`.",
      .advice = "For the old behaviour, set `max_open_connections=-1 max_idle_connections=-1`.",
-     .page = "targets.md",
+     .page = "using/credentials-under-load.md",
      .mount = "database",
      .path = "config/"},
     {.id = "database-url",
@@ -289,14 +289,14 @@ const struct upgrade_rule upgrade_rules[] = {
                "with the privileges of Coffer's login afterwards; in MySQL they broke, or the user kept working.",
      .advice = "In PostgreSQL, review the functions and views that Coffer's login owns, and set `object_owner` in "
                "roles that run migrations.",
-     .page = "secrets/database.md#what-the-user-has-created"},
+     .page = "using/secrets/database.md#what-the-user-has-created"},
     {.id = "database-revocation",
      .from = UP_TO_A63F8F64,
      .change = "`revocation_statements` run even if no user has the generated name, and accounts such as `{{name}}_ro` "
                "are revoked too. A MySQL user is locked out before statements drop it. A PostgreSQL drop fails and is "
                "retried if a lock takes over 0.5 s.",
      .advice = "If a role creates logins of other names, remove those that earlier revocations have left.",
-     .page = "secrets/database.md#what-happens-when-a-lease-ends"},
+     .page = "using/secrets/database.md#what-happens-when-a-lease-ends"},
     {.id = "database-requests",
      .from = UP_TO_A63F8F64,
      .change = "`ttl` in a request for a database user, and a PostgreSQL `connect_timeout` below 15 s, were ignored "
@@ -320,7 +320,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "name changes from `vault-<time>-<random>` to `vault-<who>-<role>-<time>-<random>`.",
      .advice = "For the old names, write `session_name_type=STS` to `config/root` after the upgrade. Until then, a "
                "template of your own gives its old name only if AWS refuses the new one.",
-     .page = "secrets/aws.md",
+     .page = "using/secrets/aws.md",
      .mount = "aws",
      .path = "roles/",
      .affects = detect_renamed_session},
@@ -334,7 +334,7 @@ const struct upgrade_rule upgrade_rules[] = {
     {.id = "aws-throttling",
      .from = UP_TO_A75B8110,
      .change = "A request that AWS throttles waits, or gets 503 with `Retry-After`, instead of 502.",
-     .page = "targets.md"},
+     .page = "using/credentials-under-load.md"},
     {.id = "aws-user-ttl",
      .from = UP_TO_A75B8110,
      .change = "`ttl` was ignored for IAM users, and now shortens the lease.",
@@ -352,34 +352,34 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = UP_TO_A63F8F64,
      .change = "`ttl` and `max_ttl` of a role for IAM users were ignored, and now take effect when it is written. A "
                "role beyond the limits of STS is still stored, with a warning in a header.",
-     .page = "secrets/aws.md#parameters"},
+     .page = "using/secrets/aws.md#parameters"},
     {.id = "aws-default-region",
      .from = UP_TO_A63F8F64,
      .change = "A new `aws/config/root` without `region` uses the server's `AWS_REGION`. So does a mount that uses the "
                "server's credentials in another partition, such as GovCloud.",
      .advice = "For the old behaviour, write `region=us-east-1`.",
-     .page = "secrets/aws.md#parameters"},
+     .page = "using/secrets/aws.md#parameters"},
     {.id = "aws-locked-out",
      .from = UP_TO_A63F8F64,
      .change = "The lease of a revoked IAM user is no longer listed as `locked_out` while a key or session that the "
                "user has created may still work.",
-     .page = "secrets/aws.md#many-requests-at-once"},
+     .page = "using/secrets/aws.md#many-requests-at-once"},
     {.id = "alias-move",
      .from = UP_TO_A63F8F64,
      .change = "In a namespace, moving an alias to another entity needs `update` on that namespace's "
                "`identity/entity/merge`, and no longer on the root namespace's.",
-     .page = "identity.md"},
+     .page = "using/identity.md"},
     {.id = "lease-warnings",
      .from = UP_TO_A63F8F64,
      .change = "A lease that outlasts its token comes with a warning, and so does the revocation of an AWS session. "
                "The error for revoking a static role's lease no longer claims a rotation. The statuses stay.",
-     .page = "leases.md#what-a-revocation-cannot-end"},
+     .page = "using/leases.md#what-a-revocation-cannot-end"},
     {.id = "root-rotation",
      .from = UP_TO_A75B8110,
      .change = "`rotation_period` and `rotation_schedule` were ignored in the configuration of AWS, databases and "
                "LDAP, and now take effect.",
      .advice = "For the old behaviour, leave them out.",
-     .page = "root-rotation.md"},
+     .page = "using/root-rotation.md"},
 
     /* ---- kv, transit and pki ---- */
     {.id = "kv-max-versions",
@@ -388,7 +388,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A secret's own `max_versions` applies even if the mount's is larger. A secret that already has more "
                "versions keeps the larger limit until its own is written again.",
      .advice = "To keep as many versions as the mount allows, set the secret's `max_versions` to 0.",
-     .page = "secrets/kv.md",
+     .page = "using/secrets/kv.md",
      .mount = "kv-v2",
      .path = "metadata/",
      .affects = detect_kv_smaller_limit,
@@ -410,7 +410,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "Existing issuers keep theirs.",
      .advice = "If anything authorizes by that name, run `coffer patch PATH subject_order=legacy` once the last node "
                "is upgraded, before certificates are renewed.",
-     .page = "secrets/pki.md",
+     .page = "using/secrets/pki.md",
      .mount = "pki",
      .path = "roles/",
      .affects = detect_reordered_subject},
@@ -436,14 +436,14 @@ const struct upgrade_rule upgrade_rules[] = {
                "of keys. A write of a role keeps `role_type` and `bound_claims_type`.",
      .advice = "To reset a setting, send it empty. With a new `oidc_discovery_url`, send `oidc_client_secret` again, "
                "or `oidc_client_id=\"\"`.",
-     .page = "settings.md",
+     .page = "using/settings.md",
      .mount = "auth/jwt auth/oidc",
      .path = ""},
     {.id = "settings-aws",
      .from = UP_TO_A75B8110,
      .change = "A write to `config/root` keeps what it leaves out, including the key.",
      .advice = "To reset a setting, send it empty; `access_key=\"\"` removes the key.",
-     .page = "settings.md",
+     .page = "using/settings.md",
      .mount = "aws",
      .path = "config/root"},
     {.id = "settings-kept",
@@ -453,7 +453,7 @@ const struct upgrade_rule upgrade_rules[] = {
                "`auth/aws/config/sts/…` keeps `external_id`. A `kubernetes` role keeps its namespace selector, unless "
                "the write has `bound_service_account_namespaces`.",
      .advice = "To reset a setting, send it empty or with its default.",
-     .page = "settings.md"},
+     .page = "using/settings.md"},
     {.id = "settings-accepted",
      .from = FROM_A63F8F64,
      .change = "These no longer get 400: `key_usage` for an intermediate's CSR, `padding_scheme=OAEP`, `pkcs1v15` with "
@@ -465,7 +465,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "Parameters that restrict or redirect, and that Coffer does not implement, get 400. They were ignored "
                "with a warning.",
      .advice = "Leave them out. Check the roles that were written with them: they were stored without the restriction.",
-     .page = "settings.md#parameters-that-are-refused"},
+     .page = "using/settings.md#parameters-that-are-refused"},
 
     /* ---- The command line ---- */
     {.id = "cli-confirmation",
@@ -473,7 +473,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "Commands that destroy data ask first if they are typed on a terminal, or are its only command, as with "
                "`ssh -t HOST coffer …`.",
      .advice = "Add `-yes`, or set `COFFER_YES=true`.",
-     .page = "command-line.md#questions-and-warnings"},
+     .page = "using/command-line.md#questions-and-warnings"},
     {.id = "cli-scripts",
      .from = FROM_A63F8F64,
      .change = "Commands within a script no longer ask for confirmation, even on a terminal."},
@@ -505,7 +505,7 @@ const struct upgrade_rule upgrade_rules[] = {
          "A `plugin` block in the configuration was ignored, and now declares a plugin. One with `image` or without a "
          "checksum is still ignored with a warning; any other invalid block keeps the server from starting.",
      .advice = "Run the new program's `operator validate-config` on each node first.",
-     .page = "plugins.md"},
+     .page = "operating/plugins.md"},
     {.id = "rotation-verified",
      .from = UP_TO_A63F8F64,
      .change =
@@ -513,25 +513,25 @@ const struct upgrade_rule upgrade_rules[] = {
          "that may not log in from Coffer's hosts is still rotated, with up to three failed logins and a warning in "
          "`static-creds`. In MariaDB and MySQL, `rotate-root` changes `CURRENT_USER()` instead of the account at `%`.",
      .advice = "Set `verify_password=false` for such users, and check that their lockout policy allows these logins.",
-     .page = "secrets/database.md#verifying-passwords"},
+     .page = "using/secrets/database.md#verifying-passwords"},
     {.id = "rotation-retries",
      .from = UP_TO_A63F8F64,
      .change = "A static database role that misses its `rotation_window` waits for the next one. A `rotate-role` that "
                "fails without changing the password is no longer carried out later. Overlapping rotations of one login "
                "wait for each other.",
-     .page = "root-rotation.md#how-a-rotation-works"},
+     .page = "using/root-rotation.md#how-a-rotation-works"},
     {.id = "plugin-trials",
      .from = FROM_A63F8F64,
      .change = "A tune or reload is refused if the plugin would not start, and `operator import -check` exits with 2. "
                "Mounts keep running a deregistered plugin, and follow a stanza whose version was raised. All of these "
                "left mounts at 503.",
      .advice = "To stop a plugin, disable its mounts.",
-     .page = "plugin-mounts.md#versions"},
+     .page = "operating/plugin-mounts.md#versions"},
     {.id = "plugin-files",
      .from = FROM_A63F8F64,
      .change = "A node that lacks the file of a plugin in use is unhealthy in autopilot, and hands leadership over.",
      .advice = "Install a new version beside the old file, not over it.",
-     .page = "plugin-mounts.md#a-node-that-lacks-a-plugin"},
+     .page = "operating/plugin-mounts.md#a-node-that-lacks-a-plugin"},
     {.id = "plugin-replies",
      .from = FROM_A63F8F64,
      .change = "`HEAD` on a plugin's mount is no longer a read, which could create a credential; most plugins answer "
@@ -548,53 +548,53 @@ const struct upgrade_rule upgrade_rules[] = {
                "send a second 307, which Go clients report as success.",
      .advice = "If Go clients write during the upgrade, first set `request_forwarding = true`, or send them to the "
                "active node, which `sys/leader` names.",
-     .page = "load-balancers.md#when-a-standby-does-not-redirect"},
+     .page = "operating/load-balancers.md#when-a-standby-does-not-redirect"},
     {.id = "initialize",
      .from = UP_TO_A75B8110,
      .change = "A node with `initialize` stanzas waits for every node in `retry_join` before it creates a cluster. "
                "Existing clusters are not affected.",
      .advice = "To begin with one node, leave `retry_join` out for its first start.",
-     .page = "configuration.md#initialising-a-cluster-from-its-configuration"},
+     .page = "operating/configuration.md#initialising-a-cluster-from-its-configuration"},
     {.id = "promotion",
      .from = UP_TO_A63F8F64,
      .change = "A new node becomes a voter even while another voter is down. With `cleanup_dead_servers`, the dead one "
                "is then removed.",
-     .page = "cluster.md#replacing-and-removing"},
+     .page = "operating/cluster.md#replacing-and-removing"},
     {.id = "node-id-taken",
      .from = UP_TO_A63F8F64,
      .change = "A node that joins with the `node_id` of a running member is refused. It used to replace that member.",
      .advice = "Stop the old node before its replacement joins.",
-     .page = "cluster.md#replacing-and-removing"},
+     .page = "operating/cluster.md#replacing-and-removing"},
     {.id = "recovery-quarantine",
      .from = UP_TO_A75B8110,
      .change = "A recovery with `peers.json` puts expired leases in quarantine instead of revoking them.",
      .advice = "For the old behaviour, add `coffer operator raft quarantine revoke` to your procedure.",
-     .page = "recovery.md"},
+     .page = "operating/recovery.md"},
     {.id = "pki-malformed",
      .from = UP_TO_A63F8F64,
      .change = "`pki` refuses to sign a URI, name constraint, subject, key or extension that Go or Python cannot "
                "parse. It drops repeated policies, and repeated or empty values in a subject.",
      .advice = "To reissue a CA whose subject has such values, rotate it instead: the new subject differs.",
-     .page = "secrets/pki.md#storage-long-crls-and-limits"},
+     .page = "using/secrets/pki.md#storage-long-crls-and-limits"},
     {.id = "pki-revocation",
      .from = UP_TO_A63F8F64,
      .change =
          "OCSP responses use the issuer's hash and omit the reason `unspecified`. A full CRL names its delta CRLs. A "
          "retired issuer has the CRL of its reissue. Mounts that pass `If-Modified-Since` may return 304.",
-     .page = "secrets/pki.md"},
+     .page = "using/secrets/pki.md"},
     {.id = "listener-restrictions",
      .from = UP_TO_A63F8F64,
      .change = "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, "
                "`tls_key_exchange_preferences`, `chroot_namespace`, `redact_*`, `disable_replication_status_endpoints` "
                "and `x_forwarded_for_client_cert_*`. They were ignored with a warning.",
      .advice = "If the log warns of one of these at the start, check that you want it.",
-     .page = "listeners.md"},
+     .page = "operating/listeners.md"},
     {.id = "health-codes",
      .from = UP_TO_A63F8F64,
      .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "
                "progress. It returned 200 or 429. `coffer status` exits with 1 on a removed node.",
      .advice = "Give liveness probes `sealedcode=204`: they then get none of these codes.",
-     .page = "load-balancers.md"},
+     .page = "operating/load-balancers.md"},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
      .change = "`coffer run` reads all `COFFER_SECRETS` lines of a file, in the file's `COFFER_NAMESPACE`. It read the "
@@ -602,76 +602,76 @@ const struct upgrade_rule upgrade_rules[] = {
                "namespace. `| file` after text with references makes a file, and `-file=NAME=@FILE` is refused; both "
                "were passed as text.",
      .advice = "Remove lines that had no effect, or add `-namespace=/`.",
-     .page = "run.md"},
+     .page = "using/run.md"},
     {.id = "run-supervision",
      .from = FROM_A63F8F64,
      .change = "`coffer run` waits 15 s for the server at its start, and stops what a program leaves behind after "
                "SIGTERM or SIGINT. Every 5 s, it looks up leases that it would replace, and with `-on-change` reads "
                "static roles of plugins.",
      .advice = "For fewer requests and audit entries, raise `-poll`. To fail at once, add `-wait=0`.",
-     .page = "run.md"},
+     .page = "using/run.md"},
     {.id = "audit-file-timeout",
      .from = UP_TO_A63F8F64,
      .change = "A `file` audit device fails an entry that is not written within 5 s. Requests waited for ever.",
      .advice = "For a slower disk, set the device's `write_timeout`.",
-     .page = "audit.md#when-a-device-fails"},
+     .page = "operating/audit.md#when-a-device-fails"},
     {.id = "damaged-data",
      .from = UP_TO_A75B8110,
      .change = "A running node checks its state, and reads about 512 KiB a second for that. A damaged record gets 500, "
                "where it could get 404. A member of a cluster then repairs itself; a single node exits.",
-     .page = "damage.md"},
+     .page = "operating/damage.md"},
     {.id = "lease-holder",
      .from = FROM_A75B8110 | FROM_A63F8F64,
      .change =
          "`sys/leases/lookup` returns `display_name`, `entity_id` and `meta` only to the lease's holder, and to tokens "
          "that may list the lease. Any token that knew the lease ID got them.",
      .advice = "Give programs that need them `list` and `sudo` on `sys/leases/lookup/*`.",
-     .page = "leases.md#permissions"},
+     .page = "using/leases.md#permissions"},
     {.id = "seal-removal",
      .from = UP_TO_A63F8F64,
      .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "
                "reloads the `seal` stanzas.",
      .advice = "Change seals on all nodes, and after the upgrade.",
-     .page = "seals.md"},
+     .page = "operating/seals.md"},
     {.id = "throttled-logins",
      .from = UP_TO_A63F8F64,
      .change = "A login that its service throttles waits and tries again, for up to 55 s. If Kubernetes keeps "
                "answering 429, the login gets 502; it got 403, like a wrong token.",
-     .page = "targets.md#logins"},
+     .page = "using/credentials-under-load.md#logins"},
     {.id = "restore-former-seal",
      .from = UP_TO_A63F8F64,
      .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "
                "configured seals. With key shares, the nodes seal themselves.",
-     .page = "seals.md#a-new-seal-for-an-unsealed-cluster"},
+     .page = "operating/seals.md#a-new-seal-for-an-unsealed-cluster"},
     {.id = "events-for-readers",
      .from = FROM_A63F8F64,
      .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
                "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
                "with 4410; they stayed silent.",
-     .page = "events.md#who-gets-which-event"},
+     .page = "using/events.md#who-gets-which-event"},
     {.id = "memory-budgets",
      .from = UP_TO_A63F8F64,
      .change = "A request that takes more than 256 MiB of memory, or 1 GiB in the root namespace, gets 413. A tenant "
                "beyond its memory budget gets 429. Revoking certificates works at a storage quota.",
-     .page = "namespaces.md#memory-and-time"},
+     .page = "using/namespaces.md#memory-and-time"},
     {.id = "orphans-of-tenants",
      .from = FROM_A63F8F64,
      .change = "A tenant's search for orphaned users gives no reason from another tenant, and goes on while another "
                "tenant's namespace is sealed.",
      .advice = "If tenants share an account or a database, search from the root namespace.",
-     .page = "leases.md"},
+     .page = "using/leases.md"},
     {.id = "replaced-files",
      .from = UP_TO_A63F8F64,
      .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
                "and lost.",
-     .page = "recovery.md#files-replaced-under-a-running-node"},
+     .page = "operating/recovery.md#files-replaced-under-a-running-node"},
     {.id = "import-restrictions",
      .from = UP_TO_A75B8110,
      .change = "`operator import` takes over namespaces with their own seal, given their keys. It refuses to drop such "
                "a namespace, a policy, a second factor or an unknown setting. In its report, the last three have moved "
                "from `left_out` to `lost_restrictions`.",
      .advice = "Accept each loss by name.",
-     .page = "migrating.md#restrictions-that-cannot-be-imported"},
+     .page = "operating/migrating.md#restrictions-that-cannot-be-imported"},
     {.id = "import-mistakes",
      .from = UP_TO_A75B8110,
      .needs_action = true,

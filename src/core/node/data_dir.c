@@ -22,7 +22,7 @@ int data_dir_check(const char *dir, struct err *err)
             return err_set(err, ERR_INVALID,
                            "%s/%s: this directory contains the data of OpenBao or Vault. Use an empty directory. To "
                            "take over the data, save a snapshot on the other server, and import it with \"coffer "
-                           "operator import\" (docs/migrating.md)",
+                           "operator import\" (docs/operating/migrating.md)",
                            dir, theirs[i]);
     return OK;
 }

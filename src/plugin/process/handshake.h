@@ -26,6 +26,6 @@ const char *handshake_parse(enum plugin_type type, const char *line, struct hand
 
 /* Plugins from before Vault 1.12 want their TLS key in a wrapping token, and exit with this instead of a handshake. */
 bool handshake_is_legacy_error(const char *line);
-#define HANDSHAKE_REBUILD "Build it with the SDK of Vault 1.12 or later: see docs/plugins.md#old-plugins"
+#define HANDSHAKE_REBUILD "Build it with the SDK of Vault 1.12 or later: see docs/operating/plugins.md#old-plugins"
 
 #endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The provider of the External Secrets Operator, unmodified, with the API of a real cluster and the manifests of docs/how-to/kubernetes.md.
+"""The provider of the External Secrets Operator, unmodified, with the API of a real cluster and the manifests of docs/using/how-to/kubernetes.md.
 
 Not part of the normal run: building it the first time takes several minutes of both processors.
 """
@@ -48,7 +48,7 @@ def test_a_secret_store_of_the_manual_gives_the_secret_that_its_external_secret_
         program = build_external_secrets()
     except Unavailable as why:
         pytest.skip(str(why))
-    page = (settings.TOP / "docs/how-to/kubernetes.md").read_text()
+    page = (settings.TOP / "docs/using/how-to/kubernetes.md").read_text()
     store, wanted = yaml.safe_load_all(re.findall(r"^```yaml\n(.*?)^```", page, re.DOTALL | re.MULTILINE)[0])
     remote = wanted["spec"]["data"][0]["remoteRef"]
     node = nodes.node()

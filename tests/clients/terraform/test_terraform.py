@@ -143,7 +143,7 @@ def test_everything_is_made_as_planned_updated_and_removed(everything: Tofu, ser
 
 
 def test_the_manual_s_configuration_lets_an_application_read_its_secrets(tofu_in: Callable[..., Tofu], server: Node) -> None:
-    page = (settings.TOP / "docs/how-to/terraform.md").read_text()
+    page = (settings.TOP / "docs/using/how-to/terraform.md").read_text()
     manual = tofu_in("manual")
     (manual.folder / "main.tf").write_text(re.findall(r"^```terraform\n(.*?)^```", page, re.DOTALL | re.MULTILINE)[0])
     manual.apply()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Builds plugins by the recipes of docs/plugins.md, and runs them in a network namespace that has only loopback.
+"""Builds plugins by the recipes of docs/operating/plugins.md, and runs them in a network namespace that has only loopback.
 
     build/venv/bin/python tests/plugins/recipes/run.py [auth-okta database-mongodb old ...]
 
@@ -17,7 +17,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 BUILT = ROOT / "build/plugins/recipes"
-MANUAL = (ROOT / "docs/plugins.md").read_text()
+MANUAL = (ROOT / "docs/operating/plugins.md").read_text()
 OLD_SDK = "go mod init old && go get github.com/hashicorp/vault/sdk@v0.3.0 github.com/hashicorp/vault/api@v1.3.1 && go build -mod=mod -o plugin"
 
 

@@ -209,11 +209,11 @@ def test_annotations_that_cannot_be_had_are_not_left_out(server, root, mount, ku
     login(server, mount, kubernetes.token("web")).refused(502, "serviceaccounts is forbidden")
 
 
-# ---- docs/how-to/kubernetes.md: what its manifests make others do ----
+# ---- docs/using/how-to/kubernetes.md: what its manifests make others do ----
 
 def manifests():
     """The SecretStore, the ExternalSecret, and a pod's annotations."""
-    page = (settings.TOP / "docs/how-to/kubernetes.md").read_text()
+    page = (settings.TOP / "docs/using/how-to/kubernetes.md").read_text()
     return [part for block in re.findall(r"^```yaml\n(.*?)^```", page, re.S | re.M) for part in yaml.safe_load_all(block)]
 
 

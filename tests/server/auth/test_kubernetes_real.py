@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The kubernetes login with the API of a real cluster. docs/how-to/kubernetes.md is played there, too (test_docs.py)."""
+"""The kubernetes login with the API of a real cluster. docs/using/how-to/kubernetes.md is played there, too (test_docs.py)."""
 import json
 from collections.abc import Iterator
 

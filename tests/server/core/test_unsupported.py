@@ -12,7 +12,7 @@ from lib.node import Node
 
 pytestmark = pytest.mark.coffer_only
 
-PAGE = pathlib.Path(__file__).parents[3] / "docs" / "settings.md"
+PAGE = pathlib.Path(__file__).parents[3] / "docs/using/settings.md"
 
 
 def listed() -> list[tuple[str, str, str]]:

@@ -51,7 +51,7 @@ def prepare(bao: Node, folder: pathlib.Path) -> None:
 
 
 def move(bao: Node, coffer: Node, file: pathlib.Path) -> None:
-    """As docs/migrating.md has it: the old server ends once its data is saved, and the new one gets its address."""
+    """As docs/operating/migrating.md has it: the old server ends once its data is saved, and the new one gets its address."""
     coffer.start()
     coffer.ready()
     file.write_bytes(bao.root.read("sys/storage/raft/snapshot").ok(200).raw)

@@ -127,7 +127,7 @@ def deliberate_difference(tenant: Tenant, request: Request, after: Grant) -> str
     if request.method == "LIST" and tenant.has_deny_for(request.holder, path.rstrip("/")):
         return "a deny for a directory without its slash holds for its list too (lib/policy_model.py)"
     if tenant.denies_by_template(request.holder, path):
-        return "a rule whose template cannot be filled fails closed (docs/identity.md)"
+        return "a rule whose template cannot be filled fails closed (docs/using/identity.md)"
     return None
 
 

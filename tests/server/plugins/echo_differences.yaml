@@ -33,7 +33,7 @@
   at: ["*.login.plugin.*.client_token", "*.plugin.renew.client_token", "*.plugin.revoke.client_token"]
 - why: On a path that needs no token, Coffer looks none up.
   at: [request.public.plugin.read.client_token*, request.public.plugin.read.entity_id]
-- why: Coffer matches policies with the path as it was sent, and does not ask for its canonical form (docs/plugin-mounts.md).
+- why: Coffer matches policies with the path as it was sent, and does not ask for its canonical form (docs/operating/plugin-mounts.md).
   at: ["*.plugin.resolve-path.*"]
 - why: Coffer asks for the role of a login only if a quota needs it.
   at: [token.*.plugin.resolve-role.*]

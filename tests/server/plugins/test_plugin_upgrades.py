@@ -143,7 +143,7 @@ def test_a_command_with_spaces_is_split_unless_it_names_a_file(root: Client, dir
 
 def test_a_plugin_from_before_vault_1_12_is_refused_with_advice(root: Client, unique: str) -> None:
     root.write(f"{CATALOG}/secret/{unique}", command="echo", args=["legacy"], sha256=sha256("echo")).refused(
-        400, "was built for Vault 1.11 or older. Build it with the SDK of Vault 1.12 or later: see docs/plugins.md#old-plugins")
+        400, "was built for Vault 1.11 or older. Build it with the SDK of Vault 1.12 or later: see docs/operating/plugins.md#old-plugins")
 
 
 def test_a_stanza_lets_a_mount_have_a_hundred_requests_at_once(nodes: Any) -> None:

@@ -722,7 +722,7 @@ def test_the_right_that_is_missing_to_delete_a_user_is_named(root, faulty, fault
 
 
 def test_the_rights_that_the_page_names_are_enough(root, aws):
-    page = (pathlib.Path(__file__).parents[3] / "docs/secrets/aws.md").read_text()
+    page = (pathlib.Path(__file__).parents[3] / "docs/using/secrets/aws.md").read_text()
     policy = page.partition("## What Coffer may do")[2].partition("```json\n")[2].partition("```")[0]
     aws.moto.iam.put_user_policy(UserName="coffer", PolicyName="all", PolicyDocument=policy)
     aws.role(credential_type="iam_user", policy_document=json.dumps(EC2_ONLY), iam_tags={"a": "b"}).ok(204)

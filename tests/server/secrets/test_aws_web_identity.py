@@ -25,7 +25,7 @@ from lib.tenants import administrator
 
 pytestmark = pytest.mark.coffer_only
 ACTION, AUDIENCE = "AssumeRoleWithWebIdentity", "sts.amazonaws.com"
-PAGE = (pathlib.Path(__file__).parents[3] / "docs/secrets/aws.md").read_text()
+PAGE = (pathlib.Path(__file__).parents[3] / "docs/using/secrets/aws.md").read_text()
 
 
 class VerifyingSts(FaultyAws):

@@ -326,7 +326,7 @@ def test_hvac_manages_entities_aliases_and_groups(server, method, unique):
 def test_what_the_page_tells_to_type_works(node, tmp_path):
     node.ready()
     (tmp_path / "coffer").symlink_to(pathlib.Path(settings.coffer_bin()).resolve())
-    page = (settings.TOP / "docs" / "identity.md").read_text()
+    page = (settings.TOP / "docs/using/identity.md").read_text()
     script = "\n".join(re.findall(r"```sh\n(.*?)```", page, re.S))
     env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOME": str(tmp_path), "VAULT_ADDR": node.address,
            "VAULT_CACERT": str(node.authority.ca_file), "VAULT_TOKEN": node.root.token}

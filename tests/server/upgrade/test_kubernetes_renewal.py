@@ -14,7 +14,7 @@ pytestmark = pytest.mark.coffer_only
 def test_the_documented_reviewer_renews_and_the_configuration_warns_of_its_rights(nodes, tmp_path: pathlib.Path, authority, request) -> None:
     cluster = Kubernetes(tmp_path, authority)
     request.addfinalizer(cluster.close)
-    page = (settings.TOP / "docs/how-to/kubernetes.md").read_text()
+    page = (settings.TOP / "docs/using/how-to/kubernetes.md").read_text()
     for command in re.findall(r"^kubectl (.*create (?:namespace|serviceaccount|clusterrole).*)", page, re.MULTILINE):
         assert cluster.kubectl(*command.split()), command
     config = {"kubernetes_host": cluster.url, "kubernetes_ca_cert": authority.ca_file.read_text(), "disable_local_ca_jwt": True}

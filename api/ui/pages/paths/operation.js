@@ -12,7 +12,7 @@ import {schemaInput, schemaInputs} from "../../base/schema.js";
 
 const NAMED = "path:"; // before the name of an input that is a part of the path
 
-/** Writes that reset what they leave out (docs/settings.md): [type of the mount, path, the field that makes it so] */
+/** Writes that reset what they leave out (docs/using/settings.md): [type of the mount, path, the field that makes it so] */
 const REPLACING = [["pki", /^\/(roles|issuer)\/\{\w+\}$/], ["sys", /^\/polic(y|ies\/acl)\//], ["ldap", /^\/users\//], ["totp", /^\/keys\//], ["cert", /^\/crls\//],
   ["ssh", /^\/roles\//, "key_type"], ["kubernetes", /^\/config$/, "kubernetes_host"], ["sys", /^\/quotas\/(rate-limit|lease-count)\//]];
 const REPLACES_SECRET = /^(totp \/keys\/|cert \/crls\/)/; // with what a read never shows

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# An application that logs in with the role of docs/how-to/terraform.md, and reads its secret.
+# An application that logs in with the role of docs/using/how-to/terraform.md, and reads its secret.
 
 terraform {
   required_providers {

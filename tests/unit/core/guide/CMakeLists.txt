@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The C blocks of the guide, in their order, become files that the test includes.
-set(guide ${CMAKE_SOURCE_DIR}/docs/adding-an-engine.md)
+set(guide ${CMAKE_SOURCE_DIR}/docs/developing/adding-an-engine.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guide})
 file(READ ${guide} rest)
 foreach(block counter builtin tickets ticket_routes)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The examples and rules of docs/adding-an-engine.md, on a node in this process. */
+/* The examples and rules of docs/developing/adding-an-engine.md, on a node in this process. */
 #include <netinet/in.h>
 #include <semaphore.h>
 #include <setjmp.h>
