@@ -25,9 +25,10 @@
  */
 int dotenv_parse(const void *text, size_t len, json_t **ret_values, struct err *err) MUST_CHECK;
 
-/* Extensions of the format. `lists` and `expand` may be NULL. */
+/* Extensions of the format. The functions may be NULL. */
 struct dotenv_dialect {
-    const char *const *lists; /* names whose values add up, with a line break between them; NULL ends it */
+    /* Sees each name that is assigned again. Returns whether the text is added to its value, after a line break. */
+    bool (*appends)(void *arg, const json_t *values, const char *name, const char *text);
     /* Sees each $NAME and ${NAME} first, with the values so far. Returns whether it has appended the expansion. */
     bool (*expand)(void *arg, const json_t *values, const char *name, const char *fallback, struct buf *out);
     void *arg;

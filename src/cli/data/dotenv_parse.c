@@ -327,18 +327,21 @@ static int read_value(struct parser *parser, bool is_exported, bool is_spaced)
     return *start == '"' || *start == '\'' ? read_quoted(parser) : read_unquoted(parser, is_exported);
 }
 
-/* The earlier value of a list; NULL if there is none, or the name is no list's. */
-static const char *list_so_far(const struct parser *parser, const char *name, size_t len)
+/* The earlier value, if the text is to be added to it; else NULL. */
+static const char *value_to_extend(const struct parser *parser, const char *name, size_t len, const char *text)
 {
-    for (const char *const *list = parser->dialect->lists; list != NULL && *list != NULL; list++)
-        if (strlen(*list) == len && starts_with(name, *list))
-            return json_str(parser->values, *list, NULL);
-    return NULL;
+    const char *earlier = json_string_value(json_object_getn(parser->values, name, len));
+    if (earlier == NULL || parser->dialect->appends == NULL)
+        return NULL;
+    char *name_text = must_have(strndup(name, len));
+    bool appends = parser->dialect->appends(parser->dialect->arg, parser->values, name_text, text);
+    free(name_text);
+    return appends ? earlier : NULL;
 }
 
 static int store(struct parser *parser, const char *name, size_t len)
 {
-    const char *earlier = list_so_far(parser, name, len), *text = buf_str(&parser->value);
+    const char *text = buf_str(&parser->value), *earlier = value_to_extend(parser, name, len, text);
     json_t *value = earlier != NULL ? json_sprintf("%s\n%s", earlier, text) : json_stringn(text, parser->value.len);
     if (value == NULL)
         return refuse(parser, "the value " UNICODE_ADVICE);

@@ -11,6 +11,7 @@
 #include "cli/run/expand.h"
 
 #define EXPAND         "COFFER_EXPAND"
+#define NAMESPACE      "COFFER_NAMESPACE"
 #define FILE_BYTES_MAX (1u << 20)
 
 static bool asks_to_expand(const json_t *values)
@@ -40,11 +41,25 @@ static bool expand_variable(void *arg, const json_t *values, const char *name, c
     return true;
 }
 
+/* A file without COFFER_EXPAND may rely on a later line overriding an earlier one. */
+static bool appends_to_list(void *arg, const json_t *values, const char *name, const char *text)
+{
+    (void)arg;
+    if (strcmp(name, ENV_FILE_SECRETS) != 0)
+        return strcmp(name, ENV_FILE_TEMPLATES) == 0;
+    if (!asks_to_expand(values) && strstr(text, json_str(values, name, "")) == NULL)
+        cli_mistake("coffer run: only the last " ENV_FILE_SECRETS " line counts. To read all, join them with commas, "
+                    "or begin the file with " EXPAND "=true.");
+    return asks_to_expand(values);
+}
+
 static int take_values(struct env_files *files, json_t *values, struct err *err)
 {
     const char *expand = json_str(values, EXPAND, "false");
     if (!asks_to_expand(values) && strcasecmp(expand, "false") != 0 && strcmp(expand, "0") != 0)
         return err_set(err, ERR_INVALID, EXPAND " must be true or false");
+    if (json_object_get(values, NAMESPACE) != NULL)
+        files->sets_namespace = asks_to_expand(values);
     json_object_del(values, EXPAND);
     json_object_update(files->earlier, values);
     /* A failed export leaves an empty file, and the program would start without its secrets. */
@@ -53,7 +68,7 @@ static int take_values(struct env_files *files, json_t *values, struct err *err)
 
 int env_file_read(struct env_files *files, const char *path, json_t **ret_values, struct err *err)
 {
-    const struct dotenv_dialect dialect = {.lists = (const char *[]){ENV_FILE_SECRETS, ENV_FILE_TEMPLATES, NULL},
+    const struct dotenv_dialect dialect = {.appends = appends_to_list,
                                            .expand = expand_variable,
                                            .arg = files,
                                            .unset_message =
@@ -69,15 +84,6 @@ int env_file_read(struct env_files *files, const char *path, json_t **ret_values
     return rc;
 }
 
-/* Such a file was written for the root namespace. */
-static bool spells_out(const json_t *sources, const char *namespace)
-{
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        if (strncmp(cli_text(json_array_get(sources, i)), namespace, strlen(namespace)) == 0)
-            return true;
-    return false;
-}
-
 static void warn_if_ignored(struct cli *cli, const json_t *values, const char *setting, const char *option,
                             const char *used)
 {
@@ -91,11 +97,14 @@ static void warn_if_ignored(struct cli *cli, const json_t *values, const char *s
 }
 
 /* Never the address: a file in a repository must not decide where the token is sent. */
-void env_file_apply_settings(struct cli *cli, const json_t *values, const json_t *sources)
+void env_file_apply_settings(const struct env_files *files, const json_t *values)
 {
-    const char *namespace = json_str(values, "COFFER_NAMESPACE", NULL);
-    if (namespace != NULL && !option_is_set(cli, "namespace") && !spells_out(sources, cli_mount_path(cli, namespace)))
+    struct cli *cli = files->cli;
+    const char *namespace = option_is_set(cli, "namespace") ? NULL : json_str(values, NAMESPACE, NULL);
+    if (namespace != NULL && files->sets_namespace)
         json_object_set_new(cli->options, "namespace", json_string(namespace));
     warn_if_ignored(cli, values, "NAMESPACE", "namespace", json_str(cli->options, "namespace", "/"));
+    if (namespace != NULL && !files->sets_namespace && *cli_trim_path(cli, namespace) != '\0')
+        cli_mistake("coffer run: to read them in that namespace, begin the file with " EXPAND "=true");
     warn_if_ignored(cli, values, "ADDR", "address", api_address(cli));
 }

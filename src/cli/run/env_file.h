@@ -14,10 +14,11 @@ struct env_files {
     json_t *earlier;    /* the values of the files read so far */
     json_t *unexpanded; /* the name of a variable that a file mentions without expanding it → the text in its place */
     bool expands;       /* the last file has asked for it: its values may have placeholders (expand.h) */
+    bool sets_namespace; /* the last COFFER_NAMESPACE is from a file with COFFER_EXPAND */
 };
 
 int env_file_read(struct env_files *files, const char *path, json_t **ret_values, struct err *err) MUST_CHECK;
 /* Applies a line COFFER_NAMESPACE, and warns of lines that only look like settings. values: the literal ones. */
-void env_file_apply_settings(struct cli *cli, const json_t *values, const json_t *sources);
+void env_file_apply_settings(const struct env_files *files, const json_t *values);
 
 #endif

@@ -70,7 +70,8 @@ static int add_variable(struct loader *loader, const char *name, const char *tex
     struct arena *arena = &loader->cli->arena;
     struct segment *value;
     if (is_file && text[0] == '@' && file_exists(text + 1))
-        return err_set(&loader->err, ERR_INVALID, "-file does not read files; write -template=%s=%s", name, text + 1);
+        cli_mistake("coffer run: -file passes %s as text; for the file's content, use -template=%s=%s", text, name,
+                    text + 1);
     if (reference_parse_value(arena, text, &value, &loader->err) != OK ||
         (loader->files.expands && expand_references(arena, value, loader->inherited, &loader->err) != OK))
         return err_wrap(&loader->err, "%s", name);
@@ -261,7 +262,7 @@ static int load(struct loader *loader)
         add_templates(loader))
         return ERR_INVALID;
     list_sources(&loader->manifest);
-    env_file_apply_settings(cli, settings, loader->manifest.sources);
+    env_file_apply_settings(&loader->files, settings);
     return OK;
 }
 

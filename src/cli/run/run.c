@@ -99,7 +99,7 @@ static const struct option_def run_options[] = {
      "Longest random delay before a restart or a signal, so that the copies of a service take turns.", NULL, NULL},
     {"poll", OPTION_DURATION,
      "How often to check for revoked leases, if -on-expiry replaces them or this option is given, and for rotated "
-     "static roles of plugins. The default is 5s; 0 means never.",
+     "static roles of plugins. 0 means never. The default is 5s, or 0 if the token may have limited uses.",
      NULL, NULL},
     {"wait", OPTION_DURATION,
      "How long to wait at the start for a server that is unreachable or sealed. The default is 15s.", NULL, NULL},

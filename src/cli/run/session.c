@@ -135,12 +135,13 @@ int session_open(struct cli *cli, struct session *session)
     return option_is_set(cli, "login") ? cli_mistake("-login needs -method, such as -method=approle") : EXIT_OK;
 }
 
-/* A token that may not look itself up is taken not to expire. */
+/* A token that may not look itself up is taken not to expire, and to have no uses to spare. */
 static void look_up_token(struct cli *cli, struct session *session)
 {
     int64_t asked_ms = lease_now_ms();
     json_t *secret = NULL;
     session->lease = (struct lease){.name = TOKEN_NAME};
+    session->has_limited_uses = true;
     if (api_read(cli, "auth/token/lookup-self", NULL, &secret) != OK)
         return;
     const json_t *token = json_map_at(secret, "data");

@@ -10,11 +10,11 @@
 #include "cli/run/lease.h"
 
 struct session {
-    const char *method; /* NULL: the user's token, which is renewed but never revoked */
-    json_t *parameters; /* of the last login */
-    bool is_revocable;  /* the login gave a service token that has not been revoked */
-    bool has_limited_uses;
-    struct lease lease; /* of the token */
+    const char *method;    /* NULL: the user's token, which is renewed but never revoked */
+    json_t *parameters;    /* of the last login */
+    bool is_revocable;     /* the login gave a service token that has not been revoked */
+    bool has_limited_uses; /* or that is unknown */
+    struct lease lease;    /* of the token */
     struct failover failover;
 };
 

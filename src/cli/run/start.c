@@ -147,6 +147,12 @@ bool run_program_needs_token(const struct run *run)
     return secrets_have_lease(&run->current) || option_flag(run->cli, "pass-token");
 }
 
+/* Polling would spend the uses that renewals and the program need. */
+bool run_may_poll(const struct run *run)
+{
+    return run->settings->poll_ms > 0 && (!run->session.has_limited_uses || option_is_set(run->cli, "poll"));
+}
+
 /* Otherwise the token has done its job, and the server is not called again. */
 static void keep_token_if_needed(struct run *run)
 {
@@ -213,7 +219,7 @@ int run_start(struct run *run)
     if (code != EXIT_OK || run->cli->is_dry_run || child_pending_signal())
         return code;
     keep_token_if_needed(run);
-    if (run->settings->poll_ms > 0 && !run->session.has_limited_uses)
+    if (run_may_poll(run))
         run->poll_ms = lease_now_ms() + run->settings->poll_ms;
     code = check_signal_suffices(run);
     if (code == EXIT_OK)

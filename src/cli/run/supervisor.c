@@ -239,13 +239,14 @@ static void poll_leases(struct run *run)
 
 static void poll_server(struct run *run)
 {
+    if (!run_may_poll(run)) /* the token may have been replaced */
+        return;
     if (reaction_replaces(run->settings->on_expiry) || option_is_set(run->cli, "poll"))
         poll_leases(run);
     run->cli->status = 200;
     if (run->settings->on_change.action != ACTION_IGNORE && look_for_changes(run, watch_needs_polling) &&
         run->cli->status == 403)
         check_token(run);
-    run->poll_ms = lease_now_ms() + run->settings->poll_ms;
 }
 
 static int maintain_expiry(struct run *run)
@@ -275,8 +276,10 @@ static int maintain(void *arg)
     run_renew_all(run);
     if (!watch_maintain(run->cli, &run->session.failover, &run->watch))
         check_token(run);
-    if (run->poll_ms <= lease_now_ms())
+    if (run->poll_ms <= lease_now_ms()) {
         poll_server(run);
+        run->poll_ms = lease_now_ms() + run->settings->poll_ms;
+    }
     int code = maintain_expiry(run);
     if (code == EXIT_OK && take_turn(run, &run->hand_over_ms))
         code = hand_over(run);

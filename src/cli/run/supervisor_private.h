@@ -53,5 +53,6 @@ int run_launch(struct run *run, struct environment *environment) MUST_CHECK;
 void run_renew_all(struct run *run);
 void run_wait_for_iam(struct run *run, struct secrets *fresh);
 bool run_program_needs_token(const struct run *run);
+bool run_may_poll(const struct run *run);
 
 #endif

@@ -597,11 +597,9 @@ const struct upgrade_rule upgrade_rules[] = {
      .page = "operating/load-balancers.md"},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
-     .change = "`coffer run` reads all `COFFER_SECRETS` lines of a file, in the file's `COFFER_NAMESPACE`. It read the "
-               "last one, in the root namespace. It passes on the region of `AWS_PROFILE`, and with `-pass-token` the "
-               "namespace. `| file` after text with references makes a file, and `-file=NAME=@FILE` is refused; both "
-               "were passed as text.",
-     .advice = "Remove lines that had no effect, or add `-namespace=/`.",
+     .change = "`coffer run` passes on the region of `AWS_PROFILE`, and with `-pass-token` the namespace. `| file` "
+               "after text with references makes a file; it was passed as text.",
+     .advice = "If a program writes the namespace into its paths, add `-env=VAULT_NAMESPACE=`.",
      .page = "using/run.md"},
     {.id = "run-supervision",
      .from = FROM_A63F8F64,

@@ -101,16 +101,22 @@ def test_an_option_that_replaces_the_file_says_how_to_have_both(project: Project
     assert (project.sh("echo $P$DEBUG", "-env=DEBUG=1", "-env-file=coffer.env"), project.errors) == ("dev-pw1", "")
 
 
-def test_lines_of_whole_secrets_add_up(project: Project) -> None:
-    project.write("COFFER_SECRETS=secret/prod/mail/smtp,secret/dev/db\nCOFFER_SECRETS=secret/prod/db\n")
-    assert project.sh("echo $M $P") == "mail prod-pw"
+def test_lines_of_whole_secrets_add_up_only_in_an_expanding_file(project: Project) -> None:
+    lines = "COFFER_SECRETS=secret/prod/mail/smtp,secret/dev/db\nCOFFER_SECRETS=secret/prod/db\n"
+    project.write(lines)
+    assert project.sh("echo $M $P") == "prod-pw" and "only the last COFFER_SECRETS" in project.errors
+    for text in (EXPAND + lines, lines.replace("=secret/prod/db", "=${COFFER_SECRETS},secret/prod/db")):
+        project.write(text)
+        assert (project.sh("echo $M $P"), project.errors) == ("mail prod-pw", "")
 
 
-def test_the_file_chooses_the_namespace_but_not_the_server(project: Project) -> None:
+def test_only_an_expanding_file_chooses_the_namespace_and_none_the_server(project: Project) -> None:
     project.write("COFFER_NAMESPACE=team\n" + STAGED)
+    assert project.sh("echo $P $COFFER_NAMESPACE") == "dev-pw team" and "COFFER_EXPAND=true" in project.errors
+    project.write(EXPAND + "COFFER_NAMESPACE=team\n" + STAGED)
     assert (project.sh("echo $P"), project.errors) == ("team-pw", "")
     assert project.sh("echo $P", "-namespace=/") == "dev-pw" and "COFFER_NAMESPACE is only for the program" in project.errors
-    project.write(f"COFFER_NAMESPACE=team\nCOFFER_ADDR={project.env['VAULT_ADDR']}/other\nCOFFER_SECRETS=team/secret/dev/db\n")
+    project.write(f"{EXPAND}COFFER_ADDR={project.env['VAULT_ADDR']}/other\nCOFFER_SECRETS=team/secret/dev/db\n")
     assert project.sh("echo $P") == "team-pw" and "COFFER_ADDR is only for the program" in project.errors
 
 
@@ -136,10 +142,10 @@ def test_a_mistake_in_a_template_is_named(project: Project) -> None:
         assert project.sh("true", "-template=C=c.tpl") is None and message in project.errors
 
 
-def test_the_name_of_a_template_and_a_last_filter_are_not_passed_as_text(project: Project) -> None:
+def test_a_last_filter_makes_a_file_and_the_name_of_a_template_is_warned_of(project: Project) -> None:
     project.write("C=pw={{ coffer://secret/dev/db#P }} | file\nCOMMAND=cat | file\n")
     assert project.sh("cat $C; echo ,$COMMAND") == "pw=dev-pw,cat | file"
-    assert project.sh("true", "-file=C=@coffer.env") is None and "-template=C=coffer.env" in project.errors
+    assert project.sh("cat $C", "-file=C=@coffer.env") == "@coffer.env" and "-template=C=coffer.env" in project.errors
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

@@ -268,3 +268,13 @@ def test_a_lease_in_a_namespace_below_is_not_taken_for_revoked(node: Node, datab
         assert run.errors() == ""
         shop.root.write("sys/leases/revoke-prefix/shop").ok()
         assert run.line() != first
+
+
+def test_polling_spends_no_use_of_a_token_that_may_not_look_itself_up(node: Node, database: PostgreSQL, tmp_path: pathlib.Path) -> None:
+    shop = Shop(node.ready().root, "shop", database)
+    node.root.write("sys/policies/acl/bare", policy='path "shop/creds/*" { capabilities = ["read"] }').ok()
+    token = node.root.write("auth/token/create", policies=["bare"], no_default_policy=True, num_uses=20).auth["client_token"]
+    outlasts_a_poll = ("sh", "-c", "echo before; sleep 6; echo after; exec sh")
+    with Run(client_env(node, tmp_path, token), shop.option, "-on-expiry=restart", program=outlasts_a_poll) as run:
+        uses = {run.line(): node.root.write("auth/token/lookup", token=token).data["num_uses"] for _ in range(2)}
+        assert uses["before"] == uses["after"]
