@@ -52,7 +52,7 @@ def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: Str
     assert "auth/userpass/login/dev\n" in found
     gate.touch()
     with Terminal(node, *re.search(r"coffer (entity revoke .*)", found)[1].split(), **on_call) as terminal:
-        terminal.wait_for(r"Credentials to revoke: 262\.(?s:.*)Continue\?")
+        terminal.wait_for(r"This disables the entity(?s:.*)Continue\?")
         with iam.hanging():
             terminal.type("y\n")
             wait_for("the sweep is half done", lambda: gate.stat().st_size, timeout=60)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * entity_revoke.c — `coffer entity revoke`: lists an entity's credentials, starts the revocation, and lists them again
- * until they are gone. A lease goes only once its target has confirmed the revocation.
+ * entity_revoke.c — `coffer entity revoke`: locks an entity out, lists its credentials, has them revoked, and lists
+ * them again until they are gone. A lease goes only once its target has confirmed the revocation.
  */
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +21,7 @@
 #define PAUSE_MS_MAX   10000
 #define FAILING_MS_MAX 10000  /* without progress, when all that are left are failing */
 #define STALLED_MS_MAX 120000 /* without progress */
+#define LISTING_S_MAX  60     /* after which the server goes on, should this command die */
 
 struct tally {
     int64_t left;    /* not cleaned up yet */
@@ -105,14 +106,25 @@ static int list(struct revocation *revocation)
     return rc;
 }
 
-static int begin(struct revocation *revocation)
+/* body is consumed. */
+static int request_revocation(struct revocation *revocation, json_t *body)
 {
-    json_t *body = json_object();
     if (option_flag(revocation->cli, "created"))
         json_object_set_new(body, "created", json_true());
     int rc = api_fetch(revocation->cli, "POST", path_of(revocation, "revoke"), NULL, body);
-    revocation->has_begun = rc == OK;
+    revocation->has_begun |= rc == OK;
     return rc;
+}
+
+/* Ends its tokens. The credentials stay listed until begin(), so that the report can name them. */
+static int lock_out(struct revocation *revocation)
+{
+    return request_revocation(revocation, json_pack("{s:i}", "delay", LISTING_S_MAX));
+}
+
+static int begin(struct revocation *revocation)
+{
+    return request_revocation(revocation, json_object());
 }
 
 /* ---- Following ---- */
@@ -130,7 +142,7 @@ static void show(const struct revocation *revocation, bool is_reachable)
         progress_draw(&(struct progress){.total = total, .done = cleaned, .started = ended, .labels = labels});
 }
 
-/* Both requests can be repeated, so they outlast an election. */
+/* All requests can be repeated, so they outlast an election. */
 static int with_failover(struct revocation *revocation, int (*request)(struct revocation *revocation))
 {
     int64_t give_up_ms = clock_steady_ms() + STALLED_MS_MAX;
@@ -188,15 +200,22 @@ static int report(const struct revocation *revocation)
     return revocation->has_begun && !is_complete ? EXIT_REMOTE : code;
 }
 
+static int list_and_follow(struct revocation *revocation)
+{
+    with_failover(revocation, list); /* a failure must not hold up the revocation; follow() reports it */
+    int rc = with_failover(revocation, begin);
+    return rc == OK ? follow(revocation) : rc;
+}
+
 static int revoke_and_wait(struct revocation *revocation)
 {
     struct cli *cli = revocation->cli;
     failover_init(&revocation->failover, cli);
-    int rc = with_failover(revocation, begin);
+    int rc = with_failover(revocation, lock_out);
     if (rc == OK && progress_has_terminal())
-        fputs("The server continues to revoke if you interrupt this.\n", stderr);
+        fputs("Its tokens no longer work. The server continues to revoke if you interrupt this.\n", stderr);
     if (rc == OK)
-        rc = follow(revocation);
+        rc = list_and_follow(revocation);
     progress_clear();
     if (rc == OK)
         return report(revocation);
@@ -215,20 +234,31 @@ static bool is_unknown(const struct revocation *revocation)
            json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
 }
 
+/* Reads only the first page. The name is empty if there is no such entity. */
+static int read_name(struct revocation *revocation, const char **ret_name)
+{
+    json_t *reply = NULL;
+    int rc = api_read(revocation->cli, path_of(revocation, "credentials"), NULL, &reply);
+    *ret_name = credential_printable(revocation->cli, json_str(json_map_at(reply, "data"), "entity_name", ""));
+    return rc;
+}
+
+/* A search can take long, so it comes first only if there is nobody to lock out. */
 static int run(struct revocation *revocation)
 {
     struct cli *cli = revocation->cli;
-    if (list(revocation) != OK)
+    const char *name = "";
+    int rc = option_flag(cli, "dry-run") ? OK : read_name(revocation, &name);
+    if (rc != OK || (*name == '\0' && list(revocation) != OK))
         return cli_fail(cli, "Error listing the credentials of the entity %s", revocation->id);
-    if (is_unknown(revocation))
+    if (*name == '\0' && is_unknown(revocation))
         return cli_refuse(
             "Nothing was revoked: no entity or credential has the entity ID %s. If it is an alias, add -mount.",
             revocation->id);
     if (option_flag(cli, "dry-run"))
         return report(revocation);
-    int code = prompt_confirm(cli, "This disables the entity %s (%s). Credentials to revoke: %lld.",
-                              credential_printable(cli, json_str(revocation->listing, "entity_name", "")),
-                              revocation->id, (long long)revocation->tally.left);
+    int code =
+        prompt_confirm(cli, "This disables the entity %s (%s) and revokes its credentials.", name, revocation->id);
     return code == EXIT_OK ? revoke_and_wait(revocation) : code;
 }
 

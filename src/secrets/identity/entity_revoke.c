@@ -14,6 +14,7 @@
 #include "secrets/identity/identity_private.h"
 
 #define UUID_LENGTH 36
+#define DELAY_MAX_S 60
 
 struct subject {
     const char *id;
@@ -56,12 +57,14 @@ static int revoke_ids(struct request *req, const struct subject *subject)
             return rc;
         json_object_set(revocations, id, revocation);
     }
-    return entity_sweep_begin(req, subject->id, revocations);
+    return entity_sweep_begin(req, subject->id, revocations, field_int(req, "delay", 0));
 }
 
 int entity_revoke(struct request *req)
 {
     struct subject subject;
+    if (field_int(req, "delay", 0) < 0 || field_int(req, "delay", 0) > DELAY_MAX_S)
+        return fail(req, ERR_INVALID, "delay must be between 0 and %d seconds", DELAY_MAX_S);
     int rc = load_subject(req, &subject);
     if (rc == OK)
         rc = request_require_format(req, FORMAT_2_2, "revoking an entity");

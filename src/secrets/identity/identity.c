@@ -34,6 +34,9 @@ static const struct field credentials_fields[] = {
 static const struct field revoke_fields[] = {
     {"id", FIELD_STRING, "ID of the entity, which may have been deleted."},
     {"created", FIELD_BOOL, "Also revoke the orphan tokens, secret IDs and certificates that it has created."},
+    {"delay", FIELD_DURATION,
+     "Time to list its credentials before they are revoked, up to 60s. Its tokens stop working at once. A second "
+     "request without it ends the delay."},
     {0},
 };
 static const struct field many_fields[] = {{"entity_ids", FIELD_LIST, "IDs of the entities."}, {0}};

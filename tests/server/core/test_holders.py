@@ -95,6 +95,32 @@ def test_a_dry_run_lists_what_the_revocation_then_ends(team: Tenant) -> None:
     assert "Revoked 0 credentials" in team.cli("entity", "revoke", "ann").stdout
 
 
+def test_the_command_locks_the_entity_out_before_it_searches(team: Tenant) -> None:
+    ann = team.log_in("ann", "batch")
+    with ThreadPoolExecutor(8) as pool:
+        lease, *_ = pool.map(team.lease, [ann] * 251)
+    first_page_only = team.with_policy("""
+        path "identity/entity/id/+/revoke" { capabilities = ["update", "sudo"] }
+        path "identity/entity/id/+/credentials" {
+            capabilities = ["read", "sudo"]
+            denied_parameters = {cursor = []}
+        }""")
+    done = team.cli("entity", "revoke", entity_of(ann), token=first_page_only.token)
+    assert done.returncode == 2 and "The revocation continues" in done.stderr and not works(ann)
+    wait_for("the lease is gone", lambda: not team.has(lease))
+
+
+@pytest.mark.quick
+def test_a_delayed_revocation_ends_tokens_at_once_and_leases_without_a_further_request(team: Tenant) -> None:
+    ann = team.log_in("ann")
+    lease, path = team.lease(ann), f"identity/entity/id/{entity_of(ann)}/revoke"
+    team.root.write(path, delay="61s").refused(400, "delay")
+    for _ in range(2):
+        team.root.write(path, delay="1s").ok(202)
+        assert not works(ann)
+    wait_for("the lease is gone", lambda: not team.has(lease))
+
+
 def test_enabling_the_entity_before_the_sweep_revives_nothing_and_loses_nothing_new(nodes: Any, tmp_path: pathlib.Path) -> None:
     gate = tmp_path / "gate"
     node = nodes.node(env={"COFFER_FAILPOINTS": f"entity_sweep.before_page=hold:{gate}"})

@@ -59,18 +59,18 @@ int entity_sweep_add_warnings(struct request *req, const struct lease *lease, co
 
 /* ---- The sweep ---- */
 
-int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations)
+int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations, int64_t delay_s)
 {
     char random[25];
     int64_t when_s;
-    int rc = expiry_outside_quarantine(req, request_time_s(req), &when_s);
+    int rc = expiry_outside_quarantine(req, request_time_s(req) + delay_s, &when_s);
     if (rc != OK)
         return rc;
     random_base62(random, sizeof random - 1);
     const char *uid = arena_join(&req->arena, random, namespace_suffix(req), NULL);
-    return expiry_file_entry(
-        req, when_s, 'e', uid,
-        json_pack("{s:s, s:s, s:s, s:O}", "to", uid, "mount", QUEUE, "entity", entity_id, "revocations", revocations));
+    return expiry_file_entry(req, when_s, 'e', uid,
+                             json_pack("{s:s, s:s, s:s, s:O, s:b}", "to", uid, "mount", QUEUE, "entity", entity_id,
+                                       "revocations", revocations, "delayed", delay_s > 0));
 }
 
 /* One page. It is found and revoked in separate transactions, or each new lease of anybody would be a conflict. */
@@ -90,6 +90,16 @@ static int note_revoked(struct request *req, const struct credential *credential
     return OK;
 }
 
+/* The sweep of a later revocation covers all that a delayed one would. */
+static bool is_superseded(struct request *req, const json_t *sweep)
+{
+    const char *id = json_str(sweep, "entity", "");
+    json_t *latest;
+    return json_flag(sweep, "delayed", false) && json_map_at(sweep, "cursor") == NULL &&
+           origin_get_revocation(req, id, &latest) == OK &&
+           json_int(latest, "held", 0) > json_int(json_map_at(json_map_at(sweep, "revocations"), id), "held", 0);
+}
+
 static int find_page(struct request *req, void *arg)
 {
     struct step *step = arg;
@@ -97,7 +107,7 @@ static int find_page(struct request *req, void *arg)
     int rc = txn_get(req->txn, step->due->entry, &step->sweep);
     if (rc == OK)
         rc = namespace_enter_id(req, namespace_id_in(step->due->target));
-    if (rc != OK)
+    if (rc != OK || is_superseded(req, step->sweep))
         return rc == ERR_NOTFOUND ? OK : rc;
     const struct credential_walk walk = {.visit = note_revoked, .arg = json_map_at(step->sweep, "revocations")};
     if ((rc = credential_walk_page(req, &walk, json_map_at(step->sweep, "cursor"), &page)) != OK)

@@ -2,8 +2,9 @@
 /*
  * entity_sweep.h — revoking the credentials of an entity in the background.
  *
- * A sweep is an entry of kind 'e' in the order of expiry: {"entity", "revocations", "cursor"}. So the next leader
- * continues it. What the engines could not end is stored for the same reason, in identity/revocation-warnings/<id>.
+ * A sweep is an entry of kind 'e' in the order of expiry: {"entity", "revocations", "delayed", "cursor"}. So the next
+ * leader continues it. What the engines could not end is stored for the same reason, in
+ * identity/revocation-warnings/<id>.
  */
 #ifndef COFFER_CORE_ENTITY_SWEEP_H
 #define COFFER_CORE_ENTITY_SWEEP_H
@@ -13,7 +14,7 @@
 struct due;
 
 /* The entity is of the request's namespace. revocations: as for origin_match(). */
-int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations) MUST_CHECK;
+int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations, int64_t delay_s) MUST_CHECK;
 /* The expiry worker's part. Waits. */
 int entity_sweep_run(struct core *core, uint64_t epoch, const struct due *due) MUST_CHECK;
 
