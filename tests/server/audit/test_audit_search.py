@@ -179,6 +179,16 @@ def test_rotated_compressed_and_copied_files_give_the_same_and_a_missing_one_is_
     assert f"missing entries of {scene.node.node_id}: 4" in scene.run(*files[::2]).stderr
 
 
+@pytest.mark.parametrize("program", ["gzip", "xz", "zstd", "bzip2"])
+def test_all_streams_of_a_compressed_file_are_read_and_a_cut_one_is_reported(scene: Scene, tmp_path: pathlib.Path, program: str) -> None:
+    lines, file = scene.node.audit_file.read_bytes().splitlines(keepends=True)[-4:], tmp_path / "log"
+    packed = b"".join(subprocess.run([program], input=line, capture_output=True, check=True).stdout for line in lines)
+    for content, entries, is_cut in (packed, 4, False), (packed[:-100], 3, True):
+        file.write_bytes(content)
+        coverage = scene.search(files=[file])["coverage"]
+        assert (coverage["entries"], str(file) in str(coverage["warnings"])) == (entries, is_cut)
+
+
 @pytest.mark.quick
 def test_damage_is_reported_and_the_rest_is_searched(scene: Scene, tmp_path: pathlib.Path) -> None:
     lines = scene.node.audit_file.read_text().splitlines()[-4:]

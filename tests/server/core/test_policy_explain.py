@@ -8,7 +8,9 @@ import pytest
 from lib.client import Answer, Client
 from lib.node import Node
 from lib.pages import rules
+from lib.plugin_programs import stanza
 from lib.production import ADMIN_POLICY, NAMESPACE, Production
+from lib.tenants import below, create_sealable
 
 pytestmark = pytest.mark.coffer_only
 
@@ -94,6 +96,68 @@ def test_only_the_audit_log_tells_why_a_token_or_login_is_refused(prod: Producti
         admin.write(f"auth/userpass/login/{user}", password="p").refused(403)
         assert audited(prod, f"auth/userpass/login/{user}")["reason"] == reason
         assert ask(admin, "explain", path="kv/a", accessor=auth["accessor"], remote_address="127.0.0.1")["reason"] == reason
+
+
+def test_only_the_audit_log_tells_that_a_user_is_locked_out(prod: Production) -> None:
+    prod.admin.write("sys/auth/locking", type="userpass").ok()
+    prod.admin.write("auth/locking/users/ann", password="p").ok()
+    for _ in range(5):
+        prod.admin.write("auth/locking/login/ann", password="wrong").refused(400)
+    answer = prod.admin.write("auth/locking/login/ann", password="p").refused(403)
+    assert HEADER not in answer.headers and b"lock" not in answer.raw
+    assert audited(prod, "auth/locking/login/ann")["reason"] == "locked_out"
+
+
+def test_a_namespace_with_its_own_seal_is_reviewed_only_while_it_is_unsealed(team: Client) -> None:
+    share, inner = create_sealable(team, "inner"), below(team, "inner")
+    put_policy(inner, "p", {"kv/a": "read"})
+    entity = inner.write("identity/entity", name="ann", policies=["p"]).ok().data["id"]
+    inner.write("sys/auth/userpass", type="userpass").ok()
+    inner.write("auth/userpass/users/bob", password="p", token_policies="p").ok()
+    inner.write("auth/userpass/login/bob", password="p").ok()
+    team.write("sys/namespaces/inner/seal").ok()
+    for route in "who-can", "explain":
+        team.write(f"sys/policies/{route}", path="inner/kv/a", policies=["p"]).refused(503, "sealed")
+    team.write("sys/namespaces/inner/unseal", key=share).ok()
+    for found in ask(team, "who-can", path="inner/kv/a"), ask(inner, "who-can", path="kv/a"):
+        assert [row["type"] for row in found["principals"] if row["namespace"]] == ["entity", "role", "token"]
+    assert ask(inner, "explain", path="kv/a", entity_id=entity)["policies"] == ["p"]
+
+
+def test_answers_about_a_plugin_agree_with_its_requests_and_name_what_is_unknown(nodes: Any) -> None:
+    node = nodes.node(config_extra=stanza("secret", "echo", "echo") + stanza("auth", "echo", "echo", args=["auth"]))
+    node.start()
+    root = node.ready().root
+    for table in "mounts", "auth":
+        root.write(f"sys/{table}/echo", type="echo").ok()
+    put_policy(root, "p", {"echo/*": "read create"})
+    client = new_token(root, "p", display_name="ann")
+    for method, operation, path, reason in [("GET", "read", "echo/a", "allowed"), ("GET", "read", "echo/sudo", "needs_sudo"),
+                                            ("PUT", "create", "echo/new", "allowed"), ("PUT", "update", "echo/a", "missing_capability")]:
+        is_allowed = client.request(method, path).status != 403
+        assert ask(client, "explain-self", operation=operation, path=path)["reason"] == reason
+        found = ask(root, "who-can", operation=operation, path=path)
+        assert ("token-ann" in names(found, "token")) == is_allowed == (reason == "allowed")
+        assert "The roles of the plugin at auth/echo/." in found["unknown"]
+    assert ask(root, "who-can", path="echo/login")["unauthenticated"]
+    put_policy(root, "p", {"echo/*": "read"})
+    assert len({client.write(path).refused(403).headers[HEADER] for path in ("echo/a", "echo/new")}) == 1
+
+
+def test_no_explanation_shows_a_sibling_or_the_parent(team: Client) -> None:
+    for name in "ours", "theirs":
+        team.write(f"sys/namespaces/{name}").ok()
+    below(team, "ours").write("sys/policies/acl/admin", policy=ADMIN_POLICY).ok()
+    admin = new_token(below(team, "ours"), "admin")
+    for name in "theirs", "absent":
+        assert HEADER not in admin.within(team.namespace).read(f"{name}/kv/a").refused(403).headers
+        admin.within(team.namespace).write("sys/policies/explain-self", path=f"{name}/kv/a").refused(403)
+    for other in team, below(team, "theirs"):
+        accessor = other.write("auth/token/create", policies=["default"]).ok().auth["accessor"]
+        assert ask(admin, "explain", path="kv/a", accessor=accessor) == ask(admin, "explain", path="kv/a", accessor="absent")
+        for route in "explain-self", "explain":
+            answer = admin.write(f"sys/policies/{route}", operation="update", path="auth/token/lookup-accessor", policies=["admin"], data={"accessor": accessor})
+            assert b"theirs" not in answer.raw
 
 
 def test_a_token_that_may_not_read_its_rules_learns_nothing(prod: Production) -> None:
