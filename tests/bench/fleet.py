@@ -3,7 +3,6 @@
 import argparse
 import contextlib
 import pathlib
-import re
 import resource
 import statistics
 import sys
@@ -29,11 +28,6 @@ PODS_PER_ACCOUNT = 10
 MOUNTS = {"leader": 250, "standby": 250, "bystander": 3000, "balancer": 250}
 WRITERS = 32
 FILES_MAX = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-
-
-class LargeHAProxy(HAProxy):
-    def _config(self, text: str) -> str:
-        return super()._config(re.sub(r"maxconn \d+", f"maxconn {min(20_000, FILES_MAX // 2 - 100)}", text))
 
 
 class PatientBao(Bao):
@@ -133,7 +127,7 @@ class Fleet:
         return f"{statistics.median(times):.3f} s, at most {max(times):.3f} s; logins: {self.finish(crowd)}"
 
     def balancer(self, n: int) -> str:
-        haproxy = LargeHAProxy(self.cluster.folder, "haproxy.cfg", self.cluster)
+        haproxy = HAProxy(self.cluster.folder, "haproxy.cfg", self.cluster)
         try:
             wait_for("HAProxy uses all nodes", lambda: all(haproxy.states().values()))
             for node in self.cluster.nodes:
