@@ -15,7 +15,7 @@
 struct forward_server {
     struct core *core;
     struct http_server *http;
-    struct budget requests;
+    struct budget requests, replies;
     size_t n_accepted; /* on the cluster's loop */
     atomic_int n_downstreams;
 };

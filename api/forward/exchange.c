@@ -14,6 +14,8 @@
 #include "core/pipeline/pipeline.h"
 #include "core/records/request/request_run.h"
 
+#define NO_ROOM_FOR_REPLY "too many responses are waiting to be forwarded; " REQUEST_UNCERTAIN
+
 struct exchange {
     LIST_ENTRY(exchange) link;
     struct downstream *downstream;
@@ -21,13 +23,14 @@ struct exchange {
     uint64_t client;
     size_t charge;   /* to the budget; 0: there was no room */
     bool is_running; /* meanwhile the rest, from `arena` on, belongs to the thread that has the request */
-    bool is_cancelled;
+    atomic_bool is_cancelled;
     struct arena arena;
     struct http_call call;
     struct buf body;
     bool has_valid_token;
     uint64_t tenant;
     struct buf reply_head, reply_body;
+    size_t reply_charge;
     struct file_range reply_file;
 };
 
@@ -37,6 +40,7 @@ static void exchange_free(void *owner)
     LIST_REMOVE(exchange, link);
     mux_detach(&exchange->stream);
     budget_give(&exchange->downstream->server->requests, exchange->charge);
+    budget_give(&exchange->downstream->server->replies, exchange->reply_charge);
     arena_close(&exchange->arena);
     buf_close(&exchange->body);
     buf_close(&exchange->reply_head);
@@ -100,8 +104,11 @@ static void set_outcome(struct exchange *exchange, struct request *req)
     } else if (file != NULL) {
         exchange->reply_file = *file;
         req->reply_file.fd = -1;
-    } else {
+    } else if (budget_take(&exchange->downstream->server->replies, reply.body_len)) {
+        exchange->reply_charge = reply.body_len;
         buf_put(&exchange->reply_body, reply.body, reply.body_len);
+    } else {
+        set_refusal(exchange, &(struct refusal){.status = 503, .text = NO_ROOM_FOR_REPLY});
     }
 }
 
@@ -142,6 +149,12 @@ static void on_resume(struct request *req)
     loop_post(exchange->downstream->worker, exchange->client, run, req);
 }
 
+static bool client_gave_up(const struct request *req)
+{
+    const struct exchange *exchange = req->front;
+    return exchange->is_cancelled;
+}
+
 static json_t *header_values(const struct request *req, const char *name)
 {
     const struct exchange *exchange = req->front;
@@ -164,6 +177,7 @@ static void start_request(struct exchange *exchange)
     req->front = exchange;
     req->resume = on_resume;
     req->done = on_done;
+    request_watch_client(req, client_gave_up);
     request_start(req);
 }
 

@@ -141,7 +141,7 @@ static bool fill(struct dispatcher *dispatcher, struct upstream *upstream, int64
     while (!TAILQ_EMPTY(&dispatcher->waiting) && upstream_has_room(upstream)) {
         struct relay *relay = TAILQ_FIRST(&dispatcher->waiting);
         TAILQ_REMOVE(&dispatcher->waiting, relay, link);
-        if (now_ms - relay->call->arrived_ms > HANGUP_MS && http_client_is_gone(relay->call)) {
+        if (now_ms - relay->call->arrived_ms > HANGUP_MS && http_client_gave_up(relay->call)) {
             relay_refuse(relay, 503, "the client closed the connection while its request waited");
             has_answered = true;
         } else {
@@ -285,11 +285,11 @@ void forward_call(struct forward *forward, struct http_call *call, unsigned open
         http_post(call, enqueue, relay);
 }
 
-struct forward *forward_new(struct core *core, void (*again)(void *ctx, struct http_call *call), void *ctx)
+struct forward *forward_new(struct core *core, const struct forward_hooks *hooks, void *ctx)
 {
     struct forward *forward = must_have(malloc(sizeof *forward));
     *forward = (struct forward){.core = core,
-                                .again = again,
+                                .hooks = *hooks,
                                 .ctx = ctx,
                                 .dialers = pool_new("forward", DIALERS),
                                 .requests.limit = BUDGET_BYTES,

@@ -16,9 +16,16 @@ struct core;
 
 /* ---- The node that is asked by a client ---- */
 
+/* Both run on the call's thread. */
+struct forward_hooks {
+    /* This node is no standby any more, and serves the call itself. */
+    void (*again)(void *ctx, struct http_call *call);
+    /* Sends the active node's response to the client, and counts it. */
+    void (*respond)(void *ctx, struct http_call *call, const struct http_reply *reply, int64_t arrived_us);
+};
+
 struct forward;
-/* again(ctx, call): this node is no standby any more, let it answer itself; runs on the call's thread. */
-struct forward *forward_new(struct core *core, void (*again)(void *ctx, struct http_call *call), void *ctx);
+struct forward *forward_new(struct core *core, const struct forward_hooks *hooks, void *ctx);
 /*
  * Takes the call over, whose listener has opened these routes (request.h), and answers it sooner or later; the answer
  * is counted in the metrics. For a while it waits for an active node to appear. Beyond the budget (budget.h) the answer

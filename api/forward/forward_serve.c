@@ -5,10 +5,15 @@
 
 #include "api/forward/active.h"
 #include "api/forward/forward.h"
+#include "base/failpoint.h"
 
 /* Standbys limit themselves, so these two only guard against one that does not. */
 #define DOWNSTREAMS_MAX (CLUSTER_MEMBERS_MAX * HTTP_THREADS_MAX)
 #define REQUEST_BYTES   (4 * BUDGET_BYTES)
+
+/* Replies that wait to be sent. A small request can have a large one, and a standby may read slowly. */
+#define REPLY_BYTES       (4 * BUDGET_BYTES)
+#define REPLY_BYTES_TESTS (4 * (size_t)MUX_PIECE)
 
 static void downstream_free(struct downstream *downstream)
 {
@@ -77,6 +82,7 @@ struct forward_server *forward_serve(struct core *core, struct http_server *http
 {
     struct forward_server *server = must_have(malloc(sizeof *server));
     *server = (struct forward_server){.core = core, .http = http, .requests.limit = REQUEST_BYTES};
+    server->replies.limit = failpoint("forward.small_budget") ? REPLY_BYTES_TESTS : REPLY_BYTES;
     cluster_take_channels(core_cluster(core), on_channel, server);
     return server;
 }

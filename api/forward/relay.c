@@ -7,7 +7,6 @@
 
 #include "api/forward/standby.h"
 #include "api/gateway/call_reply.h"
-#include "api/gateway/subscribe.h"
 #include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/log.h"
@@ -149,7 +148,7 @@ void relay_answer(struct relay *relay)
     reply->http.body = (const char *)reply->body.data;
     reply->http.body_len = reply->body.len;
     reply->http.file = reply->file.fd >= 0 ? &reply->file : NULL;
-    subscribe_or_reply(relay->forward->core, relay->call, &reply->http, relay->call->arrived_ms * 1000);
+    relay->forward->hooks.respond(relay->forward->ctx, relay->call, &reply->http, relay->call->arrived_ms * 1000);
     reply->file.fd = -1; /* the call has taken it over */
     relay_free(relay);
 }
@@ -169,7 +168,7 @@ static void run_locally(void *arg)
     const struct forward *forward = relay->forward;
     struct http_call *call = relay->call;
     relay_free(relay);
-    forward->again(forward->ctx, call);
+    forward->hooks.again(forward->ctx, call);
 }
 
 void relay_run_locally(struct relay *relay)

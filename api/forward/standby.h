@@ -12,11 +12,12 @@
 #define COFFER_API_FORWARD_STANDBY_H
 
 #include "api/forward/budget.h"
+#include "api/forward/forward.h"
 #include "api/forward/transport.h"
 
 struct forward {
     struct core *core;
-    void (*again)(void *ctx, struct http_call *call);
+    struct forward_hooks hooks;
     void *ctx;
     struct pool *dialers; /* for name lookups and handshakes, which block */
     struct budget requests, replies;

@@ -155,7 +155,7 @@ static void check_relay(struct relay *relay, int64_t now_ms)
     } else if (is_abandoned(relay, now_ms)) {
         if (!retry_if_safe(relay)) /* by now this node may know a token that was new */
             give_up(relay);
-    } else if (!relay->is_cancelled && http_client_is_gone(relay->call)) {
+    } else if (!relay->is_cancelled && http_client_gave_up(relay->call)) {
         cancel(relay);
     }
 }

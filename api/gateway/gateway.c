@@ -116,6 +116,17 @@ static const char *explain_stop(struct request *req, enum second_stop stop)
         len, req->redirect);
 }
 
+/* For this node's responses and those of the active node alike. */
+static void respond(void *ctx, struct http_call *call, const struct http_reply *reply, int64_t arrived_us)
+{
+    const struct gateway *gateway = ctx;
+    struct http_reply shown = *reply;
+    struct buf body = BUF_INIT;
+    restrictions_redact(&gateway->config->listeners[call->listener], call, &shown, &body);
+    subscribe_or_reply(gateway->core, call, &shown, arrived_us);
+    buf_close(&body);
+}
+
 static void send_outcome(struct request *req, struct http_call *call, enum second_stop stop)
 {
     if (stop != SECOND_STOP_NO && request_was_untouched(req)) {
@@ -128,7 +139,7 @@ static void send_outcome(struct request *req, struct http_call *call, enum secon
     if (req->redirect != NULL && http_websocket_is_asked(call) && strncmp(req->redirect, "http", 4) == 0)
         req->redirect = arena_join(&req->arena, "ws", req->redirect + 4, NULL); /* some clients take no other scheme */
     struct http_reply reply = outcome_of(req);
-    subscribe_or_reply(req->core, call, &reply, req->arrived_us);
+    respond(((struct front *)req->front)->gateway, call, &reply, req->arrived_us);
     if (reply.file != NULL)
         req->reply_file.fd = -1; /* the front's now */
 }
@@ -147,7 +158,6 @@ static void on_done(struct request *req)
             warn_of_shared_address(front->gateway);
         forward_call(front->gateway->forward, front->call, req->opened);
     } else {
-        restrictions_redact(&front->gateway->config->listeners[front->call->listener], req);
         send_outcome(req, front->call, stop);
     }
     request_free(req);
@@ -166,6 +176,11 @@ static void run(void *arg)
 static void on_resume(struct request *req)
 {
     http_post(((struct front *)req->front)->call, run, req);
+}
+
+static bool client_gave_up(const struct request *req)
+{
+    return http_client_gave_up(((const struct front *)req->front)->call);
 }
 
 static json_t *header_values(const struct request *req, const char *name)
@@ -238,6 +253,7 @@ static void serve(void *ctx, struct http_call *call)
     req->header_values = header_values;
     req->done = on_done;
     req->resume = on_resume;
+    request_watch_client(req, client_gave_up);
     request_start(req);
 }
 
@@ -380,7 +396,7 @@ static struct gateway *gateway_new(struct core *core, const struct config *confi
     gateway->config = config;
     if (!core_options(core)->dev_mode)
         gateway->probe = probe_start(core_options(core)->api_addr);
-    gateway->forward = forward_new(core, serve, gateway);
+    gateway->forward = forward_new(core, &(struct forward_hooks){.again = serve, .respond = respond}, gateway);
     return gateway;
 }
 

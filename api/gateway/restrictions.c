@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "api/gateway/path.h"
+#include "base/json.h"
 #include "base/url.h"
 
-#define METRICS "/v1/sys/metrics"
+#define METRICS          "/v1/sys/metrics"
+#define STATUS_BYTES_MAX (64u << 10)
 
 static int refuse(struct refusal *refusal, int status, const char *text)
 {
@@ -58,9 +60,22 @@ int restrictions_apply(const struct config_listener *listener, struct http_call 
     return OK;
 }
 
-void restrictions_redact(const struct config_listener *listener, struct request *req)
+/* A namespace may come first. Secrets with such a path match too, but their envelope has none of the fields. */
+static bool may_be_status(const struct http_call *call)
 {
-    static const char *const paths[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal", NULL};
+    static const char *const routes[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal"};
+    char path[REQUEST_PATH_MAX + 1];
+    if (strncmp(call->path, "/v1/", 4) != 0 || path_canonical(call->path + 4, path, sizeof path, NULL) != OK)
+        return false;
+    for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+        if (strstr(path, routes[i]) != NULL)
+            return true;
+    return false;
+}
+
+/* Returns whether there were any. */
+static bool empty_fields(const struct config_listener *listener, json_t *status)
+{
     const struct {
         const char *name;
         bool is_redacted;
@@ -69,8 +84,26 @@ void restrictions_redact(const struct config_listener *listener, struct request 
         {"cluster_name", listener->redact_cluster_name}, {"version", listener->redact_version},
         {"build_date", listener->redact_version},
     };
+    bool has_any = false;
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        if (fields[i].is_redacted && url_is_among(req->path, paths) &&
-            json_object_get(req->reply, fields[i].name) != NULL)
-            json_object_set_new(req->reply, fields[i].name, json_string(""));
+        if (fields[i].is_redacted)
+            has_any |= json_string_set(json_object_get(status, fields[i].name), "") == 0;
+    return has_any;
+}
+
+void restrictions_redact(const struct config_listener *listener, const struct http_call *call, struct http_reply *reply,
+                         struct buf *body)
+{
+    bool redacts = listener->redact_addresses || listener->redact_cluster_name || listener->redact_version;
+    if (!redacts || reply->body_len == 0 || reply->body_len > STATUS_BYTES_MAX || !may_be_status(call))
+        return;
+    json_t *status = json_read(reply->body, reply->body_len);
+    if (empty_fields(listener, status)) {
+        char *text = json_format(status);
+        buf_printf(body, "%s\n", text);
+        json_text_free(text);
+        reply->body = buf_str(body);
+        reply->body_len = body->len;
+    }
+    json_decref(status);
 }

@@ -16,7 +16,8 @@
 int restrictions_apply(const struct config_listener *listener, struct http_call *call, struct arena *arena,
                        struct refusal *ret_refusal) MUST_CHECK;
 
-/* Empties the fields of a status response that the listener redacts. */
-void restrictions_redact(const struct config_listener *listener, struct request *req);
+/* Empties the fields of a status response that the listener redacts. The reply then points into `body`. */
+void restrictions_redact(const struct config_listener *listener, const struct http_call *call, struct http_reply *reply,
+                         struct buf *body);
 
 #endif

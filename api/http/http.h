@@ -127,6 +127,8 @@ void http_take_time(struct http_call *call);
 void http_post(struct http_call *call, void (*fn)(void *arg), void *arg);
 /* Whether the client has closed its connection. Only on the call's thread. */
 bool http_client_is_gone(struct http_call *call);
+/* The same, but false for one that only shut down its sending side along with the request. From any thread. */
+bool http_client_gave_up(struct http_call *call);
 
 struct http_server;
 /* handler is called on the call's thread and must not block. threads 0: one a processor. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <arpa/inet.h>
 #include <assert.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,8 @@
 #include "base/secret.h"
 #include "core/engine/request.h"
 #include "core/pipeline/pipeline.h"
+
+#define HALF_CLOSE_MS 250
 
 #define FAR_TOO_LONG (4 << 20) /* to send from far away with the usual window */
 
@@ -56,6 +59,7 @@ static void on_request_gone(void *memory)
     if (guard->call != NULL) {
         guard->conn->call = NULL;
         guard->call->req = NULL;
+        atomic_store(&guard->call->fd, -1);
     }
 }
 
@@ -65,6 +69,7 @@ void call_give_up(struct call *call)
     call->guard->conn->call = NULL;
     call->guard->call = NULL;
     call->req = NULL;
+    atomic_store(&call->fd, -1);
     reply_refuse(req, 503, "the request took too long; " REQUEST_UNCERTAIN);
 }
 
@@ -198,6 +203,7 @@ static struct call *call_new(struct conn *conn, h2o_req_t *req)
     call->token = turns_token_of(&call->pub);
     call->client = turns_client_of(conn->worker, call);
     call->req = req;
+    atomic_init(&call->fd, h2o_socket_get_fd(conn->sock));
     call->guard = h2o_mem_alloc_shared(&req->pool, sizeof *call->guard, on_request_gone);
     *call->guard = (struct guard){.call = call, .conn = conn};
     conn->call = call;
@@ -384,6 +390,25 @@ bool http_client_is_gone(struct http_call *pub)
         return true;
     struct pollfd socket = {.fd = h2o_socket_get_fd(call->guard->conn->sock), .events = POLLRDHUP};
     return poll(&socket, 1, 0) > 0;
+}
+
+/* A half-close and a close send the same FIN. But the first follows the request at once, and the second a timeout. */
+static bool has_closed_late(int fd, int64_t arrived_ms)
+{
+    struct tcp_info info;
+    socklen_t len = sizeof info;
+    int64_t age_ms = clock_steady_ms() - arrived_ms;
+    return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 && age_ms - info.tcpi_last_ack_recv > HALF_CLOSE_MS;
+}
+
+bool http_client_gave_up(struct http_call *pub)
+{
+    struct call *call = H2O_STRUCT_FROM_MEMBER(struct call, pub, pub);
+    /* If the worker closes the descriptor meanwhile, nobody is left whom a wrong result could harm. */
+    struct pollfd socket = {.fd = atomic_load(&call->fd), .events = POLLRDHUP};
+    if (socket.fd < 0)
+        return true;
+    return poll(&socket, 1, 0) > 0 && (socket.revents != POLLRDHUP || has_closed_late(socket.fd, pub->arrived_ms));
 }
 
 void http_take_time(struct http_call *pub)

@@ -148,6 +148,7 @@ struct call {
     h2o_buffer_t *buffer; /* h2o's, with the body; NULL: that is in the arena */
     struct worker *worker;
     h2o_req_t *req;      /* NULL when the client has gone, or was answered */
+    atomic_int fd;       /* of its connection, for other threads; -1 without req */
     struct guard *guard; /* valid while req is */
     struct reply reply;
     struct http_header added[HTTP_ADDED_MAX]; /* headers that the reply will have besides its own */

@@ -10,14 +10,17 @@ import os
 import pathlib
 import re
 import resource
+import select
+import socket
 import ssl
 import threading
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
 
-from lib import kubernetes, released, settings
+from lib import kubernetes, probe, released, settings
 from lib.client import Client
 from lib.node import Node
 from lib.process import wait_for
@@ -39,6 +42,12 @@ class Connection(http.client.HTTPSConnection):
         headers = {"X-Vault-Token": client.token, "X-Vault-Namespace": client.namespace, "X-Vault-Wrap-TTL": "60" if wrap else ""}
         data = body if body is None or isinstance(body, bytes) else json.dumps(body)
         self.request(method, f"/v1/{path}", data, {name: value for name, value in headers.items() if value})
+        return self
+
+    def ask_and_half_close(self, *request: Any) -> "Connection":
+        self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)  # one segment for both
+        self.ask(*request)
+        socket.socket.shutdown(self.sock, socket.SHUT_WR)  # SSLSocket's own would stop decrypting
         return self
 
     def status(self) -> int:
@@ -86,6 +95,12 @@ def iam(site: Production, unique: str) -> Iterator[StrictIam]:
         site.root.write(f"{unique}/config/root", **made.root_config()).ok(204)
         site.root.write(f"{unique}/roles/r", credential_type="iam_user", policy_document=POLICY).ok(204)
         yield made
+
+
+def time_out(clients: list[Connection]) -> None:
+    time.sleep(0.5)  # their timeout: a close right after the request counts as a half-close
+    for client in clients:
+        client.close()
 
 
 def at_iam(site: Production, state: str) -> float:
@@ -150,12 +165,101 @@ def test_no_user_is_created_for_clients_that_have_hung_up_at_a_standby(site: Pro
             client.ask("GET", f"{unique}/creds/r", site.root)
         wait_for("the others wait", lambda: at_iam(site, "waiting") == len(leaving))
         site.at_standby(site.admin).read("auth/token/lookup-self").ok(200)
-        for client in leaving:
-            client.close()
+        time_out(leaving)
         wait_for("the leader knows", lambda: leader.process.text().count("has cancelled a request") == before + len(leaving))
     assert {client.status() for client in patient} == {200}
     wait_for("all is done", lambda: at_iam(site, "running") == at_iam(site, "waiting") == 0)
     assert len(iam.users()) == IAM_SLOTS
+
+
+@pytest.mark.quick
+def test_queued_logins_are_dropped_for_clients_that_gave_up_but_not_for_those_that_half_close(nodes: Any, connect: Connect) -> None:
+    cluster = nodes.cluster(2, config_extra="request_forwarding = true", storage_extra=SLOW_ELECTIONS,
+                            launcher=["prlimit", "--nofile=1024"]).ready()
+    threads = 32  # of one mount, with so few files
+    leader, root, may_answer = cluster.wait_leader(), cluster.root, threading.Event()
+    with contextlib.closing(kubernetes.Cluster()) as api:
+        api.server.socket.listen(128)
+        api.answers[kubernetes.REVIEWS] = lambda request: may_answer.wait(120) and api.review(request)
+        root.write("sys/loggers/forward", level="debug").ok()
+        root.write("sys/auth/pods", type="kubernetes").ok(204)
+        root.write("auth/pods/config", kubernetes_host=api.url, token_reviewer_jwt="reviewer").ok(204)
+        root.write("auth/pods/role/web", bound_service_account_names="web", bound_service_account_namespaces="shop").ok()
+        login = ("POST", "auth/pods/login", leader.client(), {"role": "web", "jwt": api.token("web")})
+        first, halves, leaving = ([connect(node).warm(root) for node in cluster.nodes * count] for count in (threads // 2, 1, 1))
+        patient = [client.ask(*login) for client in first]
+        wait_for("all threads wait", lambda: len(api.asked) == threads)
+        patient += [client.ask_and_half_close(*login) for client in halves]
+        for client in leaving:
+            client.ask(*login)
+        wait_for("the leader has all", lambda: len(root.read("sys/in-flight-req").ok(200).json) > len(patient + leaving))
+        time_out(leaving)
+        wait_for("the leader knows", lambda: "has cancelled a request" in leader.process.text())
+        may_answer.set()
+        assert [client.text for client in patient if client.status() != 200] == []
+        wait_for("all is done", lambda: len(root.read("sys/in-flight-req").ok(200).json) == 1)
+        assert len(api.reviews) == len(patient)
+
+
+def pair(nodes: Any, failpoints: str) -> tuple[Client, Node]:
+    """Root at a leader with failpoints, and a forwarding standby without."""
+    cluster = nodes.cluster(1, env={"COFFER_FAILPOINTS": failpoints}).ready()
+    standby = cluster.add_node("standby", config_extra="request_forwarding = true", env={"COFFER_FAILPOINTS": ""})
+    cluster.join(standby, non_voter=True)
+    wait_for("it forwards", lambda: standby.client(cluster.root_token).read("sys/mounts").status == 200)
+    return cluster.root, standby
+
+
+def test_a_forwarded_request_overtakes_the_backlog_of_another_token(nodes: Any, connect: Connect) -> None:
+    root, standby = pair(nodes, "request.before_answer=sleep:80")
+    other = standby.client(root.write("auth/token/create").ok(200).auth["client_token"])
+    one = connect(standby).warm(other)
+    crowd = [connect(standby).ask("GET", "sys/mounts", root) for _ in range(40 * (os.cpu_count() or 1))]
+    assert {client.status() for client in crowd} == {200}  # now all workers know the token, whatever its address
+    answered = select.poll()
+    for client in crowd:
+        answered.register(client.ask("GET", "sys/mounts", root).sock, select.POLLIN)
+    assert one.ask("GET", "sys/mounts", other).status() == 200
+    assert len(answered.poll(0)) < len(crowd) * 3 // 4
+    assert {client.status() for client in crowd} == {200}
+
+
+@pytest.mark.quick
+def test_the_leader_refuses_replies_beyond_its_budget_and_gets_back_what_it_has_sent(nodes: Any) -> None:
+    root, standby = pair(nodes, "forward.small_budget=error")
+    client = standby.client(root.token)
+    for size in 200_000, 300_000:
+        client.write(f"cubbyhole/{size}", x="x" * size).ok(204)
+    client.read("cubbyhole/300000").refused(503, "too many responses")
+    for _ in range(3):
+        client.read("cubbyhole/200000").ok(200)
+
+
+def test_an_inline_login_is_not_repeated_when_the_leader_changes_after_it(nodes: Any, tmp_path: pathlib.Path) -> None:
+    hold = tmp_path / "hold"
+    cluster = nodes.cluster(3, config_extra="request_forwarding = true", storage_extra=STEADY,
+                            env={"COFFER_FAILPOINTS": f"request.work=hold:{hold}"}).ready()
+    leader, others, root, role = cluster.wait_leader(), cluster.standbys(), cluster.root, "auth/approle/role/r"
+    root.write("sys/mounts/transit", type="transit").ok(204)
+    root.write("sys/policies/acl/keys", policy='path "transit/*" { capabilities = ["create", "update"] }').ok(204)
+    root.write("sys/auth/approle", type="approle").ok(204)
+    root.write(role, role_id="r", secret_id_num_uses=5, token_policies="keys").ok()
+    secret_id = root.write(f"{role}/secret-id").ok(200).data["secret_id"]
+    headers = {"X-Vault-Inline-Auth-Path": "auth/approle/login"}
+    for key, value in ("role_id", "r"), ("secret_id", secret_id):
+        parameter = json.dumps({"key": key, "value": value}).encode()
+        headers[f"X-Vault-Inline-Auth-Parameter-{key}"] = base64.urlsafe_b64encode(parameter).decode().rstrip("=")
+    hold.touch()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(leader.client(timeout=120).request, "POST", "transit/keys/k", raw=b'{"type": "rsa-2048"}', headers=headers)
+        wait_for("it has logged in", lambda: hold.stat().st_size)
+        with paused(leader):
+            wait_for("another node leads", lambda: any(node.client().read("sys/health").status == 200 for node in others))
+            hold.unlink()
+        answer = asked.result()
+    cluster.wait_level()
+    assert cluster.root.write(f"{role}/secret-id/lookup", secret_id=secret_id).ok(200).data["secret_id_num_uses"] == 4
+    answer.refused(503, "may have been done")
 
 
 def echo_large_values(client: Client, count: int) -> None:
@@ -198,6 +302,18 @@ def test_only_requests_without_effect_are_repeated_when_the_leader_falls_silent(
     site.cluster.wait_level()
     assert site.admin.read("kv/data/a").ok(200).data["metadata"]["version"] == 1
     assert iam.users() == set()
+
+
+@pytest.mark.needs_root
+def test_a_read_of_a_plugin_is_not_repeated_when_the_leader_falls_silent(nodes: Any, connect: Connect) -> None:
+    cluster = nodes.cluster(3, config_extra="request_forwarding = true\n" + probe.declare("probe"), storage_extra=SLOW_ELECTIONS).ready()
+    root = cluster.root
+    probe.Probe(root, "probe", "probe").pid()
+    cluster.wait_level()
+    readers = [connect(node).warm(root) for node in cluster.standbys()]
+    with paused(cluster.wait_leader()):
+        asked = [reader.ask("GET", "probe/pid", root) for reader in readers]
+        assert all(reader.status() == 502 and "may or may not" in reader.text for reader in asked)
 
 
 def test_a_former_leader_that_forwards_unasked_does_not_wait_for_a_silent_one(nodes: Any, connect: Connect) -> None:

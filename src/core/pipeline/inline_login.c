@@ -43,6 +43,7 @@ static void done(struct request *login)
         req->client_token = arena_strdup(&req->arena, token);
     else
         refuse(req, login);
+    req->pipeline->login_had_effect |= request_may_have_effect(login);
     request_free(login);
     req->resume(req);
 }
@@ -59,6 +60,7 @@ static void start(struct request *req)
     login->remote_port = req->remote_port;
     login->front = req->front; /* of the headers */
     login->header_values = req->header_values;
+    request_watch_client(login, req->pipeline->client_gave_up);
     login->logs_in_for = req;
     login->resume = resume;
     login->done = done;

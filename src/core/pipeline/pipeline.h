@@ -26,6 +26,8 @@ char *request_body(struct request *req, int *ret_status);
  * so that another node may be asked. Never of what is about this node, as sealing it is.
  */
 bool request_was_untouched(const struct request *req);
+/* Before request_start(). gave_up() is called on any thread, when a login has waited for its turn. */
+void request_watch_client(struct request *req, bool (*gave_up)(const struct request *req));
 /*
  * Whether executing it changes nothing, by its route and its token in this node's state; false in doubt. For a request
  * that is filled in and will not be started. Works on a standby.

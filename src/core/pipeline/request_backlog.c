@@ -94,11 +94,19 @@ void backlog_leave(struct request *req)
     pthread_mutex_unlock(&backlog.mutex);
 }
 
+void request_watch_client(struct request *req, bool (*gave_up)(const struct request *req))
+{
+    req->pipeline->client_gave_up = gave_up;
+}
+
 /* Otherwise an overloaded service would only ever be asked for clients that have given up. */
 int backlog_in_time(struct request *req)
 {
-    if (req->pipeline->backlog == NULL || req->pipeline->is_handled ||
-        clock_steady_ms() - req->started_ms <= LOGIN_WAIT_MS_MAX)
+    if (req->pipeline->backlog == NULL || req->pipeline->is_handled)
+        return request_in_time(req);
+    if (req->pipeline->client_gave_up != NULL && req->pipeline->client_gave_up(req))
+        return fail(req, ERR_UNAVAILABLE, "the client closed the connection while its request waited");
+    if (clock_steady_ms() - req->started_ms <= LOGIN_WAIT_MS_MAX)
         return request_in_time(req);
     reply_header(req, "Retry-After", BACKLOG_RETRY_AFTER);
     return fail(req, ERR_UNAVAILABLE, "too many logins wait: this one was not served within %d s",

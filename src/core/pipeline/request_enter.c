@@ -132,7 +132,8 @@ enum step_result step_standing(struct request *req)
     }
     struct cluster_status status;
     cluster_status(core->cluster, &status);
-    if (status.leader_api_addr[0] != '\0' && strcmp(status.leader_id, core->options.node_id) != 0)
+    if (status.leader_api_addr[0] != '\0' && strcmp(status.leader_id, core->options.node_id) != 0 &&
+        !req->pipeline->login_had_effect)
         redirect_to(req, status.leader_api_addr);
     return failed(req, fail(req, ERR_STANDBY, "no active Vault instance found"));
 }

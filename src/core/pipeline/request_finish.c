@@ -164,18 +164,17 @@ enum step_result step_confirm(struct request *req)
     return NEXT;
 }
 
-/* Whether anything may have come of it: what it wrote, a use of its token, or what was done elsewhere. */
-static bool may_have_effect(const struct request *req)
+bool request_may_have_effect(const struct request *req)
 {
     bool has_called_out = req->pipeline->is_handled && has_flag(req, ROUTE_BLOCKS) && !req->called_nothing;
     return req->may_be_durable || req->has_committed || req->pipeline->use_is_taken || has_called_out ||
-           req->given_once != NULL;
+           req->given_once != NULL || req->pipeline->login_had_effect;
 }
 
 bool request_was_untouched(const struct request *req)
 {
     bool is_refused = req->rc == ERR_STANDBY || req->rc == ERR_NOTLEADER || req->rc == ERR_SEALED;
-    return is_refused && !has_flag(req, ROUTE_LOCAL) && !may_have_effect(req);
+    return is_refused && !has_flag(req, ROUTE_LOCAL) && !request_may_have_effect(req);
 }
 
 /* By these sentences clients know that the node does not serve, and that nothing was done. */
@@ -189,7 +188,7 @@ static bool says_nothing_was_done(const struct request *req)
 static void say_what_is_known(struct request *req)
 {
     const struct err said = req->err;
-    if (err_http_status(req->rc) != 503 || !may_have_effect(req))
+    if (err_http_status(req->rc) != 503 || !request_may_have_effect(req))
         return;
     if (says_nothing_was_done(req))
         fail(req, req->rc, "another node has become active; " REQUEST_UNCERTAIN);

@@ -37,6 +37,8 @@ struct pipeline {
     const char *long_for;          /* as the work of this mount or client, */
     const char *client;            /* in turn with other clients' */
     struct backlog_entry *backlog; /* request_backlog.c; or NULL */
+    bool (*client_gave_up)(const struct request *req); /* or NULL */
+    bool login_had_effect;                             /* its inline login, which may have spent a secret ID */
     bool awaits_audit;
     struct audit_pending audit;
 
@@ -91,6 +93,9 @@ void request_forget(struct request *req);
 /* A new request that has found its namespace and route, or has failed with its rc. path: a whole one. */
 struct request *request_routed(struct core *core, enum operation operation, const char *path);
 
+/* Whether anything may have come of it: what it wrote, a use of its token, or what was done elsewhere. */
+bool request_may_have_effect(const struct request *req);
+
 /* It does not hold up a hand-over of leadership any more. */
 void request_let_go(struct request *req);
 
@@ -120,7 +125,7 @@ int request_check_queue(struct request *req, struct pool *pool, const char *whos
 /* Counts the request until backlog_leave(). False if there is no room. mount: as request_of_tenant() names it. */
 bool backlog_enter(struct request *req, const char *mount) MUST_CHECK;
 void backlog_leave(struct request *req);
-/* request_in_time(), and ERR_UNAVAILABLE for a counted request that is older than LOGIN_WAIT_MS_MAX. */
+/* request_in_time(), and ERR_UNAVAILABLE for a counted request that is too old, or whose client gave up. */
 int backlog_in_time(struct request *req) MUST_CHECK;
 
 /* request_namespace.c: once its caller is known: into the namespace of the token or lease that it is about. */

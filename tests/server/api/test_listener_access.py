@@ -146,6 +146,15 @@ def test_a_listener_redacts_the_status(site: Site, path: str, fields: str) -> No
     site.client("redacted").read("sys/replication/status").refused(404)
 
 
+@pytest.mark.parametrize(("path", "field"), [("sys/seal-status", "version"), ("sys/%6ceader", "leader_address")])
+def test_a_listener_redacts_a_status_that_was_forwarded_but_no_secret(site: Site, unique: str, path: str, field: str) -> None:
+    site.root.write(f"sys/namespaces/{unique}").ok(200)
+    assert site.client("pem").read(f"{unique}/{path}").ok(200).json[field] != ""
+    assert site.client("redacted").read(f"{unique}/{path}").ok(200).json[field] == ""
+    site.root.write(f"cubbyhole/{path}", **{field: "1"}).ok(204)
+    assert site.client("redacted").read(f"cubbyhole/{path}").ok(200).data == {field: "1"}
+
+
 # ---- Certificates in headers ----
 
 def test_the_certificate_in_each_kind_of_header_logs_in(site: Site) -> None:

@@ -69,6 +69,11 @@ const struct core_options *core_options(const struct core *core)
     return &options;
 }
 
+void request_watch_client(struct request *req, bool (*gave_up)(const struct request *req))
+{
+    (void)req, (void)gave_up;
+}
+
 bool request_was_untouched(const struct request *req)
 {
     return req->rc == ERR_STANDBY || req->rc == ERR_SEALED;
@@ -82,9 +87,9 @@ enum second_stop second_stop_find(struct core *core, bool is_unix, const char *h
 
 /* ---- Forwarding: answers what it is given ---- */
 
-struct forward *forward_new(struct core *core, void (*again)(void *ctx, struct http_call *call), void *ctx)
+struct forward *forward_new(struct core *core, const struct forward_hooks *hooks, void *ctx)
 {
-    (void)core, (void)again, (void)ctx;
+    (void)core, (void)hooks, (void)ctx;
     return (struct forward *)out; /* any */
 }
 
