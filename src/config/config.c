@@ -65,6 +65,8 @@ static const struct config_key config_keys[] = {
     {"enable_multiseal", KEY_OTHER, 0, NULL, NULL, NULL}, /* Vault asks for it; several seal stanzas are enough here */
     {"allow_audit_log_prefixing", KEY_BOOL, CONFIG(allow_audit_log_prefixing), NULL, "`false`",
      "Allow audit devices with the option `prefix`."},
+    {"unsafe_allow_api_audit_creation", KEY_NEGATED, CONFIG(denies_api_audit_creation), NULL, "`true`",
+     "With `false`, only `audit` blocks can add audit devices. Set it on every node."},
     {"raw_storage_endpoint", KEY_BOOL, CONFIG(raw_storage_endpoint), NULL, "`false`",
      "Enable `sys/raw`, which [shows stored records](../using/sys.md#reading-raw-storage)."},
     {"enable_response_header_hostname", KEY_BOOL, CONFIG(enable_response_header_hostname), NULL, "`false`",
@@ -79,6 +81,10 @@ static const struct config_key config_keys[] = {
      "API](../operating/plugin-confinement.md#the-catalog)."},
     {"plugin_tmpdir", KEY_TEXT, CONFIG(plugin_tmpdir), NULL, "`$RUNTIME_DIRECTORY`, `$TMPDIR`, `/tmp` or `/dev/shm`",
      "Where each process of a plugin gets a directory for its sockets."},
+    {"plugin_file_uid", KEY_COUNT, CONFIG(plugin_file_uid), NULL, "`0`: any",
+     "User ID that must own a plugin's file and its directory, if `COFFER_ENABLE_FILE_PERMISSIONS_CHECK` is `true`."},
+    {"plugin_file_permissions", KEY_COUNT, CONFIG(plugin_file_permissions), NULL, "`0`: any",
+     "The exact mode that both must then have, such as `\"0755\"`."},
     {"plugin_max_processes", KEY_COUNT, CONFIG(plugin_max_processes), NULL, "`64`",
      "How many processes of plugins may run at once, besides those of seals."},
     /* Of no consequence: caches and editions that are not there. */
@@ -90,9 +96,6 @@ static const struct config_key config_keys[] = {
     {"imprecise_lease_role_tracking", KEY_OTHER, 0, NULL, NULL, NULL},
     {"introspection_endpoint", KEY_OTHER, 0, NULL, NULL, NULL},
     {"license_path", KEY_OTHER, 0, NULL, NULL, NULL},
-    {"plugin_file_uid", KEY_OTHER, 0, NULL, NULL, NULL},
-    {"plugin_file_permissions", KEY_OTHER, 0, NULL, NULL, NULL},
-    {"unsafe_allow_api_audit_creation", KEY_OTHER, 0, NULL, NULL, NULL},
     {"disable_standby_reads", KEY_OTHER, 0, NULL, NULL, NULL},
     {"reporting", KEY_OTHER, 0, NULL, NULL, NULL},
     /* Somebody might rely on these. */

@@ -115,7 +115,7 @@ struct config {
     bool request_forwarding;                      /* standbys forward instead of redirecting */
     bool raw_storage_endpoint;
     bool enable_response_header_hostname, enable_response_header_raft_node_id;
-    bool allow_audit_log_prefixing;
+    bool allow_audit_log_prefixing, denies_api_audit_creation;
     int64_t drain_s; /* Coffer's own: before a step-down and a stop */
     json_t *seals;   /* [{"name", "type", "settings"}] by priority, without the disabled one; or NULL */
     bool unseal_with_recovery_keys;
@@ -129,6 +129,7 @@ struct config {
     json_t *initialize; /* [{"name", "requests": [{"name", "operation", "path", …}]}]: server/self_init.h; or NULL */
     json_t *user_lockout; /* by type: settings as of a mount (core/records/token/lockout.h); or NULL */
     json_t *namespaces;   /* rules by path ("team/") or "*": core/records/namespace/namespace_rules.h; or NULL */
+    int64_t plugin_file_uid, plugin_file_permissions; /* 755 for 0755; in `plugins` as "file_uid" and "file_mode" */
     char *plugin_directory, *plugin_tmpdir;
     int64_t plugin_max_processes;
     json_t

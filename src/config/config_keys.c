@@ -92,6 +92,14 @@ static int read_bool(const json_t *value, bool *ret_flag, const char **ret_probl
     return ERR_INVALID;
 }
 
+static int read_negated(const json_t *value, bool *ret_flag, const char **ret_problem)
+{
+    int rc = read_bool(value, ret_flag, ret_problem);
+    if (rc == OK)
+        *ret_flag = !*ret_flag;
+    return rc;
+}
+
 json_t *config_stanza(const struct hcl_item *item)
 {
     json_t *value = hcl_item_json(item);
@@ -185,6 +193,8 @@ static int read_value(const json_t *value, enum key_kind kind, void *ret, const 
         return read_text(value, ret, ret_problem);
     case KEY_BOOL:
         return read_bool(value, ret, ret_problem);
+    case KEY_NEGATED:
+        return read_negated(value, ret, ret_problem);
     case KEY_COUNT:
         return read_count(value, ret, ret_problem);
     case KEY_LIMIT:

@@ -20,6 +20,7 @@ enum key_kind {
     KEY_TEXT,    /* char *, owned */
     KEY_PLACE,   /* the same; "{{ GetPrivateIP }}" in it is the machine's address: config_fill_address() */
     KEY_BOOL,    /* bool; also "true", "1", 1 */
+    KEY_NEGATED, /* the same, stored as its opposite: for a default of true */
     KEY_COUNT,   /* int64_t, not negative; also "12" */
     KEY_LIMIT,   /* the same; what is below 0 is -1, for none */
     KEY_BLOCKS,  /* struct config_blocks, owned: addresses and blocks of them; also "a,b" */

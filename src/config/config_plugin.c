@@ -3,9 +3,12 @@
  * config_plugin.c — the stanzas plugin "type" "name" { … }. They become the records of plugin/spec.h.
  */
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/env.h"
 #include "base/json.h"
+#include "base/log.h"
 #include "base/semver.h"
 #include "config/config_blocks.h"
 #include "config/config_keys.h"
@@ -241,6 +244,32 @@ int config_read_plugin(const char *file, const struct hcl_item *item, struct con
     return rc;
 }
 
+static bool is_file_check_enabled(void)
+{
+    json_t *value = json_string(env_get("ENABLE_FILE_PERMISSIONS_CHECK"));
+    bool flag = false, is_enabled = config_read_flag(value, &flag) && flag;
+    json_decref(value);
+    return is_enabled;
+}
+
+/* Vault and OpenBao need the variable too, so a working configuration may have values that do not fit its files. */
+static int set_file_rules(struct config *config, struct err *err)
+{
+    char mode[24];
+    if (config->plugin_file_uid == 0 && config->plugin_file_permissions == 0)
+        return OK;
+    if (!is_file_check_enabled()) {
+        log_warn("config", "plugin_file_* have no effect without COFFER_ENABLE_FILE_PERMISSIONS_CHECK=true");
+        return OK;
+    }
+    snprintf(mode, sizeof mode, "%lld", (long long)config->plugin_file_permissions);
+    if (config_check_file_mode(mode, err) != OK)
+        return err_wrap(err, "plugin_file_permissions");
+    json_object_set_new(settings_of(config), "file_uid", json_integer(config->plugin_file_uid));
+    json_object_set_new(settings_of(config), "file_mode", json_integer(strtol(mode, NULL, 8)));
+    return OK;
+}
+
 int config_finish_plugins(struct config *config, struct err *err)
 {
     const char *directory = config->plugin_directory, *tmpdir = config->plugin_tmpdir;
@@ -252,5 +281,5 @@ int config_finish_plugins(struct config *config, struct err *err)
         json_object_set_new(settings_of(config), "tmpdir", json_string(tmpdir));
     if (config->plugin_max_processes > 0)
         json_object_set_new(settings_of(config), "max_processes", json_integer(config->plugin_max_processes));
-    return OK;
+    return set_file_rules(config, err);
 }

@@ -46,7 +46,7 @@ static void check_plugin(struct report *report, struct plugin_spec spec)
     char label[300];
     snprintf(label, sizeof label, "%s/%s%s%s", plugin_type_names[spec.type], spec.name, *spec.version ? " " : "",
              spec.version);
-    int rc = plan_new(spec, plugin_host_directory(), HOST_UNRESTRICTED, &plan, &err);
+    int rc = plan_new(spec, plugin_host_settings(), HOST_UNRESTRICTED, &plan, &err);
     if (rc == OK)
         rc = program_open(plan, &program, &err);
     if (rc != OK)

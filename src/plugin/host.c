@@ -22,6 +22,11 @@ const json_t *plugin_declared(void)
     return json_list_at(registry.settings, "declared");
 }
 
+const json_t *plugin_host_settings(void)
+{
+    return registry.settings;
+}
+
 const char *plugin_host_directory(void)
 {
     return json_str(registry.settings, "directory", NULL);

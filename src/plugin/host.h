@@ -38,6 +38,8 @@ void plugin_host_reload(const char *namespace_id, enum plugin_type type, const c
 /* The same for the processes of the instances whose key begins so. */
 void plugin_host_reload_users(const char *namespace_id, const char *key_prefix);
 
+/* From the configuration; or NULL. */
+const json_t *plugin_host_settings(void);
 /* plugin_directory, or NULL. */
 const char *plugin_host_directory(void);
 /* Where the directories of the processes are made. */

@@ -181,7 +181,7 @@ int registry_find_process(const struct plugin_user *user, struct process **ret_p
     if (rc == OK)
         rc = check_room(user, err);
     if (rc == OK)
-        rc = plan_new(user->spec, plugin_host_directory(), user->host, &plan, err);
+        rc = plan_new(user->spec, plugin_host_settings(), user->host, &plan, err);
     if (rc == OK)
         rc = start_process(user, plan, ret_process, err);
     if (rc == OK && failed != NULL) {

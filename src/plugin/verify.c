@@ -55,7 +55,7 @@ int plugin_verify(struct plugin_spec spec, json_t *cache, struct err *err)
 {
     struct program program;
     json_t *plan = NULL;
-    int rc = plan_new(spec, plugin_host_directory(), HOST_UNRESTRICTED, &plan, err);
+    int rc = plan_new(spec, plugin_host_settings(), HOST_UNRESTRICTED, &plan, err);
     if (rc == OK && (rc = program_find(plan, &program, err)) == OK) {
         rc = check_content(plan, &program, cache, err);
         close(program.fd);

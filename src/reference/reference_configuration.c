@@ -23,6 +23,7 @@ static const char *type_of(enum key_kind kind)
     static const char *const names[] = {[KEY_TEXT] = "string",
                                         [KEY_PLACE] = "string",
                                         [KEY_BOOL] = "true or false",
+                                        [KEY_NEGATED] = "true or false",
                                         [KEY_COUNT] = "number",
                                         [KEY_LIMIT] = "number",
                                         [KEY_BLOCKS] = "list of addresses",

@@ -146,6 +146,7 @@ static void fill_core_options(struct server *server)
     server->core_options.prometheus_disable = config->prometheus_disable;
     server->core_options.allow_raw = config->raw_storage_endpoint;
     server->core_options.allow_audit_prefix = config->allow_audit_log_prefixing;
+    server->core_options.deny_audit_creation = config->denies_api_audit_creation;
     server->core_options.audit = config->audit;
     server->core_options.retry_join = config->retry_join;
     server->core_options.drain_ms = (int)config->drain_s * 1000;

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "core/context/core.h"
 #include "core/engine/field.h"
 #include "core/records/audit/audit.h"
 #include "core/engine/request.h"
@@ -39,6 +40,10 @@ int sys_audit_list(struct request *req)
 
 int sys_audit_write(struct request *req)
 {
+    if (core_options(req->core)->deny_audit_creation)
+        return fail(req, ERR_INVALID,
+                    "cannot enable audit device via API: unsafe_allow_api_audit_creation is false. Add an audit block "
+                    "to the configuration");
     json_t *params = json_copy(request_data(req));
     request_own(req, params);
     json_object_set_new(params, "options", field_to_map(json_object_get(params, "options")));

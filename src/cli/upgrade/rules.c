@@ -589,6 +589,12 @@ const struct upgrade_rule upgrade_rules[] = {
                "and `x_forwarded_for_client_cert_*`. They were ignored with a warning.",
      .advice = "If the log warns of one of these at the start, check that you want it.",
      .page = "operating/listeners.md"},
+    {.id = "server-restrictions",
+     .from = UP_TO_A63F8F64,
+     .change = "`unsafe_allow_api_audit_creation = false` is enforced, and so are `plugin_file_uid` and "
+               "`plugin_file_permissions` with `VAULT_ENABLE_FILE_PERMISSIONS_CHECK`. They were ignored.",
+     .advice = "If your configuration has one of these, check that you want it.",
+     .page = "operating/configuration.md"},
     {.id = "health-codes",
      .from = UP_TO_A63F8F64,
      .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "

@@ -53,6 +53,7 @@ struct core_options {
     bool prometheus_disable;
     bool allow_raw;             /* sys/raw shows the storage's records */
     bool allow_audit_prefix;    /* audit devices may put a text before each entry */
+    bool deny_audit_creation;   /* by the API */
     json_t *audit;              /* devices that there must be, by path: audit_follow_config(); or NULL */
     json_t *retry_join;         /* array of objects with Vault's keys; or NULL */
     const json_t *user_lockout; /* by type of auth method, or "all": settings as of a mount; see lockout.h; or NULL */

@@ -70,7 +70,7 @@ static void withhold_grants(json_t *plan, struct host_access host)
             json_object_del(plan, grants[i].name);
 }
 
-int plan_new(struct plugin_spec spec, const char *directory, struct host_access host, json_t **ret_plan,
+int plan_new(struct plugin_spec spec, const json_t *settings, struct host_access host, json_t **ret_plan,
              struct err *err)
 {
     int rc = check_namespace(spec, host, err);
@@ -78,7 +78,9 @@ int plan_new(struct plugin_spec spec, const char *directory, struct host_access 
         return rc;
     json_t *plan = json_copy(spec.record);
     withhold_grants(plan, host);
-    json_object_set_new(plan, "directory", json_string(directory != NULL ? directory : ""));
+    json_object_set_new(plan, "directory", json_string(json_str(settings, "directory", "")));
+    json_object_set_new(plan, "file_uid", json_integer(json_int(settings, "file_uid", 0)));
+    json_object_set_new(plan, "file_mode", json_integer(json_int(settings, "file_mode", 0)));
     json_object_set_new(plan, "memory_limit_mb", json_integer(confinement_memory_mb(spec)));
     *ret_plan = plan;
     return OK;

@@ -74,6 +74,19 @@ static int check_unwritable(const json_t *plan, int directory, const char *name,
     return OK;
 }
 
+static int check_access(const json_t *plan, int directory, const char *name, const char *shown, struct err *err)
+{
+    int64_t uid = json_int(plan, "file_uid", 0), mode = json_int(plan, "file_mode", 0);
+    struct stat status;
+    if (fstatat(directory, name, &status, 0) != 0)
+        return err_set(err, ERR_INVALID, "cannot open %.200s: %s", shown, strerror(errno));
+    if (uid != 0 && status.st_uid != uid)
+        return err_set(err, ERR_INVALID, "%.200s does not belong to plugin_file_uid %lld", shown, (long long)uid);
+    if (mode != 0 && (status.st_mode & ACCESSPERMS) != mode)
+        return err_set(err, ERR_INVALID, "%.200s does not have plugin_file_permissions %04o", shown, (unsigned)mode);
+    return check_unwritable(plan, directory, name, shown, err);
+}
+
 static int open_in(const json_t *plan, int directory, struct program *program, struct err *err)
 {
     const char *name = strrchr(program->path, '/') + 1;
@@ -83,7 +96,7 @@ static int open_in(const json_t *plan, int directory, struct program *program, s
         return err_set(err, ERR_INVALID, "cannot open %.200s: %s", program->path, strerror(errno));
     if (!S_ISREG(status.st_mode) || faccessat(directory, name, X_OK, AT_EACCESS) != 0)
         return err_set(err, ERR_INVALID, "%.200s is not an executable file", program->path);
-    return check_unwritable(plan, directory, name, program->path, err);
+    return check_access(plan, directory, name, program->path, err);
 }
 
 static int open_file(const json_t *plan, struct program *program, struct err *err)
@@ -94,7 +107,7 @@ static int open_file(const json_t *plan, struct program *program, struct err *er
     int directory = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0)
         return err_set(err, ERR_INVALID, "cannot open %.200s: %s", path, strerror(errno));
-    int rc = check_unwritable(plan, directory, ".", path, err);
+    int rc = check_access(plan, directory, ".", path, err);
     if (rc == OK)
         rc = open_in(plan, directory, program, err);
     close(directory);

@@ -6,6 +6,7 @@
  * standard input, checks the plugin's file, confines itself, and executes the file. A plan is a JSON object:
  *
  *   command, directory, sha256, declarative   the file; `directory` is plugin_directory
+ *   file_uid, file_mode                       what the file and its directory must have; 0: any
  *   args, env                                 arrays of strings
  *   cwd, parent                               the directory for its sockets, and the server's process ID
  *   confine, network, ports, read_paths, write_paths, sockets, memory_limit_mb   as in the stanza
@@ -41,10 +42,10 @@ int64_t confinement_memory_mb(struct plugin_spec spec);
 /* ---- grants.c ---- */
 
 /*
- * The plan as far as it follows from the plugin and the namespace, a new reference. directory may be NULL.
+ * The plan as far as it follows from the plugin and the namespace, a new reference. settings: the host's.
  * ERR_INVALID if the namespace may not use the plugin.
  */
-int plan_new(struct plugin_spec spec, const char *directory, struct host_access host, json_t **ret_plan,
+int plan_new(struct plugin_spec spec, const json_t *settings, struct host_access host, json_t **ret_plan,
              struct err *err) MUST_CHECK;
 
 /* ---- program.c ---- */

@@ -388,3 +388,12 @@ def test_only_the_headers_of_the_rules_are_in_the_entries(ready):
     ready.wait_active()
     ready.root.request("GET", "kv/c", headers={"X-Hidden": "hide-me"})
     assert "x-hidden" in ready.audit_entries()[-1]["request"]["headers"]
+
+
+@pytest.mark.coffer_only
+def test_the_configuration_can_forbid_adding_devices_through_the_api(nodes) -> None:
+    node = nodes.node(config_extra='unsafe_allow_api_audit_creation = false\naudit "file" "main" {\noptions = { file_path = "discard" }\n}')
+    node.start()
+    root, file = node.ready().root, node.folder / "more.log"
+    root.write("sys/audit/more", type="file", options={"file_path": str(file)}).refused(400, "cannot enable audit device via API")
+    assert list(root.read("sys/audit").ok(200).data) == ["main/"] and not file.exists()

@@ -187,3 +187,21 @@ def test_a_faulty_stanza_is_an_error(server: Node, tmp_path: pathlib.Path, label
 def test_a_dynamically_linked_program_finds_its_libraries(root: Client, directory: pathlib.Path, unique: str) -> None:
     checksum = hashlib.sha256((directory / "echo").read_bytes()).hexdigest()
     register(root, unique, command="echo", sha256=checksum, args=["it", "ran"]).refused(400, "Its last words: it ran")
+
+
+@pytest.mark.parametrize(("setting", "check", "error"), [
+    ("plugin_file_uid = 4711", "true", "does not belong to plugin_file_uid 4711"),
+    ('plugin_file_permissions = "0500"', "true", "does not have plugin_file_permissions 0500"),
+    ('plugin_file_permissions = "0555"', "true", None),
+    ("plugin_file_uid = 4711", "false", None),
+])
+def test_a_file_needs_the_configured_owner_and_mode_if_the_check_is_on(nodes, directory: pathlib.Path, setting: str, check: str,
+                                                                       error: str | None) -> None:
+    node = nodes.node(config_extra=f'plugin_directory = "{directory}"\n{setting}', launcher=WITHOUT_OVERRIDE,
+                      env={"VAULT_ENABLE_FILE_PERMISSIONS_CHECK": check})
+    node.start()
+    answer = register(node.ready().root, "probe")
+    if error:
+        answer.refused(400, error)
+    else:
+        answer.ok(204)
