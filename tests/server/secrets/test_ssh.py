@@ -384,3 +384,10 @@ def test_a_password_that_is_revoked_works_no_more(server, root, ssh, otp):
     made = root.write(otp, ip="10.1.2.3").ok(200)
     root.write("sys/leases/revoke", lease_id=made.lease_id, sync=True).ok(204)
     server.client().write(f"{ssh}/verify", otp=made.data["key"]).refused(400, "OTP not found")
+
+
+def test_passwords_that_are_revoked_at_the_same_time_are_all_revoked(root, ssh, otp):
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        for _ in range(5):
+            leases = [root.write(otp, ip="10.1.2.3").ok(200).lease_id for _ in range(8)]
+            list(pool.map(lambda lease: root.write("sys/leases/revoke", lease_id=lease, sync=True).ok(204), leases))

@@ -43,6 +43,7 @@
 #define RETRY_MS_MAX   300000
 #define FORCED_MS_MAX  5000
 #define LOG_EVERY      20 /* failed attempts of one lease */
+#define CONFLICTS_MAX  64 /* within one attempt */
 #define AGAIN_FIRST_S  10
 #define SHOWS_LATE_S   300 /* by then, all that was made is shown to everybody */
 #define ARRIVES_S      10  /* after so long is looked whether a mount has arrived where it goes */
@@ -198,14 +199,27 @@ static int clean_up(struct request *req, void *arg)
     return rc;
 }
 
-static int ask_engine(struct core *core, uint64_t epoch, struct attempt *attempt)
+/* Revocations that delete records of one directory may conflict. That is no failure, and each step can be repeated. */
+static int run_step(struct core *core, uint64_t epoch, int (*step)(struct request *req, void *arg),
+                    struct attempt *attempt)
 {
     const char *namespace_id = namespace_id_in(attempt->id), *uuid = attempt->mount_uuid;
+    const struct attempt before = *attempt;
+    int rc = ERR_CONFLICT;
+    for (int i = 0; rc == ERR_CONFLICT && i < CONFLICTS_MAX; i++) {
+        *attempt = before;
+        rc = request_run_engine(core, epoch, namespace_id, uuid, OP_REVOKE, step, attempt, &attempt->said);
+    }
+    return rc;
+}
+
+static int ask_engine(struct core *core, uint64_t epoch, struct attempt *attempt)
+{
     int rc = OK;
     if (!attempt->needs_cleanup)
-        rc = request_run_engine(core, epoch, namespace_id, uuid, OP_REVOKE, take_back, attempt, &attempt->said);
+        rc = run_step(core, epoch, take_back, attempt);
     if (rc == OK && attempt->needs_cleanup && !attempt->defers_cleanup)
-        rc = request_run_engine(core, epoch, namespace_id, uuid, OP_REVOKE, clean_up, attempt, &attempt->said);
+        rc = run_step(core, epoch, clean_up, attempt);
     return rc;
 }
 
