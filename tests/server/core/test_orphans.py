@@ -14,7 +14,7 @@ from lib.endless_iam import EndlessIam
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node
 from lib.process import wait_for
-from lib.tenants import ONE_SHARE, administrator
+from lib.tenants import ONE_SHARE, administrator, create_sealable
 
 pytestmark = pytest.mark.coffer_only
 
@@ -242,6 +242,19 @@ def test_a_tenant_gets_no_reason_from_another_tenant_and_still_spares_its_users(
     assert orphans(b, "shared") == set() and "payroll-prod" in aws.users()
     b.write("sys/namespaces/own", seal=ONE_SHARE).ok(200)
     delete(b, "shared", "payroll-prod").refused(400, "sealed")
+
+
+def test_the_user_of_another_tenants_sealed_namespace_is_neither_listed_nor_deleted(own: Node, moto: Moto) -> None:
+    aws, tenant = Aws(moto), administrator(own.root, "b")
+    create_sealable(own.root, "payroll")
+    for client in tenant, own.root.within("payroll"):
+        aws.mount(client, "m")
+    name = issue(own.root.within("payroll"), aws, "m")
+    own.root.write("sys/namespaces/payroll/seal").ok()
+    for answer in tenant.read("m/orphans"), delete(tenant, "m", name):
+        answer.refused(400, "ignore_sealed_namespaces")
+        assert b"payroll" not in answer.raw
+    assert name in aws.users()
 
 
 def test_listing_names_the_right_that_it_lacks_in_aws(own: Node, moto: Moto) -> None:

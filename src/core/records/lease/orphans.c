@@ -60,7 +60,7 @@ static int drop_claimed(struct request *req, const struct orphan_target *target,
         if (orphan_claims_reason(claims, name, true) != NULL)
             json_object_del(users, name);
     }
-    return OK;
+    return json_object_size(users) > 0 ? orphan_claims_check_complete(req, claims) : OK;
 }
 
 static void reply_users(struct request *req, const json_t *users, const json_t *still_there)
@@ -125,7 +125,7 @@ static int check_unclaimed(struct request *req, const struct orphan_target *targ
         if (reason != NULL)
             return fail(req, ERR_INVALID, "nothing was deleted: \"%s\" %s", name, reason);
     }
-    return OK;
+    return json_object_size(users) > 0 ? orphan_claims_check_complete(req, claims) : OK;
 }
 
 static int delete_one(struct request *req, const struct orphan_target *target, const char *name, json_t *deleted)

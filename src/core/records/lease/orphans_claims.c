@@ -23,6 +23,7 @@
 struct orphan_claims {
     json_t *reasons; /* by name in lower case: null, why it is in use, or true if only other tenants use it */
     bool is_foreign; /* the search is in another tenant now */
+    bool has_sealed; /* a namespace of any tenant could not be searched */
 };
 
 struct search {
@@ -30,7 +31,7 @@ struct search {
     const struct orphan_target *target;
     struct orphan_claims *claims;
     json_t *namespace_ids;
-    bool has_sealed;
+    bool has_own_sealed;
     bool has_entered;             /* the namespace of the last transaction */
     json_t *mount_paths;          /* of the engine, in the current namespace */
     const char *mount_path;       /* the current one */
@@ -67,6 +68,15 @@ const char *orphan_claims_reason(const struct orphan_claims *claims, const char 
     return json_is_true(reason) && is_at_target ? "is no orphan" : json_string_value(reason);
 }
 
+int orphan_claims_check_complete(struct request *req, const struct orphan_claims *claims)
+{
+    if (!claims->has_sealed || field_bool(req, "ignore_sealed_namespaces", false))
+        return OK;
+    return fail(req, ERR_INVALID,
+                "a namespace is sealed, so its leases cannot be checked. Unseal it, or set "
+                "ignore_sealed_namespaces if it has no users at this target");
+}
+
 int orphan_claim_static_roles(struct request *req, struct orphan_claims *claims)
 {
     json_t *names, *name, *role;
@@ -100,10 +110,12 @@ static int add_namespace(struct request *own, struct search *search, const char 
     const struct namespace *namespace;
     size_t len;
     int rc = namespace_resolve(own, path, &namespace, &len);
-    if (rc == OK && namespace->is_sealed)
-        search->has_sealed |= !is_foreign(search, namespace);
-    else if (rc == OK)
+    if (rc == OK && namespace->is_sealed) {
+        search->claims->has_sealed = true;
+        search->has_own_sealed |= !is_foreign(search, namespace);
+    } else if (rc == OK) {
         json_array_append_new(search->namespace_ids, json_string(namespace->id));
+    }
     return rc;
 }
 
@@ -199,10 +211,8 @@ static int search_all(struct search *search)
     struct request *req = search->req;
     bool is_gone;
     int rc = run_in(search, "", find_namespaces, &is_gone);
-    if (rc == OK && search->has_sealed && !field_bool(req, "ignore_sealed_namespaces", false))
-        return fail(req, ERR_INVALID,
-                    "a namespace is sealed, so its leases cannot be checked. Unseal it, or set "
-                    "ignore_sealed_namespaces if it has no users at this target");
+    if (rc == OK && search->has_own_sealed)
+        rc = orphan_claims_check_complete(req, search->claims);
     for (size_t i = 0; rc == OK && i < json_array_size(search->namespace_ids); i++)
         rc = search_namespace(search, json_string_value(json_array_get(search->namespace_ids, i)));
     return rc;

@@ -16,5 +16,7 @@ int orphan_claims_find(struct request *req, const struct orphan_target *target, 
  * user that is at the target, and its reason is not told.
  */
 const char *orphan_claims_reason(const struct orphan_claims *claims, const char *name, bool is_at_target);
+/* Before a user at the target is called an orphan: refuses if a sealed namespace, of any tenant, may still need it. */
+int orphan_claims_check_complete(struct request *req, const struct orphan_claims *claims) MUST_CHECK;
 
 #endif
