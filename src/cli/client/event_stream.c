@@ -13,6 +13,7 @@
 #define PAUSE_MIN_MS 100
 #define PAUSE_MAX_MS 3000
 #define UUID_LEN     36
+#define RESUME_HINT  "; resume with after="
 
 /* Other servers and proxies put other things into their pings. */
 static void note_position(void *arg, const char *id, size_t len)
@@ -59,6 +60,16 @@ int event_stream_read(struct cli *cli, struct event_stream *stream)
     buf_puts(&cli->failure, err_text(&err));
     event_stream_close(stream);
     return rc;
+}
+
+bool event_stream_skip_change(struct cli *cli, struct event_stream *stream)
+{
+    const char *hint = strstr(buf_str(&cli->failure), RESUME_HINT);
+    if (cli->status != EVENT_STREAM_GONE || hint == NULL)
+        return false;
+    const char *id = hint + strlen(RESUME_HINT);
+    note_position(stream, id, strlen(id));
+    return strcmp(stream->position, id) == 0;
 }
 
 void event_stream_close(struct event_stream *stream)

@@ -25,6 +25,11 @@ struct event_stream {
 int event_stream_open(struct cli *cli, struct event_stream *stream) MUST_CHECK;
 /* Passes on the events that have arrived, without waiting; see websocket_fd(). After an error it is closed. */
 int event_stream_read(struct cli *cli, struct event_stream *stream) MUST_CHECK;
+/*
+ * After a read has failed: if the server closed the socket only because a mount or namespace has changed, moves the
+ * position past that change and returns true.
+ */
+bool event_stream_skip_change(struct cli *cli, struct event_stream *stream);
 /* It keeps its position. */
 void event_stream_close(struct event_stream *stream);
 

@@ -64,6 +64,10 @@ static int listen_for_events(struct follower *follower)
     follower->lost_ms = clock_steady_ms();
     if (follower->write_error != 0)
         return cli_mistake("Error writing an event: %s", strerror(follower->write_error));
+    if (rc != OK && event_stream_skip_change(follower->cli, &follower->stream)) {
+        cli_mistake("A mount or namespace was moved, upgraded or removed; its secrets have changed without events.");
+        return EXIT_OK;
+    }
     if (rc != OK && *follower->stream.position == '\0') /* a server that cannot resume */
         return report_failure(follower);
     return rc == OK || failover_may_help(follower->cli) ? EXIT_OK : report_failure(follower);

@@ -110,6 +110,17 @@ def test_a_refusal_ends_it_with_the_reason(app: App, env: Env) -> None:
     assert 'path "sys/events/subscribe/kv*"' in coffer(env, "events", "subscribe", "-output-policy", "kv*").stdout
 
 
+def test_it_warns_of_a_disabled_mount_and_goes_on(server: Node, app: App, env: Env) -> None:
+    with following(env, last_event_id(server.root)) as follower:
+        app.put(KEY="second")
+        assert follower.version() == 2
+        app.root.delete(f"sys/mounts/{app.name}").ok()
+        App(app.root, app.name)
+        assert follower.version() == 1
+        follower.process.terminate()
+        assert "changed without events" in follower.end()[1]
+
+
 def test_when_its_token_ends_it_says_where_to_resume(server: Node, app: App, env: Env) -> None:
     with following(env, last_event_id(server.root)) as follower:
         app.put(KEY="second")

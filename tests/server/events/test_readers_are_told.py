@@ -12,7 +12,7 @@ import pytest
 from websockets.exceptions import ConnectionClosed
 
 from lib.client import Client
-from lib.events import MAY_SUBSCRIBE, Subscriber, metadata, subscribe_rule
+from lib.events import MAY_SUBSCRIBE, Subscriber, last_event_id, metadata, subscribe_rule
 from lib.process import wait_for
 from lib.production import Production
 
@@ -129,3 +129,18 @@ def test_a_mount_that_comes_from_another_namespace_or_goes_with_its_own_closes_t
     with Subscriber(root, namespaces=unique) as above:
         root.delete(f"sys/namespaces/{unique}").ok()
         assert above.closed()[0] == 4410
+
+
+def test_a_replay_past_a_deleted_namespace_is_completed_and_then_closed(root: Client, unique: str) -> None:
+    root.write(f"sys/mounts/{unique}-kv", type="kv").ok()
+    root.write(f"sys/namespaces/{unique}").ok()
+    start = last_event_id(root)
+    root.delete(f"sys/namespaces/{unique}").ok()
+    wait_for("it is gone", lambda: root.read(f"sys/namespaces/{unique}").status == 404)
+    root.write(f"{unique}-kv/a", x="1").ok()
+    with Subscriber(root, namespaces=unique, after=start) as late:
+        assert late.paths(1) == [f"{unique}-kv/a"]
+        code, reason = late.closed()
+    root.write(f"{unique}-kv/b", x="1").ok()
+    with Subscriber(root, namespaces=unique, after=reason.split("after=")[1]) as resumed:
+        assert (code, resumed.paths(1)) == (4410, [f"{unique}-kv/b"])

@@ -152,7 +152,9 @@ static void tend(struct subscription *sub, int64_t now_ms, bool is_review)
         return;
     if (now_ms >= sub->check_ms)
         rights_check_later(sub);
-    if (sub->awaits_keys)
+    if (sub->has_lost_namespace && !position_is_before(subscription_position(sub), sub->grant.position))
+        subscription_end_outdated(sub, NAMESPACE_DELETED);
+    else if (sub->awaits_keys)
         subscription_route(sub);
     else if (sub->state == SUB_STALLED && now_ms - sub->stalled_ms >= STALLED_MS)
         subscription_end(sub, END_TOO_SLOW, "the client has not taken its events for 10 s");

@@ -25,6 +25,7 @@
 #include "core/records/policy/policy_events.h"
 
 #define SUBSCRIPTIONS_MAX 10000
+#define NAMESPACE_DELETED "a namespace was deleted"
 
 struct entry;
 
@@ -48,8 +49,9 @@ struct tenant {
     struct cursor near, far; /* two, so that a short replay does not wait for a long one */
     bool is_far_first;
     struct event_acl_pool acls;
-    int64_t credit_us;   /* the time that it has left in this round; negative for a debt */
-    int64_t deadline_us; /* during a turn: when that runs out */
+    int64_t credit_us;   /* the CPU time that it has left in this round; negative for a debt */
+    int64_t deadline_us; /* during a turn: when it ends, by the steady clock */
+    int64_t began_cpu_us;
 };
 
 /* outbox.c */
@@ -95,6 +97,7 @@ struct subscription {
     LIST_ENTRY(subscription) tenant_entry;
     TAILQ_ENTRY(subscription) unchecked_entry;
     bool is_unchecked;
+    bool has_lost_namespace;          /* its replay has passed the deletion of one, so it ends when it has caught up */
     int64_t grant_bytes, index_bytes; /* charged to its tenant's budget */
     struct grant grant;
     struct cursor *cursor;     /* while SUB_READING */
@@ -187,6 +190,9 @@ void subscription_await_keys(struct subscription *sub, uint64_t index);
 void subscription_tell_position(struct subscription *sub);
 /* Nothing happens to one that has ended. reason: at most 120 bytes. */
 void subscription_end(struct subscription *sub, enum subscription_end end, const char *reason);
+/* Ends it because reads have changed without an event for it. The reason names its position, from which it can go on.
+ */
+void subscription_end_outdated(struct subscription *sub, const char *what);
 void subscription_free(struct subscription *sub);
 
 /* Visits each of a list; the one that is visited may leave it. */
@@ -202,7 +208,7 @@ struct tenant *tenant_find_or_add(struct events *events, uint64_t id);
 void tenants_sweep(struct events *events);
 /* Gives each its time for a new round. */
 void tenants_refill(struct events *events);
-/* The dispatcher's time between these two is charged to the tenant. */
+/* The dispatcher's CPU time between these two is charged to the tenant. */
 void tenant_begin_turn(struct tenant *tenant);
 void tenant_end_turn(struct tenant *tenant);
 bool tenant_has_time(const struct tenant *tenant);

@@ -87,11 +87,11 @@ static bool watches_mount(struct subscription *sub, const struct delivery *deliv
            (grant->filter == NULL || event_filter_touches_mount(grant->filter, &delivery->event));
 }
 
-/* Only sockets that were open then: clients rely on a replay that goes on past a deleted namespace. */
 static bool watches_namespace(struct subscription *sub, const struct delivery *delivery)
 {
     const char *deleted = delivery->deleted_namespace;
-    return deleted != NULL && position_is_before(sub->grant.position, delivery->position) &&
+    bool was_open = position_is_before(sub->grant.position, delivery->position);
+    return deleted != NULL && (was_open || !delivery->is_orphan || sub->grant.namespace[0] == '\0') &&
            behind(delivery->event.namespace, sub->grant.namespace) != NULL &&
            grant_has_namespace(&sub->grant, deleted) && rights_touch(sub, deleted);
 }
@@ -117,12 +117,27 @@ static void queue(struct delivery *delivery, struct subscription *sub)
         subscription_stall(sub);
 }
 
+static void end_after(const struct delivery *delivery, struct subscription *sub, const char *what)
+{
+    sub->after = delivery->position;
+    subscription_end_outdated(sub, what);
+}
+
+/* A replay is completed first, since clients rely on getting the events that follow. */
+static void tell_of_deleted_namespace(const struct delivery *delivery, struct subscription *sub)
+{
+    if (position_is_before(sub->grant.position, delivery->position))
+        end_after(delivery, sub, NAMESPACE_DELETED);
+    else
+        sub->has_lost_namespace = true;
+}
+
 void delivery_offer(struct delivery *delivery, struct subscription *sub)
 {
     if (gets_event(sub, delivery))
         queue(delivery, sub);
     else if (sub->state != SUB_ENDED && watches_mount(sub, delivery))
-        subscription_end(sub, END_EVENTS_LOST, "a mount was moved, upgraded or disabled");
+        end_after(delivery, sub, "a mount was moved, upgraded or disabled");
     else if (sub->state != SUB_ENDED && watches_namespace(sub, delivery))
-        subscription_end(sub, END_EVENTS_LOST, "a namespace was deleted");
+        tell_of_deleted_namespace(delivery, sub);
 }

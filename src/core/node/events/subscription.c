@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* subscription.c — how the dispatcher moves a subscription from one state to the next. */
+#include <stdio.h>
+
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/failpoint.h"
@@ -123,6 +125,14 @@ void subscription_end(struct subscription *sub, enum subscription_end end, const
         metric_count(&sub->events->lost);
     outbox_put_end(sub, end, reason);
     release(sub);
+}
+
+void subscription_end_outdated(struct subscription *sub, const char *what)
+{
+    char id[EVENT_ID_SIZE], reason[120];
+    event_id_write(subscription_position(sub), sub->events->cluster_tag, id);
+    snprintf(reason, sizeof reason, "%.60s; resume with after=%s", what, id);
+    subscription_end(sub, END_EVENTS_LOST, reason);
 }
 
 void subscription_free(struct subscription *sub)
