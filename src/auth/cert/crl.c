@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include "auth/cert/cert_private.h"
+#include "core/engine/room.h"
 #include "crypto/x509_text.h"
 
 #define NO_LIST "no such CRL %s"
+
+#define EXEMPT_LISTS_MAX 64
+#define EXEMPT_BYTES_MAX (1u << 20)
 
 const char *cert_crl_path(struct request *req, const char *name)
 {
@@ -69,7 +73,7 @@ int cert_crl_delete(struct request *req)
     return rc == OK ? mount_delete(req, path) : rc;
 }
 
-int cert_crl_write(struct request *req)
+static int store_list(struct request *req)
 {
     const char *text = field_str(req, "crl", "");
     const char *url = field_str(req, "url", "");
@@ -88,6 +92,34 @@ int cert_crl_write(struct request *req)
     json_t *list = json_pack("{s:o}", "serials", cert_crl_serials(req, lists));
     sk_X509_CRL_pop_free(lists, X509_CRL_free);
     return mount_put_new(req, cert_crl_path(req, capture(req, "name")), list);
+}
+
+/* A list takes access away, so it needs no room. That holds only up to a size, or lists would evade any quota. */
+static int exempt_if_small(struct request *req)
+{
+    json_t *names;
+    size_t bytes = 0;
+    int rc = mount_list(req, "crls/", &names);
+    if (rc != OK)
+        return rc;
+    request_own(req, names);
+    bool is_small = json_array_size(names) <= EXEMPT_LISTS_MAX;
+    for (size_t i = 0; rc == OK && is_small && i < json_array_size(names); i++) {
+        struct buf list = BUF_INIT;
+        rc = mount_get_text(req, cert_crl_path(req, json_string_value(json_array_get(names, i))), &list);
+        bytes += list.len;
+        is_small = bytes <= EXEMPT_BYTES_MAX;
+        buf_close(&list);
+    }
+    if (rc == OK && is_small)
+        request_takes_access_away(req);
+    return rc;
+}
+
+int cert_crl_write(struct request *req)
+{
+    int rc = store_list(req);
+    return rc == OK ? exempt_if_small(req) : rc;
 }
 
 /* Whether the record has one of their numbers: in quotes, as no other number is. */

@@ -83,6 +83,8 @@ class Team:
         self.admin.read("pki/crl/rotate").ok(200)
         crl = x509.load_der_x509_crl(self.admin.read("pki/crl").ok(200).raw)
         assert {entry.serial_number for entry in crl} == {int(one["serial_number"].replace(":", ""), 16) for one in self.certificates}
+        self.admin.write("auth/cert/crls/a", crl=self.admin.read("pki/crl/pem").raw.decode()).ok()
+        assert len(self.admin.read("auth/cert/crls/a").ok(200).data["serials"]) == 2
         assert [self.limited.read("kv/a").status for _ in range(3)] == [200, 200, 403]
         self.admin.write("identity/entity/name/a", disabled=True).ok()
         self.admin.write("auth/userpass/users/a", password="new", token_bound_cidrs="10.0.0.0/8").ok()
@@ -109,11 +111,14 @@ def test_every_route_that_reads_or_takes_access_away_works_on_a_nearly_full_disk
 
 
 @pytest.mark.quick
-def test_edits_and_wrapped_crls_are_no_way_around_the_quota(root: Client, unique: str) -> None:
+def test_edits_and_crls_are_no_way_around_the_quota(root: Client, unique: str) -> None:
     admin = administrator(root, unique)
     admin.write("sys/mounts/pki", type="pki").ok()
+    admin.write("sys/auth/cert", type="cert").ok()
     for path in "sys/policies/acl/a", "pki/root/generate/internal":
         admin.write(path, **OBJECTS[path]).ok()
     limit(root, unique, 1)
     assert [admin.write("sys/policies/acl/a", policy=POLICY + "#" * 30_000 * n).status for n in (1, 2, 3)] == [204, 204, 429]
     admin.request("GET", "pki/cert/crl", headers={"X-Vault-Wrap-TTL": "1h"}).refused(429, FULL)
+    crl = admin.read("pki/crl/pem").raw.decode()
+    assert [admin.write(f"auth/cert/crls/{n}", crl=crl).status for n in range(65)] == [204] * 64 + [429]
