@@ -2,10 +2,12 @@
 /* mysql.c — MariaDB and MySQL: statements. */
 #include <mysqld_error.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "secrets/database/mysql_private.h"
 
 #define SERVER_LOST 2000 /* from here on the client's own errors: nobody knows what the server did */
+#define ROW_OVERHEAD 64   /* bytes that it takes to keep a value */
 
 /* ---- Statements ---- */
 
@@ -45,15 +47,46 @@ static int say(struct sql_connection *connection, struct err *err)
     return err_set(err, code, "%s", my.mysql_error(connection->mysql));
 }
 
+/* Without the shutdown, freeing the result would read all of its rows. */
+static int give_up_result(struct sql_connection *connection, struct err *err)
+{
+    connection->has_failed = true;
+    connection->failure = SQL_OTHER;
+    (void)shutdown(my.mysql_get_socket(connection->mysql), SHUT_RDWR);
+    return err_set(err, ERR_TIMEOUT, SQL_RESULT_TOO_LARGE);
+}
+
+/* Reads the current result, if it has rows, one row at a time. visit may be NULL. */
+static int read_rows(struct sql_connection *connection, void (*visit)(void *arg, const char *value), void *arg,
+                     struct err *err)
+{
+    MYSQL_RES *result = my.mysql_use_result(connection->mysql);
+    size_t bytes = 0;
+    int rc = OK;
+    if (result == NULL)
+        return visit != NULL ? say(connection, err) : OK;
+    for (MYSQL_ROW row; rc == OK && (row = my.mysql_fetch_row(result)) != NULL;) {
+        bytes += ROW_OVERHEAD + (row[0] != NULL ? strlen(row[0]) : 0);
+        if (bytes > SQL_RESULT_BYTES_MAX)
+            rc = give_up_result(connection, err);
+        else if (visit != NULL)
+            visit(arg, row[0]);
+    }
+    if (rc == OK && my.mysql_errno(connection->mysql) != 0)
+        rc = say(connection, err);
+    my.mysql_free_result(result);
+    return rc;
+}
+
 int mysql_run(struct sql_connection *connection, const char *text, struct err *err)
 {
     int more = 0;
     if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
         return say(connection, err);
     do { /* each result has to be taken, or the next statement is refused */
-        MYSQL_RES *result = my.mysql_store_result(connection->mysql);
-        if (result != NULL)
-            my.mysql_free_result(result);
+        int rc = read_rows(connection, NULL, NULL, err);
+        if (rc != OK)
+            return rc;
         more = my.mysql_next_result(connection->mysql);
     } while (more == 0);
     return more > 0 ? say(connection, err) : OK;
@@ -69,13 +102,7 @@ int mysql_each_row(struct sql_connection *connection, const char *text, void (*v
 {
     if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
         return say(connection, err);
-    MYSQL_RES *result = my.mysql_store_result(connection->mysql);
-    if (result == NULL)
-        return say(connection, err);
-    for (MYSQL_ROW row; (row = my.mysql_fetch_row(result)) != NULL;)
-        visit(arg, row[0]);
-    my.mysql_free_result(result);
-    return OK;
+    return read_rows(connection, visit, arg, err);
 }
 
 static int each_user_mysql(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,

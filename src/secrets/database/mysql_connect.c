@@ -192,6 +192,9 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
     int rc = set_options(connection->mysql, place, pems, err);
     bool wants_more = !place->allows_clear && place->uses_tls && (!place->checks_tls || target->server_name[0] != '\0');
     if (rc == OK)
+        rc = set_option(connection->mysql, MYSQL_OPT_MAX_ALLOWED_PACKET, &(size_t){SQL_RESULT_BYTES_MAX},
+                        "the size of a row", err);
+    if (rc == OK)
         rc = restrict_logins(connection->mysql, target->host, err);
     if (rc == OK)
         rc = wants_more ? open_by_steps(connection->mysql, place, target->server_name, err)

@@ -16,7 +16,8 @@
     X(mysql_real_connect)                                                                                              \
     X(mysql_real_query)                                                                                                \
     X(mysql_next_result)                                                                                               \
-    X(mysql_store_result)                                                                                              \
+    X(mysql_use_result)                                                                                                \
+    X(mysql_get_socket)                                                                                                \
     X(mysql_fetch_row)                                                                                                 \
     X(mysql_free_result)                                                                                               \
     X(mysql_reset_connection)                                                                                          \

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* postgresql.c — PostgreSQL: statements. */
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,18 +29,28 @@ int postgresql_say(const char *text, int code, struct err *err)
     return err_set(err, code, "%.*s", (int)strcspn(text, "\n"), text);
 }
 
-/* Whether there is a next result to get; the loss of the connection is one, too. */
-static bool await_result(PGconn *pg, int64_t until_ms)
+/* libpq neither limits nor reports what it has buffered. 0 for a Unix socket. */
+static uint64_t bytes_received(const PGconn *pg)
+{
+    struct tcp_info info = {0};
+    (void)getsockopt(pq.PQsocket(pg), IPPROTO_TCP, TCP_INFO, &info, &(socklen_t){sizeof info});
+    return info.tcpi_bytes_received;
+}
+
+/* OK when there is a next result to get; the loss of the connection is one, too. */
+static int await_result(PGconn *pg, int64_t until_ms, uint64_t until_bytes, struct err *err)
 {
     while (pq.PQisBusy(pg)) {
         int64_t left_ms = until_ms - clock_steady_ms();
         struct pollfd pollfd = {.fd = pq.PQsocket(pg), .events = POLLIN};
         if (left_ms <= 0)
-            return false;
+            return err_set(err, ERR_TIMEOUT, "the database did not respond within %d s", SQL_TIMEOUT_S);
         if (poll(&pollfd, 1, (int)left_ms) > 0 && !pq.PQconsumeInput(pg))
-            return true;
+            return OK;
+        if (bytes_received(pg) > until_bytes)
+            return err_set(err, ERR_TIMEOUT, SQL_RESULT_TOO_LARGE);
     }
-    return true;
+    return OK;
 }
 
 /* Then the database waits for rows, or sends them: there is no end of results before. */
@@ -86,13 +98,14 @@ static int check_result(const struct sql_connection *connection, const PGresult 
 static int take_result(struct sql_connection *connection, PGresult **ret_result, struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + SQL_TIMEOUT_S * 1000;
+    uint64_t until_bytes = bytes_received(connection->pg) + SQL_RESULT_BYTES_MAX;
     PGresult *next;
     bool had_failed = connection->has_failed;
     connection->has_failed = true;
     *ret_result = NULL;
     do {
-        if (!await_result(connection->pg, until_ms))
-            return err_set(err, ERR_TIMEOUT, "the database did not respond within %d s", SQL_TIMEOUT_S);
+        if (await_result(connection->pg, until_ms, until_bytes, err) != OK)
+            return ERR_TIMEOUT;
         next = pq.PQgetResult(connection->pg);
         if (next != NULL) {
             pq.PQclear(*ret_result);

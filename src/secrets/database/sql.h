@@ -15,6 +15,9 @@
 #include "base/host_access.h"
 
 #define SQL_TIMEOUT_S 15
+/* A larger result is given up like one that takes too long: nobody knows whether its statements took effect. */
+#define SQL_RESULT_BYTES_MAX (32u << 20)
+#define SQL_RESULT_TOO_LARGE "the database's result is larger than 32 MiB"
 /* How long to wait for sessions that were told to end, and how often to look. */
 #define SQL_SESSION_END_MS  5000
 #define SQL_SESSION_POLL_US 2000
