@@ -47,24 +47,32 @@ static bool is_optional_port(const char *at, const char *end)
     return at == end || (*at == ':' && consists_of(at + 1, end, DIGITS));
 }
 
+/* In a host, only "%" itself may be escaped. */
+static bool escapes_only_percent(const char *at, const char *end)
+{
+    for (; at < end; at++)
+        if (*at == '%' && strncmp(at, "%25", 3) != 0)
+            return false;
+    return true;
+}
+
 /* After the "[". */
 static bool is_ip_literal(const char *at, const char *end)
 {
     const char *close = memchr(at, ']', (size_t)(end - at)), *zone = at + strcspn(at, "%]");
     return close != NULL && is_address(AF_INET6, at, zone) && is_optional_port(close + 1, end) &&
-           (zone == close ||
-            (close - zone > 3 && strncmp(zone, "%25", 3) == 0 && consists_of(zone + 3, close, HOST_CHARS)));
+           (zone == close || (close - zone > 3 && consists_of(zone, close, HOST_CHARS "%:")));
 }
 
 /* Other schemes than HTTP may list several hosts, each with a port. */
 static bool is_host(const char *at, const char *end, bool is_http)
 {
-    if (!is_domain(at, end))
+    if (!is_domain(at, end) || !escapes_only_percent(at, end))
         return false;
     if (*at == '[')
         return is_ip_literal(at + 1, end);
     const char *port = is_http ? memchr(at, ':', (size_t)(end - at)) : memrchr(at, ':', (size_t)(end - at));
-    return consists_of(at, end, HOST_CHARS ":<>\"]") && (port == NULL || is_optional_port(port, end));
+    return consists_of(at, end, HOST_CHARS "%:<>\"]") && (port == NULL || is_optional_port(port, end));
 }
 
 static bool is_authority(const char *at, bool is_http)
@@ -114,7 +122,7 @@ static bool is_local_part(const char *at, const char *end)
 
 bool name_syntax_email_constraint(const char *text)
 {
-    const char *sign = strrchr(text, '@');
+    const char *sign = text[0] == '"' ? strrchr(text, '@') : strchr(text, '@');
     return sign == NULL ? is_subtree(text) : is_local_part(text, sign) && is_domain(sign + 1, text + strlen(text));
 }
 

@@ -152,6 +152,19 @@ int x509_lint_certificate(const X509 *certificate, struct err *err)
                       X509_get0_extensions(certificate), err);
 }
 
+int x509_lint_certificate_except_usages(const X509 *certificate, struct err *err)
+{
+    STACK_OF(X509_EXTENSION) *others = must_have(sk_X509_EXTENSION_dup(X509_get0_extensions(certificate)));
+    for (int i = sk_X509_EXTENSION_num(others) - 1; i >= 0; i--) {
+        int nid = OBJ_obj2nid(X509_EXTENSION_get_object(sk_X509_EXTENSION_value(others, i)));
+        if (nid == NID_key_usage || nid == NID_ext_key_usage || nid == NID_certificate_policies)
+            (void)sk_X509_EXTENSION_delete(others, i);
+    }
+    int rc = lint_parts(X509_get_subject_name(certificate), X509_get_X509_PUBKEY(certificate), others, err);
+    sk_X509_EXTENSION_free(others);
+    return rc;
+}
+
 int x509_lint_csr(X509_REQ *csr, struct err *err)
 {
     STACK_OF(X509_EXTENSION) *extensions = X509_REQ_get_extensions(csr);

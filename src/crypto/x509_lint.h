@@ -12,6 +12,8 @@
 
 /* These look at the subject, the public key and the extensions. The signature may still be missing. */
 int x509_lint_certificate(const X509 *certificate, struct err *err) MUST_CHECK;
+/* The same without key usages, extended key usages and policies. */
+int x509_lint_certificate_except_usages(const X509 *certificate, struct err *err) MUST_CHECK;
 int x509_lint_csr(X509_REQ *csr, struct err *err) MUST_CHECK;
 /* The extensions of the list and of its entries. */
 int x509_lint_crl(X509_CRL *crl, struct err *err) MUST_CHECK;

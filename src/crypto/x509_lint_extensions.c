@@ -33,10 +33,9 @@ static int lint_text(const ASN1_STRING *string, bool (*is_valid)(const char *tex
                                               : err_set(err, ERR_INVALID, "\"%.128s\" is not a valid %s", text, what);
 }
 
-static bool is_address(const unsigned char *bytes, int len)
+static bool is_address_size(int len)
 {
-    static const unsigned char ipv4_mapped[12] = {[10] = 0xff, [11] = 0xff};
-    return len == 4 || (len == 16 && memcmp(bytes, ipv4_mapped, sizeof ipv4_mapped) != 0);
+    return len == 4 || len == 16;
 }
 
 /* An address without host bits, then a mask without gaps. */
@@ -44,7 +43,7 @@ static bool is_network(const ASN1_OCTET_STRING *range)
 {
     const unsigned char *bytes = ASN1_STRING_get0_data(range);
     int size = ASN1_STRING_length(range) / 2;
-    bool is_valid = ASN1_STRING_length(range) % 2 == 0 && is_address(bytes, size), is_host_part = false;
+    bool is_valid = ASN1_STRING_length(range) % 2 == 0 && is_address_size(size), is_host_part = false;
     for (int i = 0; is_valid && i < 8 * size; i++) {
         int bit = 0x80 >> i % 8;
         is_host_part = is_host_part || (bytes[size + i / 8] & bit) == 0;
@@ -61,8 +60,7 @@ static int lint_general_name(const GENERAL_NAME *name, struct err *err)
     case GEN_URI:
         return lint_text(name->d.ia5, NULL, "name", err);
     case GEN_IPADD:
-        return require(is_address(ASN1_STRING_get0_data(name->d.ip), ASN1_STRING_length(name->d.ip)),
-                       "an IP address is malformed or IPv4-mapped", err);
+        return require(is_address_size(ASN1_STRING_length(name->d.ip)), "an IP address is malformed", err);
     case GEN_DIRNAME:
         return x509_lint_name(name->d.dirn, err);
     case GEN_OTHERNAME:
@@ -114,7 +112,7 @@ static int lint_subtree(const GENERAL_SUBTREE *subtree, struct err *err)
     case GEN_URI:
         return lint_text(name->d.ia5, name_syntax_uri_constraint, "URI domain", err);
     case GEN_IPADD:
-        return require(is_network(name->d.ip), "an IP range is malformed or IPv4-mapped", err);
+        return require(is_network(name->d.ip), "an IP range is malformed", err);
     default:
         return lint_general_name(name, err);
     }

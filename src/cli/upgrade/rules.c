@@ -573,7 +573,8 @@ const struct upgrade_rule upgrade_rules[] = {
     {.id = "pki-malformed",
      .from = UP_TO_A63F8F64,
      .change = "`pki` refuses to sign a URI, name constraint, subject, key or extension that Go or Python cannot "
-               "parse. It drops repeated policies, and repeated or empty values in a subject.",
+               "parse. It drops repeated policies, and repeated or empty values in a subject. A new role with such "
+               "usages or policies is refused; a stored one issues with a warning.",
      .advice = "To reissue a CA whose subject has such values, rotate it instead: the new subject differs.",
      .page = "using/secrets/pki.md#storage-long-crls-and-limits"},
     {.id = "pki-revocation",
@@ -660,9 +661,8 @@ const struct upgrade_rule upgrade_rules[] = {
      .page = "using/namespaces.md#memory-and-time"},
     {.id = "orphans-of-tenants",
      .from = FROM_A63F8F64,
-     .change = "A tenant's search for orphaned users gives no reason from another tenant, and goes on while another "
-               "tenant's namespace is sealed.",
-     .advice = "If tenants share an account or a database, search from the root namespace.",
+     .change = "A tenant's search for orphaned users gives no reason from another tenant. Another tenant's sealed "
+               "namespace stops it only if it finds a user that no other namespace needs.",
      .page = "using/leases.md"},
     {.id = "replaced-files",
      .from = UP_TO_A63F8F64,

@@ -142,15 +142,27 @@ static int refuse_malformed(struct request *req, const struct err *why)
     return fail(req, ERR_INVALID, "common verifiers could not parse the certificate: %s", err_text(why));
 }
 
-static int check_and_sign(struct request *req, X509 *certificate, EVP_MD_CTX *context)
+/* A role is checked when it is written. One that was stored without that check goes on issuing, with a warning. */
+static int lint(struct request *req, const X509 *certificate, bool is_by_role)
 {
     struct err why = {0};
+    if (x509_lint_certificate(certificate, &why) == OK)
+        return OK;
+    if (!is_by_role || x509_lint_certificate_except_usages(certificate, &why) != OK)
+        return refuse_malformed(req, &why);
+    reply_warn(req, "some verifiers cannot parse the certificates of this role: %s", err_text(&why));
+    return OK;
+}
+
+static int check_and_sign(struct request *req, X509 *certificate, bool is_by_role, EVP_MD_CTX *context)
+{
     for (int i = 0; i < X509_get_ext_count(certificate); i++) { /* one that was copied may have this flag in BER */
         X509_EXTENSION *extension = X509_get_ext(certificate, i);
         X509_EXTENSION_set_critical(extension, X509_EXTENSION_get_critical(extension));
     }
-    if (x509_lint_certificate(certificate, &why) != OK)
-        return refuse_malformed(req, &why);
+    int rc = lint(req, certificate, is_by_role);
+    if (rc != OK)
+        return rc;
     return X509_sign_ctx(certificate, context) > 0 ? OK : failed(req, "unable to sign certificate");
 }
 
@@ -172,7 +184,7 @@ int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X5
         !extensions_put(req, order, urls, certificate))
         rc = failed(req, "unable to create certificate");
     else
-        rc = check_and_sign(req, certificate, context);
+        rc = check_and_sign(req, certificate, !order->is_ca && !order->copies_csr, context);
     EVP_MD_CTX_free(context);
     if (rc == OK && order->ca != NULL)
         rc = chain_check(req, order, certificate);
@@ -223,7 +235,7 @@ int certificate_sign_again(struct request *req, const struct ca *ca, X509 *certi
         !extensions_put_issuer(ca, urls, certificate))
         rc = failed(req, "error signing self-issued certificate");
     else
-        rc = check_and_sign(req, certificate, context);
+        rc = check_and_sign(req, certificate, false, context);
     EVP_MD_CTX_free(context);
     return rc;
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "crypto/x509_lint.h"
+
 /* Adds it, unless it was copied out of a CSR. */
 static bool put(X509 *certificate, int nid, void *value, bool is_critical)
 {
@@ -164,6 +166,17 @@ static bool put_policies(const struct order *order, X509 *certificate)
     bool is_put = sk_POLICYINFO_num(policies) == 0 || put(certificate, NID_certificate_policies, policies, false);
     sk_POLICYINFO_pop_free(policies, POLICYINFO_free);
     return is_put;
+}
+
+int extensions_lint_role(const json_t *role, struct err *err)
+{
+    const struct order order = {.role = role};
+    X509 *sample = must_have(X509_new());
+    bool is_put = put_usage(&order, sample) && put_extended_usage(&order, sample) && put_policies(&order, sample);
+    int rc = is_put ? x509_lint_extensions(X509_get0_extensions(sample), err)
+                    : err_set(err, ERR_INVALID, "its usages or policies cannot be encoded");
+    X509_free(sample);
+    return rc;
 }
 
 /* ---- Whose it is ---- */

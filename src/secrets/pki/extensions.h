@@ -29,5 +29,7 @@ CERTIFICATEPOLICIES *policies_of(const json_t *role);
 
 /* Where lists are to be found, as certificates and lists say it; the caller frees it. */
 CRL_DIST_POINTS *distribution_points(const json_t *urls);
+/* Whether common verifiers can parse the usages and policies of a role. */
+int extensions_lint_role(const json_t *role, struct err *err) MUST_CHECK;
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/format.h"
 #include "core/engine/record.h"
+#include "secrets/pki/extensions.h"
 #include "secrets/pki/pki_private.h"
 
 /* What a role is that says nothing; its members are all that there are, but for subject_order. */
@@ -91,11 +92,25 @@ static int take_subject_order(struct request *req, json_t *role)
     return is_legacy ? request_require_format(req, FORMAT_2_2, "subject_order") : OK;
 }
 
+/* A role that was stored with such a flaw can still be updated. */
+static int check_extensions(struct request *req, const json_t *role)
+{
+    struct err why = {0};
+    json_t *stored;
+    if (extensions_lint_role(role, &why) == OK)
+        return OK;
+    if (pki_role_load(req, capture(req, "name"), &stored) == OK && extensions_lint_role(stored, &(struct err){0}) != OK)
+        return OK;
+    return fail(req, ERR_INVALID, "common verifiers could not parse the role's certificates: %s", err_text(&why));
+}
+
 static int save(struct request *req, json_t *role)
 {
     json_t *issuer;
     fields_into(req, role);
     int rc = pki_role_check(req, role);
+    if (rc == OK)
+        rc = check_extensions(req, role);
     if (rc == OK)
         rc = take_subject_order(req, role);
     if (rc == OK)

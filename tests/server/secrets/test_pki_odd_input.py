@@ -180,7 +180,8 @@ def test_malformed_constraints_and_uris_are_refused_by_name(ca: Client) -> None:
 
 def test_unusual_names_that_verifiers_parse_are_signed(ca: Client) -> None:
     uris = ["urn:a:%zz", "relative/path", "https://u:p@[fe80::1%25eth0]:8/a%41?%#f", "spiffe://*.a_b/{x}", "file:///a", "arn:aws:iam::1:role/a"]
-    check_with_go([issue(ca, uri_sans=uris).ok(200),
+    check_with_go([issue(ca, uri_sans=uris).ok(200), issue(ca, uri_sans="https://a%25b/").ok(200),
+                   intermediate(ca, excluded_ip_ranges="::ffff:0:0/96").ok(200),
                    intermediate(ca, permitted_dns_domains=".a.b,_d", permitted_email_addresses='a+b@c,.d,"e@"@f').ok(200)])
 
 
@@ -202,3 +203,18 @@ def test_a_repeated_policy_appears_once(ca: Client) -> None:
 @pytest.mark.parametrize(("units", "subject"), [("z,a,z", "CN=a,OU=a+OU=z,O=o"), (["", "x"], "CN=a,OU=x,O=o")])
 def test_a_subject_has_no_repeated_or_empty_values(ca: Client, units: Any, subject: str) -> None:
     assert parsed(issue_by_role(ca, ou=units, organization="o")).subject.rfc4514_string() == subject
+
+
+def test_an_odd_ca_and_odd_roles_of_an_earlier_release_go_on_issuing(nodes: Any) -> None:
+    node = nodes.released("a63f8f64")
+    flaws = {"ext_key_usage_oids": f"2.25.{2**127}", "key_usage": "EncipherOnly", "policy_identifiers": f"2.25.{2**140}"}
+    node.root.write("sys/mounts/pki", type="pki").ok(204)
+    node.root.write("pki/root/generate/internal", common_name="a", key_type="ec", ttl="9h", ou="z,a,z", excluded_dns_domains="b.c.").ok(200)
+    for field, value in flaws.items():
+        node.root.write(f"pki/roles/{field}", **OPEN_ROLE, **{field: value}).ok(200)
+    node.upgrade()
+    for field, value in flaws.items():
+        node.root.patch(f"pki/roles/{field}", ttl="2h").ok(200)
+        assert "cannot parse" in str(issue(node.root, field).ok(200).json["warnings"])
+        issue(node.root, field, uri_sans="https://a..b/x").refused(400, "a..b")
+        node.root.write("pki/roles/new", **{field: value}).refused(400, "could not parse")
