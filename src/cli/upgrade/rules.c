@@ -652,7 +652,8 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = FROM_A63F8F64,
      .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
                "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
-               "with 4410; they stayed silent.",
+               "with 4410; they stayed silent. `delete_version_after` sends `kv-v2/data-delete` for secrets written "
+               "from now on.",
      .page = "using/events.md#who-gets-which-event"},
     {.id = "memory-budgets",
      .from = UP_TO_A63F8F64,

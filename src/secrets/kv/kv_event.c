@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "base/json_text.h"
 #include "core/engine/event.h"
+#include "core/engine/event_schedule.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -61,4 +62,18 @@ int kv_versions_event_if_ok(struct request *req, int rc, enum kv_event event, co
                      {types[event].versions_field, versions.len > 0 ? buf_str(&versions) : NULL}));
     buf_close(&versions);
     return OK;
+}
+
+int kv_cancel_deletion_event(struct request *req, const struct kv_key *key)
+{
+    return key->had_deletion_time ? event_cancel(req, key->id) : OK;
+}
+
+int kv_schedule_deletion_event(struct request *req, const struct kv_key *key)
+{
+    const struct kv_version *current = kv_key_version(key, key->current);
+    if (current == NULL || current->deleted_ns == 0 || kv_version_is_gone(req, current))
+        return kv_cancel_deletion_event(req, key);
+    return event_schedule(req, key->id, current->deleted_ns / 1000000000 + 1, types[KV_EVENT_DATA_DELETE].type,
+                          path_of(req, types[KV_EVENT_DATA_DELETE].route));
 }

@@ -22,6 +22,9 @@ int kv_key_load_at(struct request *req, const char *path, struct arena *arena, s
     if (rc == OK && kv_record_read(arena, &text, ret_key) != OK)
         rc = fail(req, ERR_CORRUPT, "cannot read from storage: %s", err_default_text(ERR_CORRUPT));
     buf_close(&text);
+    const struct kv_version *current = rc == OK ? kv_key_version(ret_key, ret_key->current) : NULL;
+    if (current != NULL)
+        ret_key->had_deletion_time = current->deleted_ns != 0;
     return rc;
 }
 
@@ -57,7 +60,7 @@ int kv_key_save(struct request *req, const struct kv_key *key)
     kv_record_write(&text, key);
     int rc = mount_put_text(req, key_path(req), &text);
     buf_close(&text);
-    return rc;
+    return rc == OK ? kv_schedule_deletion_event(req, key) : rc;
 }
 
 int kv_key_exists(struct request *req, bool *ret_exists)

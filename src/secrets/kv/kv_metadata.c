@@ -272,7 +272,7 @@ int kv_metadata_patch(struct request *req)
 
 int kv_key_erase(struct request *req, const struct kv_key *key)
 {
-    int rc = OK;
+    int rc = kv_cancel_deletion_event(req, key);
     for (size_t i = 0; i < key->n_versions && rc == OK; i++)
         rc = kv_version_erase(req, key, key->versions[i].number);
     return rc == OK ? mount_delete(req, arena_printf(&req->arena, "meta/%s", capture(req, "path"))) : rc;

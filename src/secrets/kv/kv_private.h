@@ -117,6 +117,9 @@ enum kv_event {
     KV_EVENT_CONFIG_WRITE,
 };
 
+/* The event for when delete_version_after deletes the current version. The first also cancels an outdated one. */
+int kv_schedule_deletion_event(struct request *req, const struct kv_key *key) MUST_CHECK;
+int kv_cancel_deletion_event(struct request *req, const struct kv_key *key) MUST_CHECK;
 /* If rc is OK, adds the event for the key that the path names. Returns rc. */
 int kv_event_if_ok(struct request *req, int rc, enum kv_event event) MUST_CHECK;
 /* The same for an event that tells the key's versions. */

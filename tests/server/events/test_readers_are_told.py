@@ -144,3 +144,19 @@ def test_a_replay_past_a_deleted_namespace_is_completed_and_then_closed(root: Cl
     root.write(f"{unique}-kv/b", x="1").ok()
     with Subscriber(root, namespaces=unique, after=reason.split("after=")[1]) as resumed:
         assert (code, resumed.paths(1)) == (4410, [f"{unique}-kv/b"])
+
+
+@pytest.mark.quick
+def test_a_secret_that_is_deleted_by_time_is_told_once_it_is_gone(shared_production: Production, unique: str) -> None:
+    admin, path = shared_production.admin, f"{unique}/data/a"
+    admin.write(f"sys/mounts/{unique}", type="kv-v2").ok()
+    reader = shared_production.at_standby(shared_production.with_policy(MAY_SUBSCRIBE + subscribe_rule(path)))
+    for lifetimes in ("1h", "1s"), ("1s", "3s"):
+        for lifetime in lifetimes:
+            admin.write(f"{unique}/config", delete_version_after=lifetime).ok()
+            with Subscriber(reader, "kv-v2/data-write") as writes:
+                admin.write(path, data={"x": "1"}).ok()
+                written = writes.next()["id"]
+        with Subscriber(reader, after=written) as subscriber:
+            assert subscriber.next()["data"]["event_type"] == "kv-v2/data-delete"
+            assert admin.read(path).status == 404

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* event_timer.h — the expiry worker's side of core/engine/event_schedule.h. */
+#ifndef COFFER_CORE_RECORDS_EVENT_EVENT_TIMER_H
+#define COFFER_CORE_RECORDS_EVENT_EVENT_TIMER_H
+
+#include "core/records/lease/lease_private.h"
+
+#define EVENT_TIMER_KIND 's' /* of its entries in the order of expiry */
+
+/* Tells the event of a timer that is due, or sets the timer again. Waits for the commit. */
+int event_timer_run(struct core *core, uint64_t epoch, const struct due *due) MUST_CHECK;
+
+#endif
