@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/utf8.h"
 
 #define OID_BYTES_MAX 63
 
@@ -60,14 +61,26 @@ static bool note_attribute(json_t *seen, const X509_NAME_ENTRY *entry, const uns
     return json_object_size(seen) > before;
 }
 
+/* Python reads a TeletexString as UTF-8, where OpenSSL reads Latin-1. Returns the length; negative if it is invalid. */
+static int decode(const ASN1_STRING *value, unsigned char **ret_text)
+{
+    int len = ASN1_STRING_length(value);
+    if (ASN1_STRING_type(value) != V_ASN1_T61STRING || len == 0)
+        return ASN1_STRING_to_UTF8(ret_text, value);
+    *ret_text = must_have(OPENSSL_memdup(ASN1_STRING_get0_data(value), (size_t)len));
+    for (const char *at = (const char *)*ret_text, *end = at + len; at < end;)
+        if (utf8_next(&at, end) < 0)
+            return -1;
+    return len;
+}
+
 static int lint_attribute(const X509_NAME_ENTRY *entry, json_t *seen, struct err *err)
 {
     const ASN1_STRING *value = X509_NAME_ENTRY_get_data(entry);
     unsigned char *text = NULL;
-    int len = ASN1_STRING_to_UTF8(&text, value);
+    int len = decode(value, &text);
     int rc = x509_lint_oid(X509_NAME_ENTRY_get_object(entry), OID_ARC_GO, err);
-    bool is_latin1 = ASN1_STRING_type(value) == V_ASN1_T61STRING && len != ASN1_STRING_length(value);
-    if (len < 0 || is_latin1 || !fits_its_type(value))
+    if (len < 0 || !fits_its_type(value))
         rc = err_set(err, ERR_INVALID, "a value in a distinguished name does not fit its string type: use UTF8String");
     else if (!note_attribute(seen, entry, text, (size_t)len))
         rc = err_set(err, ERR_INVALID, "a part of a distinguished name has the same value twice");

@@ -182,6 +182,7 @@ def test_unusual_names_that_verifiers_parse_are_signed(ca: Client) -> None:
     uris = ["urn:a:%zz", "relative/path", "https://u:p@[fe80::1%25eth0]:8/a%41?%#f", "spiffe://*.a_b/{x}", "file:///a", "arn:aws:iam::1:role/a"]
     check_with_go([issue(ca, uri_sans=uris).ok(200), issue(ca, uri_sans="https://a%25b/").ok(200),
                    intermediate(ca, excluded_ip_ranges="::ffff:0:0/96").ok(200),
+                   verbatim(ca, subject=seq(der(0x31, seq(oid("550403"), der(20, "ü".encode()))))).ok(200),
                    intermediate(ca, permitted_dns_domains=".a.b,_d", permitted_email_addresses='a+b@c,.d,"e@"@f').ok(200)])
 
 
