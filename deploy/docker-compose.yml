@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster to test with: three nodes that unseal themselves, a load balancer, a local AWS, Prometheus.
 #
-#   docker-compose -f deploy/docker-compose.yml up -d       until "init" has ended: initialised, unsealed, three voters
-#   docker-compose -f deploy/docker-compose.yml run --rm cli                 prints the root token
-#   docker-compose -f deploy/docker-compose.yml run --rm cli kv list secret  any command
+#   docker compose -f deploy/docker-compose.yml up -d       until "init" has ended: initialised, unsealed, three voters
+#   docker compose -f deploy/docker-compose.yml run --rm cli                 prints the root token
+#   docker compose -f deploy/docker-compose.yml run --rm cli kv list secret  any command
 #
 # From outside: https://127.0.0.1:8200 (the load balancer), http://127.0.0.1:9090 (Prometheus); COFFER_PORT and
 # PROMETHEUS_PORT choose others. docs/operating/docker-compose.md says more.
@@ -81,7 +81,7 @@ services:
     restart: on-failure:5 # names may not be found yet
     depends_on: [node1, haproxy]
 
-  # Not part of "up": docker-compose run --rm cli …
+  # Not part of "up": docker compose run --rm cli …
   cli:
     <<: *client
     entrypoint: [sh, /compose/cli.sh]

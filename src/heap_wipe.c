@@ -5,8 +5,8 @@
  * Tokens and secrets pass through the buffers of OpenSSL, h2o, curl and jansson, which free them as they are. So this
  * program's own free() and realloc() stand before those of the heap (the C library's, or one that is preloaded, as
  * jemalloc), for all libraries it loads, and wipe what is given back. What is never freed, only used again (h2o's
- * pools, threads' stacks), is not covered; docs/operating/memory.md says what is left there. Sanitizers bring their own heap:
- * their builds leave this file out.
+ * pools, threads' stacks), is not covered; docs/operating/memory.md says what is left there. Sanitizers bring their own
+ * heap: their builds leave this file out.
  */
 #include <dlfcn.h>
 #include <malloc.h>

@@ -7,7 +7,7 @@
 #   sh tests/compose.sh --keep    the same, but the cluster stays up
 #   COFFER_BUILD=no …             with the images that are there
 #
-# Needs Docker, docker-compose and root. Where debian:bookworm-slim cannot be pulled, it is made by debootstrap from this
+# Needs Docker, either Compose and root. Where debian:bookworm-slim cannot be pulled, it is made by debootstrap from this
 # system's mirror. This system's settings for apt and pip are put into a base image that stays here; COFFER_BASE=IMAGE names
 # another.
 set -eu
@@ -32,7 +32,12 @@ die() {
 }
 
 compose() {
-    docker-compose -p "$PROJECT" -f deploy/docker-compose.yml "$@"
+    set -- -p "$PROJECT" -f deploy/docker-compose.yml "$@"
+    if docker compose version >/dev/null 2>&1; then
+        docker compose "$@"
+    else
+        docker-compose "$@"
+    fi
 }
 
 clean_up() {
@@ -204,7 +209,7 @@ active_node() {
 }
 
 start() {
-    say "docker-compose up"
+    say "compose up"
     [ "${COFFER_BUILD:-yes}" = no ] || compose build >"$DIR/build.log" 2>&1 || die "the build failed: $(tail -n 20 "$DIR/build.log")"
     began=$(date +%s)
     compose up -d --no-build >"$DIR/up.log" 2>&1 || die "$(cat "$DIR/up.log")"

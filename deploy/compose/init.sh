@@ -36,4 +36,4 @@ VAULT_TOKEN=$(cat /run/coffer/root-token)
 export VAULT_TOKEN
 wait_for 120 "three nodes are in the cluster" voters
 coffer operator raft list-peers
-echo 'init: the cluster is ready; "docker-compose run --rm cli" prints its root token'
+echo 'init: the cluster is ready; "docker compose run --rm cli" prints its root token'

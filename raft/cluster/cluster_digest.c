@@ -175,9 +175,8 @@ static void judge(struct cluster *cluster)
         return;
     }
     if (majority != NULL && 2 * count_independent(cluster, majority) <= voters) {
-        complain(
-            cluster,
-            "Nodes of the majority have copied their state from each other, so none is repaired: see docs/operating/damage.md");
+        complain(cluster, "Nodes of the majority have copied their state from each other, so none is repaired: see "
+                          "docs/operating/damage.md");
         return;
     }
     for (unsigned i = 0; i < round->n_answers; i++)

@@ -56,11 +56,12 @@ static const struct config_key config_keys[] = {
     {"default_max_request_duration", KEY_SECONDS, CONFIG(max_request_duration_s), NULL, "`90s`",
      "`max_request_duration` of listeners that do not set it."},
     {"request_forwarding", KEY_BOOL, CONFIG(request_forwarding), NULL, "`false`",
-     "Whether a standby [forwards requests](../operating/load-balancers.md) to the active node instead of redirecting clients "
+     "Whether a standby [forwards requests](../operating/load-balancers.md) to the active node instead of redirecting "
+     "clients "
      "there."},
     {"unseal_with_recovery_keys", KEY_BOOL, CONFIG(unseal_with_recovery_keys), NULL, "`false`",
      "Let the shares of the recovery key [unseal the cluster without its "
-     "seal](../operating/seals.md#unsealing-with-the-recovery-keys). "
+     "seal](../operating/unsealing.md#unsealing-with-the-recovery-keys). "
      "Their holders can then decrypt its data and snapshots."},
     {"enable_multiseal", KEY_OTHER, 0, NULL, NULL, NULL}, /* Vault asks for it; several seal stanzas are enough here */
     {"allow_audit_log_prefixing", KEY_BOOL, CONFIG(allow_audit_log_prefixing), NULL, "`false`",
@@ -68,7 +69,7 @@ static const struct config_key config_keys[] = {
     {"unsafe_allow_api_audit_creation", KEY_NEGATED, CONFIG(denies_api_audit_creation), NULL, "`true`",
      "With `false`, only `audit` blocks can add audit devices. Set it on every node."},
     {"raw_storage_endpoint", KEY_BOOL, CONFIG(raw_storage_endpoint), NULL, "`false`",
-     "Enable `sys/raw`, which [shows stored records](../using/sys.md#reading-raw-storage)."},
+     "Enable `sys/raw`, which [shows stored records](../operating/troubleshooting.md#reading-raw-storage)."},
     {"enable_response_header_hostname", KEY_BOOL, CONFIG(enable_response_header_hostname), NULL, "`false`",
      "Add the header `X-Vault-Hostname` to responses."},
     {"enable_response_header_raft_node_id", KEY_BOOL, CONFIG(enable_response_header_raft_node_id), NULL, "`false`",
@@ -123,42 +124,48 @@ const struct config_block config_blocks[] = {
      config_join_keys},
     {"listener", config_read_listener, "listener \"tcp\"",
      "An address on which the node serves clients. There may be several. `unix` listens on a [Unix "
-     "socket](../operating/configuration.md#unix-sockets).",
+     "socket](../operating/listeners.md#unix-sockets).",
      config_listener_keys},
     {"seal", config_read_seal, "seal \"static\"",
      "[Unseals the node](../operating/unsealing.md) with a key from a file, a variable or the configuration. Without a "
-     "`seal`, people enter key shares. There may be [several](../operating/seals.md), of any types. Other types "
+     "`seal`, people enter key shares. There may be [several](../operating/unsealing.md#surviving-the-loss-of-a-seal), "
+     "of any types. Other types "
      "than those here are [plugins](../operating/plugins.md#seal-plugins).",
      config_static_keys},
-    {"seal", config_read_seal, "seal \"awskms\"", "Unseals the node with a key in [AWS KMS](../operating/unsealing.md#aws-kms).",
-     config_awskms_keys},
+    {"seal", config_read_seal, "seal \"awskms\"",
+     "Unseals the node with a key in [AWS KMS](../operating/unsealing.md#aws-kms).", config_awskms_keys},
     {"seal", config_read_seal, "seal \"transit\"",
      "Unseals the node with a key in the [transit engine of another "
      "server](../operating/unsealing.md#transit-engine-of-another-server).",
      config_transit_keys},
-    {"seal", config_read_seal, "seal \"pkcs11\"", "Unseals the node with a key in an [HSM](../operating/unsealing.md#hsm).",
-     config_pkcs11_keys},
+    {"seal", config_read_seal, "seal \"pkcs11\"",
+     "Unseals the node with a key in an [HSM](../operating/unsealing.md#hsm).", config_pkcs11_keys},
     {"telemetry", config_read_telemetry, "telemetry", "Where the node sends its [metrics](../operating/metrics.md).",
      config_telemetry_keys},
     {"audit", config_read_audit, "audit \"file\" \"main\"",
-     "An [audit device](../operating/audit.md#devices-in-the-configuration) with its type and its name. The types are `file`, "
+     "An [audit device](../operating/audit.md#devices-in-the-configuration) with its type and its name. The types are "
+     "`file`, "
      "`socket` and `syslog`.",
      config_audit_keys},
     {"user_lockout", config_read_lockout, "user_lockout \"all\"",
-     "[Protection against guessing](../using/auth/lockout.md), for `all` auth methods or for one of `userpass`, `ldap` and "
+     "[Protection against guessing](../using/auth/lockout.md), for `all` auth methods or for one of `userpass`, `ldap` "
+     "and "
      "`approle`.",
      config_lockout_keys},
     {"namespace", config_read_namespace, "namespace \"*\"",
-     "[What a namespace may use of the server](../using/namespaces.md#limit-what-a-team-may-use-of-the-server). The label is "
+     "[What a namespace may use of the server](../using/namespaces.md#limit-what-a-team-may-use-of-the-server). The "
+     "label is "
      "its path, or `*` for all but the root namespace. Each setting comes from the nearest block at or above the "
      "namespace that has it.",
      config_namespace_keys},
     {"plugin", config_read_plugin, "plugin \"secret\" \"name\"",
-     "A plugin of Vault or OpenBao, with its type and name, and [what it may use](../operating/plugin-confinement.md#grants). "
+     "A plugin of Vault or OpenBao, with its type and name, and [what it may "
+     "use](../operating/plugin-confinement.md#grants). "
      "The types are `secret`, `auth`, `database` and `kms`.",
      config_plugin_keys},
     {"initialize", config_read_initialize, "initialize \"name\"",
-     "[Requests that set up a new cluster](../operating/configuration.md#initialising-a-cluster-from-its-configuration), each in "
+     "[Requests that set up a new "
+     "cluster](../operating/configuration.md#initialising-a-cluster-from-its-configuration), each in "
      "a "
      "block `request \"name\"` with these settings.",
      config_request_keys},

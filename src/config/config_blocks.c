@@ -56,7 +56,8 @@ const struct config_key config_listener_keys[] = {
     {"tls_disable_client_certs", KEY_BOOL, LISTENER(tls_disable_client_certs), NULL, "`false`",
      "Do not ask clients for a certificate. The auth method `cert` does not work on this listener then."},
     {"tls_auto_reload", KEY_BOOL, LISTENER(tls_auto_reload), NULL, "`false`",
-     "[Reload the certificate](../operating/configuration.md#renewing-certificates), its key and `tls_client_ca_file` when their "
+     "[Reload the certificate](../operating/listeners.md#renewing-certificates), its key and `tls_client_ca_file` when "
+     "their "
      "contents change, without SIGHUP."},
     {"tls_auto_reload_interval", KEY_SECONDS, LISTENER(tls_auto_reload_interval_s), NULL, "`30s`",
      "How often `tls_auto_reload` compares the files."},
@@ -110,7 +111,8 @@ const struct config_key config_listener_keys[] = {
     {"disable_unauthed_generate_root_endpoints", KEY_BOOL, LISTENER(disable_unauthed_generate_root_endpoints), NULL,
      "`true`", "Require a token for [generating a root token](../operating/keys.md)."},
     {"telemetry", KEY_BLOCK, 0, NULL, NULL,
-     "`unauthenticated_metrics_access = true`: serve [metrics](../operating/metrics.md) without a token, also on a sealed node. "
+     "`unauthenticated_metrics_access = true`: serve [metrics](../operating/metrics.md) without a token, also on a "
+     "sealed node. "
      "`metrics_only`, `metrics_path` and `disallow_metrics` give them [a port of their "
      "own](../operating/listeners.md#a-port-for-metrics). All are off by default."}, /* config_access.c */
     {"profiling", KEY_OTHER, 0, NULL, NULL, NULL},
@@ -257,7 +259,8 @@ const struct config_key config_storage_keys[] = {
     {"heartbeat_ms", KEY_COUNT, STORAGE(heartbeat_ms), NULL, "`50`",
      "Milliseconds between the leader's heartbeats. At most a third of `election_ms`."},
     {"retry_join", KEY_BLOCK, 0, NULL, NULL,
-     "A node to [join](../operating/cluster.md#joining) when this one starts for the first time. Write one block for each of the "
+     "A node to [join](../operating/cluster.md#joining) when this one starts for the first time. Write one block for "
+     "each of the "
      "other nodes; its settings are [below](#retry_join)."}, /* below */
     {"trailing_logs", KEY_OTHER, 0, NULL, NULL, NULL},
     {"snapshot_threshold", KEY_OTHER, 0, NULL, NULL, NULL},

@@ -20,7 +20,7 @@ struct seal_settings {
 /* What every automatic seal has. */
 /* clang-format off */
 #define COMMON_KEYS \
-    {"name", KEY_TEXT, 0, NULL, "the type", "Tells [several seals](../operating/seals.md) apart: up to 32 letters, digits, `-` and `_`."}, \
+    {"name", KEY_TEXT, 0, NULL, "the type", "Tells [several seals](../operating/unsealing.md#surviving-the-loss-of-a-seal) apart: up to 32 letters, digits, `-` and `_`."}, \
     {"priority", KEY_TEXT, 0, NULL, "the order of the stanzas", "Seals are tried in this order, 1 first."}, \
     {"disabled", KEY_BOOL, 0, NULL, "`false`", \
      "Marks the seal that is [being replaced](../operating/unsealing.md#changing-the-type-of-seal)."}

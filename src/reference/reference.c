@@ -109,7 +109,7 @@ static int make_folder(const char *dir, struct err *err)
 static const char beginning[] =
     "# Reference\n\n"
     "Every command, setting, metric and API path. These pages are generated from the program's own tables, so they "
-    "match this version. How to use all this is explained in [the other pages](../../README.md#documentation).\n\n"
+    "match this version. How to use all this is explained in [the other pages](../README.md).\n\n"
     "| page | contents |\n"
     "|---|---|\n"
     "| [Commands](commands.md) | every command of `coffer` with its options and an example |\n"

@@ -110,6 +110,24 @@ static void put_versions(struct buf *page, const struct engine *engine, const ch
     }
 }
 
+static void put_unsupported(struct buf *page, const char *mount, const struct unsupported *rows)
+{
+    buf_puts(page,
+             "\n## Refused parameters\n\n"
+             "These parameters of Vault and OpenBao [get 400](../../using/settings.md#parameters-that-are-refused) "
+             "unless they are empty or have their default.\n\n"
+             "| paths | parameters | reason or alternative |\n|---|---|---|\n");
+    for (const struct unsupported *row = rows; row->route != NULL; row++) {
+        buf_printf(page, "| `%s%s` | ", mount, row->route);
+        for (const char *const *name = row->names; *name != NULL; name++)
+            buf_printf(page, "`%s`%s", *name, name[1] != NULL ? ", " : " | ");
+        page_put_plain(page, row->advice);
+        if (row->accepted != NULL) /* the first accepted value is the default */
+            buf_printf(page, " (default: `%.*s`)", (int)strcspn(row->accepted, ","), row->accepted);
+        buf_puts(page, " |\n");
+    }
+}
+
 void reference_api(struct buf *page, const struct engine *engine, const char *mount, const char *manual)
 {
     buf_printf(page,
@@ -121,4 +139,6 @@ void reference_api(struct buf *page, const struct engine *engine, const char *mo
         put_versions(page, engine, mount);
     else
         put_routes(page, mount, engine->routes);
+    if (engine->unsupported != NULL)
+        put_unsupported(page, mount, engine->unsupported);
 }

@@ -20,9 +20,10 @@ const struct metric_section metrics_sections[] = {
 
 const struct metric_def metrics_table[METRICS] = {
     [M_UNSEALED] = {"vault.core.unsealed", METRIC_GAUGE, NULL, "1 if this node is unsealed."},
-    [M_SEAL_HEALTHY] = {"coffer.seal.healthy", METRIC_GAUGE, "seal",
-                        "1 if this [seal](../operating/seals.md#which-seals-work) could unseal this node at its last check. Only "
-                        "with auto-unseal."},
+    [M_SEAL_HEALTHY] =
+        {"coffer.seal.healthy", METRIC_GAUGE, "seal",
+         "1 if this [seal](../operating/unsealing.md#which-seals-work) could unseal this node at its last check. Only "
+         "with auto-unseal."},
     [M_ACTIVE] = {"vault.core.active", METRIC_GAUGE, NULL, "1 if this node is active."},
     [M_IN_FLIGHT] = {"vault.core.in_flight_requests", METRIC_GAUGE, NULL, "Requests being processed."},
     [M_REQUEST] = {"vault.core.handle_request", METRIC_SUMMARY, NULL,

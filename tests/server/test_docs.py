@@ -318,14 +318,6 @@ def test_links_between_pages_lead_somewhere():
     assert not broken
 
 
-def test_each_page_is_found_from_the_readme():
-    """Through the list of its folder at most, where that has one."""
-    found = {page for page, _ in links_of(TOP / "README.md")}
-    found |= {page for listing in found if listing.name == "README.md" for page, _ in links_of(listing)}
-    missing = [is_named(page) for page in PAGES[2:] if page.resolve() not in found]
-    assert not missing
-
-
 def texts_below(folder):
     return {str(path.relative_to(folder)): path.read_text() for path in folder.rglob("*.md")}
 

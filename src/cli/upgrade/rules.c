@@ -637,7 +637,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "
                "reloads the `seal` stanzas.",
      .advice = "Change seals on all nodes, and after the upgrade.",
-     .page = "operating/seals.md"},
+     .page = "operating/unsealing.md#surviving-the-loss-of-a-seal"},
     {.id = "throttled-logins",
      .from = UP_TO_A63F8F64,
      .change = "A login that its service throttles waits and tries again, for up to 55 s. If Kubernetes keeps "
@@ -647,7 +647,7 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = UP_TO_A63F8F64,
      .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "
                "configured seals. With key shares, the nodes seal themselves.",
-     .page = "operating/seals.md#a-new-seal-for-an-unsealed-cluster"},
+     .page = "operating/unsealing.md#a-new-seal-for-an-unsealed-cluster"},
     {.id = "events-for-readers",
      .from = FROM_A63F8F64,
      .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A parameter of Vault or OpenBao that restricts or redirects is implemented or refused. The list is that of the manual."""
-import pathlib
-import re
+"""A parameter of Vault or OpenBao that restricts or redirects is implemented or refused."""
 from typing import Any
 
 import pytest
@@ -12,15 +10,43 @@ from lib.node import Node
 
 pytestmark = pytest.mark.coffer_only
 
-PAGE = pathlib.Path(__file__).parents[3] / "docs/using/settings.md"
+# Paths, and the parameters that each of them refuses. A value after = is accepted.
+REFUSED = [
+    ("auth/aws/role/a",
+     "inferred_entity_type bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn "
+     "bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id role_tag disallow_reauthentication"),
+    ("auth/cert/certs/a", "allowed_organizations"),
+    ("auth/ldap/config", "rotation_url"),
+    ("auth/token/create auth/token/create-orphan", "role_name"),
+    ("aws/static-roles/a", "assume_role_arn external_id"),
+    ("database/config/a",
+     "skip_static_role_import_rotation self_managed auth_type service_account_json use_private_ip use_psc"),
+    ("database/static-roles/a", "self_managed_password"),
+    ("kv/metadata/a kv/detailed-metadata/a", "exclude_deleted"),
+    ("pki/root/generate/a pki/root/rotate/a pki/intermediate/generate/a pki/keys/generate/internal ssh/config/ca "
+     "transit/keys/a transit/keys/a/rotate",
+     "managed_key_name managed_key_id external_key_ref"),
+    ("pki/roles/a", "serial_number_source=json-csr"),
+    ("pki/issuer/a", "enable_time_checks"),
+    ("pki/root/sign-self-issued", "require_matching_certificate_algorithms"),
+    ("transit/keys/a/config", "key_usages"),
+    ("transit/encrypt/a transit/decrypt/a transit/datakey/plaintext/a", "padding_scheme=oaep"),
+    ("transit/rewrap/a", "encrypt_padding_scheme=oaep decrypt_padding_scheme=oaep"),
+    ("transit/encrypt/a", "iv"),
+    ("transit/sign/a transit/verify/a", "signature_context"),
+    ("transit/verify/a", "cmac"),
+    ("sys/quotas/rate-limit/a", "group_by=ip secondary_rate"),
+    ("sys/policies/password/a", "entropy_source=platform"),
+    ("sys/plugins/catalog/a sys/plugins/catalog/secret/a", "runtime"),
+    ("sys/capabilities-self", "namespace"),
+    ("sys/audit/a", "options.filter options.exclude options.fallback"),
+]
 
 
 def listed() -> list[tuple[str, str, str]]:
     """Path, parameter and accepted value of each entry."""
-    rows = [line.split("|")[1:3] for line in PAGE.read_text().split("## Parameters that are refused")[1].splitlines()
-            if line.startswith("| `")]
-    return [(path.replace("…", "a"), name, accepted) for paths, names in rows for path in re.findall("`(.+?)`", paths)
-            for name, accepted in re.findall(r"`([\w.]+)`(?: other than `(.+?)`)?", names)]
+    return [(path, name, accepted) for paths, entries in REFUSED for path in paths.split()
+            for name, _, accepted in (entry.partition("=") for entry in entries.split())]
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Readers find their way through the manual, from the README and from the program's messages."""
+import pathlib
+import re
+
+import pytest
+from test_docs import PAGES, TOP, headings_of, is_named, links_of
+
+pytestmark = pytest.mark.coffer_only
+
+README = TOP / "README.md"
+
+# A new user's question: (text of the link that they would follow, what the page behind it must say).
+QUESTIONS = {
+    "How do I install it on a server?": ("install", "systemctl enable --now coffer"),
+    "How do I make it highly available?": ("cluster", "retry_join {"),
+    "How do I avoid unsealing after each restart?": ("unseal", 'seal "awskms"'),
+    "How does my program get its secrets?": ("run a program", "coffer run -secret="),
+    "How do I load my .env file?": (".env", "@.env"),
+    "How do people log in with our single sign-on?": ("single sign-on", "coffer login -method=oidc"),
+    "Why do I get permission denied?": ("refused", "coffer policy explain"),
+    "What do I do when a key has leaked?": ("leaked key", "coffer lease find"),
+    "How do I back up and restore?": ("back up", "snapshot restore"),
+    "How do I move from Vault or OpenBao?": ("migrate", "coffer operator import"),
+}
+
+
+def labelled_links(page: pathlib.Path) -> list[tuple[str, pathlib.Path]]:
+    return [(" ".join(label.lower().split()), (page.parent / target).resolve())
+            for label, target in re.findall(r"\[([^\]]+)\]\(([\w./-]+\.md)", page.read_text())]
+
+
+@pytest.mark.parametrize("question", QUESTIONS)
+def test_a_new_users_question_is_answered_within_two_links_from_the_readme(question: str) -> None:
+    keyword, answer = QUESTIONS[question]
+    first = labelled_links(README)
+    second = [link for _, page in first if page.name == "README.md" for link in labelled_links(page)]
+    assert any(keyword in label and answer in page.read_text() for label, page in first + second)
+
+
+def test_the_readme_has_fewer_than_120_lines() -> None:
+    assert len(README.read_text().splitlines()) < 120
+
+
+def test_each_page_is_in_the_index_or_in_a_list_that_it_links_to() -> None:
+    index = TOP / "docs/README.md"
+    found = {page for page, _ in links_of(index)}
+    found |= {page for listing in found if listing.name == "README.md" for page, _ in links_of(listing)}
+    assert [is_named(page) for page in PAGES if page not in (README, index) and page.resolve() not in found] == []
+
+
+def without_c_comments(source: pathlib.Path) -> str:
+    return re.sub(r"^ *(/\*|\* ).*", "", source.read_text(errors="replace"), flags=re.MULTILINE)
+
+
+def test_pages_that_messages_and_scripts_name_exist() -> None:
+    sources = [path for folder in ("api", "cmake", "deploy", "raft", "src", "storage") for path in (TOP / folder).rglob("*")
+               if path.is_file() and path.suffix != ".pyc"]
+    broken = [f"{is_named(source)}: {page}#{heading}" for source in (TOP / "SECURITY.md", *sources)
+              for page, heading in re.findall(r"(?<![\w/-])(docs/[\w/-]+\.md)#?([\w-]*)", without_c_comments(source))
+              if not (TOP / page).exists() or (heading and heading not in headings_of(TOP / page))]
+    assert broken == []
