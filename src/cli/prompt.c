@@ -119,7 +119,7 @@ bool prompt_yes(const char *question)
 }
 
 /* A typed command leads the foreground process group; one in a script is in its shell's group. */
-static bool is_attended(struct cli *cli)
+bool prompt_is_attended(struct cli *cli)
 {
     return prompt_is_possible(cli) && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO) &&
            tcgetpgrp(STDIN_FILENO) == getpid() && getenv("CI") == NULL;
@@ -128,7 +128,7 @@ static bool is_attended(struct cli *cli)
 int prompt_confirm(struct cli *cli, const char *consequence, ...)
 {
     if (option_flag(cli, "yes") || option_flag(cli, "output-curl-string") || option_flag(cli, "output-policy") ||
-        !is_attended(cli))
+        !prompt_is_attended(cli))
         return EXIT_OK;
     const char *namespace = option_text(cli, "namespace");
     va_list args;

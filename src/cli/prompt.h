@@ -13,6 +13,8 @@ int prompt_secret(struct cli *cli, const char *question, const char **ret_answer
 
 /* Whether standard input is a terminal, and -non-interactive was not given. */
 bool prompt_is_possible(const struct cli *cli);
+/* Whether, in addition, a person typed the command: a script that runs on a terminal must not be asked. */
+bool prompt_is_attended(struct cli *cli);
 
 /*
  * As prompt_secret(), for a value that is stored unchecked; appends it. ERR_INVALID if it is empty, or if it would be

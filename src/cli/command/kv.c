@@ -135,7 +135,7 @@ static int kv_get(struct cli *cli)
     return EXIT_OK;
 }
 
-static int kv_delete(struct cli *cli)
+static int delete_one(struct cli *cli)
 {
     json_t *versions = kv_versions(cli), *reply;
     struct kv_place place;
@@ -143,6 +143,8 @@ static int kv_delete(struct cli *cli)
     int rc, code = kv_find_place(cli, &place);
     if (!code && versions != NULL && place.version < 2)
         code = cli_mistake("Deleting versions not supported on KV Version 1");
+    if (!code)
+        code = kv_check_trailing_slash(cli, &place, place.version < 2);
     if (code) {
         json_decref(versions);
         return code;
@@ -157,6 +159,17 @@ static int kv_delete(struct cli *cli)
     return output_secret_or(cli, reply, cli_printf(cli, "Success! Data deleted (if it existed) at: %s", path));
 }
 
+static int kv_delete(struct cli *cli)
+{
+    struct kv_place folder;
+    if (!option_flag(cli, "recursive"))
+        return delete_one(cli);
+    if (option_is_set(cli, "versions"))
+        return cli_mistake("-recursive cannot be used with -versions");
+    int code = kv_find_place(cli, &folder);
+    return code ? code : kv_delete_folder(cli, &folder, "data");
+}
+
 /* undelete and destroy: PUT the version numbers to a path of that name. */
 static int change_versions(struct cli *cli, const char *kind, const char *title)
 {
@@ -169,6 +182,8 @@ static int change_versions(struct cli *cli, const char *kind, const char *title)
     code = kv_find_place(cli, &place);
     if (!code && place.version < 2)
         code = cli_mistake("%s not supported on KV Version 1", title);
+    if (!code && strcmp(kind, "destroy") == 0)
+        code = kv_check_trailing_slash(cli, &place, true);
     if (!code && strcmp(kind, "destroy") == 0)
         code = prompt_confirm(cli, "This destroys %zu of the versions of %s%s.", json_array_size(versions), place.mount,
                               place.key);
@@ -288,6 +303,14 @@ static const struct option_def versions_options[] = {
     {0},
 };
 
+static const struct option_def delete_options[] = {
+    KV_MOUNT_OPTION,
+    KV_RECURSIVE_OPTION,
+    {"versions", OPTION_LIST, "Version numbers, such as 1,2,3.", NULL, NULL},
+    PROMPT_YES_OPTION,
+    {0},
+};
+
 static const struct option_def destroy_options[] = {
     KV_MOUNT_OPTION,
     {"versions", OPTION_LIST, "Version numbers, such as 1,2,3.", NULL, NULL},
@@ -352,7 +375,7 @@ const struct command kv_commands[] = {
      "Deletes the latest version of a key, or those given with -versions. \"kv undelete\" restores them. With version "
      "1 of the engine, the key is deleted permanently.\n\n"
      "$ coffer kv delete -mount=secret app/db\n",
-     versions_options, 1, 1, COMMAND_FIELD},
+     delete_options, 1, 1, COMMAND_FIELD},
     {"kv undelete", kv_undelete, "Restore deleted versions of a key", "KEY",
      "Restores deleted versions. Destroyed versions cannot be restored.\n\n"
      "$ coffer kv undelete -mount=secret -versions=3 app/db\n",

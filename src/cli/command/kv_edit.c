@@ -119,6 +119,63 @@ static int resolve_conflict(struct edit *edit, json_t *mine, const struct kv_sec
     return code ? code : offer_again(edit, "Edit their version, with your changes applied?", EXIT_REMOTE);
 }
 
+/* ---- Text that YAML reads as something else ---- */
+
+static bool is_text(const json_t *value)
+{
+    return json_is_string(value) && json_number_text(value) == NULL;
+}
+
+static const char *type_name(const json_t *value)
+{
+    switch (json_typeof(value)) {
+    case JSON_NULL:
+        return "null";
+    case JSON_OBJECT:
+        return "an object";
+    case JSON_ARRAY:
+        return "a list";
+    default:
+        return json_is_boolean(value) ? "a boolean" : "a number";
+    }
+}
+
+static void warn_of_type(const char *name, const json_t *value)
+{
+    struct buf quoted = BUF_INIT;
+    json_put_string(&quoted, name, strlen(name));
+    fprintf(stderr, "WARNING! %s is now %s. If you mean text, put the value in quotes.\n", buf_str(&quoted),
+            type_name(value));
+    buf_close(&quoted);
+}
+
+/* Returns the number of warnings. A new null counts too: it is what remains of "password: #x". `old` may be NULL. */
+static size_t warn_of_types(const char *name, const json_t *old, json_t *new)
+{
+    if (is_text(old) ? !is_text(new) : json_is_null(new) && !json_is_null(old)) {
+        warn_of_type(name, new);
+        return 1;
+    }
+    size_t count = 0;
+    const char *key;
+    json_t *value;
+    if (json_equal(old, new))
+        return 0;
+    json_object_foreach(new, key, value)
+    {
+        count += warn_of_types(key, json_object_get(old, key), value);
+    }
+    for (size_t i = 0; i < json_array_size(new); i++)
+        count += warn_of_types(name, json_array_get(old, i), json_array_get(new, i));
+    return count;
+}
+
+static bool confirm_types(struct edit *edit, json_t *fields)
+{
+    return edit->format != &document_yaml || warn_of_types("", edit->draft, fields) == 0 ||
+           !prompt_is_attended(edit->cli) || prompt_yes("Save it anyway?");
+}
+
 /* ---- Saving ---- */
 
 /* Version 1 of the engine has only the read before the write; in version 2, check-and-set closes the gap. */
@@ -148,6 +205,8 @@ static int edit_once(struct edit *edit)
     if (json_object_size(edited) == 0)
         return cli_success(edit->cli, "No changes: the file has no values.");
     json_t *fields = cli_keep(edit->cli, keep_unedited(edited, edit->draft_as_read, edit->draft));
+    if (!confirm_types(edit, fields))
+        return offer_again(edit, "Edit again?", cli_mistake("Not saved."));
     return json_equal(fields, edit->base.fields) ? cli_success(edit->cli, "No changes.") : save(edit, fields);
 }
 

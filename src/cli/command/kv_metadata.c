@@ -3,22 +3,25 @@
 #include <stdlib.h>
 
 #include "cli/client/api.h"
-#include "cli/command/kv.h"
+#include "cli/command/kv_secret.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/prompt.h"
 
-/* Finds the metadata path, which only version 2 has. */
+/* Only version 2 has metadata. */
+static int find_versioned(struct cli *cli, struct kv_place *place)
+{
+    int code = kv_find_place(cli, place);
+    return code || place->version > 1 ? code : cli_mistake("Metadata not supported on KV Version 1");
+}
+
 static int find_metadata(struct cli *cli, const char **ret_path)
 {
     struct kv_place place;
-    int code = kv_find_place(cli, &place);
-    if (code)
-        return code;
-    if (place.version < 2)
-        return cli_mistake("Metadata not supported on KV Version 1");
-    *ret_path = kv_path(cli, &place, "metadata");
-    return EXIT_OK;
+    int code = find_versioned(cli, &place);
+    if (!code)
+        *ret_path = kv_path(cli, &place, "metadata");
+    return code;
 }
 
 static int compare_numbers(const void *a, const void *b)
@@ -114,9 +117,15 @@ static int metadata_patch(struct cli *cli)
 
 static int metadata_delete(struct cli *cli)
 {
-    const char *path = NULL;
+    struct kv_place place;
     json_t *reply;
-    int code = find_metadata(cli, &path);
+    int code = find_versioned(cli, &place);
+    if (code)
+        return code;
+    if (option_flag(cli, "recursive"))
+        return kv_delete_folder(cli, &place, "metadata");
+    const char *path = kv_path(cli, &place, "metadata");
+    code = kv_check_trailing_slash(cli, &place, true);
     if (!code)
         code = prompt_confirm(cli, "This deletes %s with all its versions.", path);
     if (code)
@@ -136,7 +145,7 @@ static int metadata_delete(struct cli *cli)
 
 static const struct option_def put_options[] = {SETTINGS_OPTIONS, {0}};
 
-static const struct option_def delete_options[] = {KV_MOUNT_OPTION, PROMPT_YES_OPTION, {0}};
+static const struct option_def delete_options[] = {KV_MOUNT_OPTION, KV_RECURSIVE_OPTION, PROMPT_YES_OPTION, {0}};
 
 static const struct option_def patch_options[] = {
     SETTINGS_OPTIONS,
@@ -163,7 +172,8 @@ const struct command kv_metadata_commands[] = {
      patch_options, 1, 1, COMMAND_FORMAT},
     {"kv metadata delete", metadata_delete, "Delete a key and all its versions", "KEY",
      "Permanently deletes a key with its metadata and all versions.\n\n"
-     "$ coffer kv metadata delete -mount=secret app/db\n",
+     "$ coffer kv metadata delete -mount=secret app/db\n"
+     "$ coffer kv metadata delete -mount=secret -recursive staging/\n",
      delete_options, 1, 1, COMMAND_FORMAT},
     {0},
 };

@@ -29,6 +29,15 @@ struct kv_place kv_place_within(struct cli *cli, const struct kv_place *folder, 
 /* Mount and key, as a user writes them. */
 const char *kv_name(struct cli *cli, const struct kv_place *place);
 
+/* Before one secret is deleted: warns of a trailing slash, or refuses it. Returns an exit code. */
+int kv_check_trailing_slash(struct cli *cli, const struct kv_place *place, bool is_permanent) MUST_CHECK;
+/* Deletes each secret in a folder and below at its path of this `kind`, "data" or "metadata". Returns an exit code. */
+int kv_delete_folder(struct cli *cli, const struct kv_place *folder, const char *kind) MUST_CHECK;
+#define KV_RECURSIVE_OPTION                                                                                            \
+    {                                                                                                                  \
+        "recursive", OPTION_FLAG, "KEY is a folder: delete all keys in it and below.", NULL, NULL                      \
+    }
+
 /* The commands that build on this, and their options. */
 int kv_edit(struct cli *cli);
 int kv_diff(struct cli *cli);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kv cp and kv mv. A folder is done secret by secret, and a secret that is done already is recognised as such. So
- * running a command again finishes what an earlier run has left.
+ * kv cp, kv mv and recursive deletes. A folder is done secret by secret, and a secret that is done already is
+ * recognised as such. So running a command again finishes what an earlier run has left.
  */
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +13,7 @@
 #include "cli/command/kv_secret.h"
 #include "cli/options.h"
 #include "cli/output/progress.h"
+#include "cli/prompt.h"
 
 #define RETRY_FOR_MS    15000 /* enough for several elections */
 #define RETRY_PAUSE_US  200000
@@ -29,14 +30,15 @@ enum outcome {
 struct transfer;
 
 struct action {
-    const char *doing, *done;
+    const char *doing, *done, *preposition;
     enum outcome (*attempt)(struct transfer *transfer, const struct kv_place *from, const struct kv_place *to);
 };
 
 struct transfer {
     struct cli *cli;
     const struct action *action;
-    struct kv_place from, to;
+    struct kv_place from, to; /* the same for a delete */
+    const char *delete_kind;  /* see kv_delete_folder() */
     struct failover failover; /* has no addresses for a single secret */
     bool may_be_done;         /* an earlier attempt at this secret got no clear answer */
     const char *why;
@@ -74,7 +76,7 @@ static enum outcome move_secret(struct transfer *transfer, const struct kv_place
     return FAILED;
 }
 
-static enum outcome failed_copy(struct transfer *transfer)
+static enum outcome failed_call(struct transfer *transfer)
 {
     long status = transfer->cli->status;
     return status == 400 || status == 403 || status == 413 ? refused_by_server(transfer) : FAILED;
@@ -87,13 +89,13 @@ static enum outcome copy_secret(struct transfer *transfer, const struct kv_place
     bool overwrites = option_flag(cli, "overwrite");
     json_t *reply;
     if (kv_secret_read(cli, from, 0, &source) != OK)
-        return failed_copy(transfer);
+        return failed_call(transfer);
     if (source.fields == NULL)
         return MISSING;
     /* Who may not read the destination can still write it: check-and-set protects it, or nothing has to. */
     bool is_known = kv_secret_read(cli, to, 0, &present) == OK;
     if (!is_known && !(cli->status == 403 && (to->version > 1 || overwrites)))
-        return failed_copy(transfer);
+        return failed_call(transfer);
     if (json_equal(source.fields, present.fields))
         return DONE;
     if (!overwrites && (present.fields != NULL || present.version > 0)) {
@@ -101,10 +103,19 @@ static enum outcome copy_secret(struct transfer *transfer, const struct kv_place
         return REFUSED;
     }
     int64_t cas = overwrites && !is_known ? -1 : present.version;
-    return kv_secret_write(cli, to, source.fields, cas, &reply) == OK ? DONE : failed_copy(transfer);
+    return kv_secret_write(cli, to, source.fields, cas, &reply) == OK ? DONE : failed_call(transfer);
 }
 
-static const struct action moving = {"moving", "Moved", move_secret}, copying = {"copying", "Copied", copy_secret};
+static enum outcome delete_secret(struct transfer *transfer, const struct kv_place *from, const struct kv_place *to)
+{
+    (void)to;
+    const char *path = kv_path(transfer->cli, from, transfer->delete_kind);
+    return api_fetch(transfer->cli, "DELETE", path, NULL, NULL) == OK ? DONE : failed_call(transfer);
+}
+
+static const struct action moving = {"moving", "Moved", "to", move_secret};
+static const struct action copying = {"copying", "Copied", "to", copy_secret};
+static const struct action deleting = {"deleting", "Deleted", "in", delete_secret};
 
 static int report_failure(const struct transfer *transfer, const struct kv_place *from)
 {
@@ -168,14 +179,15 @@ static enum outcome attempt_patiently(struct transfer *transfer, size_t finished
 static int report_folder(const struct transfer *transfer, bool was_stopped)
 {
     struct cli *cli = transfer->cli;
-    const char *done = transfer->action->done, *to = cli_mount_path(cli, kv_name(cli, &transfer->to));
+    const char *done = transfer->action->done, *folder = cli_mount_path(cli, kv_name(cli, &transfer->to));
+    const char *where = cli_printf(cli, "%s %s", transfer->action->preposition, folder);
     size_t n = transfer->counts[DONE];
     if (transfer->counts[MISSING] > 0)
         fprintf(stderr, "Skipped as deleted: %zu\n", transfer->counts[MISSING]);
     if (!was_stopped && transfer->counts[REFUSED] == 0)
-        return cli_success(cli, "Success! %s %zu secret%s to %s", done, n, n == 1 ? "" : "s", to);
-    return cli_refuse("%s%s %zu of %zu secrets to %s; %zu refused. Run the command again to continue with the rest.",
-                      was_stopped ? "\n" : "", done, n, transfer->total, to, transfer->counts[REFUSED]);
+        return cli_success(cli, "Success! %s %zu secret%s %s", done, n, n == 1 ? "" : "s", where);
+    return cli_refuse("%s%s %zu of %zu secrets %s; %zu refused. Run the command again to continue with the rest.",
+                      was_stopped ? "\n" : "", done, n, transfer->total, where, transfer->counts[REFUSED]);
 }
 
 static int transfer_names(struct transfer *transfer, const json_t *names)
@@ -212,6 +224,14 @@ static int check_no_overlap(const struct transfer *transfer, const json_t *names
     return EXIT_OK;
 }
 
+static int confirm_deletion(const struct transfer *transfer, const char *folder)
+{
+    if (transfer->from.version > 1 && strcmp(transfer->delete_kind, "data") == 0)
+        return EXIT_OK; /* kv undelete restores them */
+    return prompt_confirm(transfer->cli, "This permanently deletes %zu secret%s in %s.", transfer->total,
+                          transfer->total == 1 ? "" : "s", folder);
+}
+
 static int transfer_folder(struct transfer *transfer)
 {
     struct cli *cli = transfer->cli;
@@ -222,7 +242,7 @@ static int transfer_folder(struct transfer *transfer)
     transfer->total = json_array_size(names);
     if (transfer->total == 0)
         return cli_refuse("No value found at %s", folder);
-    if (check_no_overlap(transfer, names))
+    if (transfer->action == &deleting ? confirm_deletion(transfer, folder) : check_no_overlap(transfer, names))
         return EXIT_LOCAL;
     failover_init(&transfer->failover, cli);
     return transfer_names(transfer, names);
@@ -279,6 +299,25 @@ int kv_cp(struct cli *cli)
 int kv_mv(struct cli *cli)
 {
     return run(cli, &moving);
+}
+
+static int print_delete_policy(struct cli *cli, const struct kv_place *folder, const char *kind)
+{
+    print_rule(cli, folder, true, kind, "\"delete\"");
+    if (folder->version > 1 && strcmp(kind, "data") == 0)
+        print_rule(cli, folder, true, "metadata", "\"list\"");
+    return EXIT_OK;
+}
+
+int kv_delete_folder(struct cli *cli, const struct kv_place *folder, const char *kind)
+{
+    struct transfer transfer = {.cli = cli, .action = &deleting, .from = *folder, .to = *folder, .delete_kind = kind};
+    if (*folder->key == '\0') /* most likely "secret/$UNSET" */
+        return cli_mistake("-recursive needs a folder, and %s is a whole engine. Nothing was deleted.", folder->mount);
+    if (option_flag(cli, "output-policy"))
+        return print_delete_policy(cli, folder, kind);
+    api_stop_wrapping(cli);
+    return transfer_folder(&transfer);
 }
 
 const struct option_def kv_cp_options[] = {

@@ -670,6 +670,11 @@ const struct upgrade_rule upgrade_rules[] = {
      .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
                "and lost.",
      .page = "operating/recovery.md#files-replaced-under-a-running-node"},
+    {.id = "kv-trailing-slash",
+     .from = UP_TO_A63F8F64,
+     .change = "`kv metadata delete`, `kv destroy` and version 1's `kv delete` refuse `app/` if there is both a folder "
+               "and a secret of that name. They destroyed the secret and left the folder.",
+     .advice = "Leave out the slash for the secret, or delete the folder with `-recursive`."},
     {.id = "import-restrictions",
      .from = UP_TO_A75B8110,
      .change = "`operator import` takes over namespaces with their own seal, given their keys. It refuses to drop such "

@@ -148,3 +148,59 @@ def test_vim_leaves_no_copy_in_the_home_directory(server: Node, kv: Callable, tm
         terminal.type("Gddopassword: new\x1b:wq\r")
         assert terminal.finish()[0] == 0
     assert kv("get", "-field=password", f"v2/{unique}").stdout == "new" and [file.name for file in tmp_path.iterdir()] == [".vimrc"]
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(("mount", "command"), [("v2", "metadata delete"), ("v2", "destroy -versions=1"), ("v1", "delete")])
+def test_the_name_of_a_folder_does_not_destroy_the_secret_beside_it(kv: Callable, unique: str, mount: str, command: str) -> None:
+    fill(kv, f"{mount}/{unique}")
+    done = kv(*command.split(), f"{mount}/{unique}/a/")
+    assert kv("get", "-field=name", f"{mount}/{unique}/a").stdout == "a"
+    assert done.returncode == 1 and "-recursive" in done.stderr
+
+
+def test_scripts_that_delete_with_a_harmless_trailing_slash_keep_working(kv: Callable, root: Client, unique: str) -> None:
+    fill(kv, f"v2/{unique}")
+    assert [kv("metadata", "delete", f"v2/{unique}/{name}").returncode for name in ("a", "a/", "z/")] == [0, 0, 0]
+    assert names_in(root, f"v2/metadata/{unique}") == NAMES[1:3]
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(("mount", "command"), [("v2", "metadata delete"), ("v2", "delete"), ("v1", "delete")])
+def test_a_folder_is_deleted_with_the_rights_that_output_policy_names(kv: Callable, policy_token: Callable, unique: str, mount: str, command: str) -> None:
+    fill(kv, f"{mount}/{unique}")
+    words, folder = [*command.split(), "-recursive"], f"{mount}/{unique}/a/"
+    assert "whole engine" in kv(*words, f"{mount}/").stderr
+    done = kv(*words, folder, token=policy_token(kv(*words, "-output-policy", folder).stdout).token)
+    assert (done.stdout, done.stderr) == (f"Success! Deleted 2 secrets in {folder}\n", "")
+    assert [kv("get", "-field=name", f"{mount}/{unique}/{name}").stdout for name in NAMES] == ["a", "", "", "z"]
+
+
+def test_deleting_a_folder_asks_first_and_names_what_stays(server: Node, kv: Callable, root: Client, policy_token: Callable, unique: str) -> None:
+    fill(kv, f"v1/{unique}")
+    token = policy_token(f'path "v1/*" {{ capabilities = ["list", "delete"] }}\npath "v1/{unique}/a/b" {{ capabilities = ["deny"] }}').token
+    for answer, status, says, left in (("n", 1, "Nothing was changed", NAMES), ("y", 2, "Deleted 3 of 4", ["a/b"])):
+        with Terminal(server, "kv", "delete", "-recursive", f"v1/{unique}/", token=token) as terminal:
+            terminal.wait_for(r"deletes 4 secrets(.|\n)*\[y/N\]")
+            terminal.type(f"{answer}\n")
+            assert terminal.finish()[0] == status and says in terminal.text()
+        assert names_in(root, f"v1/{unique}") == left
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize(("typed", "kind", "stored"), [
+    ("#Xy9z", "null", None), ("{abc}", "an object", {"abc": None}), ("123456", "a number", 123456), ("1.10", "a number", 1.1), (str(2**70), "a number", 2**70)])
+def test_a_script_whose_edit_changes_the_type_of_a_text_is_warned(kv: Callable, root: Client, tmp_path: Path, unique: str, typed: str, kind: str, stored: object) -> None:
+    kv("put", f"v2/{unique}", "password=old")
+    done = kv("edit", f"v2/{unique}", env=editor(tmp_path, f'echo "password: {typed}" >"$1"'), stdin="")
+    assert done.returncode == 0 and root.read(f"v2/data/{unique}").data["data"] == {"password": stored}
+    assert f'"password" is now {kind}' in done.stderr and typed not in done.stderr
+
+
+def test_a_person_whose_edit_changes_the_type_of_a_text_can_correct_it(server: Node, kv: Callable, root: Client, tmp_path: Path, unique: str) -> None:
+    kv("put", f"v2/{unique}", "password=old")
+    env = editor(tmp_path, """sed -i -e 's/#Xy9z/"&"/' -e 's/: old/: #Xy9z/' "$1" """)
+    with Terminal(server, "kv", "edit", f"v2/{unique}", env=env) as terminal:
+        terminal.type("n\ny\n")
+        assert terminal.finish()[0] == 0 and "Save it anyway?" in terminal.text()
+    assert root.read(f"v2/data/{unique}", version="2").data["data"] == {"password": "#Xy9z"}
