@@ -210,12 +210,13 @@ export async function refuseChanged(what, record, load) {
 
 /**
  * The button that deletes the record at `path` and then leads to `href`. record: as it is shown; none if it may not be read.
- * about: the consequences. details(): loads an element with more of them.
+ * about: the consequences. details(): loads an element with more of them. dependent: {path, record}, which is deleted with it.
  */
-export function deletion({what, path, record, about, details, href}) {
+export function deletion({what, path, record, about, details, dependent, href}) {
   const work = async () => {
-    if (record) await refuseChanged(what, record, () => dataAt(path));
-    await remove(path);
+    const all = [{path, record}, dependent].filter(Boolean);
+    for (const one of all) if (one.record) await refuseChanged(what, one.record, () => dataAt(one.path));
+    for (const one of all) await remove(one.path);
     announce("", `${capitalized(what)} was deleted.`);
     go(href);
   };

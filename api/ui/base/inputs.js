@@ -23,6 +23,27 @@ export const textArea = labelled(area, typed => typed);
 export const lines = labelled(({value, ...properties}) => area({rows: 2, value: value?.join("\n"), ...properties}),
   typed => typed.split("\n").map(one => one.trim()).filter(Boolean));
 
+/** A textarea makes \n of every line end: what had others gets them back. */
+export function withLineEnds(text, before) {
+  if (text === before.replace(/\r\n?/g, "\n")) return before;
+  return /\r\n/.test(before) && !/[^\r]\n/.test(before) ? text.replaceAll("\n", "\r\n") : text;
+}
+
+/** A list whose items may have several lines, such as SQL statements. Each has its own text area; `input` is the first. */
+export function textAreas(name, label, {value, help, required, rows = 4} = {}) {
+  const given = value?.length > 0 ? value : [""];
+  const item = (content, n) => area({name, rows, value: content, ariaLabel: n === 0 ? label : `${label}, ${n + 1}`});
+  const areas = h("div", {className: "areas"}, given.map(item));
+  const add = () => areas.appendChild(item("", areas.children.length)).focus();
+  return {
+    name, label, required, input: areas.firstChild,
+    element: h("fieldset", null, h("legend", null, label), areas, help && h("small", null, help),
+      h("div", {className: "actions"}, h("button", {type: "button", className: "quiet", ariaLabel: `Add another to ${label}`, onclick: add}, "Add another"))),
+    read: () => [...areas.children].map((one, n) => withLineEnds(one.value, given[n] ?? "")).filter(one => one.trim() !== ""),
+    describe: items => (items ?? []).join("\n\n"),
+  };
+}
+
 /** A list of short items, separated by commas. */
 export const commaList = labelled(({value, ...properties}) => line({value: value?.join(", "), ...properties}), typed => typed.split(/[\s,]+/).filter(Boolean));
 
@@ -73,10 +94,10 @@ export function choices(name, label, all, chosen = []) {
 }
 
 /** A choice of all policies but `default`, which logins get anyway. They are typed where they may not be listed. */
-export async function policyChoices(name, chosen) {
+export async function policyChoices(name, chosen, {label = "Policies", without} = {}) {
   const {names, refused} = await listing("sys/policies/acl");
-  if (refused) return commaList(name, "Policies", {value: chosen, help: "Separated by commas. You may not list the policies that exist"});
-  return choices(name, "Policies", names.filter(one => !["default", "root"].includes(one)), chosen ?? []);
+  if (refused) return commaList(name, label, {value: chosen, help: "Separated by commas. You may not list the policies that exist"});
+  return choices(name, label, names.filter(one => !["default", "root", without].includes(one)), chosen ?? []);
 }
 
 /** Inputs that are seldom needed, behind a summary. */

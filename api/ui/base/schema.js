@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Inputs for what an operation takes, made out of its description (OpenAPI schemas).
 import {h} from "./dom.js";
-import {folded} from "./inputs.js";
+import {folded, textAreas, withLineEnds} from "./inputs.js";
 import {parse, textOf} from "./json.js";
 
 const HIDDEN = /(^|_)(password|passwd|bindpass|secret|secret_key|secret_id|token|pin)$/;
+const LONG_ITEMS = /_statements$|pubkeys$|^pem_keys$/; // lists of SQL or PEM
 
 const lines = text => text.split("\n").filter(line => line !== "");
 
@@ -24,6 +25,7 @@ const TYPES = {
   integer: {show: textOf, read: text => text, empty: ""}, // also "1h": the server knows durations
   boolean: {show: String, read: text => text === "true", empty: false},
   array: {show: list => [list].flat().join("\n"), read: lines, empty: [], hint: "one per line"},
+  objects: {show: textOf, read: parse, empty: [], hint: "a list in JSON"},
   object: {show: of => JSON.stringify(of, null, 2), read: parse, empty: {}, hint: "JSON"},
   any: {show: textOf, read: anyOf, empty: ""},
 };
@@ -38,12 +40,19 @@ function inputFor(name, type, text) {
   return h("textarea", {name, rows: Math.min(20, text.split("\n").length), spellcheck: false, value: text});
 }
 
+function longItemsInput(name, help, items) {
+  const input = textAreas(name, name, {value: items, help, rows: 1});
+  return {...input, read: () => (items.length > 0 || input.read().length > 0 ? input.read() : undefined)};
+}
+
 /**
  * An input as in inputs.js, with what it is for. `present`: what the server has. read() gives undefined where nothing was
  * there and nothing is given: that is not sent.
  */
 export function schemaInput(name, {type = "any", description = ""}, present) {
-  const kind = TYPES[type] ?? TYPES.any;
+  const items = type === "array" ? [present ?? []].flat() : [], hasObjects = items.some(item => typeof item === "object");
+  if (type === "array" && !hasObjects && (LONG_ITEMS.test(name) || items.some(item => /[\r\n]/.test(item)))) return longItemsInput(name, description, items);
+  const kind = TYPES[hasObjects ? "objects" : type] ?? TYPES.any;
   const before = present === undefined || present === null ? "" : kind.show(present);
   const input = inputFor(name, type, before);
   const help = [description, kind.hint && `(${kind.hint})`].filter(Boolean).join(" ");
@@ -52,13 +61,13 @@ export function schemaInput(name, {type = "any", description = ""}, present) {
     element: h("label", null, h("b", null, name), input, help && h("small", null, help)),
     read() {
       if (input.value === "") return before === "" ? undefined : kind.empty;
-      return kind.read(input.value);
+      return kind.read(withLineEnds(input.value, before));
     },
   };
 }
 
 /** Taken for the sake of old clients, as its description says. */
-const isIdle = ({description = ""}) => /^Old |without effect/i.test(description);
+const isIdle = ({description = ""}, properties) => /^Old |without effect/i.test(description) || /^(?:The|A) former name of (\w+)/.exec(description)?.[1] in properties;
 
 /** What is mostly filled in, in this order; anything else is folded while it has no value. */
 const FIRST = ["name", "type", "plugin_name", "connection_url", "username", "password", "common_name", "alt_names", "policy",
@@ -71,7 +80,7 @@ const FEW = 8; // so many fields need no folding
 /** Inputs for all properties that do something. */
 export function schemaInputs(properties, present = {}) {
   const rank = name => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
-  const all = Object.entries(properties).filter(([, schema]) => !isIdle(schema)).sort(([a], [b]) => rank(a) - rank(b))
+  const all = Object.entries(properties).filter(([, schema]) => !isIdle(schema, properties)).sort(([a], [b]) => rank(a) - rank(b))
     .map(([name, schema]) => schemaInput(name, schema, present[name]));
   const isShown = ({name}) => all.length <= FEW || rank(name) < FIRST.length || !isEmpty(present[name]);
   const [shown, rest] = [all.filter(isShown), all.filter(one => !isShown(one))];

@@ -4,7 +4,7 @@ import {credentialsPage} from "../base/credentials.js";
 import {h, link} from "../base/dom.js";
 import {listing} from "../base/list.js";
 import {action, button, panel, table} from "../base/parts.js";
-import {connectionPage, rolePage} from "./database/setup.js";
+import {connectionPage, newConnectionPage, newRolePage, rolePage} from "./database/setup.js";
 
 const rotation = (mount, name) => button("Change password", () => write(`${mount}rotate-root/${name}`).then(() => "The password was changed."), {
   kind: "quiet", ariaLabel: `Change password for ${name}`, needs: `update ${mount}rotate-root/${name}`,
@@ -13,7 +13,7 @@ const rotation = (mount, name) => button("Change password", () => write(`${mount
 /** The databases that the server is connected to, each as a user of its own there. */
 function connectionsView(mount, names) {
   return panel("Databases", table(["Database", ""], names.map(name => [name, h("div", {className: "actions"}, rotation(mount, name),
-    action("Settings", link("paths", mount, {at: "/config/{name}", name}), {kind: "quiet", needs: `read ${mount}config/${name}`}))])));
+    action("Settings", link("database", mount, {connection: name}), {kind: "quiet", needs: `read ${mount}config/${name}`}))])));
 }
 
 async function overview(mount) {
@@ -23,7 +23,7 @@ async function overview(mount) {
   const credentials = await credentialsPage(mount, {
     about: "Each request creates a new database user, which is removed when its lease expires.",
     groups: [
-      {title: "Roles", roles: "roles/", creds: "creds/", create: hasNone ? connect() : create(),
+      {title: "Roles", roles: "roles/", creds: "creds/", create: hasNone ? connect() : create(), settings: role => link("database", mount, {role}),
         none: hasNone ? "Connect a database first. Then create a role that defines what its users may do." : "There are no roles yet. A role defines what its users may do in the database."},
       {title: "Static roles: existing users whose passwords are rotated", roles: "static-roles/", creds: "static-creds/"},
     ],
@@ -32,6 +32,9 @@ async function overview(mount) {
   return [credentials, connections.length > 0 && connectionsView(mount, connections)];
 }
 
-const PAGES = {connection: connectionPage, role: rolePage};
+const NEW_PAGES = {connection: newConnectionPage, role: newRolePage};
 
-export default (mount, query) => (PAGES[query.new] ?? overview)(mount, query);
+export default function databasePage(mount, query) {
+  if (query.connection) return connectionPage(mount, query.connection);
+  return query.role ? rolePage(mount, query.role) : (NEW_PAGES[query.new] ?? overview)(mount, query);
+}

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // SSH: a public key in, a signed one out.
 import {read, Refused, write} from "../base/api.js";
-import {again, go, h, link} from "../base/dom.js";
-import {createForm, form} from "../base/form.js";
-import {commaList, nameFrom, text, textArea} from "../base/inputs.js";
+import {again, h, link} from "../base/dom.js";
+import {form} from "../base/form.js";
+import {nameFrom, text, textArea} from "../base/inputs.js";
 import {listing} from "../base/list.js";
 import {action, button, copier, download, empty, head, panel} from "../base/parts.js";
+import {ifAllowed} from "../base/rights.js";
+import {newRolePage, rolePage} from "./ssh/role.js";
 
 /** ssh finds the certificate of id_ed25519 by this name, beside it. */
 const fileOf = key => `id_${/^(?:sk-)?(?:ssh-|ecdsa)?(ed25519|rsa|)/.exec(key)[1] || "ecdsa"}-cert.pub`;
@@ -33,18 +35,8 @@ function signing(mount, roles) {
 
 const serverNeeds = authority => panel("Server setup", h("p", null, "Save this key in a file on each server, and set TrustedUserCAKeys in sshd_config to that file."), h("pre", null, authority), copier(() => authority));
 
-/** A role for people: they get a terminal. */
-const rolePage = mount => [
-  head("New role", {trail: [["Secrets", link("secrets")], [mount, link("ssh", mount)]], about: "Anyone with access to this role can have their key signed to log in as these users."}),
-  createForm({
-    fields: [text("name", "Name", {required: true, "data-first": ""}),
-      commaList("allowed_users", "Users on the servers", {required: true, placeholder: "deploy", help: "One or more, separated by commas. The first is the default."}),
-      text("ttl", "Certificates are valid for", {value: "8h"})],
-    what: ({name}) => `the role ${name}`, path: ({name}) => `${mount}roles/${name}`, href: ({name}) => link("paths", mount, {at: "/roles/{role}", role: name}),
-    body: ({allowed_users: users, ttl}) => ({key_type: "ca", allow_user_certificates: true, allowed_users: users.join(), default_user: users[0], ttl, default_extensions: {"permit-pty": ""}}),
-    done: () => go(link("ssh", mount)), actions: action("All options", link("paths", mount, {at: "/roles/{role}", verb: "post"}), {kind: "quiet"}),
-  }),
-];
+const rolesPanel = (mount, roles) => roles.length > 0 && ifAllowed(`read ${mount}roles/*`,
+  panel("Roles", h("ul", {className: "known"}, roles.map(role => h("li", null, h("a", {href: link("ssh", mount, {role})}, role))))));
 
 async function overview(mount) {
   const [roles, authority] = await Promise.all([listing(`${mount}roles`, [`${mount}sign/`]), authorityOf(mount)]);
@@ -60,8 +52,11 @@ async function overview(mount) {
     head(mount, {trail: [["Secrets", link("secrets")]], about: "Signs SSH keys. Servers that trust this authority accept a signed key until its certificate expires.",
       actions: [authority && !hasNoRoles && newRole(), action("All settings", link("paths", mount), {image: "sliders"})]}),
     !authority ? empty("This engine has no certificate authority yet.", create)
-      : [hasNoRoles ? empty("There are no roles yet. A role defines which users people may log in as.", newRole("main")) : signing(mount, roles), serverNeeds(authority)],
+      : [hasNoRoles ? empty("There are no roles yet. A role defines which users people may log in as.", newRole("main")) : signing(mount, roles), rolesPanel(mount, roles.names), serverNeeds(authority)],
   ];
 }
 
-export default (mount, {new: made}) => (made ? rolePage(mount) : overview(mount));
+export default function sshPage(mount, query) {
+  if (query.role) return rolePage(mount, query.role);
+  return query.new ? newRolePage(mount) : overview(mount);
+}

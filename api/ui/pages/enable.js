@@ -7,6 +7,7 @@ import {check, text} from "../base/inputs.js";
 import {BUILT_IN, ENGINES, METHODS} from "../base/kinds.js";
 import {card, head} from "../base/parts.js";
 import PAGES from "../engines/list.js";
+import {methodPage} from "./logins.js";
 
 const SIDES = {
   secret: {kinds: ENGINES, title: "Enable a secrets engine", back: ["Secrets", link("secrets")], path: "sys/mounts/", above: ""},
@@ -30,7 +31,7 @@ const inputOf = ({type, name, label, checked, value, help}) => (type === "check"
 function formPage(type, {kinds, back, path: api, above}) {
   const {title = type, about, settings = []} = kinds[type] ?? {};
   const nameOf = ({path}) => path.replace(/^\/+|\/+$/g, "");
-  const page = (above === "" ? PAGES : ["oidc"]).includes(type) ? type : "paths";
+  const page = path => (above ? methodPage(type, path) : link(PAGES.includes(type) ? type : "paths", path));
   const body = values => {
     const mount = {type, description: values.description, config: {}, options: {}};
     for (const setting of settings) if (values[setting.name]) mount[setting.in][setting.name] = setting.type === "check" ? setting.value : values[setting.name];
@@ -40,7 +41,7 @@ function formPage(type, {kinds, back, path: api, above}) {
     fields: [text("path", "Path", {value: type, required: true, help: `Its secrets and settings are below ${above}PATH/`, "data-first": ""}), settings.map(inputOf),
       text("description", "Description", {help: "Shown in the list"})],
     verb: "Enable", cancel: back[1], checksItself: true, participle: "enabled",
-    what: values => `the ${above ? "login method" : "engine"} ${nameOf(values)}/`, path: values => api + nameOf(values), body, done: values => go(link(page, `${above}${nameOf(values)}/`)),
+    what: values => `the ${above ? "login method" : "engine"} ${nameOf(values)}/`, path: values => api + nameOf(values), body, done: values => go(page(`${nameOf(values)}/`)),
   })];
 }
 

@@ -43,6 +43,9 @@ const isOpenToAll = item => item["x-vault-unauthenticated"];
 
 const trailOf = mount => (mount === "sys/" ? [] : mount.startsWith("auth/") ? [["Login methods", link("logins")]] : [["Secrets", link("secrets")]]);
 
+/** Its lines break after a slash, and not within a word. */
+const pathLink = (mount, at) => h("a", {className: "path", href: link("paths", mount, {at})}, at.slice(1).split(/(?<=\/)/).map(part => [part, h("wbr")]));
+
 /** What the token can do below a mount. */
 async function index(mount) {
   const paths = await pathsOf(mount);
@@ -50,7 +53,7 @@ async function index(mount) {
   const all = await Promise.all(Object.entries(paths).filter(([at]) => !isListed(at)).map(async ([at, item]) => ({
     at, summary: [...new Set(VERBS.map(verb => item[verb]?.summary).filter(Boolean))].join(" "), isUsable: isOpenToAll(item) || await may(`any ${patternOf(mount, at)}`)})));
   const usable = all.filter(({isUsable}) => isUsable);
-  const view = hits => table(["Path", "What it does"], hits.map(({at, summary}) => [h("a", {href: link("paths", mount, {at})}, at.slice(1)), summary]));
+  const view = hits => table(["Path", "What it does"], hits.map(({at, summary}) => [pathLink(mount, at), summary]));
   return [
     head(mount === "sys/" ? "All settings" : `All of ${mount}`, {trail: trailOf(mount), about: "Every path of the API that you may use, with a form for what can be done there.",
       actions: mount !== "sys/" && action("General settings", link("mount", mount), {needs: `read sys/${mount.startsWith("auth/") ? "" : "mounts/"}${mount}tune`})}),

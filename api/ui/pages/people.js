@@ -2,13 +2,14 @@
 // People, groups and applications, by their names: who may do what, and through what.
 import {link} from "../base/dom.js";
 import {head, tabs} from "../base/parts.js";
+import {applicationPage} from "./people/application.js";
 import {applicationsPage} from "./people/applications.js";
 import {credentialsPage} from "./people/credentials.js";
 import {groupPage, groupsPage} from "./people/groups.js";
 import {listPage, newPage} from "./people/list.js";
 import {entityPage, userPage} from "./people/person.js";
 
-const VIEWS = {"": ["People", listPage], groups: ["Groups", groupsPage, "list identity/group/id/"], applications: ["Applications", applicationsPage, "list auth/*"]};
+const VIEWS = {"": ["People", listPage], groups: ["Groups", groupsPage, "list identity/group/id/"], applications: ["Applications", applicationsPage, ["list auth/*", "write auth/approle/role/*"]]};
 
 async function view(name) {
   const {content, actions} = await VIEWS[name][1]();
@@ -16,7 +17,7 @@ async function view(name) {
     tabs("Kinds", Object.entries(VIEWS).map(([page, [text, , needs]]) => [text, link("people", page), page === name, needs])), content];
 }
 
-const DEEPER = {entity: entityPage, credentials: credentialsPage, user: userPage, group: groupPage, new: newPage};
+const DEEPER = {application: applicationPage, entity: entityPage, credentials: credentialsPage, user: userPage, group: groupPage, new: newPage};
 
 export default function peoplePage(path) {
   const [name, ...rest] = path.split("/");

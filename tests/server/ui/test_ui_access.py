@@ -27,7 +27,7 @@ PAGES = {
     "pki/authority/": "Issue a certificate", "transit/cipher/": "New key", "transit/cipher/letters": "Decrypt", "ssh/shell/": "Create the authority", "aws/cloudy/": "no roles yet",
     "people/user/userpass/bob": "Has not logged in yet", f"people/entity/{PERSON}": "Ways to log in",
     "audit/?new=1": "Write to", "snapshots/?new=1": "Save one every", "oidc/auth/sso/": "Enter the provider", "aws/cloudy/?new=role": "Inline policy", "totp/codes/shop": "Current code",
-    "kv/secret/app/db?move=1": "New path",
+    "kv/secret/app/db?move=1": "New path", "people/application/": "Secrets that it needs",
 }
 
 

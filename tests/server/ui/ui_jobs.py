@@ -47,6 +47,10 @@ SECRETS = {
     "hand a secret over": Job(
         made_in="engines/kv/handover:handover", given=ONE_VERSION, rights={DATA: "read"}, page="kv/secret/$name", steps=[press("Hand over once")], says="Send this token",
         colleague=[delete(DATA)], warns="This secret has been deleted"),
+    "delete a folder": Job(
+        made_in="engines/kv/delete:folderDeletion", given=[put(f"{DATA}/a/b", **OLD)], rights={f"{METADATA}/*": "list delete"}, page="kv/secret/$name/",
+        steps=[press("Delete folder"), write("Type secret/$name/ to continue", "secret/$name/"), confirm("Delete", "1 secret in secret/$name/")], says="Deleted 1 of 1 secret", record=get(f"{METADATA}/a?list=true"),
+        colleague=[put("sys/kv/move", **{"from": "secret/$name/a/b", "to": "secret/$name/a/theirs"})], warns="The folder still has others"),
     "move a secret": Job(
         made_in="engines/kv/move:movePage", given=ONE_VERSION, rights={DATA: "read", METADATA: "read delete", f"{DATA}-moved": "create read"}, page="kv/secret/$name",
         steps=[press("Move"), fill(to="secret/$name-moved"), press("Move"), confirm("Move", "secret/$name to secret/$name-moved")], says="Moved from secret/$name",
@@ -60,6 +64,7 @@ AWS_ROLE, IAM_USER = "aws/roles/$name", {"credential_type": "iam_user", "policy_
 AWS_ACCOUNT = [put("sys/mounts/$name", type="aws"), put("$name/config/root", access_key="$access_key", secret_key="$secret_key", iam_endpoint="$aws", sts_endpoint="$aws")]
 NOWHERE = {"access_key": "AKIAEXAMPLE", "secret_key": "s", "iam_endpoint": "http://127.0.0.1:1", "sts_endpoint": "http://127.0.0.1:1"}
 CONNECTION = {"plugin_name": PostgreSQL.plugin, "connection_url": "$url", "username": "admin", "password": PASSWORD, "allowed_roles": "*"}
+FORM_URL = "postgresql://{{username}}:{{password}}@$host/postgres?sslmode=disable"
 DB_ROLE = {"db_name": "shop", "creation_statements": PostgreSQL.creation}
 CREDENTIALS, GET_CREDENTIALS = {"db/creds/$name": "read"}, press("Get credentials for $name")
 LONGER, END_LEASES = [put("db/roles/$name", default_ttl="10h30m59s")], [put("sys/leases/revoke-prefix/db/creds/$name", sync=True)]
@@ -103,7 +108,7 @@ ENGINES = {
         cleanup=[delete(AWS_ROLE)]),
 
     "connect a database": creation(
-        "db/config/$name", CONNECTION, made_in="engines/database/setup:connectionPage", fixture="database", page="database/db/?new=connection",
+        "db/config/$name", CONNECTION, made_in="engines/database/setup:newConnectionPage", fixture="database", page="database/db/?new=connection",
         steps=[fill(name="$name", host="$host", database="postgres", username="admin", password=PASSWORD, safety="Not"), press("Connect")],
         becomes={"plugin_name": PostgreSQL.plugin}, cleanup=[delete("db/config/$name")]),
     "change Coffer's password at a database": Job(
@@ -111,8 +116,16 @@ ENGINES = {
         page="database/db/", steps=[press("Change password for $name"), confirm("Change", "password for $name")], says="The password was changed.",
         colleague=[put("db/rotate-root/$name")], warns="The password was changed.", cleanup=[delete("db/config/$name")]),
     "create a database role": creation(
-        "db/roles/$name", DB_ROLE, rights={"db/config/shop": "read"}, made_in="engines/database/setup:rolePage", fixture="database", page="database/db/?new=role",
+        "db/roles/$name", DB_ROLE, rights={"db/config/shop": "read"}, made_in="engines/database/setup:newRolePage", fixture="database", page="database/db/?new=role",
         steps=[fill(name="$name"), press("Create")], becomes={"db_name": "shop", "default_ttl": 3600}, cleanup=[delete("db/roles/$name")]),
+    "edit a database connection": change(
+        "db/config/$name", {"connection_url": "$url&application_name=theirs"}, {"allowed_roles": ["theirs"]},
+        {"connection_details": {"connection_url": FORM_URL.replace("/postgres?", "/template1?"), "username": "admin"}},
+        made_in="engines/database/setup:connectionPage", fixture="database", given=[put("db/config/$name", **{**CONNECTION, "connection_url": FORM_URL})],
+        page="database/db/?connection=$name", steps=[fill(database="template1"), press("Save")], cleanup=[delete("db/config/$name")]),
+    "edit a database role": change(
+        "db/roles/$name", {"default_ttl": 60}, {"max_ttl": 7200}, {"default_ttl": 120}, made_in="engines/database/setup:rolePage", given=[put("db/roles/$name", **DB_ROLE)],
+        page="database/db/?role=$name", steps=[fill(default_ttl="2m"), press("Save")], cleanup=[delete("db/roles/$name")]),
     "get credentials": Job(
         made_in="base/credentials:group", fixture="database", given=[put("db/roles/$name", **DB_ROLE)], rights=CREDENTIALS, page="database/db/", steps=[GET_CREDENTIALS], says="Expires in",
         colleague=[delete("db/roles/$name")], warns="unknown role", cleanup=[delete("db/roles/$name")]),
@@ -147,7 +160,10 @@ ENGINES = {
         made_in="engines/ssh:overview", given=[put("sys/mounts/$name", type="ssh")], rights={"$name/config/ca": "update"}, page="ssh/$name/", steps=[press("Create the authority")],
         says="Server setup", record=get("$name/config/ca"), becomes={}, colleague=[put("$name/config/ca", key_type="ed25519")], warns="Somebody else has created an authority", cleanup=[delete("sys/mounts/$name")]),
     "create an SSH role": creation(
-        "ssh/roles/$name", SSH_ROLE, made_in="engines/ssh:rolePage", page="ssh/ssh/?new=role", steps=[fill(name="$name", allowed_users="deploy"), press("Create")], becomes={"default_user": "deploy"}),
+        "ssh/roles/$name", SSH_ROLE, made_in="engines/ssh/role:newRolePage", page="ssh/ssh/?new=role", steps=[fill(name="$name", allowed_users="deploy"), press("Create")], becomes={"default_user": "deploy"}),
+    "edit an SSH role": change(
+        "ssh/roles/$name", {"allowed_users": "ops,theirs"}, {"ttl": 60}, {"allowed_users": "web,ops", "default_user": "web", "allow_user_certificates": True},
+        made_in="engines/ssh/role:rolePage", given=[put("ssh/roles/$name", **SSH_ROLE)], page="ssh/ssh/", steps=[press("$name"), fill(allowed_users="web, ops"), press("Save")]),
     "sign an SSH key": Job(
         made_in="engines/ssh:signing", given=[put("ssh/roles/$name", **SSH_ROLE)], rights={"ssh/sign/$name": "update"}, page="ssh/ssh/", steps=[fill(role="$name", public_key=PUBLIC_KEY), press("Sign")],
         says="ssh-ed25519-cert-v01@openssh.com", colleague=[delete("ssh/roles/$name")], warns="nknown role"),
@@ -228,6 +244,17 @@ ACCESS = {
         GROUP, {"name": "$name-theirs"}, {"policies": ["audit"]}, {"name": "$name-mine"}, made_in="pages/people/groups:groupPage", given=A_GROUP, page="people/group/$id",
         steps=[fill(name="$name-mine"), press("Save")]),
     "delete a group": deletion(GROUP, "the group $name", {"policies": ["theirs"]}, made_in="pages/people/groups:groupPage", given=A_GROUP, page="people/group/$id"),
+    "create an application": creation(
+        APPLICATION, {"token_ttl": 60}, rights={"sys/policies/acl/approle-$name": "create update", "secret/metadata/*": "list"}, made_in="pages/people/application:newPage",
+        page="people/applications", steps=[press("New application"), fill(name="$name", secrets="secret/app/db"), press("Create")],
+        becomes={"token_policies": ["approle-$name"]}, cleanup=[delete(APPLICATION), delete("sys/policies/acl/approle-$name")]),
+    "edit an application": change(
+        APPLICATION, {"token_policies": ["theirs"]}, {"token_ttl": 60}, {"token_policies": ["audit"]}, made_in="pages/people/application:editPage", given=[put(APPLICATION)],
+        rights={APPLICATION: "read update", "sys/policies/acl": "list"}, page="people/application/approle/$name", steps=[tick("audit"), press("Save")], cleanup=[delete(APPLICATION)]),
+    "give an application a secret ID": Job(
+        made_in="pages/people/application:secretIdView", given=[put(APPLICATION)], rights={APPLICATION: "read", f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"},
+        page="people/application/approle/$name", steps=[press("New secret ID")], says="Download $name.secret-id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={},
+        colleague=[delete(APPLICATION)], warns="It may have been deleted", cleanup=[delete(APPLICATION)]),
     "give an application new credentials": Job(
         made_in="pages/people/applications:row", given=[put(APPLICATION)], rights={f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"}, page="people/applications",
         steps=[press("New credentials for $name")], says="secret_id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={}, colleague=[delete(APPLICATION)],

@@ -5,6 +5,7 @@ import {go, link} from "../../base/dom.js";
 import {createForm, editForm} from "../../base/form.js";
 import {text} from "../../base/inputs.js";
 import {isSame} from "../../base/json.js";
+import {announce} from "../../base/messages.js";
 import {head} from "../../base/parts.js";
 import {editor} from "./editor.js";
 import {trail} from "./folder.js";
@@ -28,6 +29,10 @@ function clash({what, before, theirs, values}) {
   return {title: `Somebody else has saved version ${theirs.current} since you started editing`, verb: `Save mine as version ${theirs.current + 1}`, difference};
 }
 
+/** An identical version would only push an older one out of the history. */
+const save = (store, path, data, theirs) =>
+  (isSame(data, theirs?.data) ? announce("", "Nothing has changed.") : store.write(path, data, {current: theirs?.current ?? 0}));
+
 export async function editPage(store, path, secret) {
   const {trail: above, title} = trail(store.mount, path), page = link("kv", store.mount + path);
   const isLatest = secret.version === secret.current;
@@ -36,7 +41,7 @@ export async function editPage(store, path, secret) {
     head(`Edit ${title}`, {trail: [...above, [title, page]],
       about: secret.version > 0 && `You are editing version ${secret.version}${isLatest ? "" : `, and the latest is ${record?.current}`}. Saving creates a new version.`}),
     editForm({what: `the secret ${store.mount}${path}`, record, fields: [editor(secret.data ?? {})], cancel: page, clash, savesUnchanged: true, events: eventsOf(store, path),
-      load: () => latest(store, path), save: (_, theirs, {data}) => store.write(path, data, {current: theirs?.current ?? 0}), done: () => go(page)}),
+      load: () => latest(store, path), save: (_, theirs, {data}) => save(store, path, data, theirs), done: () => go(page)}),
   ];
 }
 

@@ -2,15 +2,13 @@
 // The fields of a secret, to be written one by one or as JSON.
 import {h} from "../../base/dom.js";
 import {icon} from "../../base/icons.js";
+import {withLineEnds} from "../../base/inputs.js";
 import {keepsNumbers, parse} from "../../base/json.js";
+import {counted, notice} from "../../base/parts.js";
+import {parseDotenv} from "./dotenv.js";
 
-/** A textarea makes \n of every line end: what had others gets them back. */
-function withLineEnds(text, before) {
-  if (text === before.replace(/\r\n?/g, "\n")) return before;
-  return /\r\n/.test(before) && !/[^\r]\n/.test(before) ? text.replaceAll("\n", "\r\n") : text;
-}
-
-const isFlat = data => Object.values(data).every(value => typeof value === "string");
+/** Whether rows can hold it: the input of a key drops line breaks. */
+const isFlat = data => Object.entries(data).every(([name, value]) => typeof value === "string" && /^[^\r\n]+$/.test(name));
 
 const hasNumber = value => typeof value === "number" || (typeof value === "object" && Object.values(value ?? {}).some(hasNumber));
 
@@ -23,6 +21,36 @@ function row(name, value) {
   return Object.assign(element, {read: () => [key.value, withLineEnds(text.value, value)]});
 }
 
+/** Adds the fields of a .env file to the rows, in the place of those with the same keys. Returns what to tell the user. */
+function importInto(rows, text) {
+  try {
+    const fields = new Map(parseDotenv(text)), before = [...rows.children];
+    const replaced = before.filter(one => fields.has(one.read()[0]));
+    for (const one of [...replaced, ...before.filter(other => other.read().join("") === "")]) one.remove();
+    for (const [name, value] of fields) rows.append(row(name, value));
+    return notice("", h("p", null, `Imported ${counted(fields.size, "field")}.`, replaced.length > 0 && ` This replaces ${replaced.map(one => one.read()[0]).join(", ")}.`));
+  } catch (error) {
+    return notice("bad", h("p", null, `This cannot be imported as a .env file. ${error.message}`));
+  }
+}
+
+/** Keys are not masked, neither here nor in the audit log. So a .env file that is pasted or dropped into one is imported. */
+function importer(rows) {
+  const said = h("div", {className: "said"}), take = text => said.replaceChildren(importInto(rows, text));
+  const intercept = event => {
+    const text = (event.clipboardData ?? event.dataTransfer).getData("text/plain");
+    if (event.target.tagName !== "INPUT" || !/[=\r\n]/.test(text.trim())) return;
+    event.preventDefault();
+    take(text);
+  };
+  const file = h("input", {type: "file", hidden: true, ariaLabel: ".env file", async onchange() {
+    if (file.files[0]) take(await file.files[0].text());
+    file.value = "";
+  }});
+  Object.assign(rows, {onpaste: intercept, ondrop: intercept});
+  return [h("button", {type: "button", className: "quiet", onclick: () => file.click()}, "Import a .env file"), file, said];
+}
+
 function asFields(data) {
   const rows = h("div", {className: "pairs"});
   const add = (name = "", value = "") => rows.append(row(name, value));
@@ -32,11 +60,13 @@ function asFields(data) {
     add();
     rows.lastChild.querySelector("input").focus();
   }}, icon("plus"), "Add a field");
-  return {element: h("div", null, rows, more), read() {
+  return {element: h("div", null, rows, h("div", {className: "actions"}, more, importer(rows))), read() {
     const given = [...rows.children].map(one => one.read()).filter(([name, value]) => name !== "" || value !== "");
     const names = given.map(([name]) => name);
     const twice = names.find((name, n) => names.indexOf(name) !== n);
     if (names.includes("")) throw new Error("One of the values has no key.");
+    if (given.some(([name, value]) => /=./.test(name) && value === "" && !Object.hasOwn(data, name)))
+      throw new Error('A key looks like NAME=value. Keys are not secret: put the value under "Value".');
     if (twice !== undefined) throw new Error(`The key "${twice}" appears twice.`);
     return Object.fromEntries(given);
   }};
@@ -66,7 +96,7 @@ export function editor(data) {
     said.textContent = "";
     try {
       const given = now.read();
-      if (!json.checked && !isFlat(given)) throw new Error("Some values are not strings, so they can only be edited as JSON.");
+      if (!json.checked && !isFlat(given)) throw new Error("Some values are not strings, or some keys are not one line, so they can only be edited as JSON.");
       now = json.checked ? asJson(given) : asFields(given);
       place.replaceChildren(now.element);
     } catch (error) {

@@ -5,6 +5,7 @@ import {finder} from "../../base/finder.js";
 import {icon} from "../../base/icons.js";
 import {listView, longList} from "../../base/list.js";
 import {action, empty, head, panel} from "../../base/parts.js";
+import {folderDeletion} from "./delete.js";
 
 /** "secret/a/b" → links to all folders above it, and its own name. */
 export function trail(mount, path) {
@@ -28,7 +29,7 @@ export async function folderPage(store, path) {
   return [
     head(title, {trail: above, actions: [
       path === "" && place !== "cubbyhole/" && action("Settings", link("mount", place), {image: "sliders", needs: `read sys/mounts/${place}tune`}),
-      path !== "" && listed.names.length > 0 && moving(store, path),
+      path !== "" && listed.names.length > 0 && [moving(store, path), folderDeletion(store, path)],
       action("New secret", link("kv", place, {new: 1}), {kind: "main", image: "plus", needs: `create ${store.writable(path)}*`})]}),
     listView(listed, view, empty("There are no secrets here yet.")),
     listed.refused && openByName(place),

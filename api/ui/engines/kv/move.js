@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Moving a secret or a folder. The server moves each secret whole, with its versions, and never overwrites one.
-import {each, Refused, write} from "../../base/api.js";
+import {Refused, write} from "../../base/api.js";
 import {go, h, link} from "../../base/dom.js";
 import {secretsBelow} from "../../base/finder.js";
 import {form} from "../../base/form.js";
@@ -9,6 +9,7 @@ import {longTable} from "../../base/list.js";
 import {announce} from "../../base/messages.js";
 import {counted, head, notice, sure} from "../../base/parts.js";
 import {trail} from "./folder.js";
+import {failuresOf} from "./store.js";
 
 const ABOUT = "Applications and policies that use the old path have to be changed.";
 
@@ -26,18 +27,6 @@ async function moveSecret(from, typed) {
   go(link("kv", to));
 }
 
-/** [[path, why]] of those that stay. Anything but a refusal of one secret stops the rest. */
-async function moveEach(paths, from, to, progress) {
-  let stop = null;
-  const staying = await each(paths, async path => {
-    const error = stop ?? await move(path, to + path.slice(from.length)).then(() => null, failure => failure);
-    if (error && ![400, 403, 404].includes(error.status)) stop = error;
-    progress.value++;
-    return error && [path, error.message];
-  });
-  return staying.filter(Boolean);
-}
-
 async function moveFolder(store, folder, typed, progress) {
   const from = store.mount + folder, to = typed.replace(/\/?$/, "/"), told = {hidden: 0};
   if (to.startsWith(from)) throw new Error("A folder cannot be moved into itself.");
@@ -46,7 +35,7 @@ async function moveFolder(store, folder, typed, progress) {
   if (paths.length === 0) throw new Error(`There is nothing to move in ${from}.${unseen}`);
   await sure(`Move ${counted(paths.length, "secret")} from ${from} to ${to}?`, {about: ABOUT + unseen, verb: "Move"});
   Object.assign(progress, {max: paths.length, value: 0, hidden: false});
-  const staying = await moveEach(paths, from, to, progress);
+  const staying = await failuresOf(paths, path => move(path, to + path.slice(from.length)).finally(() => progress.value++));
   const summary = `Moved ${(paths.length - staying.length).toLocaleString("en")} of ${counted(paths.length, "secret")} from ${from}.${unseen}`;
   progress.hidden = true;
   if (staying.length > 0) return [notice("warn", h("p", null, `${summary} Moving again tries the rest.`)), longTable(["Secret", "Why it was not moved"], staying, row => row)];

@@ -87,3 +87,14 @@ export async function storeOf(place) {
   const {data} = await mountOf(place);
   return storeAt(data.path, data);
 }
+
+/** Does the work for each secret, and returns [[path, why]] of those that failed. Anything but a refusal of one secret stops the rest. */
+export async function failuresOf(paths, work) {
+  let stop = null;
+  const failures = await each(paths, async path => {
+    const error = stop ?? await work(path).then(() => null, failure => failure);
+    if (error && ![400, 403, 404].includes(error.status)) stop = error;
+    return error && [path, error.message];
+  });
+  return failures.filter(Boolean);
+}

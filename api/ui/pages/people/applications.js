@@ -15,8 +15,9 @@ function row({name, path, type}, shown) {
     shown.replaceChildren(panel(`Credentials for ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id})));
     shown.scrollIntoView({block: "nearest"});
   };
+  const settings = type === "approle" ? link("people", `application/${path}${name}`) : link("paths", `auth/${path}`, {at: `/${directory}/{${parameter}}`, [parameter]: name});
   return [name, path, h("div", {className: "actions"},
-    action("Settings", link("paths", `auth/${path}`, {at: `/${directory}/{${parameter}}`, [parameter]: name}), {kind: "quiet", needs: `read ${at}`}),
+    action("Settings", settings, {kind: "quiet", needs: `read ${at}`}),
     type === "approle" && button("New credentials", issue, {kind: "main", ariaLabel: `New credentials for ${name}`, needs: `update ${at}/secret-id`}))];
 }
 
@@ -27,7 +28,8 @@ const none = async () => (await may("list auth/*") ? empty("No login method that
 export async function applicationsPage() {
   const shown = h("section", {role: "status"});
   const {found: roles, refused} = await namesAt(Object.keys(ROLES), type => ROLES[type][0]);
-  if (roles.length === 0) return {content: refused ? problem(refused) : await none()};
-  return {content: [shown, filtered("Find a role", roles, hits => longTable(["Role", "Login method", ""], hits, role => row(role, shown)), {text: ({name, path}) => `${name} ${path}`}),
+  const actions = action("New application", link("people", "application/"), {kind: "main", image: "plus", needs: "write sys/policies/acl/*"});
+  if (roles.length === 0) return {actions, content: refused ? problem(refused) : await none()};
+  return {actions, content: [shown, filtered("Find a role", roles, hits => longTable(["Role", "Login method", ""], hits, role => row(role, shown)), {text: ({name, path}) => `${name} ${path}`}),
     incomplete("Some roles may be missing", refused)]};
 }

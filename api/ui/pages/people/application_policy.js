@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// The policy that lets an application read its secrets. Its comments name them as "coffer run" takes them, so it is the only record.
+import {attempt, dataAt, mounts, names} from "../../base/api.js";
+import {sure} from "../../base/parts.js";
+import {storeAt} from "../../engines/kv/store.js";
+
+const PATTERN = /[*+\p{Cc}]|[{$]\{/u; // in a policy, these would match other paths too
+const CREDENTIALS = /^(creds|sts|static-creds?)\/[^/*]+$/;
+
+/** {path, mount, key, isFolder, store}; only kv has a store. "folder/" is taken as "folder/*". */
+function locate(typed, engines) {
+  const path = typed.replace(/^\/+/, "").replace(/\/$/, "/*"), isFolder = path.endsWith("/*");
+  const mount = Object.keys(engines).find(one => path.startsWith(one));
+  if (!mount) throw new Error(`${typed} is in no secrets engine that you may see.`);
+  if (PATTERN.test(isFolder ? path.slice(0, -1) : path)) throw new Error(`${typed} is a pattern. Name a secret, or a folder with a slash at its end.`);
+  const key = path.slice(mount.length), store = engines[mount].type === "kv" && storeAt(mount, engines[mount]);
+  if (!store && !CREDENTIALS.test(key)) throw new Error(`${typed} is neither a key/value secret nor the credentials of a role, such as database/creds/reader.`);
+  return {path, mount, key, isFolder, store};
+}
+
+const rule = (path, ...capabilities) => `path ${JSON.stringify(path)} {\n  capabilities = ${JSON.stringify(capabilities)}\n}\n`;
+
+function rulesFor({path, key, isFolder, store}) {
+  if (!store.hasVersions) return isFolder ? rule(path, "read", "list") : rule(path, "read");
+  return rule(store.writable(key), "read") + (isFolder ? rule(store.above(key), "list") : "");
+}
+
+const textFor = secrets => ["# Written by the application's form in the web UI.\n", ...secrets.map(secret => `# secret: ${secret.path}\n${rulesFor(secret)}`)].join("\n");
+
+async function locateAll(paths) {
+  const {secret: engines} = await mounts();
+  return paths.map(path => locate(path, engines));
+}
+
+/** Reads no credentials, which would create them. What the token may not see counts as present. */
+async function isMissing({mount, key, isFolder, store}) {
+  if (isFolder) return (await attempt(names(store.above(key.slice(0, -1))))).value?.length === 0;
+  return (await attempt(dataAt(store ? store.above(key) : mount + key.replace(/^sts/, "creds").replace("cred", "role")))).value === null;
+}
+
+/** The policy for these paths. Asks about those that do not exist. */
+export async function policyFor(paths) {
+  const secrets = await locateAll(paths), absent = await Promise.all(secrets.map(isMissing));
+  const missing = secrets.filter((_, n) => absent[n]).map(({path}) => path);
+  if (missing.length > 0)
+    await sure(`There is nothing at ${missing.join(", ")} yet. Save anyway?`, {verb: "Save anyway",
+      about: 'The application cannot start until there is. Write paths without "data/", and folders with a slash at the end.'});
+  return textFor(secrets);
+}
+
+/** The paths that a policy was made for; null if it was written or changed by hand, so that the form never drops a rule. */
+export async function secretsOf(policy) {
+  const paths = [...policy.matchAll(/^# secret: (.*)$/gm)].map(([, path]) => path);
+  return await locateAll(paths).then(textFor, () => null) === policy ? paths : null;
+}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""From "New application" to a running program: in a namespace, behind a load balancer, and without a root token."""
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from lib import settings
+from lib.browser import Browser
+from lib.databases import PASSWORD, PostgreSQL
+from lib.fixtures import _Nodes
+from lib.pages import rules, visit
+from lib.process import wait_for
+from lib.production import NAMESPACE, Production
+from lib.running import client_env
+
+pytestmark = pytest.mark.coffer_only
+
+ODD = "it's \"é\" $(id), #1 50%?"
+
+
+@pytest.fixture(scope="module")
+def team(shared_nodes: _Nodes, site_database: PostgreSQL) -> Production:
+    made = shared_nodes.production(config_extra="ui = true\n")
+    for path, kind in {"secret": "kv-v2", "flat": "kv", "db": "database"}.items():
+        made.admin.write(f"sys/mounts/{path}", type=kind).ok()
+    for key, name in {"shop/web": "WEB", "common/deep/mail": "MAIL", ODD: "ODD", "shop/other": "OTHER"}.items():
+        assert made.cluster.nodes[0].cli("kv", "put", f"-namespace={NAMESPACE}", f"secret/{key}", f"{name}=yes", token=made.admin.token).returncode == 0
+    made.admin.write("flat/old/one", FLAT="yes").ok()
+    made.admin.write("db/config/shop", plugin_name=PostgreSQL.plugin, connection_url=site_database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
+    made.admin.write("db/roles/reader", db_name="shop", creation_statements=PostgreSQL.creation).ok()
+    return made
+
+
+@pytest.fixture
+def admin(team: Production, browser: Browser) -> Browser:
+    browser.open(f"{team.address}/ui/?namespace={NAMESPACE}")
+    browser.driver.execute_script("sessionStorage.setItem('token', arguments[0])", team.admin.token)
+    visit(browser, "#/people/applications")
+    assert "New application" in browser.text()
+    browser.press("New application")
+    return browser
+
+
+def run_line(team: Production, line: str, home: Path) -> subprocess.CompletedProcess[str]:
+    env = client_env(team.cluster.nodes[0], home, None)
+    del env["VAULT_ADDR"]
+    script = f'coffer() {{ "{settings.coffer_bin()}" "$@"; }}\n{line}'
+    return subprocess.run(["sh", "-c", script], cwd=home, env=env, capture_output=True, text=True, check=False)
+
+
+def test_the_command_of_a_new_application_gives_it_exactly_its_secrets(team: Production, admin: Browser, site_database: PostgreSQL, tmp_path: Path) -> None:
+    admin.driver.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(tmp_path)})
+    admin.fill(name="Shop", secrets=f"secret/shop/web\nsecret/common/\nsecret/{ODD}\nflat/old/*\ndb/creds/reader")
+    admin.press("Create")
+    admin.press("New secret ID")
+    admin.press("Download shop.secret-id")
+    wait_for("the secret ID is saved", lambda: any(file.stat().st_size for file in tmp_path.glob("shop.secret-id")))
+    program, line = tmp_path / "your-program", admin.driver.find_element("css selector", "pre").text
+    program.write_text(f'#!/bin/sh\necho "$WEB,$MAIL,$ODD,$FLAT,$OTHER"\n[ -z "$PGUSER" ] || psql -At -h 127.0.0.1 -p {site_database.port} -c "SELECT 7" postgres\n')
+    program.chmod(0o700)
+    done = run_line(team, line, tmp_path)
+    assert (done.returncode, done.stdout, done.stderr) == (0, "yes,yes,yes,yes,\n7\n", "")
+    assert "permission denied" in run_line(team, line.replace("shop/web", "shop/other"), tmp_path).stderr
+
+    admin.press("Save")
+    admin.sees("Nothing has changed.")
+    admin.fill(secrets="secret/shop/other")
+    admin.press("Save")
+    admin.sees("-secret=secret/shop/other")
+    assert run_line(team, admin.driver.find_element("css selector", "pre").text, tmp_path).stdout == ",,,,yes\n"
+    assert "permission denied" in run_line(team, line, tmp_path).stderr
+
+    admin.press("Delete")
+    admin.confirm("Delete", "approle-shop is deleted too")
+    admin.sees("was deleted")
+    assert [team.admin.read(path).status for path in ("auth/approle/role/shop", "sys/policies/acl/approle-shop")] == [404, 404]
+
+
+def test_a_mistake_in_the_form_creates_and_overwrites_nothing(team: Production, admin: Browser) -> None:
+    theirs = rules({"a": "deny"})
+    team.admin.write("sys/policies/acl/approle-taken", policy=theirs).ok()
+    for secrets, says in {"secret/+/web": "is a pattern", "nowhere/a": "in no secrets engine", "db/config/shop": "is neither", "secret/shop/web": "approle-taken already exists"}.items():
+        admin.fill(name="taken", secrets=secrets)
+        admin.press("Create")
+        admin.sees(says)
+    admin.fill(secrets="secret/data/shop/web\ndb/creds/typo")
+    admin.press("Create")
+    admin.confirm("Cancel", "nothing at secret/data/shop/web, db/creds/typo")
+    admin.press("Cancel")
+    assert team.admin.read("auth/approle/role/taken").status == 404 and team.admin.read("sys/policies/acl/approle-taken").data["policy"] == theirs
+
+
+def test_a_policy_that_was_changed_by_hand_is_no_longer_written_by_the_form(team: Production, admin: Browser) -> None:
+    path = "sys/policies/acl/approle-mail"
+    admin.fill(name="mail", secrets="secret/common/")
+    admin.press("Create")
+    admin.sees("Run it")
+    team.admin.write(path, policy=team.admin.read(path).data["policy"] + rules({"secret/data/common/private": "deny"})).ok()
+    visit(admin, "#/people/application/approle/mail")
+    assert "approle-mail" in admin.text() and "Secrets that it needs" not in admin.text()

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A form changes only what was edited, also where values have several lines and odd characters."""
+import re
+from collections.abc import Iterator
+from typing import Any
+from urllib.parse import urlencode
+
+import pytest
+from server.core.settings_cases import CASES, Case, World
+from server.core.test_settings import fields_of
+
+from lib import settings
+from lib.browser import Browser
+from lib.databases import PASSWORD, PostgreSQL
+from lib.node import Node
+from lib.pages import visit
+
+pytestmark = pytest.mark.coffer_only
+
+ODD = " it's \"é\" 😀 <b>&amp; \\n,\t$x\r\n\n  second line \n"
+FREE_TEXT = re.compile(r"description|_statements|metadata$|^bound_(claims|subject|audiences)$|_claim$|display_name|iam_(tags|groups)|^allowed_(users|roles)$|^ou$|policies$")
+MEASURED = ("used_bytes", "counter")  # of quotas: they change by themselves
+
+# The routes with settings, which test_settings.py keeps complete, and those that a write replaces.
+KINDS = CASES | {
+    "pki/roles/{name}": lambda _: Case({"allowed_domains": ["a.test", "b.test"]}),
+    "auth/ldap/users/{name}": lambda _: Case({"groups": "a,b"}),
+    "auth/oidc/role/{name}": lambda _: Case({"user_claim": "sub", "allowed_redirect_uris": ["http://localhost:8250/a?b=c,d"]}),
+    "sys/policies/acl/{name}": lambda _: Case({"policy": '# "é" <b>\r\n\r\npath "a\\\\b" {\n\tcapabilities = ["read"] }  \n', "ttl": "8h"}),
+    "totp/keys/{name}": lambda _: Case({"key": "JBSWY3DPEHPK3PXP", "issuer": ODD}),
+}
+
+# Each guided form, by the function that makes it: the route of its record, and its page.
+GUIDED = {
+    "engines/aws/setup:accountPage": ("aws/config/root", "aws/aws/?account=1"),
+    "engines/aws/setup:rolePage": ("aws/roles/{name}", "aws/aws/?role={name}"),
+    "engines/database/setup:connectionPage": ("database/config/{name}", "database/database/?connection={name}"),
+    "engines/database/setup:rolePage": ("database/roles/{name}", "database/database/?role={name}"),
+    "engines/ssh/role:rolePage": ("ssh/roles/{role}", "ssh/ssh/?role={role}"),
+    "pages/mount:settings": ("sys/mounts/{path}/tune", "mount/{path}/"),
+    "pages/oidc:providerForm": ("auth/jwt/config", "oidc/auth/jwt/"),
+    "pages/oidc:rolePage": ("auth/oidc/role/{name}", "oidc/auth/oidc/?role={name}"),
+    "pages/people/application:editPage": ("auth/approle/role/{role_name}", "people/application/approle/{role_name}"),
+    "pages/people/groups:groupPage": ("identity/group/id/{id}", "people/group/{id}"),
+    "pages/people/person:policiesPanel": ("auth/userpass/users/{username}", "people/user/userpass/{username}"),
+    "pages/policies:editPage": ("sys/policies/acl/{name}", "policies/{name}"),
+    "pages/snapshots/schedule:schedulePage": ("sys/storage/raft/snapshot-auto/config/{name}", "snapshots/{name}"),
+}
+
+
+@pytest.fixture(scope="module")
+def world(site: Node, tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Iterator[World]:
+    made = World(site, tmp_path_factory.mktemp("unchanged"), lambda: request.getfixturevalue("_moto"))
+    yield made
+    made.close()
+
+
+@pytest.fixture(scope="module")
+def described(world: World) -> dict[str, Any]:
+    return world.root.read("sys/internal/specs/openapi").ok(200).json["paths"]
+
+
+def test_every_form_that_edits_is_tried() -> None:
+    ui = settings.TOP / "api/ui"
+    files = [str(file.relative_to(ui).with_suffix("")) for file in ui.rglob("*.js") for _ in re.findall(r"editForm\(\{", file.read_text())]
+    assert sorted(files) == sorted([maker.split(":")[0] for maker in GUIDED] + ["base/form", "engines/kv/edit", "pages/paths/operation"])
+
+
+def stored(world: World, path: str) -> dict[str, Any]:
+    return {name: value for name, value in world.root.read(path).ok(200).data.items() if name not in MEASURED}
+
+
+def pages_of(route: str, path: str) -> list[str]:
+    """The generated form, and the guided one if there is one."""
+    (_, at), (mount, rest) = (re.fullmatch(r"((?:auth/)?[^/]+)(/.*)", one).groups() for one in (route, path))
+    names = re.fullmatch(re.sub(r"\{(\w+)\}", r"(?P<\1>.+)", at), rest).groupdict()
+    return [f"paths/{mount}/?{urlencode({'at': at, **names})}", *(page.format(**names) for of, page in GUIDED.values() if of == route)]
+
+
+@pytest.mark.parametrize("route", KINDS)
+def test_a_record_that_is_saved_unchanged_stays_the_same(world: World, described: dict[str, Any], inside: Browser, route: str) -> None:
+    case = KINDS[route](world)
+    path = case.path or re.sub(r"\{\w+\}", "walk", route)
+    world.root.request("POST", path, body=case.create).ok()
+    for name, schema in fields_of(described[f"/{route}"]).items():
+        if FREE_TEXT.search(name):  # some of them refuse it
+            world.root.request("POST", path, body={name: {"array": [ODD, "b"], "object": {"a b": ODD}}.get(schema.get("type"), ODD)})
+    before = stored(world, case.read_at or path)
+    for page in pages_of(route, path):
+        visit(inside, f"#/{page}")
+        inside.driver.execute_script("document.querySelector('[data-draft=Save] .main, [data-draft=post] .main').click()")
+        inside.settles()
+        assert inside.errors_of_buttons() == [] and stored(world, case.read_at or path) == before
+        assert case.read_at or "Nothing has changed." in inside.driver.page_source
+    case.undo()
+
+
+@pytest.mark.parametrize("data", [{"text": ODD, " a=b ": "", "__proto__": "\r"}, {ODD: "a", "": "b"}, {"tree": {"list": [ODD, None, 2**70]}}], ids=["rows", "keys", "json"])
+def test_a_secret_that_is_saved_unchanged_gets_no_new_version(site: Node, inside: Browser, unique: str, data: dict[str, Any]) -> None:
+    site.root.write(f"secret/data/{unique}", data=data).ok()
+    visit(inside, f"#/kv/secret/{unique}?edit=1")
+    inside.press("Save")
+    inside.waits()
+    stored = site.root.read(f"secret/data/{unique}").data
+    assert (stored["data"], stored["metadata"]["version"], inside.errors_of_buttons()) == (data, 1, [])
+
+
+@pytest.mark.parametrize("form", ["guided", "generated"])
+def test_a_database_role_works_after_one_digit_of_its_sql_was_edited(site: Node, inside: Browser, site_database: PostgreSQL, form: str) -> None:
+    sql = ["CREATE ROLE \"{{name}}\" LOGIN\r\n  PASSWORD '{{password}}'\r\n  CONNECTION LIMIT 5", 'GRANT SELECT, INSERT\n\n  ON orders TO "{{name}}"']
+    site.root.write(f"sys/mounts/{form}", type="database").ok()
+    site.root.write(f"{form}/config/shop", plugin_name=PostgreSQL.plugin, connection_url=site_database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
+    site.root.write(f"{form}/roles/reader", db_name="shop", creation_statements=sql).ok()
+    visit(inside, f"#/database/{form}/")
+    inside.press("Settings of reader")
+    if form == "generated":
+        visit(inside, f"#/paths/{form}/?at=/roles/{{name}}&name=reader")
+    inside.fill(default_ttl="1h")
+    inside.fill(creation_statements=inside.driver.find_element("name", "creation_statements").get_attribute("value").replace("5", "6"))
+    inside.driver.find_element("css selector", "form .main").click()
+    inside.sees("Saved.")
+    user = site.root.read(f"{form}/creds/reader").ok(200).data
+    assert site_database.may(user["username"], user["password"], "SELECT * FROM orders")
+    assert site.root.read(f"{form}/roles/reader").data["creation_statements"] == [sql[0].replace("5", "6"), sql[1]]
+    site.root.delete(f"sys/mounts/{form}").ok()
+
+
+@pytest.mark.usefixtures("world")
+def test_a_generated_form_has_each_setting_under_one_name(inside: Browser) -> None:
+    visit(inside, "#/paths/auth/approle/?at=/role/{role_name}")
+    assert [len(inside.driver.find_elements("name", name)) for name in ("token_policies", "policies")] == [1, 0]
