@@ -110,10 +110,10 @@ def test_values_that_are_no_texts_are_edited_as_json(site, inside):
     inside.fill_labelled("JSON", "!", number=1)
     inside.press("Save")
     inside.sees("This is not valid JSON")
-    inside.fill_labelled("JSON", "\b", number=1)
+    inside.fill_labelled("JSON", "\b" * 7 + "4}}", number=1)
     inside.press("Save")
     inside.sees("Version 2")
-    assert site.root.read("secret/data/nested").ok(200).data["data"] == {"limits": {"cpu": 2}}
+    assert site.root.read("secret/data/nested").ok(200).data["data"] == {"limits": {"cpu": 24}}
 
 
 def test_two_versions_are_compared_line_by_line(site, inside):

@@ -254,7 +254,7 @@ ACCESS = {
     "give an application a secret ID": Job(
         made_in="pages/people/application:secretIdView", given=[put(APPLICATION)], rights={APPLICATION: "read", f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"},
         page="people/application/approle/$name", steps=[press("New secret ID")], says="Download $name.secret-id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={},
-        colleague=[delete(APPLICATION)], warns="It may have been deleted", cleanup=[delete(APPLICATION)]),
+        colleague=[delete(APPLICATION)], warns="does not exist", cleanup=[delete(APPLICATION)]),
     "give an application new credentials": Job(
         made_in="pages/people/applications:row", given=[put(APPLICATION)], rights={f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"}, page="people/applications",
         steps=[press("New credentials for $name")], says="secret_id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={}, colleague=[delete(APPLICATION)],
