@@ -2,6 +2,7 @@
 """Thousands of clients at three nodes with an audit device and forwarding, beside OpenBao. Run it with `run.sh fleet`."""
 import argparse
 import contextlib
+import os
 import pathlib
 import resource
 import statistics
@@ -209,6 +210,7 @@ def main() -> None:
     sizes = {row: max(1, round(size * options.size)) for row, (size, _) in ROWS.items() if row.__name__ in chosen}
     resource.setrlimit(resource.RLIMIT_NOFILE, (FILES_MAX, FILES_MAX))
     build()
+    os.environ["OPENSSL_CONF"] = os.devnull  # a system may prefer slow curves, which OpenBao would not follow
     with tempfile.TemporaryDirectory() as folder:
         authority = Authority(pathlib.Path(folder))
         with contextlib.closing((RealApi if options.kubernetes else StandIn)(pathlib.Path(folder), authority)) as api:
