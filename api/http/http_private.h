@@ -62,7 +62,8 @@ struct reply_stream;
 struct message {
     h2o_multithread_message_t link;
     void (*run)(struct message *message);
-    struct call *call; /* that it is about: done when it is its client's turn; NULL: at once */
+    struct call *call;    /* that it is about: done when it is its client's turn; NULL: at once */
+    bool is_continuation; /* of a request that has already started */
     struct turn turn;
 };
 
@@ -175,11 +176,12 @@ struct worker {
     int64_t large_ms;      /* steady clock: of the last large request or answer; 0: none since memory was given back */
     size_t n_calls;        /* WebSockets count as calls */
     size_t n_websockets;
-    struct turns turns;                /* messages that wait */
-    int64_t busy_since_us;             /* when the first message came since h2o has looked for more; 0: none has */
-    uint64_t known[HTTP_KNOWN_TOKENS]; /* that were good lately, each in its place */
-    atomic_int n_senders;              /* threads that are just sending a message: as long, the queue must stay */
-    atomic_int n_posted;               /* calls of loop_post() that have not run yet */
+    struct turns arrivals, continuations; /* messages that wait */
+    unsigned n_continued;                 /* since an arrival had its turn */
+    int64_t busy_since_us;                /* when the first message came since h2o has looked for more; 0: none has */
+    uint64_t known[HTTP_KNOWN_TOKENS];    /* that were good lately, each in its place */
+    atomic_int n_senders;                 /* threads that are just sending a message: as long, the queue must stay */
+    atomic_int n_posted;                  /* calls of loop_post() that have not run yet */
     LIST_HEAD(, loop_task) tasks;
     int64_t swept_ms;
     bool is_stopping; /* has begun to stop */

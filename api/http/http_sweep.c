@@ -34,6 +34,7 @@ struct sweep {
     size_t held;                        /* bytes of requests, all together */
     struct victim victims[VICTIMS_MAX]; /* the largest that are still being read */
     size_t n_victims;
+    bool has_streams;
 };
 
 static enum conn_phase phase_of(const struct conn *conn, const h2o_req_t *req)
@@ -137,6 +138,7 @@ static int visit(h2o_req_t *req, void *arg)
         conn->phase_request = conn->requests;
         conn->phase_since_ms = sweep->now_ms;
     }
+    sweep->has_streams |= conn->quiet != NULL;
     bool is_late = sweep->now_ms - conn->phase_since_ms >= limit_of(sweep->worker, conn);
     if (sweep->worker->is_stopping)
         req->http1_is_persistent = 0;
@@ -196,12 +198,13 @@ void worker_sweep(struct worker *worker, int64_t now_ms)
     worker->swept_ms = now_ms;
     lingers_sweep(worker, now_ms);
     sweep_newcomers(worker, now_ms);
-    streams_sweep(worker);
     websockets_sweep(worker, now_ms);
     (void)worker->server->conf.http1.callbacks.foreach_request(&worker->ctx, visit, &sweep);
     for (size_t i = 0; i < sweep.n_victims && sweep.held > held_max; i++) {
         sweep.held -= sweep.victims[i].held;
         conn_kill(sweep.victims[i].conn);
     }
+    if (sweep.has_streams)
+        streams_sweep(worker);
     give_back(worker, now_ms);
 }

@@ -5,13 +5,17 @@
  * h2o reads from every connection that has sent something before it looks for more. Were all of that answered at once,
  * a client would wait behind each request of one who has hundreds of connections. So that is done for a moment only;
  * the others wait in line, from which each client is served in turn, and in between h2o looks who else has come.
+ *
+ * Requests that have started go before new ones. Otherwise all requests of a burst would be half done at the same time,
+ * each with its memory and its snapshot.
  */
 #include <string.h>
 
 #include "api/http/http_private.h"
 #include "base/clock.h"
 
-#define SLICE_US 100 /* until h2o looks again: some short requests */
+#define SLICE_US                  100 /* until h2o looks again: some short requests */
+#define CONTINUATIONS_PER_ARRIVAL 8   /* more than the waits of one request: audit, handler, commit, audit */
 
 uint64_t turns_token_of(const struct http_call *call)
 {
@@ -49,26 +53,39 @@ void worker_know(struct worker *worker, const struct call *call)
         worker->known[call->token % HTTP_KNOWN_TOKENS] = call->known;
 }
 
+static bool has_waiting(const struct worker *worker)
+{
+    return worker->arrivals.n + worker->continuations.n > 0;
+}
+
+static struct turn *next_turn(struct worker *worker)
+{
+    bool is_arrival_due = worker->arrivals.n > 0 && worker->n_continued >= CONTINUATIONS_PER_ARRIVAL;
+    bool continues = worker->continuations.n > 0 && !is_arrival_due;
+    worker->n_continued = continues ? worker->n_continued + 1 : 0;
+    return turns_take(continues ? &worker->continuations : &worker->arrivals);
+}
+
 void worker_do(struct worker *worker, struct message *message, uint64_t client)
 {
     int64_t now_us = clock_steady_us();
     if (worker->busy_since_us == 0)
         worker->busy_since_us = now_us;
-    if (worker->turns.n == 0 && now_us - worker->busy_since_us < SLICE_US) {
+    if (!has_waiting(worker) && now_us - worker->busy_since_us < SLICE_US) {
         message->run(message);
     } else {
-        turns_add(&worker->turns, client, &message->turn);
+        turns_add(message->is_continuation ? &worker->continuations : &worker->arrivals, client, &message->turn);
     }
 }
 
 bool worker_take_turns(struct worker *worker)
 {
     struct turn *turn;
-    int64_t until_us = worker->turns.n > 0 ? clock_steady_us() + SLICE_US : 0;
+    int64_t until_us = has_waiting(worker) ? clock_steady_us() + SLICE_US : 0;
     worker->busy_since_us = 0;
-    if (worker->turns.n == 0)
+    if (!has_waiting(worker))
         return false;
-    while ((turn = turns_take(&worker->turns)) != NULL) {
+    while ((turn = next_turn(worker)) != NULL) {
         struct message *message = H2O_STRUCT_FROM_MEMBER(struct message, turn, turn);
         message->run(message);
         if (clock_steady_us() >= until_us)

@@ -11,7 +11,7 @@
 
 #define ACCEPTS_AT_ONCE 4
 /* The least time between two sweeps: it bounds what comes in unseen, and what looking at all connections costs. */
-#define SWEEP_MS(n_conns) (20 + (int64_t)(n_conns) / 256)
+#define SWEEP_MS(n_conns) (20 + (int64_t)(n_conns) / 32)
 #define WAIT_MS           1000 /* the most time between them */
 #define STOP_WAIT_MS      20
 #define STOP_KILL_MS      500 /* after the deadline: for connections to notice that they were closed */
@@ -31,6 +31,7 @@ static void on_messages(h2o_multithread_receiver_t *receiver, h2o_linklist_t *me
     while (!h2o_linklist_is_empty(messages)) {
         struct message *message = H2O_STRUCT_FROM_MEMBER(struct message, link.link, messages->next);
         h2o_linklist_unlink(&message->link.link);
+        message->is_continuation = true;
         if (message->call != NULL)
             worker_do(worker, message, message->call->client);
         else
@@ -234,7 +235,8 @@ static void expect_leak(const void *object)
  */
 static void worker_begin(struct worker *worker)
 {
-    turns_init(&worker->turns);
+    turns_init(&worker->arrivals);
+    turns_init(&worker->continuations);
     h2o_linklist_init_anchor(&worker->conns);
     h2o_linklist_init_anchor(&worker->lingers);
     h2o_linklist_init_anchor(&worker->newcomers);

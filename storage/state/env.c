@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/failpoint.h"
 #include "base/file.h"
 #include "storage/barrier/crypto.h"
 #include "storage/lmdb/guard.h"
@@ -23,9 +24,10 @@
 #define MAP_SIZE_MAX (UINT64_C(1) << 40)
 #endif
 
-#define READERS     4096
-#define PROBE_SIZE  (1u << 20)
-#define REST_US_MAX 200000
+#define READERS       4096
+#define READERS_TESTS 64
+#define PROBE_SIZE    (1u << 20)
+#define REST_US_MAX   200000
 
 static const char *const table_names[LMDB_TREES] = {ENV_TABLE_0, ENV_TABLE_1};
 
@@ -104,8 +106,10 @@ static int open_map(struct store_env *env)
 /* NOTLS: a read transaction belongs to a view, not to a thread. */
 static int open_with(const char *dir, unsigned flags, struct guard *guard, struct store_env **ret_env, struct err *err)
 {
-    static const struct lmdb_wish wish = {
-        .map_size = MAP_SIZE_MAX, .readers = READERS, .tables = 2, .flags = MDB_NOTLS | MDB_NOMETASYNC | MDB_NORDAHEAD};
+    const struct lmdb_wish wish = {.map_size = MAP_SIZE_MAX,
+                                   .readers = failpoint("store.few_readers") ? READERS_TESTS : READERS,
+                                   .tables = 2,
+                                   .flags = MDB_NOTLS | MDB_NOMETASYNC | MDB_NORDAHEAD};
     char path[STORE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/data.mdb", dir);
     struct store_env *env = must_have(calloc(1, sizeof *env));

@@ -368,3 +368,13 @@ def test_crowds_large_bodies_and_snapshots_pass_between_old_and_new_members(node
         client = standby.client(cluster.root_token)
         echo_large_values(client, 80)
         assert len(gzip.decompress(client.read("sys/storage/raft/snapshot").ok(200).raw)) > 4 << 20
+
+
+def test_more_writes_can_wait_for_the_log_than_the_store_has_snapshots(nodes: Any, connect: Connect) -> None:
+    node = nodes.cluster(1, env={"COFFER_FAILPOINTS": "store.few_readers=error,raft.before_apply=sleep:200"}).ready().wait_leader()
+    root = node.root
+    root.write("cubbyhole/first", x="1").ok(204)
+    clients = [connect(node).warm(root) for _ in range(300)]
+    for number, client in enumerate(clients):
+        client.ask("POST", f"cubbyhole/{number}", root, {"x": "1"})
+    assert {client.status() for client in clients} == {204}

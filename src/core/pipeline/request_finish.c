@@ -123,6 +123,7 @@ enum step_result step_commit(struct request *req)
         req->rc = rc;
         return NEXT;
     }
+    txn_release(req->txn); /* more requests may wait for the committer than the store has snapshots */
     (void)failpoint("request.before_commit");
     req->pipeline->is_committing = req->may_be_durable = true;
     req->pipeline->step++;

@@ -110,6 +110,7 @@ static void handle_blocking(void *arg)
 {
     struct request *req = arg;
     handle_on_pool(req);
+    txn_release(req->txn); /* it waits for its turn again */
     req->resume(req);
 }
 
