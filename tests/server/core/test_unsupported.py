@@ -13,8 +13,8 @@ pytestmark = pytest.mark.coffer_only
 # Paths, and the parameters that each of them refuses. A value after = is accepted.
 REFUSED = [
     ("auth/aws/role/a",
-     "inferred_entity_type bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn "
-     "bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id role_tag disallow_reauthentication"),
+     ("inferred_entity_type bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn "
+      "bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id role_tag disallow_reauthentication")),
     ("auth/cert/certs/a", "allowed_organizations"),
     ("auth/ldap/config", "rotation_url"),
     ("auth/token/create auth/token/create-orphan", "role_name"),
@@ -23,8 +23,8 @@ REFUSED = [
      "skip_static_role_import_rotation self_managed auth_type service_account_json use_private_ip use_psc"),
     ("database/static-roles/a", "self_managed_password"),
     ("kv/metadata/a kv/detailed-metadata/a", "exclude_deleted"),
-    ("pki/root/generate/a pki/root/rotate/a pki/intermediate/generate/a pki/keys/generate/internal ssh/config/ca "
-     "transit/keys/a transit/keys/a/rotate",
+    (("pki/root/generate/a pki/root/rotate/a pki/intermediate/generate/a pki/keys/generate/internal ssh/config/ca "
+      "transit/keys/a transit/keys/a/rotate"),
      "managed_key_name managed_key_id external_key_ref"),
     ("pki/roles/a", "serial_number_source=json-csr"),
     ("pki/issuer/a", "enable_time_checks"),
