@@ -33,6 +33,7 @@ from lib.node import Coffer
 
 CAP_MB, P99_MS = 500, 100
 AT_ONCE = 4
+NODE_IS_FULL = b"three quarters of this node's connections"  # comes before a tenant's limit if few files may be open
 
 
 def probe(pipe: multiprocessing.connection.Connection, address: str, ca_file: str, token: str) -> None:
@@ -73,6 +74,7 @@ class Sockets(threading.Thread):
     def __init__(self, node: Coffer) -> None:
         super().__init__(daemon=True)
         self.node, self.tls, self.poll = node, ssl.create_default_context(cafile=node.root.ca_file), select.epoll()
+        self.tls.set_ecdh_curve("prime256v1")  # a system may prefer a slow curve
         self.open: dict[int, ssl.SSLSocket] = {}
         self.ponged: dict[int, float] = {}
 
@@ -82,7 +84,11 @@ class Sockets(threading.Thread):
         one = self.tls.wrap_socket(plain, server_hostname=self.node.host)
         one.sendall(f"GET {target('kv*', query)} HTTP/1.1\r\nHost: bench\r\nX-Vault-Token: {client.token}\r\n"
                     f"X-Vault-Namespace: {client.namespace}\r\n{UPGRADE}\r\n".encode())
-        assert (answer := one.recv(4096)).startswith(b"HTTP/1.1 101"), answer
+        if not (answer := one.recv(4096)).startswith(b"HTTP/1.1 101"):
+            with one:
+                answer += one.recv(4096) if answer.endswith(b"\r\n\r\n") else b""
+            assert NODE_IS_FULL in answer, answer
+            return
         one.setblocking(False)
         self.open[one.fileno()] = one
         self.poll.register(one, select.EPOLLIN)
@@ -119,8 +125,11 @@ class Heavy:
 
     def large_policy(self) -> None:
         self.admin.write("sys/policies/acl/large", policy=SEES_ALL + many_rules(3000)).ok()
-        for number in range(self.options.sockets // 2):
-            self.sockets.add(client_with(self.admin, "large", **{f"own{number}": subscribe_rule(f"kv/data/app-{number}")}))
+        with ThreadPoolExecutor(AT_ONCE) as threads:
+            list(threads.map(self.subscribe_with_own_policy, range(self.options.sockets // 2)))
+
+    def subscribe_with_own_policy(self, number: int) -> None:
+        self.sockets.add(client_with(self.admin, "large", **{f"own{number}": subscribe_rule(f"kv/data/app-{number}")}))
 
     def expensive_events(self) -> None:
         filtered, typed = client_with(self.admin, all=SEES_ALL), client_with(self.admin, types=many_types("a", 5000))
@@ -162,7 +171,9 @@ def measure(node: Coffer, cap: Cap, options: argparse.Namespace) -> tuple[list[s
                       ("writes to sockets with slow filters and 5,000 event types", heavy.expensive_events),
                       ("searches an endless IAM account for orphans", heavy.orphans),
                       (f"moves {options.versions} versions of 700 KB", heavy.move)):
+        began = time.monotonic()
         act()
+        print(f"{name}: {time.monotonic() - began:.1f} s", file=sys.stderr)
         pipe.send(name)
         read_ms, event_ms = (statistics.quantiles(delays, n=100, method="inclusive")[98] for delays in pipe.recv())
         rows.append(f"| {name} | {len(heavy.sockets.open):,} | {cap.peak_mb:.0f} | {read_ms:.1f} | {event_ms:.1f} |")
