@@ -37,15 +37,26 @@ static int check_route(struct request *req, const struct plugin_instance *instan
     return req->reruns < REROUTES_MAX ? ERR_CONFLICT : fail(req, ERR_UNAVAILABLE, "the plugin is being restarted");
 }
 
-static int send_request(struct request *req, struct plugin_instance *instance, json_t **ret_reply)
+static int send_as(struct request *req, struct plugin_instance *instance, const char *operation, json_t **ret_reply)
 {
-    bool is_head = req->is_head && req->operation == OP_READ; /* a read may create a credential */
-    struct backend_call call = backend_client_call(req, is_head ? "header" : operation_name(req->operation));
+    struct backend_call call = backend_client_call(req, operation);
     int rc = backend_send(req, instance, &call, ret_reply);
     req->called_nothing = !call.was_sent;
     if (rc != OK && call.was_sent && req->mount->engine->kind == ENGINE_SECRET && req->operation != OP_HELP)
         secret_note_unanswered(req);
     return rc;
+}
+
+/* Few plugins implement HEAD. The others get a read, unless that would be a login. */
+static int send_request(struct request *req, struct plugin_instance *instance, json_t **ret_reply)
+{
+    if (req->is_head && req->operation == OP_READ) {
+        int rc = send_as(req, instance, "header", ret_reply);
+        if (rc != OK || has_flag(req, ROUTE_LOGIN) ||
+            json_int(json_map_at(*ret_reply, "error"), "type", ERROR_UNKNOWN) != ERROR_UNSUPPORTED_OPERATION)
+            return rc;
+    }
+    return send_as(req, instance, operation_name(req->operation), ret_reply);
 }
 
 static int forward(struct request *req, struct plugin_instance *instance)

@@ -83,6 +83,8 @@ static int lease(struct request *req, json_t *stored)
                                       .renewable = json_flag(given, "renewable", false)};
     if (req->token == NULL || req->mount->engine->kind != ENGINE_SECRET)
         return fail(req, ERR_UPSTREAM, "the plugin created a lease on a path that cannot have one");
+    if (req->is_head)
+        return fail(req, ERR_UNSUPPORTED, "the response to HEAD cannot carry a credential");
     (void)failpoint("plugin.before_lease");
     return lease_record(req, &terms, json_incref(stored));
 }

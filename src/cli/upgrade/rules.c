@@ -534,8 +534,8 @@ const struct upgrade_rule upgrade_rules[] = {
      .page = "operating/plugin-mounts.md#a-node-that-lacks-a-plugin"},
     {.id = "plugin-replies",
      .from = FROM_A63F8F64,
-     .change = "`HEAD` on a plugin's mount is no longer a read, which could create a credential; most plugins answer "
-               "405. A plugin's `invalid credentials` is 400, not 500.",
+     .change = "`HEAD` on a plugin's mount gets 405 where it left a lease or a token that nobody received. "
+               "A plugin's `invalid credentials` is 400, not 500.",
      .advice = "Use `GET`."},
     {.id = "plugin-error",
      .from = UP_TO_A75B8110,

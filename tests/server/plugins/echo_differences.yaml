@@ -6,6 +6,8 @@
 
 - why: Policies treat HEAD as a read. In OpenBao no policy can allow it, so it needs a root token.
   at: [request.head.client.status, request.head.plugin.header.*]
+- why: A plugin that does not implement HEAD gets a read. If that creates a lease, it is revoked at once and the status is 405.
+  at: [request.head*.plugin.read.*, request.head-by-root.client.status, reply.*-operation.header.plugin.read.*]
 - why: A page that a plugin serves must not share the origin of the web UI, which holds a token.
   at: [reply.raw*.Content-Security-Policy]
 - why: A plugin cannot allow caches to store a response.

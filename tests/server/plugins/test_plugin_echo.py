@@ -180,3 +180,16 @@ def test_a_plugin_and_its_clients_see_what_they_see_under_openbao(differences: D
 
 def test_each_listed_difference_exists(differences: Differences) -> None:
     assert [pattern for pattern in KNOWN if not fnmatch.filter(differences, pattern)] == []
+
+
+def test_head_reads_but_leaves_no_credential(nodes: Any) -> None:
+    node = nodes.node(config_extra=stanza("secret", "echo", "echo"))
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/echo", type="echo").ok(204)
+    engine = Observer(root, "echo")
+    engine.prepare(read={"response": DATA})
+    assert root.request("HEAD", "echo/a").status == 200
+    engine.prepare(read={"response": DATA | {"secret": TERMS}})
+    assert root.request("HEAD", "echo/creds").status == 405
+    assert "revoke" in root.read("echo/control/state").data["seen"]
