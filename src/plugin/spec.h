@@ -11,7 +11,7 @@
  *     version = "v0.17.0"                       # optional, like all that follows
  *     args    = ["-x"]
  *     env     = ["SSL_CERT_FILE=/etc/coffer/ca.pem"]
- *     read_paths = ["/etc/coffer/ca.pem"]       # more grants: docs/plugin-confinement.md
+ *     read_paths = ["/etc/coffer/ca.pem"]       # more grants: docs/operating/plugin-confinement.md
  *   }
  *
  * Threads: any.

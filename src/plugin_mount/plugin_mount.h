@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plugin_mount.h — secrets engines and auth methods that are plugins (docs/plugin-mounts.md).
+ * plugin_mount.h — secrets engines and auth methods that are plugins (docs/operating/plugin-mounts.md).
  *
  *   engine.c        the two engines and their routes
  *   backend.c       a mount's instance of its plugin, from Setup to Cleanup

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * event_stream.h — a subscription to the server's events (docs/events.md).
+ * event_stream.h — a subscription to the server's events (docs/using/events.md).
  *
  * On an error, cli->failure and cli->status say why, as after a call of api.h.
  */

@@ -162,7 +162,7 @@ struct renew_terms {
 
 /*
  * Parameters of Vault or OpenBao that restrict or redirect, and that a route does not implement. A request that sets
- * one is refused; other unknown parameters only get a warning. docs/settings.md lists them.
+ * one is refused; other unknown parameters only get a warning. docs/reference lists them.
  */
 struct unsupported {
     const char *route;        /* a glob for the path in the table of routes; NULL ends a table */

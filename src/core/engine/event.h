@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * event.h — how an engine, or the core, tells subscribers that something has happened (docs/events.md).
+ * event.h — how an engine, or the core, tells subscribers that something has happened (docs/using/events.md).
  *
  * An event belongs to the namespace that the request is in at the time of the call (req->namespace), and is encrypted
  * with that namespace's keys. It must never contain a secret: whoever may subscribe to its path sees all of it.

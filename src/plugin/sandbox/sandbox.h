@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sandbox.h — how a plugin is checked and confined (docs/plugin-confinement.md).
+ * sandbox.h — how a plugin is checked and confined (docs/operating/plugin-confinement.md).
  *
  * The server never forks. It spawns its own program with a hidden option, and that *launcher* reads a *plan* from
  * standard input, checks the plugin's file, confines itself, and executes the file. A plan is a JSON object:

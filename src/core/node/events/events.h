@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * events.h — subscriptions to the events in the log (docs/events.md, docs/decisions/0044-events-in-the-log.md).
+ * events.h — subscriptions to the events in the log (docs/using/events.md, docs/decisions/0044-events-in-the-log.md).
  *
  * Subscribing takes two steps, which may be on two nodes. The active node authorizes and audits the request, and
  * answers with a grant. The node that has the client's connection opens a subscription with it.
