@@ -14,6 +14,9 @@ if [ $# -eq 0 ]; then
         exit 1
     fi
     echo "$VERSION"
+elif ! echo "$1" | grep -qxE '[0-9]+\.[0-9]+\.[0-9]+'; then
+    echo "usage: sh deploy/version.sh [MAJOR.MINOR.PATCH]" >&2
+    exit 2
 else
     grep -rlE "$NAMED" README.md docs deploy | xargs sed -i -E "s/$NAMED/\1$1/g"
     sed -i "s/^project(coffer VERSION [0-9.]*/project(coffer VERSION $1/" CMakeLists.txt
