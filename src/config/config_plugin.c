@@ -8,7 +8,6 @@
 
 #include "base/env.h"
 #include "base/json.h"
-#include "base/log.h"
 #include "base/semver.h"
 #include "config/config_blocks.h"
 #include "config/config_keys.h"
@@ -256,12 +255,8 @@ static bool is_file_check_enabled(void)
 static int set_file_rules(struct config *config, struct err *err)
 {
     char mode[24];
-    if (config->plugin_file_uid == 0 && config->plugin_file_permissions == 0)
+    if (!is_file_check_enabled() || (config->plugin_file_uid == 0 && config->plugin_file_permissions == 0))
         return OK;
-    if (!is_file_check_enabled()) {
-        log_warn("config", "plugin_file_* have no effect without COFFER_ENABLE_FILE_PERMISSIONS_CHECK=true");
-        return OK;
-    }
     snprintf(mode, sizeof mode, "%lld", (long long)config->plugin_file_permissions);
     if (config_check_file_mode(mode, err) != OK)
         return err_wrap(err, "plugin_file_permissions");

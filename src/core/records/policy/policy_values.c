@@ -232,7 +232,7 @@ static bool is_denied_inside(const json_t *listed, const struct field *field, co
 {
     if (field == NULL || field->type == FIELD_KEPT) /* secrets: nothing converts them */
         return json_is_object(listed) && contains(listed, value, matches_as_sent);
-    if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_ANY)
+    if (!has_pairs(field) && field->type != FIELD_MAP && field->type != FIELD_UNTYPED_MAP && field->type != FIELD_ANY)
         return false;
     json_t *merged = field->type != FIELD_ANY && json_is_array(value) ? field_to_map(value) : NULL;
     json_t *entry = as_object(field, listed), *object = merged != NULL ? merged : as_object(field, value);
