@@ -69,3 +69,17 @@ def test_nodes_without_the_new_file_are_named_and_do_not_lead(nodes: Any) -> Non
     wait_for("a leader that loses the file hands over", lambda: leader.is_leader() and probe.ask("pid").status == 200)
     site.admin.delete("sys/mounts/probe").ok(204)
     wait_for("nobody needs the file any more", lambda: autopilot() == (True, 1, set()))
+
+
+def test_all_nodes_check_the_same_plugins_when_too_many_are_in_use(nodes: Any) -> None:
+    """If only the leader knew that it lacks a file, each leader would hand over to the next."""
+    cluster = nodes.cluster(3, launcher=WITHOUT_OVERRIDE, cls=WithPluginDirectory, env={"COFFER_FAILPOINTS": "plugin.small_notes=error"}).ready()
+    files = [install(node, "probe") for node in cluster.nodes]
+    leader = cluster.wait_leader()
+    for letter in "abc":
+        leader.root.write(f"sys/plugins/catalog/secret/{letter * 100}", command="probe", sha256=sha256("probe")).ok(204)
+        Probe(leader.root, letter * 100, letter)
+    wait_for("the limit is logged", lambda: any("too many versions of plugins" in node.process.text() for node in cluster.nodes))
+    for file in files:
+        file.unlink()
+    wait_for("every node knows that it lacks the file", lambda: all(node.status().get("plugins_missing") for node in cluster.nodes))

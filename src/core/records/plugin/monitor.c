@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/failpoint.h"
 #include "base/format.h"
 #include "base/job.h"
 #include "base/json.h"
@@ -58,16 +59,38 @@ struct plugin_monitor {
 
 /* ---- Notes ---- */
 
+static size_t note_max(void)
+{
+    return failpoint("plugin.small_notes") ? 1024 : CLUSTER_NOTE_MAX;
+}
+
+/* A new object: the first members, as many as leave a quarter of a note for what is proposed. */
+static json_t *first_that_fit(json_t *by_label)
+{
+    json_t *first = json_object(), *value;
+    struct buf text = BUF_INIT;
+    const char *label;
+    json_object_foreach(by_label, label, value)
+    {
+        json_put_string(&text, label, strlen(label));
+        json_put(&text, value);
+        buf_puts(&text, ":,");
+        if (text.len > note_max() / 4 * 3)
+            break;
+        json_object_set_new(first, label, json_deep_copy(value));
+    }
+    buf_close(&text);
+    return first;
+}
+
+/* A note with too many proposals is dropped: their requests warn that nodes have not confirmed. */
 static void send_note(struct plugin_monitor *monitor, const char *node_id, uint8_t kind, const json_t *body)
 {
     struct buf note = BUF_INIT;
     buf_put_u8(&note, kind);
     json_put(&note, body);
-    if (note.len <= CLUSTER_NOTE_MAX)
+    if (note.len <= note_max())
         cluster_send_note(monitor->core->cluster, node_id, note.data, note.len);
-    else if (!monitor->was_too_large)
-        log_warn("plugin", "too many versions of plugins are in use to check them on all nodes");
-    monitor->was_too_large = note.len > CLUSTER_NOTE_MAX;
     buf_close(&note);
 }
 
@@ -139,7 +162,7 @@ static json_t *report_on(struct plugin_monitor *monitor, const json_t *query, bo
     monitor->queried_ms = clock_steady_ms();
     check_needed(monitor, is_active);
     return json_pack("{s:I, s:o, s:o}", "round", (json_int_t)json_int(query, "round", 0), "needed",
-                     json_deep_copy(monitor->missing), "proposed",
+                     first_that_fit(monitor->missing), "proposed",
                      plugin_needs_check(json_map_at(query, "proposed"), monitor->cache));
 }
 
@@ -158,6 +181,16 @@ static void follow(struct plugin_monitor *monitor, const json_t *query)
 
 /* ---- On the active node ---- */
 
+/* The leader checks only what it can send. Otherwise each leader would find the others fitter, and hand over. */
+static void set_needed(struct plugin_monitor *monitor, json_t *needed)
+{
+    replace(&monitor->needed, first_that_fit(needed));
+    size_t n_checked = json_object_size(monitor->needed), n = json_object_size(needed);
+    if (n_checked < n && !monitor->was_too_large)
+        log_warn("plugin", "too many versions of plugins are in use: nodes check only %zu of %zu", n_checked, n);
+    monitor->was_too_large = n_checked < n;
+}
+
 static void search_if_due(struct plugin_monitor *monitor, uint64_t epoch)
 {
     struct store_position position;
@@ -167,7 +200,7 @@ static void search_if_due(struct plugin_monitor *monitor, uint64_t epoch)
         return;
     json_t *needed = json_object();
     if (plugin_needs_find(monitor->core, epoch, needed) == OK && core_epoch(monitor->core) == epoch) {
-        replace(&monitor->needed, json_incref(needed));
+        set_needed(monitor, needed);
         monitor->searched_index = position.index;
     }
     json_decref(needed);
