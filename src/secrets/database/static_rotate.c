@@ -171,8 +171,9 @@ static int try_new(struct request *req, void *arg)
 {
     struct change *change = arg;
     struct err err = {0};
-    if (key_pair_is_key(change->password))
-        return OK; /* plugins have no common setting for logging in with a key */
+    const char *public_key;
+    if (key_pair_is_key(change->password)) /* only parsed: plugins have no common setting for logging in with a key */
+        return key_pair_public(req, change->password, &public_key);
     int rc = database_try_password(&change->database, username_of(change), change->password, &err);
     return rc == OK ? OK
                     : fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot log in as %s to verify the password: %s",

@@ -85,6 +85,15 @@ def test_a_static_role_changes_to_keys_and_keeps_its_key_if_a_new_one_is_refused
     assert working_bits(users, root.read(f"{at}/static-creds/app").data) and not working_bits(users, first)
 
 
+def test_a_static_role_adopts_a_key_only_if_it_is_whole(root: Client, at: str, users: pathlib.Path) -> None:
+    root.write(f"{at}/roles/app", **RSA).ok(204)
+    made = root.read(f"{at}/creds/app").ok(200).data
+    role = {**RSA, "username": made["username"], "rotation_period": "1h", "skip_import_rotation": True}
+    root.write(f"{at}/static-roles/fixed", **role, password=made["rsa_private_key"][:500]).refused(400, "cannot read the private key")
+    root.write(f"{at}/static-roles/fixed", **role, password=made["rsa_private_key"]).ok()
+    assert working_bits(users, root.read(f"{at}/static-creds/fixed").data) == 2048
+
+
 def test_keys_are_refused_with_bad_settings_or_a_driver_that_does_not_offer_them(root: Client, at: str) -> None:
     root.write(f"{at}/roles/app", **RSA, credential_config={"key_bits": 1024}).refused(400, "invalid key_bits")
     root.write(f"{at}/roles/app", **RSA, credential_config={"format": "pkcs1"}).refused(400, "invalid format")
