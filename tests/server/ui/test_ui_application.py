@@ -99,3 +99,14 @@ def test_a_policy_that_was_changed_by_hand_is_no_longer_written_by_the_form(team
     team.admin.write(path, policy=team.admin.read(path).data["policy"] + rules({"secret/data/common/private": "deny"})).ok()
     visit(admin, "#/people/application/approle/mail")
     assert "approle-mail" in admin.text() and "Secrets that it needs" not in admin.text()
+
+
+def test_a_command_quotes_the_name_of_its_namespace(team: Production, browser: Browser) -> None:
+    team.root.write("sys/namespaces/r&d").ok()
+    entity = team.root.write("r&d/identity/entity", name="dev").ok(200).data["id"]
+    browser.open(f"{team.address}/ui/?namespace=r%26d")
+    browser.driver.execute_script("sessionStorage.setItem('token', arguments[0])", team.root.token)
+    visit(browser, f"#/people/credentials/{entity}")
+    browser.press("Revoke all that they hold")
+    browser.confirm("Revoke", "Lock out dev")
+    browser.sees(f"coffer audit search '-namespace=r&d' -entity={entity}")

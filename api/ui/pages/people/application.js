@@ -7,6 +7,7 @@ import {hiddenValues} from "../../base/hidden.js";
 import {lines, policyChoices, select, text} from "../../base/inputs.js";
 import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
 import {namespace} from "../../base/session.js";
+import {shellLine} from "../../base/shell.js";
 import {policyFor, secretsOf} from "./application_policy.js";
 import {mountsOf} from "./methods.js";
 
@@ -57,8 +58,6 @@ async function newPage() {
 
 // ---- Running ----
 
-const shellWord = word => (/^[\w@%=:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-
 function command({mount}, roleId, secretIdFile, secrets) {
   const rows = [
     ["coffer", "run", `-address=${location.origin}`, namespace() && `-namespace=${namespace()}`],
@@ -67,7 +66,7 @@ function command({mount}, roleId, secretIdFile, secrets) {
     ...secrets.map(path => [`-secret=${path.replace(/[%#?|,]/g, encodeURIComponent)}`]),
     ["--", "./your-program"],
   ];
-  return rows.map(words => words.filter(Boolean).map(shellWord).join(" ")).join(" \\\n  ");
+  return rows.map(shellLine).join(" \\\n  ");
 }
 
 function secretIdView(app, file) {

@@ -6,6 +6,7 @@ import {expiry, publicName, sealedNotice, search, TYPES} from "../../base/holdin
 import {longTable} from "../../base/list.js";
 import {badge, button, copier, counted, empty, head, notice, panel, problem} from "../../base/parts.js";
 import {namespace} from "../../base/session.js";
+import {shellLine} from "../../base/shell.js";
 import {nameOf} from "./methods.js";
 
 const PAUSE_MS = 500;
@@ -35,7 +36,8 @@ const progressView = (total, left, note = "") => h("form", {className: "panel"},
 
 function doneView(id, targets, {warnings, sealed, unattributed}) {
   const hasGaps = warnings.size + sealed.length + unattributed > 0;
-  const surviving = targets.filter(one => one.outlives_lease), command = `coffer audit search ${namespace() && `-namespace=${namespace()} `}-entity=${id} -to-rotate FILE...`;
+  const surviving = targets.filter(one => one.outlives_lease);
+  const command = shellLine(["coffer", "audit", "search", namespace() && `-namespace=${namespace()}`, `-entity=${id}`, "-to-rotate", "FILE..."]);
   return [
     notice(hasGaps ? "warn" : "", h("p", null, `Revoked ${counted(targets.length - surviving.length, "credential")}, and any batch tokens.`,
       hasGaps && " Some may still work: see the warnings below.")),
