@@ -148,3 +148,15 @@ def test_a_search_for_orphans_keeps_only_matches_and_ends(small: Node, unique: s
     with EndlessIam(total=25_000) as iam:
         iam.mount(admin, template)
         admin.read("aws/orphans").refused(status, error)
+
+
+def test_a_budget_does_not_leave_a_mount_halfway_between_namespaces(small: Node, unique: str) -> None:
+    """The secret is written in the root namespace, because copying it takes more than a tenant's request may."""
+    admin = administrator(small.root, unique)
+    admin.write("sys/namespaces/child").ok()
+    small.root.write(f"sys/mounts/{unique}-kv", type="kv").ok()
+    small.root.write(f"{unique}-kv/large", x="x" * (4 << 20)).ok()
+    small.root.write("sys/remount", **{"from": f"{unique}-kv", "to": f"{unique}/kv"}).ok(200)
+    admin.write("kv/small", a="b").ok()
+    admin.write("sys/remount", **{"from": "kv", "to": "child/kv"}).ok(200)
+    assert admin.read("child/kv/small").ok(200).data == {"a": "b"}

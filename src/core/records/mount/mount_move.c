@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/budget.h"
 #include "base/failpoint.h"
 #include "base/format.h"
 #include "base/json.h"
@@ -233,9 +234,18 @@ int mount_finish_moving(struct core *core, uint64_t epoch, const struct mount_mo
     return rc == OK && job->into != NULL ? leave(core, epoch, job, err) : rc;
 }
 
-int mount_move(struct request *req, const char *from, const char *to, const char **ret_id)
+/* Its batches are bounded. A budget's refusal would stop the rollback too, and leave the mount unavailable. */
+static int finish_unmetered(struct request *req, const struct mount_moving *job)
 {
     struct err err = {0};
+    struct budget *budget = budget_pause();
+    int rc = mount_finish_moving(req->core, req->epoch, job, &err);
+    budget_resume(budget);
+    return rc == OK ? OK : fail(req, rc, "the next leader will continue the move: %s", err_text(&err));
+}
+
+int mount_move(struct request *req, const char *from, const char *to, const char **ret_id)
+{
     struct place source, target;
     int rc = find_place(req, from, &source);
     if (rc == OK)
@@ -256,8 +266,8 @@ int mount_move(struct request *req, const char *from, const char *to, const char
     rc = begin(req, &source, &target, &job);
     if (rc == OK)
         rc = request_commit(req);
-    if (rc == OK && (rc = mount_finish_moving(req->core, req->epoch, &job, &err)) != OK)
-        return fail(req, rc, "the next leader will continue the move: %s", err_text(&err));
+    if (rc == OK)
+        rc = finish_unmetered(req, &job);
     if (rc == OK)
         *ret_id = arena_strdup(&req->arena, job.id);
     return rc;
