@@ -35,10 +35,14 @@ def _delete_namespaces(root):
     found = (root.request("SCAN", "sys/namespaces").data or {}).get("keys", [])
     for path in sorted(found, key=len, reverse=True):
         # OpenBao fails to end wrapping tokens with the namespace. What a scenario has deleted may be on its way out.
-        root.write(f"{path}sys/leases/revoke-prefix/sys").ok(200, 204, 404)
+        revoked = root.write(f"{path}sys/leases/revoke-prefix/sys")
         parent, _, name = path.strip("/").rpartition("/")
         at = f"{parent}/sys/namespaces/{name}".lstrip("/")
-        root.delete(at).ok()
+        if revoked.status == 503:  # only delete-sealed removes it, which the scenario must have asked for
+            revoked.refused(503, "namespace is sealed")
+        else:
+            revoked.ok(200, 204, 404)
+            root.delete(at).ok()
         wait_for(f"the namespace {path} is gone", lambda at=at: root.read(at).status == 404)
 
 

@@ -42,7 +42,13 @@ int mysql_next_result(MYSQL *mysql)
     return -1;
 }
 
-MYSQL_RES *mysql_store_result(MYSQL *mysql)
+my_socket mysql_get_socket(MYSQL *mysql)
+{
+    (void)mysql;
+    return -1;
+}
+
+MYSQL_RES *mysql_use_result(MYSQL *mysql)
 {
     (void)mysql;
     return NULL;

@@ -169,7 +169,8 @@ http {
   }
 }
 """
-NGINX_ENV = f"""COFFER_NAMESPACE={NAMESPACE}
+NGINX_ENV = f"""COFFER_EXPAND=true
+COFFER_NAMESPACE={NAMESPACE}
 COFFER_TEMPLATES=CONF=nginx.conf.tpl
 CERT=coffer://pki/issue/web?common_name=localhost#full_chain | file
 KEY=coffer://pki/issue/web?common_name=localhost#private_key | file

@@ -72,6 +72,13 @@ def sources():
 # Comparisons that look as if they were of secrets, and what they are.
 NO_SECRETS = {
     ("raft/cluster/cluster_digest.c", "a->digest"): "a checksum of ciphertext that every node has",
+    ("src/auth/fetch.c", "kept->digest"): "two calls that the same request makes",
+    ("src/core/records/credential/credential.c", "dir"): "the name of a directory",
+    ("src/core/records/credential/credential_walk.c", "dir"): "the name of a directory",
+    ("src/core/records/identity/origin.c", "entity_id"): "an entity's ID",
+    ("src/core/records/policy/policy_events.c", "((const struct layer *)a)->digest"): "a checksum of a policy's rules",
+    ("src/plugin_mount/answer.c", "answer_error_text(reply)"): "the text of an error",
+    ("src/secrets/database/key_pair.c", "secret"): "the first line of every PEM key",
     ("src/base/template.c", "parser->at"): "a word of the text",
     ("src/config/hcl.c", "p->token.text"): "a word of the text",
     ("src/core/pipeline/wrapping.c", "req->token->hash"): "both tokens were found, by their keyed hashes",
