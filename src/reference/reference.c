@@ -115,6 +115,7 @@ static const char beginning[] =
     "| [Commands](commands.md) | every command of `coffer` with its options and an example |\n"
     "| [Configuration](configuration.md) | every setting of the server's configuration file |\n"
     "| [Metrics](metrics.md) | every metric that a node reports |\n"
+    "| [Limits](limits.md) | limits on sizes, counts and times |\n"
     "| [Upgrades](upgrades.md) | every change since an earlier release, and what to do about it |\n\n"
     "## HTTP API\n\n"
     "All paths are below `/v1/`. Send the token in the header `X-Vault-Token`, and parameters as JSON in the body, or "
