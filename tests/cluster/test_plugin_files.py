@@ -62,12 +62,7 @@ def test_nodes_without_the_new_file_are_named_and_do_not_lead(nodes: Any) -> Non
 
     file = install(heir, "v2.0.0")
     wait_for("autopilot names one", lambda: autopilot() == (False, 1, {lacking.node_id}))
-
-    def has_stepped_down() -> bool:
-        """Raft hears of the file a moment after autopilot, and until then the leader has no successor."""
-        site.root.write("sys/step-down").ok(204)
-        return not leader.is_leader()
-    wait_for("the leader steps down", lambda: not leader.is_leader() or has_stepped_down(), every=1)
+    site.root.write("sys/step-down").ok(204)
     wait_for("the node with the file serves", lambda: heir.is_leader() and probe.ask("pid").status == 200)
 
     file.unlink()
