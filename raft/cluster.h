@@ -275,6 +275,8 @@ bool cluster_leads(struct cluster *cluster, uint64_t epoch);
 void cluster_read(struct cluster *cluster, uint64_t epoch, cluster_submit_cb *cb, void *arg);
 /* The same, waiting. ERR_TIMEOUT. */
 int cluster_read_barrier(struct cluster *cluster, uint64_t epoch, struct err *err) MUST_CHECK;
+/* Begins a new epoch under the same leader. An entry must have been applied in this one. Waits. */
+void cluster_end_epoch(struct cluster *cluster, uint64_t epoch);
 /* Hands leadership to node_id, or (NULL) to the best unsealed voter, and does not stand for 10 s. Waits. */
 int cluster_step_down(struct cluster *cluster, const char *node_id, struct err *err) MUST_CHECK;
 /* Tells peers whether this node could serve. A sealed leader hands over to an unsealed voter at once. */

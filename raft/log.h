@@ -20,6 +20,9 @@ struct entry *cluster_log_read(struct cluster *cluster, uint64_t index);
 /* Only its term; 0 when the log does not have it. */
 uint64_t cluster_log_term(struct cluster *cluster, uint64_t index);
 
+/* Keeps the entries from `index` on, unless the log exceeds max_bytes. Replaces the last call; index 0 keeps none. */
+void cluster_log_hold(struct cluster *cluster, uint64_t index, uint64_t max_bytes);
+
 /* From now on, fn(cluster_options.ctx) is called whenever more was applied. It must only queue. NULL ends that. */
 void cluster_watch_applied(struct cluster *cluster, void (*fn)(void *ctx));
 

@@ -53,7 +53,8 @@ int restrictions_apply(const struct config_listener *listener, struct http_call 
     }
     if (listener->disallow_metrics && is_under(call, "sys/metrics"))
         return refuse(ret_refusal, 403, "metrics endpoint is disabled for this listener");
-    if (listener->disable_replication_status_endpoints && is_under(call, "sys/replication"))
+    if (listener->disable_replication_status_endpoints &&
+        (is_under(call, "sys/replication/status") || is_under(call, "sys/replication/dr/status")))
         return refuse(ret_refusal, 404, NULL);
     if (listener->chroot_namespace != NULL && !enter_chroot(call, listener->chroot_namespace, arena))
         return refuse(ret_refusal, 404, "namespace not found");

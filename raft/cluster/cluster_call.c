@@ -78,6 +78,24 @@ int cluster_read_barrier(struct cluster *cluster, uint64_t epoch, struct err *er
     return call_wait(call, READ_TIMEOUT_MS, err);
 }
 
+static void run_end_epoch(struct cluster *cluster, struct task *task)
+{
+    cluster->ended_epoch = call_of(task)->epoch;
+    if (!cluster->closing)
+        cluster_publish(cluster);
+    call_finish(call_of(task), OK, 0);
+}
+
+void cluster_end_epoch(struct cluster *cluster, uint64_t epoch)
+{
+    int rc;
+    do {
+        struct call *call = call_new(cluster, run_end_epoch);
+        call->epoch = epoch;
+        rc = call_wait(call, CLUSTER_WAIT_MS, NULL);
+    } while (rc == ERR_TIMEOUT);
+}
+
 static void run_step_down(struct cluster *cluster, struct task *task)
 {
     struct call *call = call_of(task);

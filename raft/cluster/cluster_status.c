@@ -160,7 +160,8 @@ static uint64_t epoch_of(const struct cluster *cluster, const struct driver_stan
     if (standing->role != CLUSTER_LEADER)
         return 0;
     uint64_t restored = store_restored_index(cluster->options.store);
-    uint64_t began = before->epoch != 0 && before->term == standing->term ? before->epoch : standing->applied;
+    bool goes_on = before->epoch > cluster->ended_epoch && before->term == standing->term;
+    uint64_t began = goes_on ? before->epoch : standing->applied;
     return restored > began ? restored : began;
 }
 

@@ -206,6 +206,8 @@ uint8_t driver_format(struct driver *driver);
 void driver_set_sealed(struct driver *driver, bool is_sealed);
 /* What a leader may do with the members by itself; until told otherwise the defaults of cluster_autopilot_default(). */
 void driver_set_autopilot(struct driver *driver, const struct cluster_autopilot *autopilot);
+/* See cluster_log_hold(). */
+void driver_hold_log(struct driver *driver, uint64_t index, uint64_t max_bytes);
 /*
  * Whether this node can hardly write any more (its disk is nearly full, or its audit log's): as leader it hands over to
  * one that is fitter, and it stands for election only when none of the others has.

@@ -177,7 +177,8 @@ struct driver {
     struct entry **batch; /* lent to ops.apply */
     size_t batch_len;
     uint64_t durable, compacted;
-    uint64_t damaged_entry; /* the last one that was found damaged on disk; 0: none */
+    uint64_t damaged_entry;              /* the last one that was found damaged on disk; 0: none */
+    uint64_t held_index, held_max_bytes; /* driver_hold_log() */
     bool sync_running;
     void *incoming; /* the snapshot whose message is being stepped */
     bool installing;

@@ -172,10 +172,18 @@ static uint64_t start_by_length(struct driver *driver)
     uint64_t keep_bytes = options->keep_bytes / (driver->raft.configuration.n > 1 ? 1 : LONE_PART);
     bool is_long = driver->tail.count > options->keep_entries + options->keep_entries / 4 + 8;
     bool is_big = driver->tail.bytes > keep_bytes + keep_bytes / 4;
-    if (!is_long && !is_big)
+    uint64_t held =
+        driver->held_index != 0 && driver->tail.bytes <= driver->held_max_bytes ? driver->held_index : UINT64_MAX;
+    if ((!is_long && !is_big) || held <= driver->tail.first)
         return 0;
     uint64_t keep_from = tail_keep_from(&driver->tail, tail_last(&driver->tail), options->keep_entries, keep_bytes);
-    return keep_from <= driver->tail.first || is_held(driver, keep_from) ? 0 : keep_from;
+    return keep_from <= driver->tail.first || is_held(driver, keep_from) ? 0 : min_u64(keep_from, held);
+}
+
+void driver_hold_log(struct driver *driver, uint64_t index, uint64_t max_bytes)
+{
+    driver->held_index = index;
+    driver->held_max_bytes = max_bytes;
 }
 
 static bool has_applied_damage(const struct driver *driver)

@@ -97,7 +97,7 @@ const struct config_key config_listener_keys[] = {
      "Return an empty `cluster_name` from `sys/health`, `sys/seal-status` and `sys/unseal`."},
     {"redact_version", KEY_BOOL, LISTENER(redact_version), NULL, "`false`", "The same for `version` and `build_date`."},
     {"disable_replication_status_endpoints", KEY_BOOL, LISTENER(disable_replication_status_endpoints), NULL, "`false`",
-     "Answer requests below `sys/replication` with 404."},
+     "Answer `sys/replication/status` and `sys/replication/dr/status` with 404."},
     /* The limits on slow clients are fixed, and stricter than these usually are. */
     {"http_idle_timeout", KEY_OTHER, 0, NULL, NULL, NULL},
     {"http_read_header_timeout", KEY_OTHER, 0, NULL, NULL, NULL},

@@ -25,6 +25,8 @@ struct http {
     size_t body_max;
     char *server_name;
     bool has_proxy; /* of its own */
+    bool (*should_go_on)(void *arg, int64_t received);
+    void *arg;
     char reason[CURL_ERROR_SIZE];
 };
 
@@ -89,6 +91,24 @@ static void set_proxy(struct http *http, const char *proxy)
     curl_easy_setopt(http->curl, CURLOPT_NOPROXY, "");
 }
 
+static int ask_to_go_on(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
+{
+    const struct http *http = arg;
+    (void)down_total, (void)up_total, (void)up;
+    return !http->should_go_on(http->arg, down);
+}
+
+static void set_cancellation(struct http *http, const struct http_settings *settings)
+{
+    if (settings->should_go_on == NULL)
+        return;
+    http->should_go_on = settings->should_go_on;
+    http->arg = settings->arg;
+    curl_easy_setopt(http->curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(http->curl, CURLOPT_XFERINFOFUNCTION, ask_to_go_on);
+    curl_easy_setopt(http->curl, CURLOPT_XFERINFODATA, http);
+}
+
 struct http *http_new(const struct http_settings *settings)
 {
     struct http *http = must_have(calloc(1, sizeof *http));
@@ -105,6 +125,7 @@ struct http *http_new(const struct http_settings *settings)
     set_trust(http->curl, settings);
     set_identity(http->curl, settings);
     set_proxy(http, settings->proxy);
+    set_cancellation(http, settings);
     set_text(http->curl, CURLOPT_UNIX_SOCKET_PATH, settings->unix_socket);
     if (settings->skip_verify) {
         curl_easy_setopt(http->curl, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -263,6 +284,8 @@ static int perform(struct http *http, const struct http_files *files, struct htt
     rc = curl_easy_perform(http->curl);
     if (rc == CURLE_WRITE_ERROR && files != NULL)
         return err_set(err, ERR_NOSPACE, "the file cannot be written: %s", strerror(errno));
+    if (rc == CURLE_ABORTED_BY_CALLBACK && files == NULL)
+        return err_set(err, ERR_UPSTREAM, "no response in time");
     if (rc == CURLE_PARTIAL_FILE)
         return err_set(err, ERR_UPSTREAM, "the response is incomplete");
     if (rc == CURLE_WRITE_ERROR)

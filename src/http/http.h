@@ -31,6 +31,9 @@ struct http_settings {
     int64_t connect_ms, timeout_ms;
     int redirects_max; /* that are followed; 0: a redirect is an answer like others */
     size_t body_max;   /* of an answer; 0: as much as a secrets server may have to say */
+    /* Called at least once a second during an exchange, with the bytes received; false ends it. May be NULL. */
+    bool (*should_go_on)(void *arg, int64_t received);
+    void *arg;
 };
 
 struct http_reply {

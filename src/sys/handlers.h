@@ -57,7 +57,6 @@ extern const struct field sys_metrics_fields[];
 int sys_in_flight(struct request *req);
 int sys_config_sanitized(struct request *req);
 int sys_config_reload(struct request *req);
-int sys_replication_status(struct request *req);
 extern const struct field sys_config_reload_fields[];
 
 /* host.c */

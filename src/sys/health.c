@@ -13,6 +13,7 @@
 #include "core/node/seal/seal.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/watchdog.h"
+#include "core/records/site/site_record.h"
 #include "raft/files.h"
 #include "sys/handlers.h"
 
@@ -52,7 +53,8 @@ static int status_code(struct request *req, enum core_standing standing, int *re
     const int codes[] = {[CORE_UNINITIALIZED] = uninit,
                          [CORE_SEALED] = sealed,
                          [CORE_STANDBY] = is_set(req, "standbyok") || is_set(req, "perfstandbyok") ? active : standby,
-                         [CORE_ACTIVE] = active};
+                         [CORE_ACTIVE] = active,
+                         [CORE_SECONDARY] = standby};
     *ret_code = codes[standing];
     return OK;
 }
@@ -66,8 +68,8 @@ static bool is_stalled(struct core *core, enum core_standing standing)
         return true;
     if (!cluster_is_slow(core_cluster(core)))
         return false;
-    if (standing == CORE_ACTIVE)
-        return !cluster_leads(core_cluster(core), core_epoch(core));
+    if (standing >= CORE_ACTIVE)
+        return !cluster_leads(core_cluster(core), core_leader_epoch(core));
     cluster_status(core_cluster(core), &status);
     return status.leader_id[0] == '\0';
 }
@@ -95,13 +97,15 @@ static int fault_code(struct request *req, int *code)
  * What load balancers are told: who is about to step down is a standby already, though it still serves; who is about
  * to stop, or is stalled, is not to be asked at all, whatever codes were asked for.
  */
-static int judge(struct request *req, enum core_standing *ret_standing, int *ret_code)
+static int judge(struct request *req, enum site_mode mode, enum core_standing *ret_standing, int *ret_code)
 {
     enum core_standing standing = core_standing(req->core);
-    bool is_open = standing == CORE_ACTIVE || standing == CORE_STANDBY;
+    bool is_open = standing >= CORE_STANDBY;
     enum core_drain draining = is_open ? core_draining(req->core) : CORE_KEEPS_ON;
     *ret_standing = draining == CORE_KEEPS_ON ? standing : CORE_STANDBY;
     int rc = status_code(req, *ret_standing, ret_code);
+    if (rc == OK && is_open && mode == SITE_SECONDARY)
+        rc = code_of(req, "drsecondarycode", 472, ret_code);
     if (rc == OK && is_open)
         rc = fault_code(req, ret_code);
     if (draining == CORE_STOPS || (is_open && is_stalled(req->core, standing)))
@@ -113,16 +117,17 @@ int sys_health(struct request *req)
 {
     int code = 0;
     enum core_standing standing;
-    int rc = judge(req, &standing, &code);
+    enum site_mode mode = site_current_mode(req->core);
+    int rc = judge(req, mode, &standing, &code);
     if (rc != OK)
         return rc;
     bool is_sealed = standing == CORE_SEALED || standing == CORE_UNINITIALIZED;
-    json_t *data = json_pack("{s:b, s:b, s:b, s:b, s:s, s:s, s:I, s:s, s:b, s:i, s:I}", "initialized",
-                             standing != CORE_UNINITIALIZED, "sealed", is_sealed, "standby", standing != CORE_ACTIVE,
-                             "performance_standby", 0, "replication_performance_mode", "disabled",
-                             "replication_dr_mode", "disabled", "server_time_utc", (json_int_t)(clock_wall_ms() / 1000),
-                             "version", COFFER_VERSION, "enterprise", 0, "echo_duration_ms", 0, "clock_skew_ms",
-                             (json_int_t)cluster_clock_skew_ms(core_cluster(req->core)));
+    json_t *data = json_pack(
+        "{s:b, s:b, s:b, s:b, s:s, s:s, s:I, s:s, s:b, s:i, s:I}", "initialized", standing != CORE_UNINITIALIZED,
+        "sealed", is_sealed, "standby", standing < CORE_ACTIVE, "performance_standby", 0,
+        "replication_performance_mode", "disabled", "replication_dr_mode", site_mode_name(mode), "server_time_utc",
+        (json_int_t)(clock_wall_ms() / 1000), "version", COFFER_VERSION, "enterprise", 0, "echo_duration_ms", 0,
+        "clock_skew_ms", (json_int_t)cluster_clock_skew_ms(core_cluster(req->core)));
     static const char *const rooms[] = {
         [CLUSTER_ROOM_ENOUGH] = "enough", [CLUSTER_ROOM_LOW] = "low", [CLUSTER_ROOM_SCARCE] = "scarce"};
     json_object_set_new(data, "disk_space", json_string(rooms[cluster_room(core_cluster(req->core))]));
@@ -157,11 +162,11 @@ int sys_leader(struct request *req)
     struct cluster_status status;
     cluster_status(core_cluster(req->core), &status);
     json_t *data = json_pack("{s:b, s:b, s:s, s:s, s:b, s:i, s:I, s:I}", "ha_enabled", 1, "is_self",
-                             standing == CORE_ACTIVE, "leader_address", status.leader_api_addr,
+                             standing >= CORE_ACTIVE, "leader_address", status.leader_api_addr,
                              "leader_cluster_address", cluster_url(req, status.leader_cluster_addr),
                              "performance_standby", 0, "performance_standby_last_remote_wal", 0, "raft_committed_index",
                              (json_int_t)status.commit_index, "raft_applied_index", (json_int_t)status.applied_index);
-    if (standing == CORE_ACTIVE) {
+    if (standing >= CORE_ACTIVE) {
         char since[40];
         clock_format_rfc3339(core_active_since_ns(req->core), since, sizeof since);
         json_object_set_new(data, "active_time", json_string(since));

@@ -120,7 +120,7 @@ int sys_step_down(struct request *req)
 {
     struct err err = {0};
     const char *node_id = field_str(req, "node_id", "");
-    if (core_standing(req->core) != CORE_ACTIVE)
+    if (core_leader_epoch(req->core) == 0)
         return node_id[0] == '\0' ? OK : fail(req, ERR_INVALID, "this node is not active: ask the one that is");
     core_drain(req->core, CORE_STEPS_DOWN);
     int rc = core_hand_over(req->core, node_id[0] != '\0' ? node_id : NULL, &err);

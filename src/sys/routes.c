@@ -3,8 +3,10 @@
  * routes.c — the map of sys/: every path, what guards it, and who answers.
  */
 #include "core/engine/tools.h"
+#include "core/node/site/site.h"
 #include "sys/access.h"
 #include "sys/handlers.h"
+#include "sys/replication.h"
 #include "sys/sys.h"
 
 /* Answered by every node, sealed or not, without a token and without an envelope. */
@@ -66,6 +68,8 @@
     }
 #define OPEN_REKEY (ROUTE_OPEN_REKEY | ROUTE_PLAIN)
 #define OPEN_ROOT  (ROUTE_OPEN_ROOT | ROUTE_PLAIN)
+/* Either kind of site serves these, so that the wrong kind can say what it is. */
+#define SITE (ROUTE_SECONDARY | ROUTE_BLOCKS)
 
 static const struct route routes[] = {
     {"init", OP_READ, sys_init_read, BARE, "Read whether the cluster is initialized.", NULL, NULL},
@@ -130,7 +134,7 @@ static const struct route routes[] = {
      "Enter a key share to generate a root token.", sys_share_fields, NULL},
     {"generate-root-token/update", OP_UPDATE, sys_root_token_update, ROUTE_NAMESPACED | ROUTE_BLOCKS,
      "Enter a key share to generate a root token.", sys_share_fields, NULL},
-    {"decode-token", OP_UPDATE, sys_decode_token, ROUTE_NAMESPACED | ROUTE_UNAUTH,
+    {"decode-token", OP_UPDATE, sys_decode_token, ROUTE_NAMESPACED | ROUTE_UNAUTH | ROUTE_SECONDARY,
      "Decode the encoded root token that generate-root returned.", sys_decode_token_fields, NULL},
     {"metrics", OP_READ, sys_metrics, ROUTE_LOCAL | ROUTE_OPEN_METRICS,
      "Read this node's metrics, as JSON or with ?format=prometheus as text.", sys_metrics_fields, NULL},
@@ -148,30 +152,57 @@ static const struct route routes[] = {
      "List the versions that have been active in this cluster, and since when.", NULL, NULL},
     {"config/reload/*subsystem", OP_UPDATE, sys_config_reload, 0,
      "Not supported: send SIGHUP to the server to reload its configuration.", sys_config_reload_fields, NULL},
-    {"replication/status", OP_READ, sys_replication_status, ROUTE_UNAUTH,
-     "Read the replication status; replication to other clusters is not supported.", NULL, NULL},
-    {"ha-status", OP_READ, sys_ha_status, ROUTE_NAMESPACED | ROUTE_INJECT, "Read the status of each node.", NULL, NULL},
+    {"ha-status", OP_READ, sys_ha_status, ROUTE_NAMESPACED | ROUTE_INJECT | ROUTE_SECONDARY,
+     "Read the status of each node.", NULL, NULL},
+
+    {"replication/status", OP_READ, sys_replication_status, ROUTE_UNAUTH | ROUTE_SECONDARY,
+     "Read the status of all kinds of replication.", NULL, NULL},
+    {"replication/dr/status", OP_READ, sys_replication_dr_status, ROUTE_UNAUTH | ROUTE_NO_AUDIT | ROUTE_SECONDARY,
+     "Read this site's role, its lag, and what would hinder a promotion.", NULL, NULL},
+    {"replication/dr/link", OP_UPDATE, site_serve, SITE | ROUTE_UNAUTH | ROUTE_NO_AUDIT | ROUTE_UNLIMITED,
+     "Exchange an encrypted message, as another site.", sys_site_link_fields, NULL},
+    {"replication/dr/primary/enable", OP_UPDATE, sys_primary_enable, SITE, "Make this cluster a primary site.",
+     sys_primary_enable_fields, NULL},
+    {"replication/dr/primary/disable", OP_UPDATE, site_disable_primary, SITE,
+     "Stop replicating. The secondaries keep their data.", NULL, NULL},
+    {"replication/dr/primary/secondary-token", OP_UPDATE, site_issue_token, SITE | ROUTE_SUDO,
+     "Create a single-use activation token for a secondary.", sys_secondary_token_fields, NULL},
+    {"replication/dr/primary/revoke-secondary", OP_UPDATE, site_revoke_secondary, SITE,
+     "Revoke a secondary's access and its activation tokens.", sys_revoke_secondary_fields, NULL},
+    {"replication/dr/primary/demote", OP_UPDATE, site_demote, SITE | ROUTE_FINAL,
+     "Stop serving, so that a secondary can be promoted without loss.", sys_demote_fields, NULL},
+    {"replication/dr/secondary/enable", OP_UPDATE, site_enable_secondary, SITE | ROUTE_SUDO | ROUTE_FINAL,
+     "Replace this cluster's data and keys with those of a primary, and follow it.", sys_secondary_join_fields, NULL},
+    {"replication/dr/secondary/update-primary", OP_UPDATE, site_update_primary, SITE | ROUTE_FINAL,
+     "Follow another primary. Data that it lacks is saved as a snapshot, and then replaced.", sys_secondary_join_fields,
+     NULL},
+    {"replication/dr/secondary/promote", OP_UPDATE, sys_promote, SITE | ROUTE_FINAL | ROUTE_RESCUES,
+     "Make this secondary the primary.", sys_promote_fields, NULL},
+    {"replication/dr/secondary/disable", OP_UPDATE, site_disable_secondary, SITE | ROUTE_FINAL,
+     "Stop following. The site keeps its data, and can be promoted.", sys_operation_fields, NULL},
 
     {"storage/raft/bootstrap/address", OP_READ, sys_raft_address, BARE,
      "Read this node's ID and cluster address, as a member that looks for the others.", NULL, NULL},
-    {"storage/raft/bootstrap/challenge", OP_UPDATE, sys_raft_challenge, ROUTE_UNAUTH | ROUTE_NO_AUDIT,
+    {"storage/raft/bootstrap/challenge", OP_UPDATE, sys_raft_challenge, ROUTE_UNAUTH | ROUTE_NO_AUDIT | ROUTE_SECONDARY,
      "Request a challenge, as a joining node.", sys_raft_server_fields, NULL},
-    {"storage/raft/bootstrap/answer", OP_UPDATE, sys_raft_answer, ROUTE_UNAUTH | ROUTE_BLOCKS,
+    {"storage/raft/bootstrap/answer", OP_UPDATE, sys_raft_answer, ROUTE_UNAUTH | ROUTE_BLOCKS | ROUTE_SECONDARY,
      "Answer the challenge to prove that the joining node has the unseal keys.", sys_raft_answer_fields, NULL},
-    {"storage/raft/configuration", OP_READ, sys_raft_configuration, 0, "Read the members of the Raft cluster.", NULL,
-     NULL},
-    {"storage/raft/remove-peer", OP_UPDATE, sys_raft_remove_peer, ROUTE_BLOCKS,
+    {"storage/raft/configuration", OP_READ, sys_raft_configuration, ROUTE_SECONDARY,
+     "Read the members of the Raft cluster.", NULL, NULL},
+    {"storage/raft/remove-peer", OP_UPDATE, sys_raft_remove_peer, ROUTE_BLOCKS | ROUTE_SECONDARY,
      "Remove a member from the Raft cluster.", sys_raft_server_fields, NULL},
-    {"storage/raft/promote", OP_UPDATE, sys_raft_promote, ROUTE_BLOCKS, "Make a member a voter.",
+    {"storage/raft/promote", OP_UPDATE, sys_raft_promote, ROUTE_BLOCKS | ROUTE_SECONDARY, "Make a member a voter.",
      sys_raft_server_fields, NULL},
-    {"storage/raft/demote", OP_UPDATE, sys_raft_demote, ROUTE_BLOCKS, "Make a member a non-voter.",
+    {"storage/raft/demote", OP_UPDATE, sys_raft_demote, ROUTE_BLOCKS | ROUTE_SECONDARY, "Make a member a non-voter.",
      sys_raft_server_fields, NULL},
-    {"storage/raft/autopilot/state", OP_READ, sys_autopilot_state, 0, "Read the health of the members.", NULL, NULL},
-    {"storage/raft/autopilot/configuration", OP_READ, sys_autopilot_config_read, 0,
+    {"storage/raft/autopilot/state", OP_READ, sys_autopilot_state, ROUTE_SECONDARY, "Read the health of the members.",
+     NULL, NULL},
+    {"storage/raft/autopilot/configuration", OP_READ, sys_autopilot_config_read, ROUTE_SECONDARY,
      "Read how the cluster manages its members automatically.", NULL, NULL},
-    {"storage/raft/autopilot/configuration", OP_UPDATE, sys_autopilot_config_write, ROUTE_BLOCKS,
+    {"storage/raft/autopilot/configuration", OP_UPDATE, sys_autopilot_config_write, ROUTE_BLOCKS | ROUTE_SECONDARY,
      "Configure how the cluster manages its members automatically.", sys_autopilot_fields, NULL},
-    {"storage/raft/snapshot", OP_READ, sys_snapshot_save, ROUTE_BLOCKS, "Save a snapshot.", NULL, NULL},
+    {"storage/raft/snapshot", OP_READ, sys_snapshot_save, ROUTE_BLOCKS | ROUTE_SECONDARY, "Save a snapshot.", NULL,
+     NULL},
     {"storage/raft/snapshot", OP_UPDATE, sys_snapshot_restore, ROUTE_BLOCKS | ROUTE_FINAL,
      "Restore a snapshot of this cluster.", NULL, NULL},
     {"storage/raft/snapshot-force", OP_UPDATE, sys_snapshot_restore_force, ROUTE_BLOCKS | ROUTE_FINAL,
@@ -496,6 +527,8 @@ static const struct route routes[] = {
 static const struct unsupported unsupported[] = {
     {"quotas/rate-limit/*", PARAMETERS("group_by", "secondary_rate"), "requests are counted by address", "ip"},
     {"policies/password/*", PARAMETERS("entropy_source"), "the operating system is the only source", "platform"},
+    {"replication/dr/primary/secondary-token", PARAMETERS("secondary_public_key"), "the token is returned in wrap_info",
+     NULL},
     {"plugins/catalog/*", PARAMETERS("runtime"), "plugins do not run in containers", NULL},
     {"audit/*", PARAMETERS("options.filter", "options.exclude", "options.fallback"), "every device gets every entry",
      NULL},

@@ -30,11 +30,3 @@ int sys_config_reload(struct request *req)
 {
     return fail(req, ERR_NOTFOUND, "1 error occurred:\n\t* unsupported path\n\n");
 }
-
-/* Both forms that clients of Vault read. */
-int sys_replication_status(struct request *req)
-{
-    reply_data(req, json_pack("{s:s, s:{s:s}, s:{s:s}}", "mode", "disabled", "dr", "mode", "disabled", "performance",
-                              "mode", "disabled"));
-    return OK;
-}

@@ -8,6 +8,7 @@
 
 #include "storage/barrier/crypto.h"
 #include "storage/snapshot/restore_private.h"
+#include "storage/txn/txn.h"
 
 #define MAGIC     0x43465332u /* "CFS2" */
 #define CHUNK_MIN (3 * sizeof(uint32_t) + 1 + sizeof(uint64_t))
@@ -144,6 +145,11 @@ static int export_record(void *arg, const MDB_val *key, const void *value, size_
     return rc == OK ? stream(export, value, len) : rc;
 }
 
+static int export_shared_record(void *arg, const MDB_val *key, const void *value, size_t len)
+{
+    return txn_is_site_key(key->mv_data) ? OK : export_record(arg, key, value, len);
+}
+
 static int export_head(struct export *export, const struct store_position *position, const struct buf *members)
 {
     struct buf head = BUF_INIT;
@@ -208,19 +214,31 @@ static void export_close(struct export *export)
     buf_close(&export->chunk);
 }
 
-int store_export(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
-                 struct err *err)
+static int export_view(struct store_view *view, bool is_shared, int (*emit)(void *arg, const void *chunk, size_t len),
+                       void *arg, struct err *err)
 {
     struct export export = {.checksum = checksum_new(), .digest = snapshot_digest_new(), .emit = emit, .arg = arg};
     int rc = export_head(&export, &view->version->position, &view->version->configuration);
     if (rc == OK)
-        rc = scan_state(view, NULL, export.checksum, export_record, &export, err);
+        rc = scan_state(view, NULL, export.checksum, is_shared ? export_shared_record : export_record, &export, err);
     if (rc == OK)
         rc = export_restore(&export, view, err);
     if (rc == OK)
         rc = export_end(&export, store_view_index(view));
     export_close(&export);
     return rc;
+}
+
+int store_export(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
+                 struct err *err)
+{
+    return export_view(view, false, emit, arg, err);
+}
+
+int store_export_shared(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
+                        struct err *err)
+{
+    return export_view(view, true, emit, arg, err);
 }
 
 int snapshot_export_table(const struct memtable *records, const struct store_position *position,
@@ -233,7 +251,8 @@ int snapshot_export_table(const struct memtable *records, const struct store_pos
     int rc = export_head(&export, position, &no_members);
     for (memtable_seek(records, lowest, &at); rc == OK && at.record != NULL; memtable_next(&at))
         if (!at.record->is_deleted)
-            rc = export_record(&export, &(MDB_val){STORE_KEY_SIZE, (void *)at.key}, at.record->value, at.record->len);
+            rc = export_shared_record(&export, &(MDB_val){STORE_KEY_SIZE, (void *)at.key}, at.record->value,
+                                      at.record->len);
     if (rc == OK)
         rc = export_end(&export, position->index);
     export_close(&export);

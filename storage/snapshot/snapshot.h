@@ -38,7 +38,7 @@ void snapshot_encode(EVP_MAC_CTX *checksum, const struct snapshot_chunk *chunk, 
 /* The payload lies in data. ERR_CORRUPT. */
 int snapshot_decode(EVP_MAC_CTX *checksum, const void *data, size_t len, struct snapshot_chunk *ret_chunk) MUST_CHECK;
 
-/* As store_export(), for records in memory, and without members. */
+/* As store_export_shared(), for records in memory, and without members. */
 struct memtable;
 int snapshot_export_table(const struct memtable *records, const struct store_position *position,
                           int (*emit)(void *arg, const void *chunk, size_t len), void *arg) MUST_CHECK;

@@ -74,4 +74,11 @@ struct store_slice {
 int store_digest_slice(struct store_view *view, const unsigned char from[STORE_KEY_SIZE], size_t bytes,
                        struct store_slice *ret, struct err *err) MUST_CHECK;
 
+/*
+ * Appends such a slice to a log entry, as puts, without the site's own records. It exceeds `bytes` only if it has a
+ * single record. `key`: where it begins; on success, where the next one does.
+ */
+int store_copy_slice(struct store_view *view, unsigned char key[STORE_KEY_SIZE], size_t bytes, struct buf *entry,
+                     struct err *err) MUST_CHECK;
+
 #endif

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* slice.c — the digest of a range of records, for nodes to compare (integrity.h). */
+/* slice.c — a range of records, for nodes to compare and for sites to copy (integrity.h). */
 #include <string.h>
 
 #include "storage/barrier/crypto.h"
 #include "storage/snapshot/snapshot.h"
 #include "storage/state/integrity.h"
 #include "storage/state/store_private.h"
+#include "storage/txn/batch.h"
+#include "storage/txn/txn.h"
 
 struct slicing {
     EVP_MD_CTX *digest;
@@ -36,5 +38,38 @@ int store_digest_slice(struct store_view *view, const unsigned char from[STORE_K
     if (rc != OK && rc != ERR_TOO_LARGE)
         return rc;
     *ret = slicing.slice;
+    return OK;
+}
+
+struct copying {
+    struct buf *entry;
+    size_t start, limit;
+    unsigned char next[STORE_KEY_SIZE];
+};
+
+static int copy_record(void *arg, const MDB_val *key, const void *value, size_t len)
+{
+    struct copying *copying = arg;
+    size_t used = copying->entry->len - copying->start;
+    if (txn_is_site_key(key->mv_data))
+        return OK;
+    if (used > 0 && used + len > copying->limit) {
+        memcpy(copying->next, key->mv_data, STORE_KEY_SIZE);
+        return ERR_TOO_LARGE; /* ends the scan */
+    }
+    entry_add_op(copying->entry, &(struct entry_op){.key = key->mv_data, .value = value, .len = len});
+    return OK;
+}
+
+int store_copy_slice(struct store_view *view, unsigned char key[STORE_KEY_SIZE], size_t bytes, struct buf *entry,
+                     struct err *err)
+{
+    struct copying copying = {.entry = entry, .start = entry->len, .limit = bytes};
+    EVP_MAC_CTX *checksum = checksum_new();
+    int rc = scan_state(view, key, checksum, copy_record, &copying, err);
+    EVP_MAC_CTX_free(checksum);
+    if (rc != OK && rc != ERR_TOO_LARGE)
+        return rc;
+    memcpy(key, copying.next, STORE_KEY_SIZE);
     return OK;
 }

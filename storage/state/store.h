@@ -129,6 +129,7 @@ struct store_view;
 int store_view_begin(struct store *store, struct store_view **ret_view, struct err *err) MUST_CHECK;
 void store_view_end(struct store_view *view);
 uint64_t store_view_index(const struct store_view *view);
+struct store_position store_view_position(const struct store_view *view);
 
 /* The value is valid until the view ends. ERR_NOTFOUND; ERR_CORRUPT; ERR_IO. */
 int store_view_get(struct store_view *view, const unsigned char key[STORE_KEY_SIZE], const void **ret_value,
@@ -179,6 +180,9 @@ int store_digest(struct store_view *view, unsigned char ret[32], struct err *err
  */
 int store_export(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
                  struct err *err) MUST_CHECK;
+/* The same without the site's own records (txn_is_site_key()), for a snapshot that leaves the cluster. */
+int store_export_shared(struct store_view *view, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
+                        struct err *err) MUST_CHECK;
 
 /* Takes such chunks into a fresh file beside the store; nothing is visible until it is finished. */
 struct store_import;

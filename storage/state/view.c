@@ -107,6 +107,11 @@ uint64_t store_view_index(const struct store_view *view)
     return view->version->position.index;
 }
 
+struct store_position store_view_position(const struct store_view *view)
+{
+    return view->version->position;
+}
+
 uint64_t store_changed_index(struct store *store, const unsigned char dir[STORE_DIR_SIZE])
 {
     return atomic_load_explicit(changed_place(&store->changed, dir), memory_order_relaxed);

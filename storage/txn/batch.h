@@ -50,6 +50,7 @@ struct entry_op {
     const void *value;
     size_t len;
 };
+void entry_add_op(struct buf *entry, const struct entry_op *op);
 /*
  * Walks the puts and deletes of an entry. Checks all of it first, so that visit never sees part of a bad one.
  * ERR_CORRUPT; ERR_UNSUPPORTED for a form that only a newer program reads; else OK or what visit returned.

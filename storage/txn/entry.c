@@ -83,14 +83,29 @@ void entry_begin(struct buf *entry, uint8_t format, int64_t time_ms)
     buf_put_u32(entry, 0);
 }
 
+static void add_to_count(struct buf *entry, uint32_t n)
+{
+    uint32_t count;
+    assert(entry->len >= HEADER_SIZE);
+    memcpy(&count, entry->data + COUNT_OFFSET, sizeof count);
+    count = htobe32(be32toh(count) + n);
+    memcpy(entry->data + COUNT_OFFSET, &count, sizeof count);
+}
+
+void entry_add_op(struct buf *entry, const struct entry_op *op)
+{
+    add_to_count(entry, 1);
+    buf_put_u8(entry, op->is_delete ? OP_DELETE : OP_PUT);
+    buf_put(entry, op->key, STORE_KEY_SIZE);
+    if (!op->is_delete)
+        buf_put_block(entry, op->value, op->len);
+}
+
 /* Only here is it known whether events can be written: the format may have been raised since the batch was made. */
 void entry_add(struct buf *entry, const struct batch *batch)
 {
-    assert(entry->len >= HEADER_SIZE);
-    uint32_t count, n_events = entry_format(entry->data, entry->len) >= FORMAT_EVENTS ? batch->n_events : 0;
-    memcpy(&count, entry->data + COUNT_OFFSET, sizeof count);
-    count = htobe32(be32toh(count) + batch->count + n_events);
-    memcpy(entry->data + COUNT_OFFSET, &count, sizeof count);
+    uint32_t n_events = entry_format(entry->data, entry->len) >= FORMAT_EVENTS ? batch->n_events : 0;
+    add_to_count(entry, batch->count + n_events);
     buf_put(entry, batch->ops.data, batch->ops.len);
     if (n_events > 0)
         buf_put(entry, batch->events.data, batch->events.len);

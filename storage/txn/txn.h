@@ -138,7 +138,12 @@ enum txn_clear {
     TXN_CLEAR_KEYRING,    /* the keyring, encrypted by the root key */
     TXN_CLEAR_CLUSTER,    /* the cluster's name and id */
     TXN_CLEAR_QUARANTINE, /* since a restore: what had ended by then is left alone (core/node/snapshot/quarantine.h) */
+    /* The site's own records, which never leave their cluster (core/records/site/site_record.h). */
+    TXN_CLEAR_SITE = 65,
+    TXN_CLEAR_SITE_POSITION,
+    TXN_CLEAR_SITE_HISTORIES,
 };
+bool txn_is_site_key(const unsigned char key[STORE_KEY_SIZE]);
 /* Appends the bytes. ERR_NOTFOUND. */
 int txn_get_clear(struct txn *txn, enum txn_clear record, struct buf *ret) MUST_CHECK;
 /*

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "storage/state/integrity.h"
 #include "storage/txn/txn_private.h"
 #include "storage/txn/txn_realm.h"
@@ -21,6 +22,14 @@ void txn_clear_key_of(const char *realm, enum txn_clear record, unsigned char re
 void txn_clear_key(enum txn_clear record, unsigned char ret_key[STORE_KEY_SIZE])
 {
     txn_clear_key_of("", record, ret_key);
+}
+
+bool txn_is_site_key(const unsigned char key[STORE_KEY_SIZE])
+{
+    static const unsigned char zeros[STORE_KEY_SIZE - 1];
+    unsigned record = key[STORE_KEY_SIZE - 1] >> 1;
+    return record >= TXN_CLEAR_SITE && record <= TXN_CLEAR_SITE_HISTORIES && memcmp(key, zeros, sizeof zeros) == 0 &&
+           !failpoint("bug.site_records_are_copied");
 }
 
 /* ---- Reading ---- */

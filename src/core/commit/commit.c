@@ -233,6 +233,11 @@ void commit_go_on(struct commit *commit)
     pthread_mutex_unlock(&commit->mutex);
 }
 
+void commit_forbid(struct commit *commit, uint64_t epoch)
+{
+    commit->forbidden_epoch = epoch;
+}
+
 void commit_stop(struct commit *commit)
 {
     if (commit == NULL)

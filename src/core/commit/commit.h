@@ -44,6 +44,8 @@ void commit_pause(struct commit *commit);
 void commit_resume(struct commit *commit);
 /* After a pause in which the state was only looked at: everything goes on as if there had been none. */
 void commit_go_on(struct commit *commit);
+/* All batches of this epoch fail with ERR_UNSUPPORTED: a secondary site changes none of the copied records. */
+void commit_forbid(struct commit *commit, uint64_t epoch);
 /* After the cluster was closed, when nothing can come any more: joins the thread and frees. NULL is fine for both. */
 void commit_stop(struct commit *commit);
 

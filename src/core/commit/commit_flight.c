@@ -176,6 +176,8 @@ static int check(struct commit *commit, const struct flight *flight, const struc
 {
     if (waiting->epoch != commit->epoch)
         return ERR_NOTLEADER;
+    if (waiting->epoch == commit->forbidden_epoch)
+        return ERR_UNSUPPORTED;
     if (window_conflicts(commit->window, waiting->batch) || window_conflicts(flight->changes, waiting->batch))
         return ERR_CONFLICT;
     bool is_admitted = commit->admission.admit(commit->admission.ctx, waiting->batch);

@@ -80,6 +80,8 @@ struct commit {
     uint64_t epoch;
     struct window *window; /* of the flights that have landed */
     bool is_unsettled;     /* the state was changed, or may yet be, in ways that the window does not know */
+
+    _Atomic uint64_t forbidden_epoch; /* commit_forbid() */
 };
 
 #define COMMIT_NEVER INT64_MAX

@@ -26,6 +26,8 @@ enum core_standing core_standing(struct core *core)
 {
     if (atomic_load(&core->epoch) != 0)
         return CORE_ACTIVE;
+    if (atomic_load(&core->secondary_epoch) != 0)
+        return CORE_SECONDARY;
     if (!barrier_is_sealed(core->barrier))
         return CORE_STANDBY;
     return core_check_initialized(core) || atomic_load(&core->is_joining) ? CORE_SEALED : CORE_UNINITIALIZED;
@@ -34,6 +36,12 @@ enum core_standing core_standing(struct core *core)
 uint64_t core_epoch(struct core *core)
 {
     return atomic_load(&core->epoch);
+}
+
+uint64_t core_leader_epoch(struct core *core)
+{
+    uint64_t epoch = atomic_load(&core->epoch);
+    return epoch != 0 ? epoch : atomic_load(&core->secondary_epoch);
 }
 
 int64_t core_time_ns(struct core *core)

@@ -59,17 +59,21 @@ struct core_options {
     const json_t *user_lockout; /* by type of auth method, or "all": settings as of a mount; see lockout.h; or NULL */
     const json_t *sanitized_config; /* what sys/config/state/sanitized shows; or NULL */
     const json_t *namespaces;       /* their rules: core/records/namespace/namespace_rules.h; or NULL */
+    int64_t secondary_log_bytes;    /* how long the log may grow for a secondary site that lags; 0: 512 MiB */
     bool dev_mode;
     int drain_ms; /* how long sys/health turns load balancers away before this node stops serving */
 };
 
-enum core_standing { CORE_UNINITIALIZED, CORE_SEALED, CORE_STANDBY, CORE_ACTIVE };
+/* CORE_SECONDARY: the unsealed leader of a secondary site, which is never active (core/node/site/site.h). */
+enum core_standing { CORE_UNINITIALIZED, CORE_SEALED, CORE_STANDBY, CORE_ACTIVE, CORE_SECONDARY };
 
 struct core; /* its members: core/context/core_private.h, for src/core alone */
 
 enum core_standing core_standing(struct core *core);
 /* The epoch while active, else 0. */
 uint64_t core_epoch(struct core *core);
+/* The epoch while CORE_ACTIVE or CORE_SECONDARY, else 0. */
+uint64_t core_leader_epoch(struct core *core);
 /* Cluster time since 1970: what all ends are decided by. See cluster_time_ns(). */
 int64_t core_time_ns(struct core *core);
 int64_t core_time_ms(struct core *core);

@@ -43,9 +43,10 @@ struct core {
     struct pool *strangers_pool; /* either, of those who have shown no token */
     struct pool *rescue_pool;    /* of what is asked in an emergency: sealing, unsealing, stepping down */
 
-    atomic_uint_least64_t epoch; /* in which this node is active; 0: it is not */
-    atomic_bool hands_over;      /* its leadership: requests that come now are turned away */
-    atomic_int n_taken_on;       /* requests that began in the epoch and are not answered yet */
+    atomic_uint_least64_t epoch;           /* in which this node is active; 0: it is not */
+    atomic_uint_least64_t secondary_epoch; /* the same for CORE_SECONDARY */
+    atomic_bool hands_over;                /* its leadership: requests that come now are turned away */
+    atomic_int n_taken_on;                 /* requests that began in the epoch and are not answered yet */
     atomic_bool is_initialized;
     atomic_llong active_since_ns;                 /* wall clock */
     atomic_bool is_joining;                       /* joining != NULL */

@@ -90,6 +90,8 @@ enum route_flag {
     /* A standby repeats reads and lists after a failover, except with ROUTE_BLOCKS or ROUTE_LOGIN. Other exceptions: */
     ROUTE_MUTATES = 1 << 21,   /* a read that changes something, and is not repeated */
     ROUTE_READ_ONLY = 1 << 22, /* an update that changes nothing, and is repeated */
+    ROUTE_SECONDARY = 1 << 23, /* a secondary site serves it, too. There, no transaction can commit */
+    ROUTE_UNLIMITED = 1 << 24, /* rate limits do not apply */
 };
 
 enum field_type {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_core_node SOURCES
-    data_dir.c lifecycle.c tidy.c watchdog.c metrics.c node.c usage.c version.c
+    data_dir.c lifecycle.c tidy.c watchdog.c metrics.c node.c proposal.c usage.c version.c
     cluster/authority.c cluster/autopilot.c cluster/discover.c cluster/drain.c cluster/join.c cluster/join_ask.c cluster/join_leader.c
     cluster/locate.c
     cluster/join_trust.c cluster/leadership.c
@@ -13,6 +13,8 @@ coffer_layer(coffer_core_node SOURCES
     seal/seal.c seal/seal_auto.c seal/seal_awskms.c seal/seal_copies.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_monitor.c
     seal/seal_pkcs11.c seal/seal_recovery.c seal/seal_renew.c seal/seal_setting.c seal/seal_static.c seal/seal_take_over.c seal/seal_transit.c
     seal/seal_peers.c seal/seal_plugin.c seal/seal_reload.c seal/seal_type.c seal/seal_wrap.c seal/shares.c
+    site/activation.c site/announce.c site/change.c site/copy.c site/follow.c site/history.c site/join.c site/link.c site/message.c
+    site/peers.c site/problems.c site/role.c site/serve.c site/serve_copy.c site/serve_log.c site/site.c site/slice.c site/status.c
     snapshot/beside.c snapshot/quarantine.c snapshot/quarantine_recovery.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_auto.c
     snapshot/snapshot_auto_work.c snapshot/snapshot_local.c snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c
     LINK coffer_core_pipeline coffer_aws coffer_http_client coffer_archive)

@@ -23,6 +23,7 @@
 #include "core/node/expiry/expiry.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/node/site/site.h"
 #include "core/node/watchdog.h"
 #include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
@@ -71,6 +72,7 @@ void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
 {
     struct core *core = ctx;
     leadership_note(core, status);
+    site_wake(core);
     pthread_mutex_lock(&core->node->mutex);
     core->node->status = *status;
     pthread_cond_broadcast(&core->node->changed);
@@ -80,6 +82,7 @@ void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
 void lifecycle_on_state_replaced(void *ctx)
 {
     struct core *core = ctx;
+    site_wake(core);
     pthread_mutex_lock(&core->node->mutex);
     core->node->state_replaced = true;
     pthread_cond_broadcast(&core->node->changed);
@@ -160,36 +163,28 @@ static void work_at_activation(void *arg)
     mount_finish_upgrades(core, epoch);
 }
 
-/* Under the mutex, which is let go while the devices are opened. */
-static void activate(struct core *core, uint64_t epoch)
+static int prepare_active(struct core *core, uint64_t epoch, struct err *err)
 {
-    struct err err = {0};
-    core->node->is_activating = true;
-    pthread_mutex_unlock(&core->node->mutex);
-    int rc = txn_follow_keyring(core->store, core->barrier, &err); /* the last leader may have rotated it */
-    realm_check(core);
+    int rc = request_run_internal(core, epoch, realm_settle_restore, NULL, err);
     if (rc == OK)
-        rc = request_run_internal(core, epoch, realm_settle_restore, NULL, &err);
-    if (rc == OK)
-        rc = follow_audit_watched(core, epoch, &err);
+        rc = follow_audit_watched(core, epoch, err);
     if (rc == ERR_INVALID)
         core_note_audit(core, false); /* where one cannot be opened on this node, another may do better */
     if (rc == OK)
-        rc = request_run_internal(core, epoch, load_quotas, core, &err);
+        rc = request_run_internal(core, epoch, load_quotas, core, err);
     if (rc == OK)
-        rc = request_run_internal(core, epoch, add_mounts, NULL, &err);
+        rc = request_run_internal(core, epoch, add_mounts, NULL, err);
     if (rc == OK)
-        rc = request_run_internal(core, epoch, version_note, NULL, &err);
+        rc = request_run_internal(core, epoch, version_note, NULL, err);
     if (rc == OK)
-        rc = autopilot_load(core, epoch, &err);
+        rc = autopilot_load(core, epoch, err);
     if (rc == OK)
-        rc = quarantine_after_recovery(core, epoch, &err);
-    pthread_mutex_lock(&core->node->mutex);
-    core->node->is_activating = false;
-    if (rc != OK) {
-        log_error("core", "this node leads but cannot become active: %s", err_text(&err));
-        return;
-    }
+        rc = quarantine_after_recovery(core, epoch, err);
+    return rc;
+}
+
+static void become_active(struct core *core, uint64_t epoch)
+{
     if (core->options.external != NULL)
         core->options.external->activate(core, epoch);
     atomic_store(&core->active_since_ns, clock_wall_ns());
@@ -204,13 +199,49 @@ static void activate(struct core *core, uint64_t epoch)
     pool_run(core->pool, work_at_activation, core);
 }
 
+static int prepare_secondary(struct core *core, uint64_t epoch, struct err *err)
+{
+    commit_forbid(core->commit, epoch);
+    int rc = request_run_internal(core, epoch, open_audit, core->audit, err);
+    return rc == OK ? autopilot_load(core, epoch, err) : rc;
+}
+
+static void become_secondary(struct core *core, uint64_t epoch)
+{
+    atomic_store(&core->active_since_ns, clock_wall_ns());
+    atomic_store(&core->secondary_epoch, epoch);
+    log_info("core", "this node leads a secondary site, epoch %llu", (unsigned long long)epoch);
+}
+
+/* Under the mutex, which is let go while the devices are opened. */
+static void activate(struct core *core, uint64_t epoch)
+{
+    struct err err = {0};
+    bool is_secondary = false;
+    core->node->is_activating = true;
+    pthread_mutex_unlock(&core->node->mutex);
+    int rc = txn_follow_keyring(core->store, core->barrier, &err); /* the last leader may have rotated it */
+    realm_check(core);
+    if (rc == OK)
+        rc = site_begin_epoch(core, epoch, &is_secondary, &err);
+    if (rc == OK)
+        rc = (is_secondary ? prepare_secondary : prepare_active)(core, epoch, &err);
+    pthread_mutex_lock(&core->node->mutex);
+    core->node->is_activating = false;
+    if (rc == OK)
+        (is_secondary ? become_secondary : become_active)(core, epoch);
+    else
+        log_error("core", "this node leads but cannot become active: %s", err_text(&err));
+    site_wake(core);
+}
+
 /*
  * Its workers may wait long for the outside, and until they have ended this node cannot be active again: so another one
  * leads meanwhile, if one can; but not when it pauses, for then it has to go on leading.
  */
 static void deactivate(struct core *core)
 {
-    bool should_lead = core->node->is_paused;
+    bool should_lead = core->node->n_pauses > 0;
     struct expiry *expiry = core->node->expiry;
     struct snapshot_auto *snapshots = core->node->snapshots;
     struct rotator *rotator = core->node->rotator;
@@ -218,10 +249,12 @@ static void deactivate(struct core *core)
     core->node->snapshots = NULL;
     core->node->rotator = NULL;
     (void)failpoint("core.before_deactivate");
-    atomic_store(&core->epoch, 0);
+    bool was_active = atomic_exchange(&core->epoch, 0) != 0;
+    atomic_store(&core->secondary_epoch, 0);
     core->node->is_activating = true; /* who waits for it to be inactive waits for its workers too: they commit */
     pthread_mutex_unlock(&core->node->mutex);
-    log_info("core", "this node is no longer active");
+    log_info("core", "this node %s",
+             was_active ? "is no longer active" : "no longer serves as a secondary site's leader");
     plugin_host_fence();
     watchdog_set_deactivating(core, !should_lead);
     if (core->options.external != NULL) /* first: revocations may be waiting for a plugin */
@@ -242,7 +275,7 @@ static void deactivate(struct core *core)
 /* The epoch in which this node should be active; 0: it should not. */
 static uint64_t wanted_epoch(struct core *core)
 {
-    bool can_serve = !core->node->is_stopping && !core->node->wants_seal && !core->node->is_paused &&
+    bool can_serve = !core->node->is_stopping && !core->node->wants_seal && core->node->n_pauses == 0 &&
                      !core->node->state_replaced && !barrier_is_sealed(core->barrier) &&
                      core->node->status.role == CLUSTER_LEADER && core->node->status.knows_time &&
                      core_check_initialized(core);
@@ -328,17 +361,17 @@ static void *lifecycle(void *arg)
     pthread_setname_np(pthread_self(), "lifecycle");
     pthread_mutex_lock(&core->node->mutex);
     for (;;) {
-        uint64_t wanted = wanted_epoch(core), now = atomic_load(&core->epoch);
+        uint64_t wanted = wanted_epoch(core), now = core_leader_epoch(core);
         if (now != 0 && now != wanted)
             deactivate(core);
         else if (wanted != 0 && now != wanted)
             activate(core, wanted);
-        if (core->node->state_replaced && atomic_load(&core->epoch) == 0)
+        if (core->node->state_replaced && core_leader_epoch(core) == 0)
             check_keyring(core);
         pthread_cond_broadcast(&core->node->changed);
-        if (core->node->is_stopping && atomic_load(&core->epoch) == 0)
+        if (core->node->is_stopping && core_leader_epoch(core) == 0)
             break;
-        bool settled = atomic_load(&core->epoch) == wanted_epoch(core);
+        bool settled = core_leader_epoch(core) == wanted_epoch(core);
         bool holds_key = seal_migrate_holds(core);
         if (clock_steady_ms() - trusted_ms >= rest_ms()) {
             trusted_ms = clock_steady_ms();
@@ -362,8 +395,8 @@ void core_wait_settled(struct core *core, int ms)
 {
     int64_t end = clock_steady_ms() + ms;
     pthread_mutex_lock(&core->node->mutex);
-    while (clock_steady_ms() < end && (atomic_load(&core->epoch) != wanted_epoch(core) ||
-                                       (atomic_load(&core->epoch) == 0 && core->node->status.leader_id[0] == '\0')))
+    while (clock_steady_ms() < end && (core_leader_epoch(core) != wanted_epoch(core) ||
+                                       (core_leader_epoch(core) == 0 && core->node->status.leader_id[0] == '\0')))
         wait_ms(core, 20);
     pthread_mutex_unlock(&core->node->mutex);
 }
@@ -373,7 +406,7 @@ void core_seal_now(struct core *core)
     pthread_mutex_lock(&core->node->mutex);
     core->node->wants_seal = true;
     pthread_cond_broadcast(&core->node->changed);
-    while (atomic_load(&core->epoch) != 0 || core->node->is_activating)
+    while (core_leader_epoch(core) != 0 || core->node->is_activating)
         wait_ms(core, 20);
     barrier_seal(core->barrier);
     core->node->wants_seal = false;
@@ -394,9 +427,9 @@ bool core_is_stopping(struct core *core)
 void core_pause(struct core *core)
 {
     pthread_mutex_lock(&core->node->mutex);
-    core->node->is_paused = true;
+    core->node->n_pauses++;
     pthread_cond_broadcast(&core->node->changed);
-    while (atomic_load(&core->epoch) != 0 || core->node->is_activating)
+    while (core_leader_epoch(core) != 0 || core->node->is_activating)
         wait_ms(core, 20);
     pthread_mutex_unlock(&core->node->mutex);
     commit_pause(core->commit);
@@ -408,7 +441,7 @@ void core_resume(struct core *core)
     while ((core->node->state_replaced || core->node->is_activating) && !core->node->is_stopping)
         wait_ms(core, 20);
     commit_resume(core->commit);
-    core->node->is_paused = false;
+    core->node->n_pauses--;
     pthread_cond_broadcast(&core->node->changed);
     pthread_mutex_unlock(&core->node->mutex);
     core_wait_settled(core, SETTLE_MS);

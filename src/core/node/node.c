@@ -20,6 +20,7 @@
 #include "core/node/cluster/locate.h"
 #include "core/node/node_private.h"
 #include "core/node/data_dir.h"
+#include "core/node/site/site.h"
 #include "core/node/watchdog.h"
 #include "core/pipeline/in_flight.h"
 #include "core/pipeline/metrics_routes.h"
@@ -98,6 +99,7 @@ static struct core *core_new(const struct core_options *options)
     core->storage_quotas = storage_quotas_new(core);
     core->in_flight = in_flight_new();
     core->node->events = events_new(core);
+    core->node->site = site_new();
     core->plugin_monitor = plugin_monitor_new(core);
     core->system_mount = bare_system_mount(core);
     return core;
@@ -190,6 +192,7 @@ void core_close_files(struct core *core)
     if (core->cluster != NULL)
         cluster_close(core->cluster);
     commit_stop(core->commit);
+    site_free(core->node->site);
     events_free(core->node->events);
     audit_free(core->audit);
     json_decref(core->options.audit);
@@ -279,6 +282,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     core->node->locator = locator_start(core);
     seal_auto_start(core);
     plugin_monitor_start(core->plugin_monitor);
+    site_start(core);
     *ret_core = core;
     return OK;
 }
@@ -303,6 +307,7 @@ void core_end_work(struct core *core, int drain_ms)
     plugin_monitor_stop(core->plugin_monitor);
     realm_keeper_stop(core->node->realm_keeper);
     lifecycle_stop(core);
+    site_stop(core);
     end_pools(core);
 }
 

@@ -39,7 +39,7 @@ struct node {
     bool is_stopping;
     bool wants_seal;
     bool is_activating;
-    bool is_paused;                  /* core_pause() */
+    int n_pauses;                    /* core_pause() */
     bool state_replaced;             /* the keyring must be compared with the one in use */
     struct expiry *expiry;           /* while active */
     struct snapshot_auto *snapshots; /* while active */
@@ -63,6 +63,7 @@ struct node {
     bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
 
     struct events *events; /* events/events.h */
+    struct site *site;     /* site/site.h */
     struct background_job tidy_job;
     struct watchdog *watchdog;
 
@@ -106,6 +107,9 @@ void lifecycle_on_state_replaced(void *ctx);
 /* tidy.c: starts tidy_job. */
 void tidy_timer_start(struct core *core);
 
+/* drain.c: turns new requests away, and waits up to two seconds until only n_own are left; core_admit() ends that. */
+void core_turn_away(struct core *core, int n_own);
+void core_admit(struct core *core);
 /* drain.c: waits until no request is in the pipeline, or ms have passed. */
 void core_await_requests(struct core *core, int ms);
 

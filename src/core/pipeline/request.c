@@ -158,7 +158,7 @@ static struct request *preview(struct core *core, enum operation operation, cons
     req->client_token = token;
     req->remote_addr = remote_addr;
     req->data = json_object();
-    req->epoch = core_epoch(core);
+    request_take_epoch(req);
     req->is_long = true;                /* it is not sent elsewhere */
     req->pipeline->asked = ASKED_LEADS; /* whether it still does is asked when the request runs: here nobody waits */
     for (int i = 0; i <= last_step && result == NEXT; i++)

@@ -51,7 +51,7 @@ enum step_result step_audit_refusal(struct request *req)
 {
     if (!req->pipeline->awaits_audit) {
         if (req->pipeline->is_audited || is_response_exempt(req) || req->rc == ERR_INTERNAL ||
-            core_standing(req->core) != CORE_ACTIVE)
+            core_leader_epoch(req->core) == 0)
             return NEXT;
         if (begin_entry(req, false))
             return WAIT;
@@ -73,7 +73,7 @@ enum step_result step_audit_response(struct request *req)
     if (!req->pipeline->awaits_audit) {
         if (is_response_exempt(req))
             return NEXT;
-        if (core_standing(req->core) != CORE_ACTIVE)
+        if (core_leader_epoch(req->core) == 0)
             return withhold(req);
         if (begin_entry(req, true))
             return WAIT;
@@ -84,5 +84,5 @@ enum step_result step_audit_response(struct request *req)
         req->err = before;
     else
         req->rc = rc;
-    return req->pipeline->audit.n_tried == 0 && core_standing(req->core) != CORE_ACTIVE ? withhold(req) : NEXT;
+    return req->pipeline->audit.n_tried == 0 && core_leader_epoch(req->core) == 0 ? withhold(req) : NEXT;
 }

@@ -99,7 +99,7 @@ static enum step_result stand_as_leader(struct request *req)
 {
     struct cluster *cluster = req->core->cluster;
     if (req->pipeline->asked == ASKED_NOT) {
-        req->epoch = core_epoch(req->core);
+        request_take_epoch(req);
         if (cluster_leads(cluster, req->epoch))
             return NEXT;
         cluster_read(cluster, req->epoch, asked, req);
@@ -123,6 +123,7 @@ enum step_result step_standing(struct request *req)
         if (has_flag(req, ROUTE_LOCAL))
             return NEXT;
         break;
+    case CORE_SECONDARY:
     case CORE_ACTIVE: {
         enum step_result result = stand_as_leader(req);
         if (result == WAIT || (result == NEXT && take_on(req)))
@@ -165,6 +166,8 @@ enum step_result step_route(struct request *req)
     if (rc != OK)
         return failed(req, rc);
     req->mount = mount_table_find(req->mounts, req->path);
+    if (req->pipeline->is_at_secondary && (rc = secondary_check_route(req)) != OK)
+        return failed(req, rc);
     if (req->mount == NULL || req->mount->engine == NULL || req->mount->is_tainted) {
         req->pipeline->route_rc = ERR_NOTFOUND;
         return NEXT;
@@ -215,6 +218,10 @@ static int take_token(struct request *req)
     if (rc == OK && req->token->num_uses != 0 && req->epoch == 0)
         return fail(req, ERR_STANDBY,
                     "this node is a standby, and does not accept tokens with a limited number of uses");
+    if (rc == OK && req->token->num_uses != 0 && req->pipeline->is_at_secondary) {
+        req->token = NULL; /* its use cannot be counted */
+        return fail(req, ERR_INVALID, "a secondary site does not accept tokens with a limited number of uses");
+    }
     if (rc == OK)
         rc = token_use(req, req->token);
     return rc == ERR_DENIED ? request_deny(req, "bound_cidr") : rc;
@@ -256,6 +263,8 @@ static int check_stranger(struct request *req)
 
 enum step_result step_authenticate(struct request *req)
 {
+    if (req->pipeline->is_at_secondary)
+        secondary_take_token(req);
     enum step_result result = authenticate(req);
     int rc = check_stranger(req);
     return rc == OK ? result : failed(req, rc);

@@ -21,7 +21,8 @@ static const char *find_role(struct request *req)
 /* Before the token is looked at, and once for a request, however often it is run. */
 enum step_result step_limit(struct request *req)
 {
-    if (req->pipeline->is_counted || has_flag(req, ROUTE_LOCAL) || !quotas_limit_rates(req->core->quotas))
+    if (req->pipeline->is_counted || has_flag(req, ROUTE_LOCAL | ROUTE_UNLIMITED) ||
+        !quotas_limit_rates(req->core->quotas))
         return NEXT;
     req->pipeline->is_counted = true;
     bool has_role = quota_depends_on_role(req);

@@ -24,7 +24,8 @@ struct pipeline {
     int64_t started_wall_ns;        /* of one from outside; for the eye */
     LIST_ENTRY(pipeline) in_flight; /* in_flight.h's */
     bool is_in_flight;
-    bool use_is_taken; /* the token's use is committed: it may have ended, and is kept, not looked up again */
+    bool is_at_secondary; /* req->epoch is that of a secondary site's leader */
+    bool use_is_taken;    /* the token's use is committed: it may have ended, and is kept, not looked up again */
     int commit_rc;
     bool is_committing;
     bool is_taken_on;              /* counted among those that end before leadership is handed over */
@@ -104,6 +105,14 @@ void request_let_go(struct request *req);
  * one path, and so one rule. Sets folds_behind.
  */
 const char *request_guarded_path(struct request *req);
+
+/* request_secondary.c: what a secondary site's leader serves. */
+/* Sets req->epoch and is_at_secondary. */
+void request_take_epoch(struct request *req);
+/* Once the mount is known: refuses all but ROUTE_SECONDARY. */
+int secondary_check_route(struct request *req) MUST_CHECK;
+/* Once the body is read: dr_operation_token replaces the header's token. */
+void secondary_take_token(struct request *req);
 
 /* request_long.c: what holds others up too long runs elsewhere. */
 /* LONG; or FAIL, when too many strangers wait there already. */

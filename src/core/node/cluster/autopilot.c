@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "core/node/node_private.h"
 #include "core/engine/request.h"
+#include "core/node/site/site.h"
 #include "core/records/request/request_run.h"
 
 #define RECORD "core/autopilot"
@@ -28,10 +29,15 @@ static json_t *to_json(const struct cluster_autopilot *autopilot)
                      (json_int_t)autopilot->stabilization_ms);
 }
 
+/* A cluster that is or was one of several sites has its settings in the site's record, since RECORD is copied. */
 int autopilot_get(struct request *req, struct cluster_autopilot *ret)
 {
-    json_t *record = NULL;
-    int rc = txn_get(req->txn, RECORD, &record);
+    json_t *site = NULL;
+    int rc = site_record_get(req->core, &site, &req->err);
+    json_t *record = json_incref(json_map_at(site, "autopilot"));
+    json_decref(site);
+    if (rc == OK && record == NULL)
+        rc = txn_get(req->txn, RECORD, &record);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     from_json(record, ret);
@@ -39,16 +45,35 @@ int autopilot_get(struct request *req, struct cluster_autopilot *ret)
     return OK;
 }
 
+static int put(struct request *req, json_t *record)
+{
+    json_t *site = NULL;
+    int rc = site_record_get(req->core, &site, &req->err);
+    bool is_of_site = json_map_at(site, "autopilot") != NULL;
+    json_decref(site);
+    if (is_of_site)
+        return site_set(req, "autopilot", record);
+    if (rc == OK)
+        rc = txn_put(req->txn, RECORD, record);
+    return rc == OK ? request_commit(req) : rc;
+}
+
 int autopilot_set(struct request *req, const struct cluster_autopilot *autopilot)
 {
     json_t *record = to_json(autopilot);
-    int rc = txn_put(req->txn, RECORD, record);
+    int rc = put(req, record);
     json_decref(record);
-    if (rc != OK)
-        return rc;
-    rc = request_commit(req);
     if (rc == OK)
         cluster_set_autopilot(req->core->cluster, autopilot);
+    return rc;
+}
+
+int autopilot_move_to_site(struct request *req, json_t *site)
+{
+    struct cluster_autopilot autopilot;
+    int rc = autopilot_get(req, &autopilot);
+    if (rc == OK)
+        json_object_set_new(site, "autopilot", to_json(&autopilot));
     return rc;
 }
 

@@ -6,6 +6,8 @@
 #ifndef COFFER_CORE_AUTOPILOT_H
 #define COFFER_CORE_AUTOPILOT_H
 
+#include <jansson.h>
+
 #include "raft/cluster.h"
 
 struct core;
@@ -26,5 +28,8 @@ struct autopilot_health {
 struct autopilot_health autopilot_judge(const struct cluster_member *members, int n);
 /* Whether one of the members keeps up, and could serve what the leader serves. */
 bool autopilot_is_healthy(const struct cluster_member *member, const struct cluster_member *members, int n);
+
+/* Adds the present settings to a site's record, which the caller stores. */
+int autopilot_move_to_site(struct request *req, json_t *site) MUST_CHECK;
 
 #endif

@@ -10,8 +10,7 @@
 
 static bool could_be_asked(struct core *core)
 {
-    enum core_standing standing = core_standing(core);
-    return standing == CORE_ACTIVE || standing == CORE_STANDBY;
+    return core_standing(core) >= CORE_STANDBY;
 }
 
 void core_drain(struct core *core, enum core_drain why)
@@ -39,21 +38,31 @@ enum core_drain core_draining(const struct core *core)
     return (enum core_drain)atomic_load(&core->node->draining);
 }
 
-int core_hand_over(struct core *core, const char *node_id, struct err *err)
+void core_turn_away(struct core *core, int n_own)
 {
     int64_t end = clock_steady_ms() + HAND_OVER_MS;
     atomic_store(&core->hands_over, true);
-    while (atomic_load(&core->n_taken_on) > 0 && clock_steady_ms() < end)
+    while (atomic_load(&core->n_taken_on) > n_own && clock_steady_ms() < end)
         usleep(1000);
-    int rc = cluster_step_down(core->cluster, node_id, err);
+}
+
+void core_admit(struct core *core)
+{
     atomic_store(&core->hands_over, false);
+}
+
+int core_hand_over(struct core *core, const char *node_id, struct err *err)
+{
+    core_turn_away(core, 0);
+    int rc = cluster_step_down(core->cluster, node_id, err);
+    core_admit(core);
     return rc;
 }
 
 void core_step_aside(struct core *core)
 {
     struct err err = {0};
-    if (core != NULL && core_epoch(core) != 0 && core_hand_over(core, NULL, &err) != OK)
+    if (core != NULL && core_leader_epoch(core) != 0 && core_hand_over(core, NULL, &err) != OK)
         log_info("core", "no other node can take over leadership: %s", err_text(&err));
 }
 

@@ -16,6 +16,7 @@
 #include "core/records/token/token.h"
 #include "storage/barrier/realm.h"
 #include "storage/snapshot/restore.h"
+#include "storage/txn/batch.h"
 
 static void put_record(struct core *core, bool is_restore, struct buf *text)
 {
@@ -42,6 +43,16 @@ void quarantine_put_begin(struct core *core, struct buf *entry)
     put_record(core, true, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
+    buf_close(&text);
+}
+
+void quarantine_put_promotion(struct core *core, struct buf *entry)
+{
+    unsigned char key[STORE_KEY_SIZE];
+    struct buf text = BUF_INIT;
+    put_record(core, false, &text);
+    txn_clear_key(TXN_CLEAR_QUARANTINE, key);
+    entry_add_op(entry, &(struct entry_op){.key = key, .value = text.data, .len = text.len});
     buf_close(&text);
 }
 

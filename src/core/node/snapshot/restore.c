@@ -7,85 +7,27 @@
  *     swap      this node stops being active and committing, one entry swaps the states, and it goes on with the new
  */
 #include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
-#include "base/cond.h"
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/node/node_private.h"
+#include "core/node/proposal.h"
 #include "core/node/seal/seal_private.h"
+#include "core/node/site/site.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/snapshot/restore.h"
 
-#define ENTRY_BYTES  (2u << 20) /* of records, in one entry of the log */
-#define LOG_EVERY    (UINT64_C(256) << 20)
-#define TRY_AGAIN_US 500000
+#define ENTRY_BYTES (2u << 20) /* of records, in one entry of the log */
+#define LOG_EVERY   (UINT64_C(256) << 20)
 
-/* ---- One entry ---- */
-
-/* Held by who waits and by the cluster, whoever lets go last frees it. */
-struct proposal {
-    pthread_mutex_t mutex;
-    pthread_cond_t done;
-    int holders;
-    bool is_done;
-    int rc;
-    uint64_t index;
-};
-
-static struct proposal *proposal_new(void)
-{
-    struct proposal *proposal = must_have(calloc(1, sizeof *proposal));
-    pthread_mutex_init(&proposal->mutex, NULL);
-    cond_init(&proposal->done);
-    proposal->holders = 2;
-    return proposal;
-}
-
-/* Under its mutex, which is let go. */
-static void let_go(struct proposal *proposal)
-{
-    bool is_last = --proposal->holders == 0;
-    pthread_mutex_unlock(&proposal->mutex);
-    if (!is_last)
-        return;
-    pthread_mutex_destroy(&proposal->mutex);
-    pthread_cond_destroy(&proposal->done);
-    free(proposal);
-}
-
-static void on_submitted(void *arg, int rc, uint64_t index)
-{
-    struct proposal *proposal = arg;
-    pthread_mutex_lock(&proposal->mutex);
-    proposal->is_done = true;
-    proposal->rc = rc;
-    proposal->index = index;
-    pthread_cond_signal(&proposal->done);
-    let_go(proposal);
-}
-
-/* Waits however long it takes, since nothing else can be done until its fate is known; but not when the node stops. */
 static int propose(struct core *core, uint64_t epoch, struct buf *entry, uint64_t *ret_index)
 {
-    struct proposal *proposal = proposal_new();
     restore_stamp(entry, cluster_format(core->cluster), core_time_ms(core));
-    cluster_submit(core->cluster, epoch, entry->data, entry->len, on_submitted, proposal);
-    pthread_mutex_lock(&proposal->mutex);
-    while (!proposal->is_done && !core_is_stopping(core)) {
-        struct timespec until = cond_deadline(1000);
-        pthread_cond_timedwait(&proposal->done, &proposal->mutex, &until);
-    }
-    int rc = proposal->is_done ? proposal->rc : ERR_UNAVAILABLE;
-    *ret_index = proposal->index;
-    let_go(proposal);
-    return rc;
+    return proposal_wait(core, epoch, entry, ret_index);
 }
 
 /* ---- Collecting ---- */
@@ -93,7 +35,8 @@ static int propose(struct core *core, uint64_t epoch, struct buf *entry, uint64_
 struct collecting {
     struct core *core;
     int (*read)(struct collecting *collecting, struct err *err); /* hands it all records, */
-    const void *source;                                          /* of this file or store */
+    const void *source;                                          /* of this file, store or copy */
+    const struct site_position *position;                        /* of a copy of the primary site; NULL for a restore */
     uint64_t epoch;
     uint64_t begin;
     uint32_t number; /* of the next entry with records */
@@ -138,6 +81,8 @@ static int collect_record(void *arg, const unsigned char *key, const void *value
 {
     struct collecting *collecting = arg;
     int rc = OK;
+    if (txn_is_site_key(key))
+        return OK;
     if (collecting->entry.len > 0 && collecting->entry.len + len > ENTRY_BYTES)
         rc = send_records(collecting, err);
     if (rc != OK)
@@ -216,27 +161,19 @@ static void abandon(struct core *core, uint64_t epoch, uint64_t begin)
 
 /* ---- Swapping ---- */
 
-/* A leader that is handing over refuses entries too, and leads on in the same epoch if nobody takes over. */
-static bool is_undecided(const struct collecting *collecting, int rc)
-{
-    struct cluster_status status;
-    cluster_status(collecting->core->cluster, &status);
-    bool leads_on = status.epoch == collecting->epoch && !failpoint("bug.serves_undecided_restore");
-    return rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE || (rc == ERR_NOTLEADER && leads_on);
-}
-
 /*
  * The entry that swaps the states hangs, as on a full disk. It may still be applied, and under whoever were served
  * until then. Its fate is known when something behind it is applied, or another leads.
  */
 static void await_fate(const struct collecting *collecting)
 {
-    int rc;
+    struct buf entry = BUF_INIT;
     log_warn("snapshot",
              "it is not yet known whether the restored state is in place. No requests are served until then");
-    do
-        rc = propose_abandon(collecting->core, collecting->epoch, collecting->begin);
-    while (is_undecided(collecting, rc) && !core_is_stopping(collecting->core) && usleep(TRY_AGAIN_US) == 0);
+    restore_put_abandon(&entry, collecting->begin);
+    restore_stamp(&entry, cluster_format(collecting->core->cluster), core_time_ms(collecting->core));
+    proposal_settle(collecting->core, collecting->epoch, &entry);
+    buf_close(&entry);
 }
 
 /* ret_is_done: the state is that of the snapshot. */
@@ -246,8 +183,11 @@ static int end(struct collecting *collecting, bool *ret_is_done)
     struct buf entry = BUF_INIT;
     uint64_t index;
     restore_put_end(&entry, collecting->begin, collecting->number, collecting->count);
-    quarantine_put_begin(core, &entry);
-    int rc = propose(core, collecting->epoch, &entry, &index);
+    if (collecting->position == NULL)
+        quarantine_put_begin(core, &entry);
+    int rc = site_put_restored(core, collecting->position, &entry);
+    if (rc == OK)
+        rc = propose(core, collecting->epoch, &entry, &index);
     buf_close(&entry);
     if (rc == ERR_UNAVAILABLE)
         await_fate(collecting);
@@ -260,7 +200,9 @@ static int swap(struct collecting *collecting, struct err *err)
     bool is_done;
     core_pause(collecting->core);
     (void)failpoint("restore.end");
+    site_lock(collecting->core);
     int rc = end(collecting, &is_done);
+    site_unlock(collecting->core);
     core_resume(collecting->core);
     if (is_done) {
         log_warn("snapshot", "a snapshot was restored: %llu records", (unsigned long long)collecting->count);
@@ -309,6 +251,23 @@ int snapshot_adopt(struct core *core, uint64_t epoch, struct store *store, struc
 {
     struct collecting collecting = {.core = core, .epoch = epoch, .read = read_from_store, .source = store};
     return replace_state(&collecting, err);
+}
+
+static int read_from_copy(struct collecting *collecting, struct err *err)
+{
+    const struct snapshot_copy *copy = collecting->source;
+    return copy->read(copy->arg, &visitor, collecting, err);
+}
+
+int snapshot_adopt_copy(struct core *core, uint64_t epoch, const struct snapshot_copy *copy, struct err *err)
+{
+    struct collecting collecting = {
+        .core = core, .epoch = epoch, .read = read_from_copy, .source = copy, .position = copy->position};
+    if (!claim(core))
+        return err_set(err, ERR_BUSY, "another snapshot is being restored");
+    int rc = replace_state(&collecting, err);
+    atomic_store(&core->node->is_restoring, false);
+    return rc;
 }
 
 /* ---- What was left ---- */

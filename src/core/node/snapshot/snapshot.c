@@ -129,7 +129,7 @@ static int write_file(struct core *core, struct store_view *view, struct saving 
     int rc = snapshot_writer_begin(fd, meta, saving->size, &saving->writer, err);
     json_decref(meta);
     if (rc == OK)
-        rc = store_export(view, save_chunk, saving, err);
+        rc = store_export_shared(view, save_chunk, saving, err);
     if (rc == OK)
         rc = snapshot_writer_sums(saving->writer, &sums, err);
     if (rc == OK)
@@ -152,7 +152,7 @@ static int save_view(struct core *core, struct store_view *view, const atomic_bo
     if (rc == OK && restoring != 0)
         rc = err_set(err, ERR_BUSY, "a snapshot is being restored; save one when that is done");
     if (rc == OK)
-        rc = store_export(view, count, &saving, err); /* a tar says first how much will follow */
+        rc = store_export_shared(view, count, &saving, err); /* a tar says first how much will follow */
     if (rc == OK)
         rc = snapshot_check_room(core->options.data_dir, saving.size, err);
     if (rc == OK)

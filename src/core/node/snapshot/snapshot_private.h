@@ -19,4 +19,15 @@ int snapshot_read(const struct file_range *source, const struct snapshot_visitor
  */
 int snapshot_adopt(struct core *core, uint64_t epoch, struct store *store, struct err *err) MUST_CHECK;
 
+/* The state of the primary site, as it arrives. */
+struct snapshot_copy {
+    /* Gives all records to visitor->record, by ascending key. */
+    int (*read)(void *arg, const struct snapshot_visitor *visitor, void *visitor_arg, struct err *err);
+    void *arg;
+    const struct site_position *position; /* is stored with it, instead of a quarantine */
+};
+/* Errors as snapshot_restore(), and those of `read`. */
+int snapshot_adopt_copy(struct core *core, uint64_t epoch, const struct snapshot_copy *copy,
+                        struct err *err) MUST_CHECK;
+
 #endif

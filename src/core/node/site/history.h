@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * history.h — whether a secondary's state is one that the primary has had.
+ *
+ * Indexes and terms cannot tell: a primary that starts from older disks uses them again. So each active node begins a
+ * history before its first write: {id, index, time_ms}, a random ID and the state that it starts from. A history ends
+ * where the next begins. The first after a promotion also has `fork`, the position in the former primary's log.
+ */
+#ifndef COFFER_CORE_NODE_SITE_HISTORY_H
+#define COFFER_CORE_NODE_SITE_HISTORY_H
+
+#include "core/records/site/site_record.h"
+
+#define HISTORIES_MAX 256 /* a secondary that misses more changes of leader needs update-primary */
+
+/* Begins one at records->state. fork: NULL unless the site is being promoted. */
+void history_begin(struct site_records *records, const struct site_position *fork);
+/* False if the position is in none. A position at a fork becomes the same place in this site's log. */
+bool history_locate(const struct site_records *records, struct site_position *position);
+/* Sets position->history by its index. */
+void history_label(const struct site_records *records, struct site_position *position);
+/* Where the last history ends: at the present state, or at the demotion. */
+struct site_position history_end(const struct site_records *records);
+
+#endif

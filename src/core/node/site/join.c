@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* join.c — a cluster begins to follow a primary. Everything is checked before the activation token is used up. */
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/format.h"
+#include "base/log.h"
+#include "core/node/seal/seal_private.h"
+#include "core/node/site/site_private.h"
+#include "core/node/snapshot/snapshot_auto_private.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace_private.h"
+
+#define CA_MAX   (64u << 10)
+#define HELLO_MS 20000
+
+struct join {
+    struct request *req;
+    enum site_mode mode; /* that this site must have */
+    struct site_records records;
+    json_t *record; /* of the link to the primary */
+    struct site_link *link;
+    struct site_message hello;
+    char site_id[SITE_ID_SIZE], link_id[SITE_ID_SIZE];
+    bool needs_copy;
+    const char *saved_snapshot; /* its path, owned by the request; or NULL */
+};
+
+static int check_mode(struct join *join)
+{
+    struct request *req = join->req;
+    int rc = site_records_get(req->core, &join->records, &req->err);
+    if (rc == OK)
+        rc = site_require_mode(join->records.site, join->mode, &req->err);
+    return rc == OK ? request_require_format(req, FORMAT_2_2, "replication from another site") : rc;
+}
+
+/* ---- The parameters ---- */
+
+/* The record is stored in clear, so a file with a key in it is refused. */
+static int read_ca(struct join *join)
+{
+    struct request *req = join->req;
+    const char *file = field_str(req, "ca_file", "");
+    struct buf pem = BUF_INIT;
+    buf_puts(&pem, field_str(req, "ca_cert", ""));
+    bool is_given = pem.len > 0 || file[0] != '\0';
+    bool is_valid = (file[0] == '\0' || file_read(file, CA_MAX, &pem, NULL) == OK) && pem.len <= CA_MAX &&
+                    strstr(buf_str(&pem), "-----BEGIN CERTIFICATE-----") != NULL &&
+                    strstr(buf_str(&pem), "PRIVATE KEY") == NULL &&
+                    json_object_set_new(join->record, "ca_cert", json_string(buf_str(&pem))) == 0;
+    buf_close(&pem);
+    if (is_given && !is_valid)
+        return fail(req, ERR_INVALID,
+                    "ca_cert or ca_file must be readable, with up to 64 KiB of PEM certificates and no key");
+    return OK;
+}
+
+static int read_token(struct join *join)
+{
+    struct request *req = join->req;
+    const char *address = field_str(req, "primary_api_addr", "");
+    if (address[0] != '\0' && !site_is_address(address))
+        return fail(req, ERR_INVALID, "primary_api_addr must be an address such as https://coffer.example.com:8200");
+    json_t *token = activation_token_read(field_trimmed(req, "token"));
+    if (token == NULL)
+        return fail(
+            req, ERR_INVALID,
+            "token is not an activation token. Get one from the primary's sys/replication/dr/primary/secondary-token");
+    optional_fields_into(req, PARAMETERS("ca_path", "client_cert_file", "client_key_file"), join->record);
+    json_object_set(join->record, "secret", json_object_get(token, "secret"));
+    if (address[0] != '\0') /* alone for now, so that a mistake in it shows */
+        json_object_set_new(join->record, "address", json_string(address));
+    else
+        json_object_set_new(join->record, "addresses", site_read_addresses(token));
+    join->link = site_link_open(req->core, req->epoch, json_str(token, "link", ""), join->record, LINK_SILENCE_MS);
+    json_decref(token);
+    return OK;
+}
+
+/* ---- The checks ---- */
+
+/* To the client, the primary's 403 would mean that its own token is refused. */
+static int ask_primary(struct join *join, json_t *new_head, int64_t patience_ms, struct site_message *ret_response)
+{
+    struct err err = {0};
+    int rc = site_link_call_any(join->link, new_head, clock_steady_ms() + patience_ms, ret_response, &err);
+    json_decref(new_head);
+    return rc == OK ? OK : fail(join->req, rc == ERR_DENIED ? ERR_INVALID : rc, "%s", err_text(&err));
+}
+
+static int say_hello(struct join *join)
+{
+    json_t *head = json_pack("{s:s, s:o}", "kind", "hello", "position", site_position_json(&join->records.position));
+    int rc = ask_primary(join, head, HELLO_MS, &join->hello);
+    if (rc == OK && site_number(join->hello.head, "format") > request_format(join->req))
+        rc = fail(join->req, ERR_INVALID, SITE_NEWER_FORMAT);
+    join->needs_copy =
+        !json_flag(join->hello.head, "continues", false) || json_flag(join->records.site, "differs", false);
+    return rc;
+}
+
+static int check_seal(struct join *join)
+{
+    struct request *req = join->req;
+    const json_t *config = json_map_at(join->hello.head, "seal");
+    struct err why = {0};
+    if (config == NULL || seal_migrates(req->core, config))
+        return fail(req, ERR_INVALID, "the primary's seal is \"%.32s\". Give both sites the same seal stanzas",
+                    json_str(config, "type", ""));
+    unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
+    int rc = seal_opens_itself(config) ? seal_auto_decrypt(req->core, config, key, NULL, &why) : OK;
+    secret_free(key);
+    return rc == OK ? OK
+                    : fail(req, ERR_INVALID, "no seal of this site opens the primary's data: %.400s", err_text(&why));
+}
+
+/* "" if the cluster has nothing but what its initialization created. */
+static int find_data(struct request *req, const char **ret_what)
+{
+    bool has_namespaces;
+    int rc = txn_has_dir(req->txn, "/" REGISTRY, &has_namespaces);
+    if (rc != OK)
+        return rc;
+    *ret_what = has_namespaces ? "namespaces" : "";
+    for (size_t i = 0; i < mount_table_count(req->mounts); i++)
+        if (!mount_is_protected(mount_table_at(req->mounts, i)->path))
+            *ret_what = arena_join(&req->arena, "a mount at ", mount_table_at(req->mounts, i)->path, NULL);
+    return OK;
+}
+
+static int check_replaceable(struct join *join)
+{
+    const char *what = "";
+    int rc = join->mode == SITE_DISABLED ? find_data(join->req, &what) : OK;
+    if (join->records.position.index != 0 &&
+        !json_equal(json_object_get(join->records.site, "cluster_id"), json_object_get(join->hello.head, "cluster_id")))
+        what = "the data of another primary";
+    if (rc != OK || what[0] == '\0' || field_bool(join->req, "replace", false))
+        return rc;
+    return fail(join->req, ERR_INVALID,
+                "this cluster has %s. Joining replaces all of its data and keys, and needs replace=true", what);
+}
+
+/* ---- Joining ---- */
+
+static int save_diverged(struct join *join)
+{
+    struct request *req = join->req;
+    const char *dir = arena_join(&req->arena, req->core->options.data_dir, "/site-snapshots", NULL);
+    struct auto_job job = {.core = req->core, .is_off = &req->core->node->site->tick_job.is_stopping};
+    if (!join->needs_copy || join->records.position.index == 0)
+        return OK;
+    int rc = snapshot_save(req->core, job.is_off, &job.file, &req->err);
+    if (rc != OK)
+        return err_wrap(&req->err, "this site's data must be saved before it is replaced");
+    json_t *config = json_pack("{s:s, s:s, s:I}", "path_prefix", dir, "file_prefix", "diverged", "local_max_space",
+                               (json_int_t)INT64_MAX);
+    job.config = config;
+    job.file_name = arena_printf(&req->arena, "diverged-%lld" AUTO_SUFFIX, (long long)clock_wall_ns());
+    rc = auto_place_local.put(&job, &req->err);
+    join->saved_snapshot = arena_join(&req->arena, dir, "/", job.file_name, NULL);
+    json_decref(config);
+    close(job.file.fd);
+    return rc;
+}
+
+static int activate(struct join *join)
+{
+    char secret[SITE_SECRET_SIZE], new_id[SITE_ID_SIZE];
+    struct site_message response = {0};
+    random_base62(secret, sizeof secret - 1);
+    random_base62(new_id, sizeof new_id - 1);
+    random_base62(join->link_id, sizeof join->link_id - 1);
+    snprintf(join->site_id, sizeof join->site_id, "%s", json_str(join->records.site, "id", new_id));
+    json_object_set_new(join->record, "secret", json_string(secret));
+    json_t *head = json_pack("{s:s, s:s, s:s, s:s, s:o}", "kind", "activate", "link", join->link_id, "secret", secret,
+                             "site", join->site_id, "addresses", site_own_addresses(join->req->core));
+    secret_wipe(secret, sizeof secret);
+    int rc = ask_primary(join, head, 0, &response);
+    site_message_close(&response);
+    return rc;
+}
+
+static int put_link(struct site_change *change, void *arg)
+{
+    struct join *join = arg;
+    const json_t *hello = join->hello.head;
+    json_t *site = change->records.site;
+    int rc = site_require_mode(site, join->mode, change->err);
+    if (rc != OK || (rc = site_found(change, join->req, SITE_SECONDARY)) != OK)
+        return rc;
+    json_object_update_new(
+        join->record, json_pack("{s:s, s:s, s:s, s:o}", "kind", "primary", "name", json_str(hello, "name", ""), "site",
+                                site_word(hello, "site", SITE_ID_SIZE), "addresses", site_read_addresses(hello)));
+    json_object_update_new(site, json_pack("{s:s, s:s, s:I, s:b, s:{s:O}}", "id", join->site_id, "cluster_id",
+                                           json_str(hello, "cluster_id", ""), "generation",
+                                           (json_int_t)site_number(hello, "generation"), "needs_copy", join->needs_copy,
+                                           "links", join->link_id, join->record));
+    change->records.position.is_final = false;
+    return OK;
+}
+
+static int become_secondary(struct join *join)
+{
+    struct request *req = join->req;
+    int rc = site_change_role(req->core, req->epoch, put_link, join, &req->err);
+    if (rc != OK)
+        return rc;
+    log_info("site", "this site is a secondary of %s", site_link_address(join->link));
+    if (join->saved_snapshot != NULL)
+        log_warn("site", "this site's data is replaced by the primary's. It was saved to %s", join->saved_snapshot);
+    reply_data(req, json_pack("{s:b, s:s*, s:s*}", "copy", join->needs_copy, "saved_snapshot", join->saved_snapshot,
+                              "saved_on_node", join->saved_snapshot != NULL ? req->core->options.node_id : NULL));
+    return OK;
+}
+
+static int run(struct request *req, enum site_mode mode)
+{
+    static int (*const steps[])(struct join *) = {check_mode,    read_ca,    read_token,
+                                                  say_hello,     check_seal, check_replaceable,
+                                                  save_diverged, activate,   become_secondary};
+    struct join join = {.req = req, .mode = mode, .record = json_object()};
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < sizeof steps / sizeof steps[0]; i++)
+        rc = steps[i](&join);
+    site_message_close(&join.hello);
+    site_link_close(join.link);
+    json_decref(join.record);
+    site_records_close(&join.records);
+    return rc;
+}
+
+int site_enable_secondary(struct request *req)
+{
+    return run(req, SITE_DISABLED);
+}
+
+int site_update_primary(struct request *req)
+{
+    return run(req, SITE_SECONDARY);
+}

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* serve.c — authenticates a request of another site, and passes it to its handler. */
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/encoding.h"
+#include "core/node/site/site_private.h"
+
+#define UNKNOWN_LINK "the activation token is wrong or was already used, or the secondary was revoked"
+
+static const struct {
+    const char *kind;
+    const char *link_kind; /* who may send it */
+    int (*handler)(struct site_call *call);
+} requests[] = {
+    {"hello", "token", serve_hello},           {"activate", "token", serve_activate},
+    {"fetch", "secondary", serve_fetch},       {"copy", "secondary", serve_copy},
+    {"announce", "secondary", serve_announce}, {"announce", "former", serve_announce},
+    {"announce", "primary", serve_announce},
+};
+
+void site_respond(struct site_call *call, const char *name, json_t *new_value)
+{
+    json_object_set_new(call->response.head, name, new_value);
+}
+
+static int dispatch(struct site_call *call)
+{
+    const char *kind = json_str(call->head, "kind", "");
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
+        if (strcmp(kind, requests[i].kind) == 0 && site_link_is(call->link, requests[i].link_kind))
+            return requests[i].handler(call);
+    return fail(call->req, ERR_DENIED, "this link does not allow the request");
+}
+
+/* Every response tells what the other site needs for its heartbeat, and to find this one again. */
+static int respond(struct site_call *call, const struct buf *request)
+{
+    struct core *core = call->req->core;
+    struct buf sealed = BUF_INIT;
+    site_respond(call, "addresses", site_own_addresses(core));
+    site_respond(call, "generation", json_integer(site_number(call->site, "generation")));
+    site_respond(call, "now_ms", json_integer(core_time_ms(core)));
+    site_respond(call, "held_ms", json_integer(clock_steady_ms() - call->req->started_ms));
+    site_message_seal(json_str(call->link, "secret", ""), request, &call->response, &sealed);
+    int rc = reply_bytes(call->req, "application/octet-stream", &sealed);
+    buf_close(&sealed);
+    return rc;
+}
+
+/* ret_sealed is owned by the request's arena. */
+static int open_request(const struct site_call *call, struct buf *ret_sealed, struct site_message *ret_message)
+{
+    const char *text = field_str(call->req, "message", "");
+    if (call->link == NULL || strlen(text) > 2 * (size_t)SITE_HEAD_MAX)
+        return ERR_DENIED;
+    ret_sealed->data = arena_alloc(&call->req->arena, strlen(text) + 3);
+    int rc = base64_decode(text, ret_sealed->data, &ret_sealed->len);
+    return rc == OK ? site_message_open(json_str(call->link, "secret", ""), NULL, ret_sealed, ret_message) : rc;
+}
+
+static int serve(struct site_call *call)
+{
+    struct site_message request;
+    struct buf sealed = BUF_INIT;
+    if (open_request(call, &sealed, &request) != OK)
+        return fail(call->req, ERR_DENIED, UNKNOWN_LINK);
+    call->head = request.head;
+    call->response.head = json_object();
+    int rc = dispatch(call);
+    if (rc == OK)
+        rc = respond(call, &sealed);
+    site_message_close(&call->response);
+    site_message_close(&request);
+    return rc;
+}
+
+int site_serve(struct request *req)
+{
+    const char *link_id = field_str(req, "link", "");
+    json_t *site;
+    int rc = site_record_get(req->core, &site, &req->err);
+    if (rc != OK)
+        return rc;
+    rc =
+        serve(&(struct site_call){.req = req, .link_id = link_id, .site = site, .link = site_link_find(site, link_id)});
+    json_decref(site);
+    return rc;
+}

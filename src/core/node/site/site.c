@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* site.c — the site's background jobs, and its part in a node's activation. */
+#include "base/clock.h"
+#include "base/failpoint.h"
+#include "base/log.h"
+#include "core/node/site/history.h"
+#include "core/node/site/site_private.h"
+#include "core/node/snapshot/snapshot.h"
+#include "core/records/audit/audit.h"
+#include "core/records/request/request_run.h"
+#include "raft/recovered.h"
+
+#define TICK_MS          1000
+#define TICK_DISABLED_MS 10000
+#define ANNOUNCE_MS      2000
+
+uint64_t site_epoch(struct core *core)
+{
+    struct cluster_status status;
+    cluster_status(core->cluster, &status);
+    return status.knows_time && !core_is_stopping(core) ? status.epoch : 0;
+}
+
+/* ---- On the leader: the link ---- */
+
+static int64_t use_link(void *arg)
+{
+    struct core *core = arg;
+    struct site_records records = {0};
+    struct err err = {0};
+    uint64_t epoch = site_epoch(core);
+    int64_t pause_ms = ANNOUNCE_MS;
+    bool leads = epoch != 0 && site_records_get(core, &records, NULL) == OK;
+    if (leads && site_upstream_id(records.site) != NULL)
+        pause_ms = follow_step(core, epoch, &records);
+    else
+        follow_end(core->node->site);
+    if (leads && core_epoch(core) == epoch && announce_all(core, epoch, records.site, true, &err) != OK)
+        log_error("site", "another site was promoted, but this one cannot be demoted: %s", err_text(&err));
+    site_records_close(&records);
+    return pause_ms;
+}
+
+/* ---- On every node ---- */
+
+static bool has_unsealed_leader_elsewhere(struct core *core)
+{
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
+    uint64_t index;
+    int n = cluster_members(core->cluster, members, &index);
+    for (int i = 0; i < n; i++)
+        if (members[i].leader && !members[i].self && !members[i].sealed && members[i].sealed_for_ms >= 0)
+            return true;
+    return false;
+}
+
+static int sync_audit(struct request *req, void *arg)
+{
+    (void)arg;
+    return audit_sync(req->core->audit, req);
+}
+
+/* Few requests reach a secondary, so nothing else would notice what the primary has changed. */
+static void tend_secondary(struct core *core)
+{
+    uint64_t epoch = core_leader_epoch(core), last_index;
+    if (txn_follow_keyring(core->store, core->barrier, NULL) == ERR_DENIED)
+        lifecycle_on_state_replaced(core); /* too many root keys were missed: the node must be unsealed again */
+    if (recovered_read(core->options.data_dir, &last_index, NULL) == OK)
+        recovered_remove(core->options.data_dir); /* what a recovery lost is fetched again, without a quarantine */
+    if (epoch == 0)
+        return;
+    (void)!request_run_internal(core, epoch, sync_audit, NULL, NULL);
+    snapshot_abandon_old(core, epoch);
+}
+
+static int64_t tick(void *arg)
+{
+    struct core *core = arg;
+    struct site *site = core->node->site;
+    json_t *record;
+    if (!site->may_serve && has_unsealed_leader_elsewhere(core))
+        site->may_serve = true;
+    if (site_record_get(core, &record, NULL) != OK)
+        return TICK_MS;
+    enum site_mode mode = site_mode_of(record);
+    if (mode != SITE_DISABLED && !site->has_link_job)
+        job_start(&site->link_job, "site_link", 0, use_link, core);
+    site->has_link_job |= mode != SITE_DISABLED;
+    if (mode == SITE_SECONDARY)
+        tend_secondary(core);
+    peers_review(core, site_epoch(core) != 0 ? record : NULL);
+    copies_end_unused(site, clock_steady_ms() - SITE_PATIENCE_MS);
+    json_decref(record);
+    return mode != SITE_DISABLED ? TICK_MS : TICK_DISABLED_MS;
+}
+
+/* ---- Activation ---- */
+
+static int begin_history(struct site_change *change, void *ret_is_secondary)
+{
+    enum site_mode mode = site_mode_of(change->records.site);
+    *(bool *)ret_is_secondary = mode == SITE_SECONDARY;
+    if (mode == SITE_PRIMARY)
+        history_begin(&change->records, NULL);
+    return OK;
+}
+
+/* If all nodes were down, a secondary may have been promoted meanwhile. A mere failover does not wait for that. */
+static int begin_as_primary(struct core *core, uint64_t epoch, const json_t *record, bool *ret_is_secondary,
+                            struct err *err)
+{
+    struct site *site = core->node->site;
+    int rc = site->may_serve ? OK : announce_all(core, epoch, record, false, err);
+    if (rc == OK && site->begun_epoch != epoch)
+        rc = site_change(core, epoch, begin_history, ret_is_secondary, err);
+    if (rc == OK)
+        site->begun_epoch = epoch;
+    return rc;
+}
+
+int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, struct err *err)
+{
+    json_t *record;
+    int rc = site_record_get(core, &record, err);
+    if (rc != OK)
+        return rc;
+    *ret_is_secondary = site_mode_of(record) == SITE_SECONDARY && !failpoint("bug.secondary_is_active");
+    if (site_mode_of(record) == SITE_PRIMARY)
+        rc = begin_as_primary(core, epoch, record, ret_is_secondary, err);
+    if (rc == OK)
+        core->node->site->may_serve = true;
+    json_decref(record);
+    return rc;
+}
+
+/* ---- Starting and stopping ---- */
+
+struct site *site_new(void)
+{
+    struct site *site = must_have(calloc(1, sizeof *site));
+    pthread_mutex_init(&site->records_mutex, NULL);
+    pthread_mutex_init(&site->mutex, NULL);
+    pthread_mutex_init(&site->copies_mutex, NULL);
+    return site;
+}
+
+void site_start(struct core *core)
+{
+    job_start(&core->node->site->tick_job, "site", 0, tick, core);
+}
+
+void site_wake(struct core *core)
+{
+    job_wake(&core->node->site->tick_job);
+    job_wake(&core->node->site->link_job);
+}
+
+void site_stop(struct core *core)
+{
+    job_stop(&core->node->site->tick_job); /* first, since it starts the other */
+    job_stop(&core->node->site->link_job);
+    follow_end(core->node->site);
+}
+
+void site_free(struct site *site)
+{
+    copies_end_unused(site, INT64_MAX);
+    for (size_t i = 0; i < SITE_LINKS_MAX; i++)
+        json_decref(site->peers[i].problems);
+    pthread_mutex_destroy(&site->records_mutex);
+    pthread_mutex_destroy(&site->mutex);
+    pthread_mutex_destroy(&site->copies_mutex);
+    free(site);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * site.h — disaster recovery: a secondary cluster follows the primary's log (docs/decisions/0049-a-second-site.md).
+ *
+ *   1. A secondary is never active. It revokes, rotates and calls nothing.
+ *   2. Everything is copied except the site's own records (core/records/site/site_record.h).
+ *   3. Data that only one site has is never discarded without an operator's command.
+ *
+ * Threads: any. The handlers wait.
+ */
+#ifndef COFFER_CORE_NODE_SITE_SITE_H
+#define COFFER_CORE_NODE_SITE_SITE_H
+
+#include "core/records/site/site_record.h"
+
+#define SITE_LINK_PATH "sys/replication/dr/link"
+
+struct request;
+struct site;
+
+/* ---- For the node ---- */
+
+struct site *site_new(void);
+void site_start(struct core *core);
+void site_stop(struct core *core);
+/* Before the store is closed. */
+void site_free(struct site *site);
+/* The leadership or the state has changed. Only queues. */
+void site_wake(struct core *core);
+/* Before an unsealed leader writes or serves anything in an epoch. Waits. */
+int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, struct err *err) MUST_CHECK;
+
+/* Keeps the site's records from changing. Lock order: after core_pause(). */
+void site_lock(struct core *core);
+void site_unlock(struct core *core);
+/* Under that lock: adds the records that outlive a restore to its last entry. position: of a copy; else NULL. */
+int site_put_restored(struct core *core, const struct site_position *position, struct buf *entry) MUST_CHECK;
+/* Stores one member of the site's record; NULL removes it. Waits. */
+int site_set(struct request *req, const char *name, json_t *value) MUST_CHECK;
+
+/* The data of sys/replication/dr/status; a new reference. Only the leader knows about the other sites. */
+int site_status(struct core *core, json_t **ret_status, struct err *err) MUST_CHECK;
+
+/* ---- The handlers of sys/replication/dr; src/sys/replication.c has their fields ---- */
+
+int site_serve(struct request *req);       /* serve.c */
+int site_issue_token(struct request *req); /* activation.c */
+int site_revoke_secondary(struct request *req);
+int site_enable_secondary(struct request *req); /* join.c */
+int site_update_primary(struct request *req);
+int site_enable_primary(struct request *req); /* role.c */
+int site_disable_primary(struct request *req);
+int site_disable_secondary(struct request *req);
+int site_demote(struct request *req);
+int site_promote(struct request *req);
+
+#endif

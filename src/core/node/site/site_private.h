@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * site_private.h — what the files of this folder share. The requests on the link, by their member "kind":
+ *
+ *     hello, activate   join.c → activation.c      an activation token is checked, then exchanged for a link
+ *     copy              copy.c → serve_copy.c      the whole state, slice by slice
+ *     fetch             follow.c → serve_log.c     a long poll for the changes after a position
+ *     announce          announce.c                 which of two primaries was promoted last
+ */
+#ifndef COFFER_CORE_NODE_SITE_SITE_PRIVATE_H
+#define COFFER_CORE_NODE_SITE_SITE_PRIVATE_H
+
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/engine/request.h"
+#include "core/node/node_private.h"
+#include "core/node/site/link.h"
+#include "core/node/site/site.h"
+
+#define SITE_LINKS_MAX    16 /* secondaries and unused activation tokens */
+#define SITE_NAME_MAX     64
+#define SITE_BATCH_BYTES  (4u << 20) /* of one response, unless a single entry or record is larger */
+#define SITE_CONNECTED_MS 5000       /* since the last heartbeat */
+#define SITE_PATIENCE_MS  60000      /* how long a silent secondary keeps its copy and its hold on the log */
+
+#define SITE_NEWER_FORMAT "the primary writes a newer format: upgrade all nodes of this site"
+#define SITE_MALFORMED    "the primary's response is malformed"
+
+/* The last exchange between a secondary and its primary, as the secondary measured it. */
+struct heartbeat {
+    int64_t seen_ms; /* steady clock; 0: never */
+    int64_t duration_ms;
+    int64_t skew_ms; /* how far the secondary's cluster time is ahead */
+    int64_t lag_ms;  /* the age of the oldest change when it was applied */
+};
+
+/* What a secondary's leader knows of its primary. */
+struct upstream {
+    struct heartbeat heartbeat;
+    char address[CLUSTER_ADDR_MAX];
+    int64_t current_ms; /* as in the position, where it is stored less often */
+    struct err failure; /* of the last attempt. ERR_CONFLICT: diverged; ERR_UNSUPPORTED: a newer format */
+    bool is_copying;
+    int64_t copied_records, total_records;
+    int64_t compared_slices;
+};
+
+/* A secondary's leader, in one epoch. */
+struct follower {
+    struct core *core;
+    uint64_t epoch;
+    struct site_link *link;
+    struct upstream upstream;
+    int64_t pause_ms, compared_ms;
+    unsigned char slice[STORE_KEY_SIZE]; /* where the next comparison begins */
+};
+
+/* What a primary's leader knows of a secondary. */
+struct peer {
+    char link[SITE_ID_SIZE]; /* "": unused */
+    struct heartbeat heartbeat;
+    struct site_position position; /* the last one that was verified; zeroed if it has diverged */
+    bool is_copying;               /* it does not have that position yet */
+    json_t *problems;
+};
+
+/* The state that a secondary is copying. */
+struct outgoing_copy {
+    char link[SITE_ID_SIZE];
+    struct store_view *view; /* NULL: unused */
+    struct site_position position;
+    int64_t used_ms; /* steady clock */
+};
+
+struct site {
+    struct background_job tick_job;
+    struct background_job link_job; /* follows or announces; started only if replication is enabled */
+    bool has_link_job;
+    atomic_bool may_serve;    /* without first asking the secondaries whether one was promoted */
+    uint64_t begun_epoch;     /* has its history; only the lifecycle thread uses it */
+    struct follower follower; /* only link_job uses it */
+
+    pthread_mutex_t records_mutex; /* site_lock() */
+
+    pthread_mutex_t mutex; /* guards the next three; never held while waiting */
+    struct upstream upstream;
+    struct peer peers[SITE_LINKS_MAX];
+    uint64_t held_index;
+
+    pthread_mutex_t copies_mutex;
+    struct outgoing_copy copies[SITE_LINKS_MAX];
+};
+
+/* site.c: the epoch in which this node leads, sealed or not; 0 if it does not, or is stopping. */
+uint64_t site_epoch(struct core *core);
+
+/* ---- change.c: all writes of the site's records. They wait. ---- */
+
+struct site_change {
+    struct core *core;
+    struct site_records records; /* to be edited */
+    struct buf entry;            /* for other records, which change at the same index */
+    struct err *err;
+};
+typedef int site_edit(struct site_change *change, void *arg);
+
+int site_change(struct core *core, uint64_t epoch, site_edit *edit, void *arg, struct err *err) MUST_CHECK;
+/*
+ * The same for a change of the mode or of the primary. It ends the epoch, so that nothing begun before can commit.
+ * `edit` has a dry run first, so that a refusal interrupts nobody.
+ */
+int site_change_role(struct core *core, uint64_t epoch, site_edit *edit, void *arg, struct err *err) MUST_CHECK;
+
+/* ---- role.c ---- */
+
+/* ERR_INVALID, saying what the site is instead. */
+int site_require_mode(const json_t *site, enum site_mode mode, struct err *err) MUST_CHECK;
+/* Edits: gives the site an ID, a mode and no links; makes a primary a secondary that follows nobody. */
+int site_found(struct site_change *change, struct request *req, enum site_mode mode) MUST_CHECK;
+void site_retire(struct site_change *change, const char *successor);
+
+/* ---- serve.c, and the handlers of its table ---- */
+
+struct site_call {
+    struct request *req;
+    const char *link_id;
+    const json_t *site, *link; /* as when the request arrived */
+    const json_t *head;
+    struct site_message response;
+};
+void site_respond(struct site_call *call, const char *name, json_t *new_value);
+int serve_hello(struct site_call *call);
+int serve_activate(struct site_call *call);
+int serve_fetch(struct site_call *call);
+int serve_copy(struct site_call *call);
+int serve_announce(struct site_call *call);
+
+/* serve_log.c: reads the request's position. False if this site never had that state. */
+bool serve_locate(struct site_call *call, const struct site_records *records, struct site_position *ret_position);
+/* serve_copy.c: ends those that were last used before this time of the steady clock. */
+void copies_end_unused(struct site *site, int64_t since_ms);
+
+/* activation.c: a token's contents, {link, secret, addresses}; a new reference, or NULL if it is malformed. */
+json_t *activation_token_read(const char *token);
+
+/* ---- peers.c ---- */
+
+/* Records the request's heartbeat, and holds the log from the position on (or NULL). */
+void peers_note(struct site_call *call, const struct site_position *position);
+/* Zeroed if the secondary was not heard. The caller releases its `problems`. */
+struct peer peers_get(struct core *core, const char *link_id);
+/* Forgets those that `site` (or NULL) has no link to, and releases the log that the others do not need. */
+void peers_review(struct core *core, const json_t *site);
+bool heartbeat_is_recent(const struct heartbeat *heartbeat);
+
+/* ---- slice.c ---- */
+
+json_t *slice_key_json(const unsigned char key[STORE_KEY_SIZE]);
+bool slice_key_read(const json_t *object, const char *name, unsigned char ret_key[STORE_KEY_SIZE]);
+void site_hash(const void *data, size_t len, char ret_hash[SITE_HASH_SIZE]);
+/* The digest of the copied records from `key` on, which then is where the next slice begins. */
+int slice_digest(struct store_view *view, unsigned char key[STORE_KEY_SIZE], char ret_digest[SITE_HASH_SIZE],
+                 struct err *err) MUST_CHECK;
+
+/* ---- follow.c, copy.c ---- */
+
+/* One exchange with the primary, or a whole copy. Returns the milliseconds until the next. */
+int64_t follow_step(struct core *core, uint64_t epoch, const struct site_records *records);
+void follow_end(struct site *site);
+/* Sends a request (a new reference) with a heartbeat. Errors as in upstream.failure. */
+int follow_call(struct follower *follower, const struct site_records *records, json_t *head,
+                struct site_message *ret_response, struct err *err) MUST_CHECK;
+/* Publishes the outcome of an attempt, and logs it if it is a change. */
+void follow_note_result(struct follower *follower, int rc, const struct err *err);
+/* may_replace: even if the primary never had this site's state. */
+int copy_run(struct follower *follower, const struct site_records *records, bool may_replace,
+             struct err *err) MUST_CHECK;
+struct upstream upstream_get(struct core *core);
+bool upstream_is_connected(const struct upstream *upstream);
+/* How long ago the secondary last had all that the primary had acknowledged. */
+int64_t upstream_data_age_ms(struct core *core, const struct upstream *upstream, const struct site_position *position);
+/* The same, but while it follows, the delay of the last changes: an idle primary causes no lag. */
+int64_t upstream_lag_ms(struct core *core, const struct upstream *upstream, const struct site_position *position);
+
+/* announce.c: tells each site that is not following. is_serving: false before the activation. Waits. */
+int announce_all(struct core *core, uint64_t epoch, const json_t *site, bool is_serving, struct err *err) MUST_CHECK;
+
+/* ---- problems.c: what would hinder a promotion, as [{kind, message}]. Anybody may read them. ---- */
+
+void problems_add(json_t *problems, const char *kind, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* New references. Neither waits. */
+json_t *problems_of_secondary(struct core *core, const struct site_records *records, const struct upstream *upstream);
+json_t *problems_read(const json_t *untrusted);
+
+#endif

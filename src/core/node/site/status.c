@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* status.c — sys/replication/dr/status, with Vault's fields first. */
+#include "base/clock.h"
+#include "core/node/site/site_private.h"
+
+static json_t *number_as_text(int64_t number)
+{
+    return json_sprintf("%lld", (long long)number);
+}
+
+static json_t *describe_peer(const char *name, const char *address, bool is_connected,
+                             const struct heartbeat *heartbeat)
+{
+    char seen[40];
+    json_t *peer = json_pack("{s:s, s:s, s:s}", "node_id", name, "api_address", address, "connection_status",
+                             is_connected ? "connected" : "disconnected");
+    if (heartbeat->seen_ms == 0)
+        return peer;
+    clock_format_rfc3339((clock_wall_ms() - (clock_steady_ms() - heartbeat->seen_ms)) / 1000 * 1000000000, seen,
+                         sizeof seen);
+    json_object_set_new(peer, "last_heartbeat", json_string(seen));
+    json_object_set_new(peer, "last_heartbeat_duration_ms", number_as_text(heartbeat->duration_ms));
+    json_object_set_new(peer, "clock_skew_ms", number_as_text(heartbeat->skew_ms));
+    json_object_set_new(peer, "replication_primary_canary_age_ms", number_as_text(heartbeat->lag_ms));
+    return peer;
+}
+
+static const char *first_address(const json_t *link)
+{
+    const char *address = json_string_value(json_array_get(json_list_at(link, "addresses"), 0));
+    return json_str(link, "address", address != NULL ? address : "");
+}
+
+/* ---- Of a primary ---- */
+
+static json_t *describe_secondary(struct core *core, const char *link_id, const json_t *link)
+{
+    struct peer peer = peers_get(core, link_id);
+    bool is_connected = heartbeat_is_recent(&peer.heartbeat);
+    json_t *problems = peer.problems != NULL ? peer.problems : json_array();
+    if (!is_connected) {
+        peer.heartbeat.lag_ms += clock_steady_ms() - peer.heartbeat.seen_ms;
+        problems_add(problems, "link", "the site is not following this primary");
+    }
+    json_t *secondary = describe_peer(json_str(link, "name", ""), first_address(link), is_connected, &peer.heartbeat);
+    json_object_update_new(
+        secondary, json_pack("{s:s, s:I, s:o}", "site_id", json_str(link, "site", ""), "last_remote_wal",
+                             (json_int_t)(peer.is_copying ? 0 : peer.position.index), "promotion_problems", problems));
+    return secondary;
+}
+
+static json_t *status_of_primary(struct core *core, const struct site_records *records)
+{
+    json_t *names = json_array(), *secondaries = json_array(), *link;
+    const char *link_id;
+    json_object_foreach(json_map_at(records->site, "links"), link_id, link)
+    {
+        if (site_link_is(link, "token"))
+            continue;
+        json_array_append(names, json_object_get(link, "name"));
+        json_array_append_new(secondaries, describe_secondary(core, link_id, link));
+    }
+    return json_pack("{s:s, s:I, s:I, s:o, s:o}", "state", "running", "last_wal", (json_int_t)records->state.index,
+                     "last_dr_wal", (json_int_t)records->state.index, "known_secondaries", names, "secondaries",
+                     secondaries);
+}
+
+/* ---- Of a secondary ---- */
+
+static const char *state_of(const json_t *site, const struct upstream *upstream)
+{
+    if (site_upstream_id(site) == NULL || upstream->failure.code == ERR_CONFLICT ||
+        upstream->failure.code == ERR_UNSUPPORTED)
+        return "idle";
+    return upstream->is_copying || json_flag(site, "needs_copy", false) ? "merkle-sync" : "stream-wals";
+}
+
+static json_t *describe_primaries(const json_t *link, const struct upstream *upstream, int64_t lag_ms)
+{
+    struct heartbeat heartbeat = upstream->heartbeat;
+    if (link == NULL)
+        return json_array();
+    heartbeat.lag_ms = lag_ms;
+    const char *address = upstream->address[0] != '\0' ? upstream->address : first_address(link);
+    return json_pack("[o]",
+                     describe_peer(json_str(link, "site", ""), address, upstream_is_connected(upstream), &heartbeat));
+}
+
+static json_t *status_of_secondary(struct core *core, const struct site_records *records)
+{
+    const struct site_position *position = &records->position;
+    const json_t *link = site_link_find(records->site, site_upstream_id(records->site));
+    const struct upstream upstream = link != NULL ? upstream_get(core) : (struct upstream){0};
+    int64_t lag_ms = upstream_lag_ms(core, &upstream, position);
+    json_t *status =
+        json_pack("{s:s, s:s, s:I, s:s, s:o}", "state", state_of(records->site, &upstream), "connection_state",
+                  link == NULL                       ? "shutdown"
+                  : upstream_is_connected(&upstream) ? "ready"
+                                                     : "transient_failure",
+                  "last_remote_wal", (json_int_t)position->index, "secondary_id", json_str(link, "name", ""),
+                  "primaries", describe_primaries(link, &upstream, lag_ms));
+    json_object_set_new(status, "lag_ms", json_integer(lag_ms));
+    json_object_set_new(status, "data_age_ms", json_integer(upstream_data_age_ms(core, &upstream, position)));
+    json_object_set_new(status, "handed_over", json_boolean(position->is_final));
+    json_object_set(status, "successor", json_object_get(records->site, "successor"));
+    json_object_set_new(status, "compared_slices", json_integer(upstream.compared_slices));
+    json_object_set_new(status, "promotion_problems", problems_of_secondary(core, records, &upstream));
+    if (upstream.is_copying)
+        json_object_set_new(status, "copy",
+                            json_pack("{s:I, s:I}", "records", (json_int_t)upstream.copied_records, "total",
+                                      (json_int_t)upstream.total_records));
+    return status;
+}
+
+int site_status(struct core *core, json_t **ret_status, struct err *err)
+{
+    struct site_records records;
+    int rc = site_records_get(core, &records, err);
+    if (rc != OK)
+        return rc;
+    enum site_mode mode = site_mode_of(records.site);
+    json_t *status = json_pack("{s:s}", "mode", site_mode_name(mode));
+    if (mode != SITE_DISABLED) {
+        json_object_set(status, "cluster_id", json_object_get(records.site, "cluster_id"));
+        json_object_set(status, "site_id", json_object_get(records.site, "id"));
+        json_object_update_new(status,
+                               (mode == SITE_PRIMARY ? status_of_primary : status_of_secondary)(core, &records));
+    }
+    site_records_close(&records);
+    *ret_status = status;
+    return OK;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * site_record.h — a site's own records. They are JSON in clear, so that a sealed node can follow the primary. No
+ * snapshot file has them, and no other site gets them. core/node/site writes them.
+ *
+ * The site's record:
+ *     id            random; it stays when the mode changes
+ *     mode          "primary", "secondary" or "disabled"
+ *     cluster_id    random; the same at all sites
+ *     generation    grows with each promotion; promoted_ms is the time of this site's last one
+ *     links         the other sites, by the link's ID: {kind, name, site, secret, addresses}, and settings for TLS.
+ *                   kind is "token" (an unused activation token, until expires_ms), "secondary", "primary" (the one
+ *                   that this site follows) or "former" (the one that it followed until its promotion)
+ *     successor     of a demoted primary: the ID of the site that may be promoted without force, or ""
+ *     needs_copy    an operator has allowed a copy to replace this site's data
+ *     differs       a digest differed from the primary's
+ *     autopilot     its settings
+ */
+#ifndef COFFER_CORE_RECORDS_SITE_SITE_RECORD_H
+#define COFFER_CORE_RECORDS_SITE_SITE_RECORD_H
+
+#include <jansson.h>
+
+#include "storage/state/store.h"
+
+#define SITE_ID_SIZE   25 /* of sites, links and histories, with the terminator */
+#define SITE_HASH_SIZE 65
+
+struct core;
+
+enum site_mode { SITE_DISABLED, SITE_PRIMARY, SITE_SECONDARY };
+
+/* The place in a primary's log whose state a secondary has. Times are the primary's cluster time. */
+struct site_position {
+    char history[SITE_ID_SIZE]; /* "" before the first copy */
+    uint64_t index;
+    int64_t time_ms;           /* the latest in an entry up to here */
+    char hash[SITE_HASH_SIZE]; /* of the entry at index; "" if unknown */
+    int64_t current_ms;        /* all that the primary had acknowledged by then is here */
+    bool is_final;             /* the primary was demoted here, in favour of this site */
+};
+
+struct site_records {
+    json_t *site;      /* an object; empty if replication was never enabled */
+    json_t *histories; /* an array: core/node/site/history.h */
+    struct site_position position;
+    struct store_position state; /* of this cluster's own log, when they were read */
+};
+
+/* ERR_CORRUPT, and errors of the store. site_records_close() is fine after a failure, too. */
+int site_records_read(struct store_view *view, struct site_records *ret, struct err *err) MUST_CHECK;
+/* The same from the present state. */
+int site_records_get(struct core *core, struct site_records *ret, struct err *err) MUST_CHECK;
+void site_records_close(struct site_records *records);
+/* Only the site's record; a new reference. */
+int site_record_get(struct core *core, json_t **ret_site, struct err *err) MUST_CHECK;
+
+enum site_mode site_mode_of(const json_t *site);
+/* Only for display: SITE_DISABLED also if the record cannot be read. */
+enum site_mode site_current_mode(struct core *core);
+const char *site_mode_name(enum site_mode mode);
+
+bool site_link_is(const json_t *link, const char *kind);
+/* The ID of the link to the primary that the site follows, owned by the record; or NULL. */
+const char *site_upstream_id(const json_t *site);
+/* Borrowed; NULL if there is none, or if id is NULL. */
+json_t *site_link_find(const json_t *site, const char *id);
+
+/* These read untrusted JSON. A number that is absent, negative or beyond any plausible time or index is 0. */
+int64_t site_number(const json_t *object, const char *name);
+/* "" unless it has only letters and digits, and fits into `size` bytes. */
+const char *site_word(const json_t *object, const char *name, size_t size);
+struct site_position site_position_read(const json_t *json);
+
+json_t *site_position_json(const struct site_position *position);
+
+#endif
