@@ -81,7 +81,7 @@ static enum second_stop find_stop(const struct gateway *gateway, const struct ht
 
 /*
  * Standard clients follow no redirect where snapshots are saved and restored, none from a unix socket, and
- * browsers none of a WebSocket. Another site may reach only one address. Other requests are redirected, unless the node
+ * browsers none of a WebSocket. Other requests are redirected, unless the node
  * is told to forward or may be their second stop.
  */
 static bool should_forward(const struct request *req, const struct front *front, enum second_stop stop)
@@ -89,8 +89,10 @@ static bool should_forward(const struct request *req, const struct front *front,
     const struct gateway *gateway = front->gateway;
     if (!request_was_untouched(req) || req->rc == ERR_SEALED || !may_forward(front->call))
         return false;
+    if (strcmp(req->path, SITE_LINK_PATH) == 0) /* another site may reach only this address, and retries by itself */
+        return req->redirect != NULL;
     return gateway->config->request_forwarding || call_has_raw_body(req->path) || is_unix(gateway, front->call) ||
-           subprotocol_has_events(front->call) || strcmp(req->path, SITE_LINK_PATH) == 0 || stop != SECOND_STOP_NO;
+           subprotocol_has_events(front->call) || stop != SECOND_STOP_NO;
 }
 
 static void warn_of_shared_address(struct gateway *gateway)

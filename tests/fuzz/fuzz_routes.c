@@ -62,7 +62,8 @@ static void put_query(struct maker *maker, struct buf *query, const struct field
 /* Those that take the node away from us: sealing, and a state or a root token that is another one. */
 static bool is_left_out(const struct node_route *route)
 {
-    static const char *const paths[] = {"seal", "step-down", "storage/raft/snapshot-force", "storage/raft/remove-peer"};
+    static const char *const paths[] = {"seal", "step-down", "storage/raft/snapshot-force", "storage/raft/remove-peer",
+                                        "replication/dr/primary/demote"};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
         if (strcmp(route->mount, "sys/") == 0 && strcmp(route->route->path, paths[i]) == 0)
             return true;

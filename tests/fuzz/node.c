@@ -375,6 +375,11 @@ const char *node_dir(void)
     return dir;
 }
 
+struct core *node_core(void)
+{
+    return core;
+}
+
 void node_start(void)
 {
     struct err err = {0};

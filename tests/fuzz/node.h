@@ -20,6 +20,7 @@
 void node_start(void);
 /* A directory where it may write files. */
 const char *node_dir(void);
+struct core *node_core(void);
 
 struct node_route {
     const char *mount; /* "aws/" */

@@ -183,7 +183,8 @@ def test_nothing_that_is_sent_breaks_a_line_or_a_record(audited, evil):
 @pytest.mark.cve("N-099")
 def test_what_needs_no_token_is_on_record_but_for_status(audited):
     quiet = {"sys/health", "sys/seal-status", "sys/leader", "sys/init", "sys/unseal", "sys/storage/raft/join",
-             "sys/storage/raft/bootstrap/challenge", "sys/storage/raft/bootstrap/address"}
+             "sys/storage/raft/bootstrap/challenge", "sys/storage/raft/bootstrap/address", "sys/replication/dr/status",
+             "sys/replication/dr/link"}
     paths = audited.root.read("sys/internal/specs/openapi").ok(200).json["paths"]
     seen_quiet = set()
     for path, item in paths.items():

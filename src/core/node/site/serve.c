@@ -63,6 +63,8 @@ static int serve(struct site_call *call)
 {
     struct site_message request;
     struct buf sealed = BUF_INIT;
+    if (call->link_id[0] == '\0')
+        return fail(call->req, ERR_INVALID, "missing link");
     if (open_request(call, &sealed, &request) != OK)
         return fail(call->req, ERR_DENIED, UNKNOWN_LINK);
     call->head = request.head;
