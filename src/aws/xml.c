@@ -15,13 +15,72 @@
 struct element {
     size_t parent;
     size_t name, text; /* where they lie in `words` */
+    size_t name_len;
 };
 
 struct aws_xml {
     struct element *elements;
     size_t n, cap;
+    size_t *sorted;   /* their numbers, by parent, name and number */
     struct buf words; /* each ends with a zero; the first one is empty */
 };
+
+static const char *word(const struct aws_xml *xml, size_t at)
+{
+    return (const char *)xml->words.data + at;
+}
+
+/* ---- The index, without which walking a list would take quadratic time ---- */
+
+struct key {
+    size_t parent;
+    const char *name;
+    size_t len;
+};
+
+static struct key key_of(const struct aws_xml *xml, size_t number)
+{
+    const struct element *element = &xml->elements[number];
+    return (struct key){element->parent, word(xml, element->name), element->name_len};
+}
+
+static int compare_keys(struct key a, struct key b)
+{
+    if (a.parent != b.parent)
+        return a.parent < b.parent ? -1 : 1;
+    if (a.len != b.len)
+        return a.len < b.len ? -1 : 1;
+    return memcmp(a.name, b.name, a.len);
+}
+
+static int compare_elements(const void *a, const void *b, void *xml)
+{
+    size_t x = *(const size_t *)a, y = *(const size_t *)b;
+    int order = compare_keys(key_of(xml, x), key_of(xml, y));
+    return order != 0 ? order : (x > y) - (x < y);
+}
+
+static void build_index(struct aws_xml *xml)
+{
+    xml->sorted = must_have(calloc(xml->n, sizeof *xml->sorted));
+    for (size_t i = 0; i < xml->n; i++)
+        xml->sorted[i] = i;
+    qsort_r(xml->sorted, xml->n, sizeof *xml->sorted, compare_elements, xml);
+}
+
+/* The first place in the index whose key is not below this one. */
+static size_t lower_bound(const struct aws_xml *xml, struct key key)
+{
+    size_t low = 0, high = xml->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (compare_keys(key_of(xml, xml->sorted[middle]), key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
 
 /* ---- Parsing ---- */
 
@@ -65,8 +124,10 @@ static void on_start(void *arg, const char *name, const char **attributes)
         return;
     }
     const char *colon = strrchr(name, ':');
+    name = colon != NULL ? colon + 1 : name;
     *add_element(parse->xml) = (struct element){.parent = parse->depth > 0 ? parse->open[parse->depth - 1] : NO_PARENT,
-                                                .name = keep(parse->xml, colon != NULL ? colon + 1 : name)};
+                                                .name = keep(parse->xml, name),
+                                                .name_len = strlen(name)};
     parse->open[parse->depth++] = parse->xml->n - 1;
     buf_clear(&parse->text);
 }
@@ -122,6 +183,7 @@ int aws_xml_parse(const void *text, size_t len, struct aws_xml **ret_xml, struct
     XML_ParserFree(parse.parser);
     buf_close(&parse.text);
     if (is_whole) {
+        build_index(parse.xml);
         *ret_xml = parse.xml;
         return OK;
     }
@@ -134,31 +196,24 @@ void aws_xml_free(struct aws_xml *xml)
     if (xml == NULL)
         return;
     buf_close(&xml->words);
+    free(xml->sorted);
     free(xml->elements);
     free(xml);
 }
 
 /* ---- Reading ---- */
 
-static const char *word(const struct aws_xml *xml, size_t at)
-{
-    return (const char *)xml->words.data + at;
-}
-
-/* The nth child of that name, or NULL. The parent may be NULL, and then has none. What lies in it follows it. */
+/* The nth child of that name, or NULL. The parent may be NULL, and then has none. */
 static const struct element *child_called(const struct aws_xml *xml, const struct element *parent, const char *name,
                                           size_t len, size_t nth)
 {
     if (parent == NULL)
         return NULL;
-    size_t above = (size_t)(parent - xml->elements);
-    for (size_t i = above + 1; i < xml->n && xml->elements[i].parent >= above; i++) {
-        const struct element *at = &xml->elements[i];
-        const char *is = word(xml, at->name);
-        if (at->parent == above && strlen(is) == len && memcmp(is, name, len) == 0 && nth-- == 0)
-            return at;
-    }
-    return NULL;
+    const struct key key = {(size_t)(parent - xml->elements), name, len};
+    size_t first = lower_bound(xml, key);
+    if (nth >= xml->n - first || compare_keys(key_of(xml, xml->sorted[first + nth]), key) != 0)
+        return NULL;
+    return &xml->elements[xml->sorted[first + nth]];
 }
 
 static const struct element *element_at(const struct aws_xml *xml, const char *path)
