@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An IAM endpoint whose list of users never ends."""
 import http.server
-import itertools
 import threading
+import urllib.parse
 
 from .client import Client
 
@@ -12,10 +12,12 @@ class Page(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = "<GetUserResponse><GetUserResult><User><UserName>coffer</UserName></User></GetUserResult></GetUserResponse>"
-        if b"ListUsers" in self.rfile.read(int(self.headers["Content-Length"])):
+        form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        if form["Action"] == "ListUsers":
+            first = int(form.get("Marker", 0))
             users = "".join(f"<member><UserName>user{number:08}</UserName><Path>/</Path><CreateDate>2026-01-01T00:00:00Z</CreateDate></member>"
-                            for number in itertools.islice(self.server.numbers, 500))
-            body = (f"<ListUsersResponse><ListUsersResult><IsTruncated>{'true' if users else 'false'}</IsTruncated><Marker>more</Marker>"
+                            for number in range(first, min(first + 500, self.server.total)))
+            body = (f"<ListUsersResponse><ListUsersResult><IsTruncated>{'true' if users else 'false'}</IsTruncated><Marker>{first + 500}</Marker>"
                     f"<Users>{users}</Users></ListUsersResult></ListUsersResponse>")
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
@@ -31,7 +33,7 @@ class EndlessIam(http.server.ThreadingHTTPServer):
 
     def __init__(self, total: int = 10**8) -> None:
         super().__init__(("127.0.0.1", 0), Page)
-        self.numbers = iter(range(total))
+        self.total = total
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def mount(self, client: Client, template: str = "user{{random 8}}") -> None:

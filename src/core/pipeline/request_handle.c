@@ -23,7 +23,8 @@
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 
-#define SHORT_RECORDS 2000 /* some milliseconds */
+#define SHORT_RECORDS 2000      /* some milliseconds */
+#define LARGE_BYTES   (1 << 20) /* of JSON values: a millisecond or two to free */
 
 /* By itself, before a handler that may do something outside. */
 static int take_use(struct request *req)
@@ -72,6 +73,7 @@ static int run_metered(struct request *req)
     const char *namespace = req->namespace->path;
     budget_begin(&budget, turns_tenant(namespace, strcspn(namespace, "/")));
     int rc = req->route->handler(req);
+    req->pipeline->is_large = budget.used > LARGE_BYTES;
     int refusal = budget_end(&budget, &req->err);
     return refusal != OK ? refusal : rc;
 }
@@ -106,12 +108,16 @@ static void handle_on_pool(struct request *req)
         req->rc = wrapping_apart(req);
 }
 
+/* To audit, format and free a large result would hold up the other clients of an HTTP worker. */
 static void handle_blocking(void *arg)
 {
     struct request *req = arg;
     handle_on_pool(req);
     txn_release(req->txn); /* it waits for its turn again */
-    req->resume(req);
+    if (req->pipeline->is_large && !req->is_long)
+        request_stay_in_pool(req);
+    else
+        req->resume(req);
 }
 
 /*
@@ -155,6 +161,10 @@ static enum step_result handle_elsewhere(struct request *req)
     } else if (is_bare(req) || has_flag(req, ROUTE_RESCUES)) {
         pool = core->rescue_pool;
         whose = req->route->path;
+    }
+    if (!req->is_long) { /* in case it stays there */
+        req->pipeline->long_pool = pool;
+        req->pipeline->long_for = whose;
     }
     req->pipeline->step++;
     txn_release(req->txn); /* its turn may come late */

@@ -44,6 +44,13 @@ void request_go_on_apart(struct request *req)
     req->resume(req);
 }
 
+void request_stay_in_pool(struct request *req)
+{
+    req->is_long = true;
+    req->resume = resume_long;
+    run_long(req);
+}
+
 /*
  * Strangers have threads of their own. What waits for the outside has many, of which no mount gets all; what burns CPU
  * has few, of which no client does.

@@ -30,6 +30,7 @@ struct pipeline {
     bool is_committing;
     bool is_taken_on;              /* counted among those that end before leadership is handed over */
     bool is_handled;               /* the handler was run */
+    bool is_large;                 /* and has left much in memory */
     bool is_audited;               /* the request entry was written */
     bool is_counted;               /* by a quota */
     bool is_unaudited;             /* refused in a way that does not go on record */
@@ -122,6 +123,8 @@ void request_note_long(const struct request *req);
 bool request_was_long(const struct request *req);
 /* After LONG: the request runs there, from its first step on. */
 void request_go_on_apart(struct request *req);
+/* On a thread of its long_pool: the request goes on at once, and stays in that pool until it is freed. */
+void request_stay_in_pool(struct request *req);
 /* Before a body is read: NEXT, and read_body is NULL when it is not worth reading; LONG; or FAIL. */
 enum step_result request_weigh_body(struct request *req);
 /* ERR_TOO_LARGE for more values than a stranger may send. */

@@ -10,6 +10,7 @@ from lib.endless_iam import EndlessIam
 from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, metadata, refusal, subscribe_rule
 from lib.node import Node
 from lib.process import wait_for
+from lib.production import NAMESPACE, Production
 from lib.tenants import administrator
 
 pytestmark = pytest.mark.coffer_only
@@ -148,6 +149,16 @@ def test_a_search_for_orphans_keeps_only_matches_and_ends(small: Node, unique: s
     with EndlessIam(total=25_000) as iam:
         iam.mount(admin, template)
         admin.read("aws/orphans").refused(status, error)
+
+
+@pytest.mark.quick
+def test_a_large_list_of_orphans_is_forwarded_whole(shared_production: Production, unique: str) -> None:
+    """Such a request is audited and answered by the thread that has called IAM."""
+    shared_production.admin.write(f"sys/namespaces/{unique}").ok()
+    admin = shared_production.at_standby(shared_production.admin.within(f"{NAMESPACE}/{unique}"))
+    with EndlessIam(total=3000) as iam:
+        iam.mount(admin)
+        assert admin.read("aws/orphans").ok(200).data["usernames"] == [f"user{number:08}" for number in range(3000)]
 
 
 def test_a_budget_does_not_leave_a_mount_halfway_between_namespaces(small: Node, unique: str) -> None:
