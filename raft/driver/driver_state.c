@@ -143,6 +143,12 @@ static bool is_held(struct driver *driver, uint64_t keep_from)
     return false;
 }
 
+/* libraft trims only with a newer snapshot, and that must include the committed list of members. */
+static bool can_snapshot_at(const struct driver *driver, uint64_t index)
+{
+    return index > driver->compacted && index >= driver->raft.configuration_committed_index;
+}
+
 static void trim(struct driver *driver, uint64_t keep_from)
 {
     struct raft *raft = &driver->raft;
@@ -150,7 +156,7 @@ static void trim(struct driver *driver, uint64_t keep_from)
     uint64_t index = KEEPS_RULE(driver, RULE_DURABLE) ? min_u64(driver->durable, driver->applied) : driver->durable;
     if (keep_from > index)
         keep_from = index; /* the last entry that the state holds stays, and with it its term */
-    if (index <= driver->compacted || keep_from <= driver->tail.first || raft->configuration_committed_index > index)
+    if (!can_snapshot_at(driver, index) || keep_from <= driver->tail.first)
         return;
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     event.snapshot.metadata.index = index;
@@ -199,8 +205,7 @@ void driver_compact(struct driver *driver)
     uint64_t keep_from = has_damage ? driver->damaged_entry + 1 : start_by_length(driver);
     if (keep_from == 0)
         return;
-    /* libraft trims only with a newer snapshot. */
-    bool needs_sync = driver->durable < keep_from || (has_damage && driver->durable <= driver->compacted);
+    bool needs_sync = driver->durable < keep_from || (has_damage && !can_snapshot_at(driver, driver->durable));
     if (needs_sync && driver->durable < driver->applied) {
         driver->sync_running = true;
         driver->ops->sync(driver->ctx);
