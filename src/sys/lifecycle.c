@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/engine/warning_header.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/shares.h"
@@ -116,12 +117,21 @@ int sys_seal(struct request *req)
     return rc == OK ? OK : fail_with(req, &err);
 }
 
+/* No error, and not forwarded: scripts send this to each node before they stop it. */
+static int warn_of_standby(struct request *req)
+{
+    reply_warn_in_header(req,
+                         "this node is a standby, so the leader has not changed. Send the request to the active node");
+    return OK;
+}
+
 int sys_step_down(struct request *req)
 {
     struct err err = {0};
     const char *node_id = field_str(req, "node_id", "");
     if (core_leader_epoch(req->core) == 0)
-        return node_id[0] == '\0' ? OK : fail(req, ERR_INVALID, "this node is not active: ask the one that is");
+        return node_id[0] == '\0' ? warn_of_standby(req)
+                                  : fail(req, ERR_INVALID, "this node is not active: ask the one that is");
     core_drain(req->core, CORE_STEPS_DOWN);
     int rc = core_hand_over(req->core, node_id[0] != '\0' ? node_id : NULL, &err);
     core_drain_end(req->core);

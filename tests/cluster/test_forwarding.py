@@ -145,7 +145,7 @@ def test_what_is_about_the_node_itself_stays_there(forwarding, client, standby):
     assert client.read("sys/health").status == 429
     assert client.read("sys/leader").ok(200).json["is_self"] is False
     leader = forwarding.wait_leader()
-    client.write("sys/step-down").ok(204)  # a standby has nothing to hand over
+    assert "the leader has not changed" in client.write("sys/step-down").ok(204).headers["X-Coffer-Warning"]
     assert forwarding.wait_leader() is leader
 
 

@@ -62,7 +62,7 @@ def test_nodes_without_the_new_file_are_named_and_do_not_lead(nodes: Any) -> Non
 
     file = install(heir, "v2.0.0")
     wait_for("autopilot names one", lambda: autopilot() == (False, 1, {lacking.node_id}))
-    site.root.write("sys/step-down").ok(204)
+    leader.client(cluster.root_token).write("sys/step-down").ok(204)
     wait_for("the node with the file serves", lambda: heir.is_leader() and probe.ask("pid").status == 200)
 
     file.unlink()
