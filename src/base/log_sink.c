@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/log_sink.h"
 
+#include <limits.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 
 #define BUFFER_MAX (1 << 20)
 #define EXIT_MS    2000
+#define PRINT_MS   1000
 
 static struct sink {
     struct background_job job;
@@ -26,11 +28,11 @@ static struct sink {
 } sinks[LOG_SINKS];
 static atomic_bool is_started;
 
-/* One write for a line, so that it does not mix with what others write there. */
+/* One write for a line, or for all of a short text, so that it does not mix with what others write there. */
 static void write_lines(int fd, const char *text, size_t len)
 {
     while (len > 0) {
-        const char *end = memchr(text, '\n', len);
+        const char *end = len > PIPE_BUF ? memchr(text, '\n', len) : NULL;
         ssize_t n = write(fd, text, end != NULL ? (size_t)(end - text) + 1 : len);
         if (n <= 0)
             return;
@@ -95,6 +97,11 @@ void log_sink_put(enum log_sink_id id, int fd, const char *line, size_t len, int
     enqueue(sink, line, len);
     await_written(sink, patience_ms);
     pthread_mutex_unlock(&sink->mutex);
+}
+
+void log_sink_print(const char *text)
+{
+    log_sink_put(LOG_SINK_STDOUT, STDOUT_FILENO, text, strlen(text), PRINT_MS);
 }
 
 static void flush_at_exit(void)

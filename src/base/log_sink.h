@@ -14,5 +14,7 @@ enum log_sink_id { LOG_SINK_STDOUT, LOG_SINK_STDERR, LOG_SINK_FILE, LOG_SINKS };
 void log_sinks_start(void);
 /* Waits until the line is written, so that a crash does not lose it; but not once the sink is patience_ms behind. */
 void log_sink_put(enum log_sink_id id, int fd, const char *line, size_t len, int patience_ms);
+/* The same for whole lines on standard output, so that a full pipe keeps no server from starting or stopping. */
+void log_sink_print(const char *text);
 
 #endif

@@ -165,18 +165,12 @@ static void remove_traces(const struct server *server)
         file_remove_tree(server->data_dir, NULL);
 }
 
-/* A full pipe must not keep the server from stopping. */
-static void announce_stop(const char *line)
-{
-    log_sink_put(LOG_SINK_STDOUT, STDOUT_FILENO, line, strlen(line), 1000);
-}
-
 /* What a loss of power does not harm, this does not either. */
 static void leave(void *arg)
 {
     const struct server *server = arg;
     remove_traces(server);
-    announce_stop("==> Ended at once: nothing was being served\n");
+    log_sink_print("==> Ended at once: nothing was being served\n");
     _exit(server->code);
 }
 
@@ -247,35 +241,38 @@ static int load_config(struct server *server, struct err *err)
     return config_load(server->options.configs, server->options.n_configs, &server->config, err);
 }
 
-static void print_listener(const struct server *server, const struct config_listener *listener, const char *label)
+static void put_listener(struct buf *text, const struct server *server, const struct config_listener *listener,
+                         const char *label)
 {
     const char *tls = listener->tls_disable ? "disabled" : "enabled";
     if (listener->is_unix)
-        printf("%25s: unix (addr: \"%s\", tls: \"%s\")\n", label, listener->address, tls);
+        buf_printf(text, "%25s: unix (addr: \"%s\", tls: \"%s\")\n", label, listener->address, tls);
     else
-        printf("%25s: tcp (addr: \"%s\", cluster address: \"%s\", tls: \"%s\")\n", label, listener->address,
-               server->cluster_listen, tls);
+        buf_printf(text, "%25s: tcp (addr: \"%s\", cluster address: \"%s\", tls: \"%s\")\n", label, listener->address,
+                   server->cluster_listen, tls);
 }
 
 static void print_banner(const struct server *server)
 {
     const struct config *config = server->config;
-    printf("==> Coffer server configuration:\n\n");
-    printf("%25s: %s\n", "Api Address", server->api_addr);
-    printf("%25s: https://%s\n", "Cluster Address", server->cluster_addr);
+    struct buf text = BUF_INIT;
+    buf_printf(&text, "==> Coffer server configuration:\n\n");
+    buf_printf(&text, "%25s: %s\n", "Api Address", server->api_addr);
+    buf_printf(&text, "%25s: https://%s\n", "Cluster Address", server->cluster_addr);
     for (size_t i = 0; i < config->n_listeners; i++) {
         char label[32];
         snprintf(label, sizeof label, "Listener %zu", i + 1);
-        print_listener(server, &config->listeners[i], label);
+        put_listener(&text, server, &config->listeners[i], label);
     }
-    printf("%25s: %s\n", "Node Id", server->node_id);
-    printf("%25s: %s\n", "Storage", config->storage_type);
+    buf_printf(&text, "%25s: %s\n", "Node Id", server->node_id);
+    buf_printf(&text, "%25s: %s\n", "Storage", config->storage_type);
     if (config->ui)
-        printf("%25s: %s/ui/\n", "Web UI", server->api_addr);
-    printf("%25s: Coffer v%s\n\n", "Version", COFFER_VERSION);
+        buf_printf(&text, "%25s: %s/ui/\n", "Web UI", server->api_addr);
+    buf_printf(&text, "%25s: Coffer v%s\n\n", "Version", COFFER_VERSION);
     /* Clients that start a server wait for this very line. */
-    printf("==> Vault server started! Log data will stream in below:\n\n");
-    fflush(stdout);
+    buf_printf(&text, "==> Vault server started! Log data will stream in below:\n\n");
+    log_sink_print(buf_str(&text));
+    buf_close(&text);
 }
 
 /* What somebody has to do before this node serves requests. */
@@ -445,7 +442,7 @@ static void run(struct server *server, const sigset_t *signals)
             continue;
         }
         server_notify_stopping();
-        announce_stop("==> Coffer shutdown triggered\n");
+        log_sink_print("==> Coffer shutdown triggered\n");
         return;
     }
 }

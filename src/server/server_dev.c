@@ -11,8 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/log_sink.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
@@ -114,20 +116,24 @@ static int mount_secret(struct request *req, void *arg)
 static void print_welcome(const struct server_options *options, const char *api_addr, const char *key,
                           const char *token)
 {
-    printf("WARNING! dev mode is enabled! In this mode, Coffer runs entirely in a temporary\n"
-           "directory and starts unsealed with a single unseal key. The root token is already\n"
-           "authenticated to the CLI, so you can immediately begin using it.\n\n"
-           "You may need to set the following environment variables:\n\n"
-           "    $ export VAULT_ADDR='%s'\n",
-           api_addr);
+    struct buf text = BUF_INIT;
+    buf_printf(&text,
+               "WARNING! dev mode is enabled! In this mode, Coffer runs entirely in a temporary\n"
+               "directory and starts unsealed with a single unseal key. The root token is already\n"
+               "authenticated to the CLI, so you can immediately begin using it.\n\n"
+               "You may need to set the following environment variables:\n\n"
+               "    $ export VAULT_ADDR='%s'\n",
+               api_addr);
     if (options->dev_tls)
-        printf("    $ export VAULT_CACERT='%s/%s'\n", options->dev_tls_cert_dir, DEV_TLS_CA);
-    printf("\nThe unseal key and root token are displayed below in case you want to\n"
-           "seal/unseal the node or re-authenticate.\n\n"
-           "Unseal Key: %s\nRoot Token: %s\n\n"
-           "Development mode should NOT be used in production installations!\n\n",
-           key, token);
-    fflush(stdout);
+        buf_printf(&text, "    $ export VAULT_CACERT='%s/%s'\n", options->dev_tls_cert_dir, DEV_TLS_CA);
+    buf_printf(&text,
+               "\nThe unseal key and root token are displayed below in case you want to\n"
+               "seal/unseal the node or re-authenticate.\n\n"
+               "Unseal Key: %s\nRoot Token: %s\n\n"
+               "Development mode should NOT be used in production installations!\n\n",
+               key, token);
+    log_sink_print(buf_str(&text));
+    buf_close(&text);
 }
 
 /* ---- The root token, kept for the command line ---- */

@@ -59,18 +59,18 @@ def test_a_stalled_reader_of_both_logs_does_not_stop_a_node_with_a_second_device
         os.close(reader)
 
 
-def test_a_node_stops_although_its_output_is_a_full_pipe(nodes, tmp_path: pathlib.Path) -> None:
+def test_a_node_starts_and_stops_although_its_output_is_a_full_pipe(nodes, tmp_path: pathlib.Path) -> None:
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)
     both_ends = os.open(pipe, os.O_RDWR | os.O_NONBLOCK)
     node = nodes.node()
     node.launcher = ["sh", "-c", f'exec "$@" >{pipe} 2>&1', "sh"]
     try:
-        node.start()
-        node.ready()
         with contextlib.suppress(BlockingIOError):
             while True:
                 os.write(both_ends, b"x")
+        node.start()
+        node.ready()
         node.stop()
     finally:
         os.close(both_ends)
