@@ -8,6 +8,7 @@ import subprocess
 from collections.abc import Iterator
 
 import pytest
+from server.events.test_readers_are_told import move_mount
 
 from lib import settings
 from lib.client import Client
@@ -183,6 +184,18 @@ def test_a_secret_that_is_gone_is_warned_of_with_rights_on_its_data_alone(app: A
         assert run.line() == "second"
         app.root.request(method, path.format(app.name), body={"versions": [2]}).ok()
         wait_for("it warns", lambda: "keeps the old value" in run.errors())
+
+
+def test_a_program_gets_the_secret_of_a_mount_that_is_moved_into_place(app: App, env: Env) -> None:
+    App(app.root, f"{app.name}-new").put(KEY="moved")
+    program = ("sh", "-c", "trap 'cat $KEY; echo' USR1; echo ready; while :; do sleep 0.1; done")
+    with Run(env, app.option.replace("-env", "-file"), "-on-change=SIGUSR1", program=program) as run:
+        assert run.line() == "ready"
+        app.put(KEY="second")
+        assert run.line() == "second"
+        move_mount(app.root, app.name, f"{app.name}-old")
+        move_mount(app.root, f"{app.name}-new", app.name)
+        assert run.line() == "moved"
 
 
 @pytest.mark.parametrize("version", [1, 2])
