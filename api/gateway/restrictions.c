@@ -8,7 +8,7 @@
 #include "base/url.h"
 
 #define METRICS          "/v1/sys/metrics"
-#define STATUS_BYTES_MAX (64u << 10)
+#define STATUS_BYTES_MAX (2u << 20) /* above that of the most secondaries with the most problems */
 
 static int refuse(struct refusal *refusal, int status, const char *text)
 {
@@ -64,7 +64,8 @@ int restrictions_apply(const struct config_listener *listener, struct http_call 
 /* A namespace may come first. Secrets with such a path match too, but their envelope has none of the fields. */
 static bool may_be_status(const struct http_call *call)
 {
-    static const char *const routes[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal"};
+    static const char *const routes[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal",
+                                         "sys/replication/"};
     char path[REQUEST_PATH_MAX + 1];
     if (strncmp(call->path, "/v1/", 4) != 0 || path_canonical(call->path + 4, path, sizeof path, NULL) != OK)
         return false;
@@ -92,6 +93,31 @@ static bool empty_fields(const struct config_listener *listener, json_t *status)
     return has_any;
 }
 
+/* A problem's message may quote an address in any form, so only its kind stays. */
+static void redact_site(json_t *site)
+{
+    json_t *item;
+    size_t i;
+    json_string_set(json_object_get(site, "api_address"), "");
+    json_array_foreach(json_list_at(site, "promotion_problems"), i, item)
+    {
+        json_string_set(json_object_get(item, "message"), "the details are redacted on this listener");
+    }
+}
+
+/* Returns whether it is the status of a site. */
+static bool redact_sites(json_t *data)
+{
+    json_t *status = json_map_at(data, "dr") != NULL ? json_map_at(data, "dr") : data, *site;
+    size_t i;
+    if (json_object_get(status, "site_id") == NULL)
+        return false;
+    redact_site(status);
+    json_array_foreach(json_list_at(status, "primaries"), i, site) redact_site(site);
+    json_array_foreach(json_list_at(status, "secondaries"), i, site) redact_site(site);
+    return true;
+}
+
 void restrictions_redact(const struct config_listener *listener, const struct http_call *call, struct http_reply *reply,
                          struct buf *body)
 {
@@ -99,7 +125,7 @@ void restrictions_redact(const struct config_listener *listener, const struct ht
     if (!redacts || reply->body_len == 0 || reply->body_len > STATUS_BYTES_MAX || !may_be_status(call))
         return;
     json_t *status = json_read(reply->body, reply->body_len);
-    if (empty_fields(listener, status)) {
+    if (empty_fields(listener, status) || (listener->redact_addresses && redact_sites(json_map_at(status, "data")))) {
         char *text = json_format(status);
         buf_printf(body, "%s\n", text);
         json_text_free(text);

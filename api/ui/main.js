@@ -30,10 +30,13 @@ function fromElsewhere() {
   if (mount) history.replaceState(null, "", `${homeOf(namespace())}#/kv/${mount}/${path ?? ""}`);
 }
 
+let isSecondary = false; // such a site has one page, and no menu
+
 /** Of a server that nobody can use yet; null: one can. */
 async function entryPage() {
   const status = await ask("GET", "sys/seal-status", {token: null, within: ""});
-  if (status.initialized && !status.sealed) return null;
+  isSecondary = status.replication_dr_mode === "secondary";
+  if (status.initialized && !status.sealed) return isSecondary ? (await import("./pages/secondary.js")).secondaryPage() : null;
   const {initPage, unsealPage} = await import("./pages/seal.js");
   return status.initialized ? unsealPage(status) : initPage(status);
 }
@@ -45,9 +48,10 @@ async function loginOrEntry() {
 
 const needsNobody = () => location.hash.startsWith("#/unwrap"); // a page for who has no login here
 
-const IS_SHUT = [501, 503]; // not initialized, or sealed; or only the namespace is closed
+const IS_SHUT = [400, 501, 503]; // perhaps a secondary site; not initialized; sealed, or only the namespace is closed
 
 async function page() {
+  isSecondary = false;
   const isBack = BEFORE.exec(location.pathname)?.[1].endsWith("callback");
   if (isBack) await (await import("./pages/login.js")).returned();
   if (!session.token) return needsNobody() ? chosenPage() : loginOrEntry();
@@ -68,7 +72,7 @@ async function failure(error) {
 }
 
 /** None if its module cannot be loaded: the page then says why. */
-const menu = async () => (session.token ? (await import("./frame.js").catch(() => null))?.frame() : null);
+const menu = async () => (session.token && !isSecondary ? (await import("./frame.js").catch(() => null))?.frame() : null);
 
 /** What stands around the page, which is there before the server has answered for the page itself. */
 function surround(frame) {

@@ -55,7 +55,7 @@ resource "aws_lb_target_group" "nlb" {
   health_check {
     protocol            = "HTTPS"
     path                = "/v1/sys/health?standbyok=true"
-    matcher             = "200"
+    matcher             = "200,472" # 472: a healthy node of a secondary site
     interval            = 5
     timeout             = 2
     healthy_threshold   = 2
@@ -127,7 +127,7 @@ resource "aws_lb_target_group" "alb" {
   health_check {
     protocol            = "HTTPS"
     path                = "/v1/sys/health?standbyok=true"
-    matcher             = "200"
+    matcher             = "200,472" # 472: a healthy node of a secondary site
     interval            = 5
     timeout             = 2
     healthy_threshold   = 2

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What to look at (records), and what to be woken for (alerts). docs/operating/metrics.md says what the numbers mean.
+# If one Prometheus scrapes a primary and a secondary site, give each site's targets their own label coffer_site.
 groups:
   - name: coffer
     rules:
@@ -17,7 +18,9 @@ groups:
         expr: rate(coffer_target_throttled_total[5m]) / rate(coffer_target_calls_total[5m])
 
       - alert: CofferNobodyActive
-        expr: (sum(vault_core_active) or vector(0)) < 1
+        expr: >
+          (sum by (coffer_site) (vault_core_active) or 0 * count by (coffer_site) (up{job="coffer"}) or on () vector(0)) < 1
+          unless on (coffer_site) vault_core_replication_dr_secondary == 1
         for: 15s
         labels: {severity: critical}
         annotations:
@@ -35,7 +38,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is sealed and cannot take over."
       - alert: CofferOneNodeFromStandstill
-        expr: count(up{job="coffer"} == 1) <= floor(max(vault_raft_peers) / 2) + 1
+        expr: count by (coffer_site) (up{job="coffer"} == 1) <= floor(max by (coffer_site) (vault_raft_peers) / 2) + 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -47,13 +50,13 @@ groups:
         annotations:
           summary: "{{ $labels.peer_id }} is {{ $value }} entries behind."
       - alert: CofferDiskSlow
-        expr: max by (node_id) (coffer_raft_disk_slow) == 1
+        expr: max by (coffer_site, node_id) (coffer_raft_disk_slow) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.node_id }} is far slower than those of the other nodes, or hangs."
       - alert: CofferStateDamaged
-        expr: max by (node_id) (coffer_raft_state_damaged) == 1
+        expr: max by (coffer_site, node_id) (coffer_raft_state_damaged) == 1
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -104,3 +107,42 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used most of its file descriptors."
+
+  - name: coffer-sites
+    rules:
+      - alert: CofferNoPrimary
+        expr: count(vault_core_replication_dr_secondary == 1) unless on () (vault_core_active == 1 or coffer_site_connected == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No primary site can be seen from here. If it is lost, promote a secondary."
+      - alert: CofferTwoPrimaries
+        expr: count(vault_core_replication_dr_primary == 1 and vault_core_active == 1) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Two sites serve as the primary, and their data is diverging."
+      - alert: CofferSecondaryLeaderless
+        expr: count by (coffer_site) (vault_core_replication_dr_secondary == 1) unless on (coffer_site) coffer_site_connected
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A secondary site has no leader, so it neither follows nor can be promoted."
+      - alert: CofferSecondaryDisconnected
+        expr: min by (secondary) (coffer_site_connected) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The site {{ $labels.secondary }} is not connected to a primary."
+      - alert: CofferSecondaryLags
+        expr: max by (secondary) (coffer_site_data_age_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Promoting {{ $labels.secondary }} could lose {{ $value | humanizeDuration }} of writes."
+      - alert: CofferPromotionProblems
+        expr: max by (secondary) (coffer_site_promotion_problems) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The site {{ $labels.secondary }} is not ready for a promotion: see coffer operator site status."

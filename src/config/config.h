@@ -103,6 +103,7 @@ struct config {
     bool non_voter;     /* retry_join_as_non_voter */
     bool non_leader;    /* Coffer's own: the node votes, but does not lead */
     int64_t performance_multiplier;
+    int64_t secondary_log_bytes;
     char *api_addr, *cluster_addr, *cluster_name, *pid_file, *log_level, *log_file, *log_format;
     bool log_json;    /* as log_format says */
     bool log_rotates; /* log_rotate_…: it should */

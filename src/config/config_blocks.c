@@ -92,7 +92,8 @@ const struct config_key config_listener_keys[] = {
     {"chroot_namespace", KEY_TEXT, LISTENER(chroot_namespace), NULL, NULL,
      "Namespace that all requests are [relative to](../operating/listeners.md#a-port-for-one-namespace)."},
     {"redact_addresses", KEY_BOOL, LISTENER(redact_addresses), NULL, "`false`",
-     "Return empty addresses from `sys/leader`. Redirects still name the leader."},
+     "Return empty addresses from `sys/leader` and the status of replication, and hide the messages of its problems. "
+     "Redirects still name the leader."},
     {"redact_cluster_name", KEY_BOOL, LISTENER(redact_cluster_name), NULL, "`false`",
      "Return an empty `cluster_name` from `sys/health`, `sys/seal-status` and `sys/unseal`."},
     {"redact_version", KEY_BOOL, LISTENER(redact_version), NULL, "`false`", "The same for `version` and `build_date`."},
@@ -278,6 +279,9 @@ const struct config_key config_storage_keys[] = {
      "Join as a non-voter, and stay one until you run `coffer operator raft promote`."},
     {"non_leader", KEY_BOOL, STORAGE(non_leader), NULL, "`false`",
      "The node votes, but leads only when no other voter can."},
+    {"max_secondary_log_size", KEY_COUNT, STORAGE(secondary_log_bytes), NULL, "512 MiB",
+     "Bytes of log that a primary site keeps for a secondary that lags or is copying. Beyond that, it needs a new "
+     "copy."},
     {0},
 };
 
@@ -301,6 +305,7 @@ static void forget_storage(struct config *config)
     config->storage_type = config->storage_path = config->node_id = NULL;
     config->retry_join = NULL;
     config->performance_multiplier = config->election_ms = config->heartbeat_ms = 0;
+    config->secondary_log_bytes = 0;
     config->non_voter = config->non_leader = false;
 }
 

@@ -51,6 +51,14 @@ static json_t *get(const char *address, const char *path, const char *token)
 
 /* ---- This node's server ---- */
 
+static const char *role_of(const json_t *health)
+{
+    bool is_standby = json_flag(health, "standby", true);
+    if (strcmp(json_str(health, "replication_dr_mode", ""), "secondary") == 0)
+        return is_standby ? "standby of a secondary site" : "leader of a secondary site";
+    return is_standby ? "standby" : "active node";
+}
+
 static void report_server(struct report *report, const json_t *health)
 {
     const char *name = "Check Running Server", *room = json_str(health, "disk_space", "enough");
@@ -59,8 +67,7 @@ static void report_server(struct report *report, const json_t *health)
     else if (json_flag(health, "sealed", true))
         report_add(report, VERDICT_WARN, name, "running, but sealed: unseal it with \"coffer operator unseal\"");
     else
-        report_add(report, VERDICT_OK, name, "running, unsealed, %s",
-                   json_flag(health, "standby", true) ? "standby" : "active node");
+        report_add(report, VERDICT_OK, name, "running, unsealed, %s", role_of(health));
     if (strcmp(room, "enough") != 0)
         report_add(report, VERDICT_WARN, "Check Free Space Of The Server", "free disk space is %s", room);
     if (json_flag(health, "disk_slow", false))
@@ -70,6 +77,31 @@ static void report_server(struct report *report, const json_t *health)
     int64_t skew_ms = json_int(health, "clock_skew_ms", 0);
     report_add(report, llabs(skew_ms) > SKEW_WARN_S * 1000 ? VERDICT_WARN : VERDICT_OK, "Check Clock Skew",
                "its clock is %lld ms %s the cluster's time", llabs(skew_ms), skew_ms < 0 ? "behind" : "ahead of");
+}
+
+static void report_promotion(struct report *report, const char *site, const json_t *secondary)
+{
+    const json_t *problems = json_list_at(secondary, "promotion_problems");
+    if (problems != NULL && json_array_size(problems) == 0)
+        report_add(report, VERDICT_OK, "Check Promotion", "%s is ready", site);
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        report_add(report, VERDICT_WARN, "Check Promotion", "%s: %s", site,
+                   json_str(json_array_get(problems, i), "message", ""));
+}
+
+static void report_sites(struct diagnosis *diagnosis)
+{
+    json_t *answer = get(diagnosis->api_addr, "sys/replication/dr/status", NULL), *secondary;
+    const json_t *status = json_map_at(answer, "data");
+    size_t i;
+    if (status == NULL)
+        report_add(diagnosis->report, VERDICT_SKIPPED, "Check Promotion", "the status of replication cannot be read");
+    report_promotion(diagnosis->report, "this site", status);
+    json_array_foreach(json_list_at(status, "secondaries"), i, secondary)
+    {
+        report_promotion(diagnosis->report, json_str(secondary, "node_id", ""), secondary);
+    }
+    json_decref(answer);
 }
 
 void diagnose_server(struct diagnosis *diagnosis)
@@ -85,6 +117,8 @@ void diagnose_server(struct diagnosis *diagnosis)
                    diagnosis->api_addr);
     else
         report_server(diagnosis->report, diagnosis->health);
+    if (strcmp(json_str(diagnosis->health, "replication_dr_mode", "disabled"), "disabled") != 0)
+        report_sites(diagnosis);
     report_end(diagnosis->report);
 }
 

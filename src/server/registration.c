@@ -67,7 +67,8 @@ static json_t *labels_of(const struct registration *registration, enum core_stan
 {
     json_t *labels = json_object();
     const char *prefix = registration->prefix;
-    set_label(labels, prefix, "active", standing == CORE_ACTIVE ? "true" : "false");
+    bool leads = standing == CORE_ACTIVE || standing == CORE_SECONDARY; /* a promotion goes through the service, too */
+    set_label(labels, prefix, "active", leads ? "true" : "false");
     set_label(labels, prefix, "sealed", standing < CORE_STANDBY ? "true" : "false");
     set_label(labels, prefix, "initialized", standing != CORE_UNINITIALIZED ? "true" : "false");
     set_label(labels, prefix, "perf-standby", "false");

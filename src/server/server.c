@@ -143,6 +143,7 @@ static void fill_core_options(struct server *server)
     server->core_options.user_lockout = config->user_lockout;
     server->core_options.namespaces = config->namespaces;
     server->core_options.non_leader = config->non_leader;
+    server->core_options.secondary_log_bytes = config->secondary_log_bytes;
     server->core_options.prometheus_disable = config->prometheus_disable;
     server->core_options.allow_raw = config->raw_storage_endpoint;
     server->core_options.allow_audit_prefix = config->allow_audit_log_prefixing;

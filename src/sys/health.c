@@ -54,7 +54,7 @@ static int status_code(struct request *req, enum core_standing standing, int *re
                          [CORE_SEALED] = sealed,
                          [CORE_STANDBY] = is_set(req, "standbyok") || is_set(req, "perfstandbyok") ? active : standby,
                          [CORE_ACTIVE] = active,
-                         [CORE_SECONDARY] = standby};
+                         [CORE_SECONDARY] = active};
     *ret_code = codes[standing];
     return OK;
 }
@@ -78,11 +78,13 @@ static bool is_stalled(struct core *core, enum core_standing standing)
  * A caller that accepts a sealed node asks whether the process is alive, as liveness probes and the Go client do. It
  * gets no failure here unless it names a code: restarting the nodes of a cluster without a leader would only seal them.
  */
-static int fault_code(struct request *req, int *code)
+static int fault_code(struct request *req, enum site_mode mode, int *code)
 {
     int sealed = 0;
     int rc = code_of(req, "sealedcode", 503, &sealed);
     bool is_liveness = sealed < 400;
+    if (rc == OK && mode == SITE_SECONDARY)
+        rc = code_of(req, "drsecondarycode", is_liveness ? *code : 472, code);
     enum node_health health = rc == OK ? watchdog_health(req->core) : NODE_HEALTHY;
     if (health == NODE_REMOVED)
         return code_of(req, "removedcode", is_liveness ? *code : 530, code);
@@ -104,10 +106,8 @@ static int judge(struct request *req, enum site_mode mode, enum core_standing *r
     enum core_drain draining = is_open ? core_draining(req->core) : CORE_KEEPS_ON;
     *ret_standing = draining == CORE_KEEPS_ON ? standing : CORE_STANDBY;
     int rc = status_code(req, *ret_standing, ret_code);
-    if (rc == OK && is_open && mode == SITE_SECONDARY)
-        rc = code_of(req, "drsecondarycode", 472, ret_code);
     if (rc == OK && is_open)
-        rc = fault_code(req, ret_code);
+        rc = fault_code(req, mode, ret_code);
     if (draining == CORE_STOPS || (is_open && is_stalled(req->core, standing)))
         *ret_code = 503;
     return rc;

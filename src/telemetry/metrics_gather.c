@@ -336,6 +336,7 @@ json_t *metrics_gather(struct core *core)
     add_handled(list, core_metrics(core));
     add_requests(list, core);
     add_events(list, core);
+    metrics_gather_site(list, core);
     add_process(list);
     return list;
 }

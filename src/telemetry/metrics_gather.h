@@ -11,5 +11,7 @@ struct core;
 
 /* As metrics_format.h's functions make it; a new reference. Threads: any. */
 json_t *metrics_gather(struct core *core);
+/* Its part about disaster recovery. */
+void metrics_gather_site(json_t *list, struct core *core);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #define COUNTED "Counted every ten minutes. Only on the active node."
+#define LEADERS "On the leaders of both sites."
 
 const struct metric_section metrics_sections[] = {
     {"Node and requests", M_UNSEALED},
@@ -15,6 +16,7 @@ const struct metric_section metrics_sections[] = {
     {"Cluster", M_HEALTHY},
     {"Writes", M_COMMIT_SECONDS},
     {"Events", M_SUBSCRIPTIONS},
+    {"Sites, if replication is enabled", M_SITE_PRIMARY},
     {0},
 };
 
@@ -156,4 +158,16 @@ const struct metric_def metrics_table[METRICS] = {
                               "Subscriptions closed with 1013, because their client did not read."},
     [M_SUBSCRIPTIONS_LOST] = {"coffer.events.lost_total", METRIC_COUNTER, NULL,
                               "Subscriptions closed with 4410, because their next events could not be read."},
+
+    [M_SITE_PRIMARY] = {"vault.core.replication.dr.primary", METRIC_GAUGE, NULL, "1 on the nodes of a primary site."},
+    [M_SITE_SECONDARY] = {"vault.core.replication.dr.secondary", METRIC_GAUGE, NULL,
+                          "1 on the nodes of a secondary site."},
+    [M_SITE_CONNECTED] = {"coffer.site.connected", METRIC_GAUGE, "secondary",
+                          "1 if the secondary is connected to its primary. " LEADERS},
+    [M_SITE_LAG] = {"coffer.site.lag_seconds", METRIC_GAUGE, "secondary",
+                    "How long the latest changes took to reach it. Grows while it is disconnected. " LEADERS},
+    [M_SITE_DATA_AGE] = {"coffer.site.data_age_seconds", METRIC_GAUGE, "secondary",
+                         "How many seconds of writes a forced promotion could lose. " LEADERS},
+    [M_SITE_PROBLEMS] = {"coffer.site.promotion_problems", METRIC_GAUGE, "secondary",
+                         "Problems that would hinder its promotion. " LEADERS},
 };

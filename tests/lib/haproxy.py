@@ -64,5 +64,9 @@ class HAProxy:
         return {server["svname"]: server["status"].startswith("UP") for server in servers
                 if server["svname"] in {node.name for node in self.cluster.nodes}}
 
+    def checks_passed(self) -> int:
+        """By how many servers. One that was not checked yet is up, too."""
+        return self._command("show stat").count("L7OK,")
+
     def stop(self):
         self.process.kill()  # it keeps nothing

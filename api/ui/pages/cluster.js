@@ -6,6 +6,7 @@ import {live} from "../base/live.js";
 import {announce} from "../base/messages.js";
 import {action, badge, button, head, panel, table} from "../base/parts.js";
 import {checkSetup, findingsView} from "./cluster/findings.js";
+import {secondariesView, siteStatus} from "./cluster/sites.js";
 
 const LOOK_MS = 250, LOOKS = 40; // until another node leads
 
@@ -48,7 +49,7 @@ function nodesView({servers}, {is_self: isLeader, leader_address: address}) {
       asks: [`Seal ${leading}?`, {about: "It serves no requests until enough unseal or recovery keys are entered. With auto-unseal, a restart also unseals it.", verb: "Seal"}]})));
 }
 
-const healthNow = () => ask("GET", "sys/health", {query: {standbyok: "true"}}).catch(() => ({}));
+const healthNow = () => ask("GET", "sys/health", {query: {standbyok: "true", drsecondarycode: "200"}}).catch(() => ({}));
 
 export default async function clusterPage() {
   const health = await healthNow(), checks = await checkSetup(health);
@@ -56,7 +57,9 @@ export default async function clusterPage() {
     head("Cluster", {actions: action("Namespaces", link("namespaces"), {image: "folder"}), about: health.version && `${health.cluster_name}, version ${health.version}`}),
     await live(async () => {
       const [{data: state}, now, leadership] = await Promise.all([read("sys/storage/raft/autopilot/state"), healthNow(), leader()]);
-      return [findingsView(state, now, checks), nodesView(state, leadership)];
+      if (now.replication_dr_mode === "secondary") return again();
+      const sites = now.replication_dr_mode === "primary" ? await siteStatus() : null;
+      return [findingsView(state, now, checks, sites), nodesView(state, leadership), secondariesView(sites)];
     }),
   ];
 }

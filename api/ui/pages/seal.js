@@ -67,13 +67,14 @@ const WHY_SEALED = {
   migration: ["Its seal is being changed. Entering enough of the present keys here approves that change."],
 };
 
-export function unsealPage({progress, t: needed, recovery_seal: isAuto, migration}) {
+export function unsealPage({progress, t: needed, recovery_seal: isAuto, migration, replication_dr_mode: mode}) {
   const key = h("input", {name: "key", type: "password", autocomplete: "off", required: true, "data-first": ""});
   const send = body => put("sys/unseal", body).then(again);
   watch(key, progress);
   return h("form", {className: "narrow"},
     logo(), h("h1", null, "This node is sealed"),
     WHY_SEALED[migration ? "migration" : isAuto ? "auto" : "shamir"].map(text => h("p", null, text)),
+    mode === "secondary" && h("p", null, "It belongs to a secondary site. Once that has its first copy, it needs the primary site's keys."),
     h("p", null, h("progress", {max: needed, value: progress, ariaLabel: "Keys entered"}), ` ${progress} of ${needed} keys entered.`),
     field(migration ? "Unseal or recovery key" : isAuto ? "Recovery key" : "Unseal key", key),
     h("div", {className: "actions"}, button("Unseal", () => send({key: key.value.trim(), ...(migration && {migrate: true})}), {kind: "main"}),

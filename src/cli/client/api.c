@@ -214,7 +214,7 @@ static int exchange_until_done(struct cli *cli, struct request *request, struct 
 static bool is_refusal(long status, const char *path)
 {
     /* Health answers 429 for "standby", which is news, not an error. */
-    return status >= 400 && !(status == 429 && strcmp(path, "sys/health") == 0);
+    return status >= 400 && !((status == 429 || status == 472) && strcmp(path, "sys/health") == 0);
 }
 
 /* A response without a body has its warning in a header. */

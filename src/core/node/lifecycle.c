@@ -28,6 +28,7 @@
 #include "core/records/audit/audit.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/node/namespace/namespace_admin.h"
+#include "core/records/plugin/monitor.h"
 #include "core/records/policy/policy.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
@@ -99,11 +100,17 @@ static int open_audit(struct request *req, void *arg)
     return audit_sync(arg, req);
 }
 
-static int follow_audit(struct core *core, uint64_t epoch, struct err *err)
+json_t *core_configured_audit(struct core *core)
 {
     pthread_mutex_lock(&core->node->mutex);
-    json_t *wanted = json_incref(core->options.audit);
+    json_t *configured = json_incref(core->options.audit);
     pthread_mutex_unlock(&core->node->mutex);
+    return configured;
+}
+
+static int follow_audit(struct core *core, uint64_t epoch, struct err *err)
+{
+    json_t *wanted = core_configured_audit(core);
     int rc = request_run_internal(core, epoch, enable_audit, wanted, err);
     json_decref(wanted);
     return rc == OK ? request_run_internal(core, epoch, open_audit, core->audit, err) : rc;
@@ -202,7 +209,7 @@ static void become_active(struct core *core, uint64_t epoch)
 static int prepare_secondary(struct core *core, uint64_t epoch, struct err *err)
 {
     commit_forbid(core->commit, epoch);
-    int rc = request_run_internal(core, epoch, open_audit, core->audit, err);
+    int rc = site_open_audit(core, epoch, err);
     return rc == OK ? autopilot_load(core, epoch, err) : rc;
 }
 
@@ -210,6 +217,7 @@ static void become_secondary(struct core *core, uint64_t epoch)
 {
     atomic_store(&core->active_since_ns, clock_wall_ns());
     atomic_store(&core->secondary_epoch, epoch);
+    plugin_monitor_wake(core->plugin_monitor);
     log_info("core", "this node leads a secondary site, epoch %llu", (unsigned long long)epoch);
 }
 

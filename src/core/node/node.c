@@ -149,6 +149,7 @@ static void on_note(void *ctx, const char *node_id, const void *note, size_t len
     const struct core *core = ctx;
     if (!events_take_note(core->node->events, node_id, note, len) &&
         !plugin_monitor_take_note(core->plugin_monitor, node_id, note, len) &&
+        !site_take_note(core->node->site, node_id, note, len) &&
         !seal_peers_take_note(core->node->seal_peers, node_id, note, len))
         realm_on_note(ctx, node_id, note, len);
 }

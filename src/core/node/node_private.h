@@ -96,6 +96,8 @@ void core_wait_settled(struct core *core, int ms);
 
 /* lifecycle.c */
 extern const struct core_hooks lifecycle_hooks;
+/* core_options.audit as last reloaded; a new reference, or NULL. */
+json_t *core_configured_audit(struct core *core);
 void lifecycle_start(struct core *core);
 /* Waits until this node is not active. */
 void lifecycle_stop(struct core *core);

@@ -14,6 +14,7 @@
 #include "core/node/node_private.h"
 #include "core/records/audit/audit_writer.h"
 #include "core/records/plugin/monitor.h"
+#include "core/records/site/site_record.h"
 #include "raft/contact.h"
 
 #define TICK_MS       250
@@ -198,6 +199,8 @@ void watchdog_note_audit(struct core *core, bool is_taken)
     struct watchdog *dog = core->node->watchdog;
     if (is_taken && !dog->has_audit_failed)
         return;
+    if (!is_taken && site_current_mode(core) == SITE_SECONDARY)
+        return; /* following needs no audit log, and a change of leader would interrupt a copy or a promotion */
     pthread_mutex_lock(&dog->mutex);
     dog->has_audit_failed = !is_taken;
     if (!is_taken && dog->now_ms >= dog->audit_hold.until_ms) {

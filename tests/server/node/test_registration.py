@@ -74,6 +74,16 @@ def test_a_pod_s_labels_follow_what_its_server_is(nodes, kubernetes: Cluster, en
     assert kubernetes.labels[f"{prefix}-active"] == "false"
 
 
+def test_the_leader_of_a_secondary_site_is_labelled_active(nodes, kubernetes: Cluster) -> None:
+    node = in_pod(nodes, kubernetes, {"VAULT_K8S_NAMESPACE": "shop", "VAULT_K8S_POD_NAME": "vault-0"})
+    node.start()
+    node.ready().root.write("sys/replication/dr/primary/enable").ok()
+    node.root.write("sys/replication/dr/primary/demote").ok()
+    node.restart()
+    node.unseal()
+    wait_labels(kubernetes, "vault", active="true", sealed="false", initialized="true")
+
+
 def test_labels_that_could_not_be_set_are_set_later(nodes, kubernetes: Cluster) -> None:
     kubernetes.is_down = True
     node = in_pod(nodes, kubernetes, {"VAULT_K8S_NAMESPACE": "shop", "VAULT_K8S_POD_NAME": "vault-0"})

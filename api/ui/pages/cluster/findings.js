@@ -5,6 +5,7 @@ import {again, h, link} from "../../base/dom.js";
 import {announce} from "../../base/messages.js";
 import {action, button, counted, notice, panel, when} from "../../base/parts.js";
 import {schedules} from "../snapshots/schedule.js";
+import {aboutSecondaries} from "./sites.js";
 
 const SKEW_MS = 2000;
 
@@ -61,11 +62,13 @@ export const checkSetup = health => Promise.all([...(health.quarantine ? [RESTOR
   return {subject, findings: refused ? null : () => about(value)};
 }));
 
-export function findingsView(state, health, checks) {
-  const findings = [...aboutNodes(state), ...aboutHealth(health), ...checks.flatMap(check => check.findings?.() ?? [])].filter(Boolean);
+export const findingsList = findings => h("ul", {className: "findings"}, findings.map(([what, why, ...ways]) =>
+  h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways))));
+
+export function findingsView(state, health, checks, sites) {
+  const findings = [...aboutNodes(state), ...aboutHealth(health), ...aboutSecondaries(sites), ...checks.flatMap(check => check.findings?.() ?? [])].filter(Boolean);
   const unchecked = checks.filter(check => !check.findings).map(({subject}) => subject);
   const gap = unchecked.length > 0 && h("p", {className: "quiet-text"}, `Not checked, because your policies do not allow it: ${unchecked.join(", ")}.`);
   if (findings.length === 0) return notice("", h("p", null, h("strong", null, gap ? "The nodes are in order." : "Everything is in order.")), gap);
-  return panel("Needs attention", h("ul", {className: "findings"}, findings.map(([what, why, ...ways]) =>
-    h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways)))), gap);
+  return panel("Needs attention", findingsList(findings), gap);
 }

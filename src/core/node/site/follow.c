@@ -63,6 +63,11 @@ static void add_report(const struct follower *follower, const struct site_record
                                            (json_int_t)upstream_lag_ms(follower->core, upstream, &records->position),
                                            "addresses", site_own_addresses(follower->core), "problems",
                                            problems_of_secondary(follower->core, records, upstream)));
+    json_object_update_new(
+        head, json_pack("{s:I, s:I, s:I}", "data_age_ms",
+                        (json_int_t)upstream_data_age_ms(follower->core, upstream, &records->position),
+                        "copied_records", (json_int_t)(upstream->is_copying ? upstream->copied_records : 0),
+                        "total_records", (json_int_t)upstream->total_records));
 }
 
 /* The skew is the smallest that the round trip allows, so that a slow response is not taken for a wrong clock. */
@@ -102,6 +107,7 @@ int follow_call(struct follower *follower, const struct site_records *records, j
     if (rc != OK)
         return rc;
     note_heartbeat(follower, ret_response->head, sent_ms);
+    follower->upstream.namespace_rules = site_number(ret_response->head, "namespace_rules");
     if ((rc = check_response(follower->core, ret_response, err)) != OK)
         site_message_close(ret_response);
     return rc;

@@ -53,6 +53,9 @@ static void update(struct peer *peer, const struct site_call *call, const struct
                                          .lag_ms = site_number(call->head, "lag_ms")};
     peer->position = position != NULL ? *position : (struct site_position){0};
     peer->is_copying = strcmp(json_str(call->head, "kind", ""), "copy") == 0;
+    peer->data_age_ms = site_number(call->head, "data_age_ms");
+    peer->copied_records = site_number(call->head, "copied_records");
+    peer->total_records = site_number(call->head, "total_records");
     json_decref(peer->problems);
     peer->problems = problems_read(json_list_at(call->head, "problems"));
 }

@@ -6,7 +6,28 @@
 
 #define PROBLEMS_MAX 32
 #define LAG_MAX_MS   10000
-#define SKEW_MAX_MS  5000
+
+static const struct {
+    enum finding finding;
+    const char *kind, *message;
+} node_problems[] = {
+    {FOUND_ABSENT, "members", "a node does not respond"},
+    {FOUND_DAMAGED, "members", "a node's state is damaged"},
+    {FOUND_SEALED, "sealed", "a node is sealed"},
+    {FOUND_NO_SEAL, "seal", "no seal works, so a node would stay sealed after a restart"},
+    {FOUND_BROKEN_SEAL, "seal", "one of the seals does not work"},
+    {FOUND_OTHER_SEALS, "seal",
+     "the seal settings differ from the primary's, so a promotion would replace the unseal key and could lock the "
+     "other site out"},
+    {FOUND_MISSING_PLUGIN, "plugin", "a plugin that is in use cannot be started. The node's log names it"},
+    {FOUND_OTHER_NAMESPACES, "namespace", "the configuration's namespace blocks differ from the primary's"},
+    {FOUND_BROKEN_AUDIT, "audit", "an audit device cannot log. The node's log names it"},
+    {FOUND_IGNORED_AUDIT, "audit",
+     "an audit stanza has no effect, because the primary has a different device of that name. Rename the stanza"},
+    {FOUND_NO_AUDIT, "audit", "the configuration has no audit stanza, so a promotion would disable all audit devices"},
+    {FOUND_BROKEN_SNAPSHOTS, "snapshots", "scheduled snapshots cannot be saved. The node's log says why"},
+    {FOUND_WRONG_CLOCK, "clock", "a node's clock differs from the site's time"},
+};
 
 void problems_add(json_t *problems, const char *kind, const char *fmt, ...)
 {
@@ -41,6 +62,26 @@ static void add_link_problem(json_t *problems, const json_t *site, const struct 
         problems_add(problems, kind, "%s", err_text(failure));
 }
 
+/* One problem for each finding, which names the nodes that have it. */
+static void add_node_problems(json_t *problems, struct core *core, const struct upstream *upstream)
+{
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
+    unsigned findings[CLUSTER_MEMBERS_MAX];
+    uint64_t index;
+    int n = cluster_members(core->cluster, members, &index);
+    for (int i = 0; i < n; i++)
+        findings[i] = site_member_findings(core, &members[i], upstream->namespace_rules);
+    for (size_t k = 0; k < sizeof node_problems / sizeof node_problems[0]; k++) {
+        struct buf names = BUF_INIT;
+        for (int i = 0; i < n; i++)
+            if (findings[i] & node_problems[k].finding)
+                buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", members[i].node_id);
+        if (names.len > 0)
+            problems_add(problems, node_problems[k].kind, "%s (%s)", node_problems[k].message, buf_str(&names));
+        buf_close(&names);
+    }
+}
+
 json_t *problems_of_secondary(struct core *core, const struct site_records *records, const struct upstream *upstream)
 {
     json_t *problems = json_array();
@@ -51,12 +92,11 @@ json_t *problems_of_secondary(struct core *core, const struct site_records *reco
         add_link_problem(problems, records->site, &upstream->failure);
     if (lag_ms > LAG_MAX_MS)
         problems_add(problems, "lag", "the data is %lld s old", (long long)(lag_ms / 1000));
-    if (skew_ms > SKEW_MAX_MS)
+    if (skew_ms > SITE_SKEW_MAX_MS)
         problems_add(problems, "clock", "the site's time is %lld s ahead of the primary's, so leases would end early",
                      (long long)(skew_ms / 1000));
     if (json_flag(records->site, "differs", false))
         problems_add(problems, "digest", "the data differs from the primary's. Join the primary again for a new copy");
-    if (barrier_is_sealed(core->barrier))
-        problems_add(problems, "sealed", "the site is sealed");
+    add_node_problems(problems, core, upstream);
     return problems;
 }

@@ -40,6 +40,7 @@ static int respond(struct site_call *call, const struct buf *request)
     struct buf sealed = BUF_INIT;
     site_respond(call, "addresses", site_own_addresses(core));
     site_respond(call, "generation", json_integer(site_number(call->site, "generation")));
+    site_respond(call, "namespace_rules", json_integer(core->node->site->namespace_rules));
     site_respond(call, "now_ms", json_integer(core_time_ms(core)));
     site_respond(call, "held_ms", json_integer(clock_steady_ms() - call->req->started_ms));
     site_message_seal(json_str(call->link, "secret", ""), request, &call->response, &sealed);

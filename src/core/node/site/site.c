@@ -7,6 +7,7 @@
 #include "core/node/site/site_private.h"
 #include "core/node/snapshot/snapshot.h"
 #include "core/records/audit/audit.h"
+#include "core/records/namespace/namespace_rules.h"
 #include "core/records/request/request_run.h"
 #include "raft/recovered.h"
 
@@ -54,10 +55,26 @@ static bool has_unsealed_leader_elsewhere(struct core *core)
     return false;
 }
 
-static int sync_audit(struct request *req, void *arg)
+static int sync_audit(struct request *req, void *configured)
 {
-    (void)arg;
-    return audit_sync(req->core->audit, req);
+    return audit_sync_with_config(req->core->audit, req, configured);
+}
+
+/* The copied devices may be lost with the primary's region, and the requests that promote this site need one. */
+int site_open_audit(struct core *core, uint64_t epoch, struct err *err)
+{
+    json_t *configured = core_configured_audit(core);
+    int rc = request_run_internal(core, epoch, sync_audit, configured, err);
+    json_decref(configured);
+    return rc;
+}
+
+static void report_findings(struct core *core)
+{
+    struct site *site = core->node->site;
+    if (site->checks == NULL)
+        site->checks = site_checks_start(core);
+    site_members_report(core, site_checks_findings(site->checks));
 }
 
 /* Few requests reach a secondary, so nothing else would notice what the primary has changed. */
@@ -68,9 +85,10 @@ static void tend_secondary(struct core *core)
         lifecycle_on_state_replaced(core); /* too many root keys were missed: the node must be unsealed again */
     if (recovered_read(core->options.data_dir, &last_index, NULL) == OK)
         recovered_remove(core->options.data_dir); /* what a recovery lost is fetched again, without a quarantine */
+    report_findings(core);
     if (epoch == 0)
         return;
-    (void)!request_run_internal(core, epoch, sync_audit, NULL, NULL);
+    (void)!site_open_audit(core, epoch, NULL);
     snapshot_abandon_old(core, epoch);
 }
 
@@ -139,6 +157,7 @@ int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, 
 struct site *site_new(void)
 {
     struct site *site = must_have(calloc(1, sizeof *site));
+    site->members = site_members_new();
     pthread_mutex_init(&site->records_mutex, NULL);
     pthread_mutex_init(&site->mutex, NULL);
     pthread_mutex_init(&site->copies_mutex, NULL);
@@ -147,6 +166,7 @@ struct site *site_new(void)
 
 void site_start(struct core *core)
 {
+    core->node->site->namespace_rules = namespace_rules_digest(core->options.namespaces);
     job_start(&core->node->site->tick_job, "site", 0, tick, core);
 }
 
@@ -158,7 +178,9 @@ void site_wake(struct core *core)
 
 void site_stop(struct core *core)
 {
-    job_stop(&core->node->site->tick_job); /* first, since it starts the other */
+    job_stop(&core->node->site->tick_job); /* first, since it starts the others */
+    site_checks_stop(core->node->site->checks);
+    core->node->site->checks = NULL;
     job_stop(&core->node->site->link_job);
     follow_end(core->node->site);
 }
@@ -168,6 +190,7 @@ void site_free(struct site *site)
     copies_end_unused(site, INT64_MAX);
     for (size_t i = 0; i < SITE_LINKS_MAX; i++)
         json_decref(site->peers[i].problems);
+    site_members_free(site->members);
     pthread_mutex_destroy(&site->records_mutex);
     pthread_mutex_destroy(&site->mutex);
     pthread_mutex_destroy(&site->copies_mutex);

@@ -27,6 +27,10 @@ void site_stop(struct core *core);
 void site_free(struct site *site);
 /* The leadership or the state has changed. Only queues. */
 void site_wake(struct core *core);
+/* For cluster_options.on_note. False: the note is not about sites. */
+bool site_take_note(struct site *site, const char *node_id, const void *note, size_t len);
+/* A secondary's leader opens the copied audit devices, and those of its configuration. Waits. */
+int site_open_audit(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 /* Before an unsealed leader writes or serves anything in an epoch. Waits. */
 int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, struct err *err) MUST_CHECK;
 

@@ -14,6 +14,7 @@
 #include "base/secret.h"
 #include "core/engine/request.h"
 #include "core/node/node_private.h"
+#include "core/node/site/checks.h"
 #include "core/node/site/link.h"
 #include "core/node/site/site.h"
 
@@ -43,6 +44,7 @@ struct upstream {
     bool is_copying;
     int64_t copied_records, total_records;
     int64_t compared_slices;
+    int64_t namespace_rules; /* the primary's namespace_rules_digest(); 0: not known */
 };
 
 /* A secondary's leader, in one epoch. */
@@ -61,6 +63,7 @@ struct peer {
     struct heartbeat heartbeat;
     struct site_position position; /* the last one that was verified; zeroed if it has diverged */
     bool is_copying;               /* it does not have that position yet */
+    int64_t data_age_ms, copied_records, total_records;
     json_t *problems;
 };
 
@@ -79,6 +82,10 @@ struct site {
     atomic_bool may_serve;    /* without first asking the secondaries whether one was promoted */
     uint64_t begun_epoch;     /* has its history; only the lifecycle thread uses it */
     struct follower follower; /* only link_job uses it */
+
+    struct site_checks *checks; /* NULL until the site is a secondary; only tick_job uses it */
+    struct site_members *members;
+    atomic_int_least64_t namespace_rules; /* this node's namespace_rules_digest() */
 
     pthread_mutex_t records_mutex; /* site_lock() */
 

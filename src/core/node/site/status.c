@@ -31,7 +31,21 @@ static const char *first_address(const json_t *link)
     return json_str(link, "address", address != NULL ? address : "");
 }
 
+static json_t *describe_copy(json_int_t records, json_int_t total)
+{
+    return json_pack("{s:I, s:I}", "records", records, "total", total);
+}
+
 /* ---- Of a primary ---- */
+
+static void add_progress(json_t *secondary, const struct peer *peer)
+{
+    int64_t silence_ms = clock_steady_ms() - peer->heartbeat.seen_ms;
+    json_object_set_new(secondary, "lag_ms", json_integer(peer->heartbeat.lag_ms));
+    json_object_set_new(secondary, "data_age_ms", json_integer(peer->data_age_ms + silence_ms));
+    if (peer->is_copying)
+        json_object_set_new(secondary, "copy", describe_copy(peer->copied_records, peer->total_records));
+}
 
 static json_t *describe_secondary(struct core *core, const char *link_id, const json_t *link)
 {
@@ -46,6 +60,8 @@ static json_t *describe_secondary(struct core *core, const char *link_id, const 
     json_object_update_new(
         secondary, json_pack("{s:s, s:I, s:o}", "site_id", json_str(link, "site", ""), "last_remote_wal",
                              (json_int_t)(peer.is_copying ? 0 : peer.position.index), "promotion_problems", problems));
+    if (peer.heartbeat.seen_ms != 0)
+        add_progress(secondary, &peer);
     return secondary;
 }
 
@@ -106,9 +122,7 @@ static json_t *status_of_secondary(struct core *core, const struct site_records 
     json_object_set_new(status, "compared_slices", json_integer(upstream.compared_slices));
     json_object_set_new(status, "promotion_problems", problems_of_secondary(core, records, &upstream));
     if (upstream.is_copying)
-        json_object_set_new(status, "copy",
-                            json_pack("{s:I, s:I}", "records", (json_int_t)upstream.copied_records, "total",
-                                      (json_int_t)upstream.total_records));
+        json_object_set_new(status, "copy", describe_copy(upstream.copied_records, upstream.total_records));
     return status;
 }
 

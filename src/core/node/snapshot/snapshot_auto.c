@@ -137,6 +137,38 @@ int snapshot_auto_delete(struct request *req, const char *name)
     return rc;
 }
 
+/* ---- Whether it would work ---- */
+
+static int read_all(struct request *req, json_t *configs)
+{
+    json_t *names = NULL, *config;
+    int rc = snapshot_auto_list(req, &names);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        if ((rc = snapshot_auto_read(req, name, &config)) == OK)
+            json_object_set_new(configs, name, config);
+    }
+    json_decref(names);
+    return rc;
+}
+
+int snapshot_auto_probe(struct request *req)
+{
+    json_t *configs = json_object(), *config;
+    const char *name;
+    request_own(req, configs);
+    int rc = read_all(req, configs);
+    txn_release(req->txn);
+    json_object_foreach(configs, name, config)
+    {
+        const struct auto_place *place = auto_place_find(json_str(config, "storage_type", ""));
+        struct err err = {0};
+        if (place != NULL && place->probe != NULL && place->probe(config, &err) != OK)
+            return fail(req, ERR_INVALID, "the scheduled snapshots %s: %s", name, err_text(&err));
+    }
+    return rc;
+}
+
 /* ---- How it went ---- */
 
 static json_t *time_of(const json_t *status, const char *key, int64_t usual_ms)

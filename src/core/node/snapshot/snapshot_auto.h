@@ -29,6 +29,8 @@ int snapshot_auto_write(struct request *req, const char *name, const json_t *con
 int snapshot_auto_delete(struct request *req, const char *name) MUST_CHECK;
 /* As sys/storage/raft/snapshot-auto/status says it; a new reference. ERR_NOTFOUND. */
 int snapshot_auto_status(struct request *req, const char *name, json_t **ret_status) MUST_CHECK;
+/* ERR_INVALID, with a message, if one cannot work on this node. Writes and calls nothing; waits for the disk. */
+int snapshot_auto_probe(struct request *req) MUST_CHECK;
 
 /* ---- The worker ---- */
 

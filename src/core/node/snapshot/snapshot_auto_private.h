@@ -32,6 +32,8 @@ struct auto_place {
     const char *type;
     /* Whether a configuration makes sense; says what does not. */
     int (*check)(struct request *req, const json_t *config);
+    /* Whether this node could save there. NULL if only a call to another service would tell. */
+    int (*probe)(const json_t *config, struct err *err);
     /* Where a snapshot of that name will be, for people. */
     void (*url)(const json_t *config, const char *file_name, char ret[AUTO_URL_MAX]);
     /* Puts it there, whole or not at all. */

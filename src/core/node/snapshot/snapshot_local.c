@@ -51,6 +51,21 @@ static int io_error(struct err *err, const char *what, const char *name)
                    strerror(errno));
 }
 
+/* put() creates missing directories, so the nearest one that exists decides. */
+static int probe(const json_t *config, struct err *err)
+{
+    char path[PATH_SIZE];
+    snprintf(path, sizeof path, "%s/", directory(config));
+    while (faccessat(AT_FDCWD, path, W_OK | X_OK, AT_EACCESS) != 0) {
+        path[strlen(path) - 1] = '\0';
+        char *slash = strrchr(path, '/');
+        if (errno != ENOENT || slash == NULL)
+            return io_error(err, "write to", directory(config));
+        slash[1] = '\0';
+    }
+    return OK;
+}
+
 /* ---- What is there ---- */
 
 struct listing {
@@ -242,4 +257,5 @@ static int trim(struct auto_job *job, struct err *err)
     return rc;
 }
 
-const struct auto_place auto_place_local = {.type = "local", .check = check, .url = url, .put = put, .trim = trim};
+const struct auto_place auto_place_local = {
+    .type = "local", .check = check, .probe = probe, .url = url, .put = put, .trim = trim};

@@ -151,13 +151,15 @@ static void take_over(struct audit *audit, json_t *table, json_t *header_rules, 
     close_devices(stale);
 }
 
-static int sync_with(struct audit *audit, struct txn *txn)
+static int sync_with(struct audit *audit, struct txn *txn, const json_t *wanted)
 {
     json_t *table, *header_rules = NULL;
     int rc = audit_table_load(txn, &table);
     if (rc != OK)
         return rc;
     rc = audit_header_rules_load(txn, &header_rules);
+    if (rc == OK)
+        rc = audit_table_add_unstored(audit->core, table, wanted);
     if (rc == OK)
         take_over(audit, table, header_rules, txn_index(txn));
     json_decref(header_rules);
@@ -167,7 +169,12 @@ static int sync_with(struct audit *audit, struct txn *txn)
 
 int audit_sync(struct audit *audit, struct request *req)
 {
-    int rc = sync_with(audit, req->txn);
+    return audit_sync_with_config(audit, req, NULL);
+}
+
+int audit_sync_with_config(struct audit *audit, struct request *req, const json_t *wanted)
+{
+    int rc = sync_with(audit, req->txn, wanted);
     if (rc != OK)
         return fail(req, rc, "the table of audit devices cannot be read: %s", err_default_text(rc));
     return OK;
@@ -258,7 +265,7 @@ static void sync_after(struct request *req)
     struct txn *txn;
     if (!changes_audit(req) || txn_begin(req->core->store, req->core->barrier, &txn, NULL) != OK)
         return;
-    int rc = sync_with(req->core->audit, txn);
+    int rc = sync_with(req->core->audit, txn, NULL);
     if (rc != OK)
         log_error("audit", "cannot read the changed audit settings: %s", err_default_text(rc));
     txn_free(txn);

@@ -65,6 +65,22 @@ int audit_log_end(const struct audit_pending *pending) MUST_CHECK;
  */
 int audit_follow_config(struct request *req, const json_t *wanted) MUST_CHECK;
 
+/* ---- For a secondary site, which stores nothing ---- */
+
+/* As audit_sync(), and also opens those of `wanted` (or NULL) that are not stored. */
+int audit_sync_with_config(struct audit *audit, struct request *req, const json_t *wanted) MUST_CHECK;
+
+/* What audit_follow_config() would do. Owned by the request. */
+struct audit_preview {
+    json_t *devices;     /* that there would be, by path: {type, options} */
+    const char *ignored; /* the path of one that would keep other settings than the wanted ones; or NULL */
+    bool disables_all;
+};
+/* Opens nothing. ERR_INVALID, with a message, if a wanted device would be refused. */
+int audit_preview_config(struct request *req, const json_t *wanted, struct audit_preview *ret) MUST_CHECK;
+/* Writes a test entry to one of those devices. Waits, but no longer than a request would. */
+int audit_probe(struct core *core, const char *path, const json_t *settings, struct err *err) MUST_CHECK;
+
 /* ---- For sys/audit ---- */
 int audit_enable(struct request *req, const char *path, const json_t *params) MUST_CHECK;
 /* The same of one of another server, with its salt; NULL for a new one. */

@@ -97,12 +97,16 @@ static int check_options(struct request *req, const json_t *options)
     return rc;
 }
 
-static int write_test(const struct audit_device *device, const json_t *options, void *state, const struct buf *line,
-                      struct err *err)
+int audit_write_test(const struct audit_device *device, const json_t *options, void *state, struct err *err)
 {
+    struct buf line = BUF_INIT;
+    struct audit_format *format = audit_format_new("", options);
+    audit_entry_test(format, &line);
     struct audit_writer *writer = audit_writer_start(device, device->type, options, state);
-    int rc = audit_writer_put(writer, (const char *)line->data, line->len, err);
+    int rc = audit_writer_put(writer, (const char *)line.data, line.len, err);
     audit_writer_stop(writer);
+    audit_format_free(format);
+    buf_close(&line);
     return rc;
 }
 
@@ -110,16 +114,11 @@ static int write_test(const struct audit_device *device, const json_t *options, 
 static int test_device(struct request *req, const struct audit_device *device, const json_t *options)
 {
     struct err err = {0};
-    struct buf line = BUF_INIT;
     void *state;
     int rc = device->open(options, &state, &err);
     if (rc != OK)
         return fail(req, ERR_INVALID, "%s", err_text(&err));
-    struct audit_format *format = audit_format_new("", options);
-    audit_entry_test(format, &line);
-    rc = write_test(device, options, state, &line, &err);
-    audit_format_free(format);
-    buf_close(&line);
+    rc = audit_write_test(device, options, state, &err);
     return rc == OK ? OK : fail(req, ERR_INVALID, "audit backend failed test message: %s", err_text(&err));
 }
 
@@ -138,7 +137,7 @@ static json_t *new_record(const char *type, const json_t *params, json_t *option
 }
 
 /* Options are texts; what a client sends as a truth or a number is taken for its text. */
-static json_t *texts_of(const json_t *given)
+json_t *audit_option_texts(const json_t *given)
 {
     json_t *options = json_object(), *value;
     const char *name;
@@ -168,20 +167,29 @@ static bool is_in_the_way(const json_t *table, const char *path)
     return false;
 }
 
-/* To the table; it is the caller's to save. */
-static int add_device(struct request *req, json_t *table, const char *path, const json_t *params)
+int audit_check_device(struct request *req, const json_t *table, const char *path, const json_t *params)
 {
     const char *type = json_str(params, "type", "");
     const struct audit_device *device = audit_device_find(req->core, type);
-    json_t *options = texts_of(json_map_at(params, "options"));
+    json_t *options = audit_option_texts(json_map_at(params, "options"));
     request_own(req, options);
     int rc = check_options(req, options);
     if (rc == OK && is_in_the_way(table, path))
         rc = fail(req, ERR_INVALID, "path already in use");
     if (rc == OK && device == NULL)
         rc = fail(req, ERR_INVALID, "unknown backend type: \"%.32s\"", type);
+    return rc;
+}
+
+/* To the table; it is the caller's to save. */
+static int add_device(struct request *req, json_t *table, const char *path, const json_t *params)
+{
+    const char *type = json_str(params, "type", "");
+    json_t *options = audit_option_texts(json_map_at(params, "options"));
+    request_own(req, options);
+    int rc = audit_check_device(req, table, path, params);
     if (rc == OK)
-        rc = test_device(req, device, options);
+        rc = test_device(req, audit_device_find(req->core, type), options);
     if (rc == OK)
         json_object_set_new(table, path, new_record(type, params, options));
     return rc;
@@ -244,7 +252,7 @@ static void remove_former(json_t *table, const json_t *wanted)
 
 static bool is_as_wanted(const json_t *record, const json_t *wanted)
 {
-    json_t *options = texts_of(json_object_get(wanted, "options"));
+    json_t *options = audit_option_texts(json_object_get(wanted, "options"));
     bool is_same = strcmp(json_str(record, "type", ""), json_str(wanted, "type", "")) == 0 &&
                    json_equal(json_object_get(record, "options"), options);
     json_decref(options);

@@ -320,7 +320,7 @@ static void each_in(struct core *core, uint64_t epoch, const char *dir, visit_fn
             if (!is_in_realm(page.after) || barrier_realm_is_open(core->barrier, page.after))
                 fn(core, epoch, page.after, arg);
         }
-    } while (n == IDS_AT_ONCE && core_epoch(core) == epoch);
+    } while (n == IDS_AT_ONCE && core_leader_epoch(core) == epoch);
     json_decref(page.ids);
 }
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/records/namespace/namespace_rules.h"
 
+#include <openssl/sha.h>
 #include <string.h>
 
 #include "base/json.h"
+#include "base/json_text.h"
 #include "core/context/core.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_private.h"
@@ -35,6 +37,35 @@ int namespace_check_mount_type(struct request *req, bool is_auth, const char *ty
     return fail(req, ERR_INVALID,
                 "the type \"%s\" is not allowed in this namespace: see %s in the server's `namespace` block", type,
                 setting);
+}
+
+/* ---- Comparing ---- */
+
+static uint32_t hash_setting(const char *path, const char *name, json_t *value)
+{
+    unsigned char hash[SHA256_DIGEST_LENGTH];
+    struct buf text = BUF_INIT;
+    json_t *canonical = json_is_array(value) ? json_list_sorted(value) : json_incref(value);
+    buf_printf(&text, "%s %s ", path, name);
+    if (strstr(name, "_addresses") == NULL && strcmp(name, "trusted_endpoints") != 0)
+        json_put(&text, canonical);
+    SHA256(text.data, text.len, hash);
+    json_decref(canonical);
+    buf_close(&text);
+    return (uint32_t)hash[0] << 24 | (uint32_t)hash[1] << 16 | (uint32_t)hash[2] << 8 | hash[3];
+}
+
+/* XOR makes it independent of their order. */
+int64_t namespace_rules_digest(const json_t *blocks)
+{
+    const char *path, *name;
+    json_t *rules, *value;
+    uint32_t digest = 0;
+    json_object_foreach((json_t *)blocks, path, rules)
+    {
+        json_object_foreach(rules, name, value) digest ^= hash_setting(path, name, value);
+    }
+    return (int64_t)digest + 1;
 }
 
 /* ---- How many there are ---- */

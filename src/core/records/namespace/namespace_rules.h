@@ -8,7 +8,9 @@
 #ifndef COFFER_CORE_NAMESPACE_RULES_H
 #define COFFER_CORE_NAMESPACE_RULES_H
 
+#include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/err.h"
 
@@ -18,5 +20,8 @@ struct request;
 int namespace_check_mount_type(struct request *req, bool is_auth, const char *type) MUST_CHECK;
 /* Whether it may get one more child. */
 int namespace_check_room(struct request *req) MUST_CHECK;
+
+/* A positive number to compare two sites' blocks by. It ignores the addresses in them, which differ between regions. */
+int64_t namespace_rules_digest(const json_t *blocks);
 
 #endif

@@ -199,7 +199,7 @@ static void search_if_due(struct plugin_monitor *monitor, uint64_t epoch)
     if (position.index == monitor->searched_index || started_ms < monitor->next_search_ms)
         return;
     json_t *needed = json_object();
-    if (plugin_needs_find(monitor->core, epoch, needed) == OK && core_epoch(monitor->core) == epoch) {
+    if (plugin_needs_find(monitor->core, epoch, needed) == OK && core_leader_epoch(monitor->core) == epoch) {
         set_needed(monitor, needed);
         monitor->searched_index = position.index;
     }
@@ -232,14 +232,15 @@ static void lead(struct plugin_monitor *monitor, uint64_t epoch)
 static int64_t run(void *arg)
 {
     struct plugin_monitor *monitor = arg;
-    uint64_t epoch = core_epoch(monitor->core);
+    uint64_t epoch = core_leader_epoch(monitor->core);
     json_t *query = swap_query(monitor, NULL);
     if (epoch != 0)
         lead(monitor, epoch);
     else
         follow(monitor, query);
     json_decref(query);
-    return plugin_host_is_configured() || json_object_size(monitor->needed) > 0 ? ROUND_MS : JOB_IDLE;
+    bool is_secondary = core_standing(monitor->core) == CORE_SECONDARY; /* its primary may have plugins */
+    return is_secondary || plugin_host_is_configured() || json_object_size(monitor->needed) > 0 ? ROUND_MS : JOB_IDLE;
 }
 
 /* ---- For requests ---- */
@@ -328,6 +329,11 @@ struct plugin_monitor *plugin_monitor_new(struct core *core)
 void plugin_monitor_start(struct plugin_monitor *monitor)
 {
     job_start(&monitor->job, "plugin_monitor", 0, run, monitor);
+}
+
+void plugin_monitor_wake(struct plugin_monitor *monitor)
+{
+    job_wake(&monitor->job);
 }
 
 void plugin_monitor_stop(struct plugin_monitor *monitor)

@@ -18,6 +18,8 @@ struct plugin_monitor;
 
 struct plugin_monitor *plugin_monitor_new(struct core *core);
 void plugin_monitor_start(struct plugin_monitor *monitor);
+/* This node now leads a secondary site, and takes the active node's part. */
+void plugin_monitor_wake(struct plugin_monitor *monitor);
 void plugin_monitor_stop(struct plugin_monitor *monitor);
 void plugin_monitor_free(struct plugin_monitor *monitor);
 /* For cluster_options.on_note. False: the note is not about plugins. */

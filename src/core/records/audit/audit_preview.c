@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* audit_preview.c — the configuration's devices at a secondary site, which cannot store them before its promotion. */
+#include <string.h>
+
+#include "base/encoding.h"
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/context/core_private.h"
+#include "core/records/audit/audit_private.h"
+#include "storage/barrier/barrier.h"
+
+/* A new reference, without a salt. */
+static json_t *settings_of(const json_t *device)
+{
+    return json_pack("{s:s, s:o}", "type", json_str(device, "type", ""), "options",
+                     audit_option_texts(json_map_at(device, "options")));
+}
+
+static int preview_device(struct request *req, const char *path, const json_t *wanted, struct audit_preview *preview)
+{
+    json_t *present = json_object_get(preview->devices, path), *settings = settings_of(wanted);
+    request_own(req, settings);
+    if (present != NULL) {
+        if (!json_equal(present, settings))
+            preview->ignored = arena_strdup(&req->arena, path);
+        return OK;
+    }
+    if (audit_check_device(req, preview->devices, path, wanted) != OK)
+        return err_wrap(&req->err, "the audit device %s of the configuration", path);
+    json_object_set(preview->devices, path, settings);
+    return OK;
+}
+
+int audit_preview_config(struct request *req, const json_t *wanted, struct audit_preview *ret)
+{
+    json_t *table, *device;
+    const char *path;
+    int rc = audit_table_load(req->txn, &table);
+    if (rc != OK)
+        return rc;
+    struct audit_preview preview = {.devices = json_object()};
+    request_own(req, table);
+    request_own(req, preview.devices);
+    json_object_foreach(table, path, device)
+    {
+        if (!json_flag(device, "configured", false) || json_object_get(wanted, path) != NULL)
+            json_object_set_new(preview.devices, path, settings_of(device));
+    }
+    json_object_foreach((json_t *)wanted, path, device)
+    {
+        if ((rc = preview_device(req, path, device, &preview)) != OK)
+            return rc;
+    }
+    preview.disables_all = json_object_size(table) > 0 && json_object_size(preview.devices) == 0;
+    *ret = preview;
+    return OK;
+}
+
+int audit_probe(struct core *core, const char *path, const json_t *settings, struct err *err)
+{
+    const struct audit_device *device = audit_device_find(core, json_str(settings, "type", ""));
+    int rc = device != NULL ? audit_write_test(device, json_map_at(settings, "options"), NULL, err)
+                            : err_set(err, ERR_INVALID, "its type is unknown");
+    return rc == OK ? OK : err_wrap(err, "the audit device %s", path);
+}
+
+/* The salt is derived, so that all nodes hash alike. */
+static int add_unstored(struct core *core, json_t *table, const char *path, const json_t *wanted)
+{
+    unsigned char salt[32];
+    char hex[2 * sizeof salt + 1];
+    int rc = barrier_mac(core->barrier, "audit salt", path, strlen(path), salt);
+    if (rc != OK)
+        return rc;
+    json_t *record = settings_of(wanted);
+    hex_encode(salt, sizeof salt, hex);
+    json_object_set_new(record, "salt", json_string(hex));
+    json_object_set_new(table, path, record);
+    secret_wipe(salt, sizeof salt);
+    secret_wipe(hex, sizeof hex);
+    return OK;
+}
+
+int audit_table_add_unstored(struct core *core, json_t *table, const json_t *wanted)
+{
+    const char *path;
+    json_t *device;
+    int rc = OK;
+    json_object_foreach((json_t *)wanted, path, device)
+    {
+        if (rc == OK && json_object_get(table, path) == NULL)
+            rc = add_unstored(core, table, path, device);
+    }
+    return rc;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* metrics_site.c — the status of disaster recovery as metrics. Both sites report on a secondary under its name. */
+#include <string.h>
+
+#include "base/json.h"
+#include "core/context/core.h"
+#include "core/node/site/site.h"
+#include "telemetry/metrics_gather.h"
+#include "telemetry/metrics_table.h"
+
+static bool has(const json_t *object, const char *name, const char *value)
+{
+    return strcmp(json_str(object, name, ""), value) == 0;
+}
+
+/* secondary: its own status, or its entry in the primary's. A demoted site still answers, but is no primary. */
+static void add_secondary(json_t *list, enum metric_id id, const json_t *secondary)
+{
+    bool is_connected = has(secondary, "connection_status", "connected") || has(secondary, "connection_state", "ready");
+    const double values[METRICS] = {
+        [M_SITE_CONNECTED] = is_connected && !json_flag(secondary, "handed_over", false),
+        [M_SITE_LAG] = (double)json_int(secondary, "lag_ms", -1) / 1000,
+        [M_SITE_DATA_AGE] = (double)json_int(secondary, "data_age_ms", -1) / 1000,
+        [M_SITE_PROBLEMS] = (double)json_array_size(json_list_at(secondary, "promotion_problems")),
+    };
+    const char *name = json_str(secondary, "secondary_id", json_str(secondary, "node_id", ""));
+    if (values[id] >= 0)
+        metrics_add_labelled(list, &metrics_table[id], name[0] != '\0' ? name : "unlinked", values[id]);
+}
+
+static void add_secondaries(json_t *list, const json_t *status)
+{
+    const json_t *secondaries = json_list_at(status, "secondaries");
+    for (enum metric_id id = M_SITE_CONNECTED; id <= M_SITE_PROBLEMS; id++) {
+        if (has(status, "mode", "secondary"))
+            add_secondary(list, id, status);
+        for (size_t i = 0; i < json_array_size(secondaries); i++)
+            add_secondary(list, id, json_array_get(secondaries, i));
+    }
+}
+
+void metrics_gather_site(json_t *list, struct core *core)
+{
+    enum site_mode mode = site_current_mode(core);
+    struct cluster_status cluster;
+    json_t *status;
+    if (mode == SITE_DISABLED)
+        return;
+    metrics_add(list, &metrics_table[M_SITE_PRIMARY], mode == SITE_PRIMARY);
+    metrics_add(list, &metrics_table[M_SITE_SECONDARY], mode == SITE_SECONDARY);
+    cluster_status(core_cluster(core), &cluster);
+    if (cluster.role != CLUSTER_LEADER || site_status(core, &status, NULL) != OK)
+        return;
+    add_secondaries(list, status);
+    json_decref(status);
+}
