@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/defer.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/records/audit/audit_private.h"
@@ -246,9 +247,10 @@ static void submit_and_wait(struct audit *audit, struct audit_pending *pending)
     sem_t written;
     sem_init(&written, 0, 0);
     pending->written = &written;
-    if (submit_to_all(audit, pending))
-        while (sem_wait(&written) != 0)
-            continue;
+    bool waits = submit_to_all(audit, pending);
+    defer_flush();
+    while (waits && sem_wait(&written) != 0)
+        continue;
     pending->written = NULL;
     sem_destroy(&written);
 }

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/defer.h"
 #include "base/job.h"
 #include "base/log.h"
 
@@ -29,6 +30,7 @@ struct audit_writer {
     json_t *options;
     void *state; /* the thread's; NULL: not open */
     int bound_ms, tick_ms;
+    atomic_int n_refs; /* of its owner, its thread, and deferred wake-ups */
     pthread_t thread;
     struct background_job timer;
     pthread_mutex_t mutex; /* guards what follows */
@@ -39,14 +41,15 @@ struct audit_writer {
     bool is_hanging;
     bool is_stopping;
     bool is_over; /* the thread has closed the device */
-    bool is_left; /* the thread frees the writer */
     bool wants_reopen;
 };
 
 static atomic_int n_stuck;
 
-static void writer_free(struct audit_writer *writer)
+static void writer_unref(struct audit_writer *writer)
 {
+    if (--writer->n_refs > 0)
+        return;
     pthread_mutex_destroy(&writer->mutex);
     pthread_cond_destroy(&writer->changed);
     json_decref(writer->options);
@@ -80,6 +83,29 @@ static const struct err *say_hanging(const struct audit_writer *writer, struct e
     return err;
 }
 
+/* ---- Waking the thread; without the mutex ---- */
+
+static void wake(struct audit_writer *writer)
+{
+    pthread_mutex_lock(&writer->mutex);
+    bool is_needed = !writer->is_in_call && !STAILQ_EMPTY(&writer->queued);
+    pthread_mutex_unlock(&writer->mutex);
+    if (is_needed)
+        pthread_cond_signal(&writer->changed);
+}
+
+static void wake_and_unref(void *writer)
+{
+    wake(writer);
+    writer_unref(writer);
+}
+
+static void wake_soon(struct audit_writer *writer)
+{
+    writer->n_refs++;
+    defer_call(wake_and_unref, writer);
+}
+
 /* ---- The timer ---- */
 
 /* Fails all entries, if the oldest is overdue after so much more time. */
@@ -104,6 +130,7 @@ static void expire(struct audit_writer *writer, int64_t passed_ms)
 static int64_t tick(void *arg)
 {
     struct audit_writer *writer = arg;
+    wake(writer); /* the device is not to blame if a thread stalls before its deferred wake-up */
     expire(writer, writer->tick_ms);
     return writer->tick_ms;
 }
@@ -209,12 +236,10 @@ static void *run(void *arg)
     if (writer->state != NULL)
         writer->device->close(writer->state);
     pthread_mutex_lock(&writer->mutex);
-    bool is_left = writer->is_left;
     writer->is_over = true;
     pthread_cond_broadcast(&writer->changed);
     pthread_mutex_unlock(&writer->mutex);
-    if (is_left)
-        writer_free(writer);
+    writer_unref(writer);
     return NULL;
 }
 
@@ -228,6 +253,7 @@ struct audit_writer *audit_writer_start(const struct audit_device *device, const
                                     .name = must_have(strdup(name)),
                                     .options = json_deep_copy(options),
                                     .state = state,
+                                    .n_refs = 2,
                                     .wants_reopen = state == NULL,
                                     .bound_ms = device->bound_ms(options)};
     writer->tick_ms = MAX(writer->bound_ms / 20, 10);
@@ -257,8 +283,7 @@ void audit_writer_submit(struct audit_writer *writer, struct buf *line, audit_wr
     if (!is_hanging || is_idle)
         enqueue(writer, line, is_hanging ? NULL : done, arg);
     pthread_mutex_unlock(&writer->mutex);
-    if (is_idle)
-        pthread_cond_signal(&writer->changed);
+    wake_soon(writer);
     buf_close(line);
     if (is_hanging)
         report(writer, done, arg, say_hanging(writer, &(struct err){0}));
@@ -283,6 +308,7 @@ int audit_writer_put(struct audit_writer *writer, const char *line, size_t len, 
     buf_put(&copy, line, len);
     sem_init(&waiter.done, 0, 0);
     audit_writer_submit(writer, &copy, wake_waiter, &waiter);
+    defer_flush();
     while (sem_wait(&waiter.done) != 0)
         continue;
     sem_destroy(&waiter.done);
@@ -316,15 +342,12 @@ void audit_writer_stop(struct audit_writer *writer)
     drain(writer);
     pthread_mutex_lock(&writer->mutex);
     bool is_over = writer->is_over;
-    writer->is_left = !is_over;
-    pthread_t thread = writer->thread;
     pthread_mutex_unlock(&writer->mutex);
-    if (!is_over) {
-        pthread_detach(thread);
-        return;
-    }
-    pthread_join(thread, NULL);
-    writer_free(writer);
+    if (is_over)
+        pthread_join(writer->thread, NULL);
+    else
+        pthread_detach(writer->thread);
+    writer_unref(writer);
 }
 
 bool audit_writer_any_stuck(void)

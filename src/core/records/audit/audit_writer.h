@@ -22,7 +22,7 @@ typedef void audit_written_fn(void *arg, const struct err *result);
 /* name: for the server log. state: of the open device, which is taken over; NULL: the thread opens it. */
 struct audit_writer *audit_writer_start(const struct audit_device *device, const char *name, const json_t *options,
                                         void *state);
-/* Takes over the line's memory. Never waits. Failures are logged. */
+/* Takes over the line's memory. Never waits. Failures are logged. Call defer_flush() before blocking for `done`. */
 void audit_writer_submit(struct audit_writer *writer, struct buf *line, audit_written_fn *done, void *arg);
 /* The same with a copy, and waiting for the result. */
 int audit_writer_put(struct audit_writer *writer, const char *line, size_t len, struct err *err) MUST_CHECK;

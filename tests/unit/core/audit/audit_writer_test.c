@@ -3,6 +3,7 @@
  * A device that hangs until it is told to go on; the bound is short, so that the tests are.
  */
 #include <pthread.h>
+#include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/defer.h"
 #include "core/records/audit/audit_writer.h"
 
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
@@ -170,6 +172,28 @@ static void test_stopping(void **state)
     usleep(50000); /* the thread frees what is its own: for the sanitizers */
 }
 
+static void post(void *semaphore, const struct err *result)
+{
+    (void)result;
+    sem_post(semaphore);
+}
+
+static void test_deferring(void **state)
+{
+    struct buf line = BUF_INIT;
+    sem_t done;
+    sem_init(&done, 0, 0);
+    defer_enable();
+    assert_int_equal(audit_writer_put(*state, "x\n", 2, &(struct err){0}), OK);
+    buf_puts(&line, "y\n");
+    audit_writer_submit(*state, &line, post, &done);
+    sem_wait(&done);
+    assert_int_equal(read_flag(&device.n_written), 2);
+    audit_writer_stop(*state);
+    defer_flush(); /* the wake-up outlives the writer's owner */
+    sem_destroy(&done);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -177,6 +201,7 @@ int main(void)
         {"a failure is told, and the next entry is tried", test_failing, setup, NULL, NULL},
         {"a device that hangs costs the bound once, and comes back by itself", test_hanging, setup, NULL, NULL},
         {"a device that hangs does not keep its writer from being stopped", test_stopping, setup, NULL, NULL},
+        {"an entry is written even if its thread stalls before the wake-up", test_deferring, setup, NULL, NULL},
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
