@@ -16,6 +16,8 @@
 
 #define NO_ROOM_FOR_REPLY "too many responses are waiting to be forwarded; " REQUEST_UNCERTAIN
 
+#define HEAD_SLACK 512 /* for the table of headers and alignment, when an ordinary head is decoded */
+
 struct exchange {
     LIST_ENTRY(exchange) link;
     struct downstream *downstream;
@@ -211,6 +213,7 @@ static struct mux_stream *on_accept(void *ctx, uint32_t id)
 static int on_head(void *owner, const void *payload, size_t len, uint64_t *ret_len)
 {
     struct exchange *exchange = owner;
+    arena_reserve(&exchange->arena, len + HEAD_SLACK);
     int rc = forward_request_decode(payload, len, &exchange->arena, &exchange->call);
     if (rc != OK)
         return rc;

@@ -244,6 +244,8 @@ static void take_call(struct conn *conn, h2o_req_t *req)
         conn->worker->large_ms = call->pub.arrived_ms;
     if (req->entity.len > FAR_TOO_LONG)
         conn_set_window(conn, CONN_WINDOW);
+    if (conn->worker->n_conns > HTTP_BUFFERED_CONNS_MAX)
+        tls_release_buffers(conn);
     if (is_probe(&call->pub))
         call_begin(&call->arrived);
     else

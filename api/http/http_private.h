@@ -229,6 +229,7 @@ void socket_file_close(struct listener *listener);
 int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct err *err) MUST_CHECK;
 /* From now on its TLS buffers, 34 KiB, are freed between records: for a connection that is mostly idle. */
 void tls_release_buffers(struct conn *conn);
+#define HTTP_BUFFERED_CONNS_MAX 256 /* a worker that has more treats all of them as mostly idle */
 
 /* ---- http_worker.c ---- */
 /* Opens the sockets to listen on. */

@@ -4,6 +4,7 @@
  * bodies of any number of clients in memory before anybody was asked for a token.
  */
 #include <malloc.h>
+#include <poll.h>
 #include <string.h>
 
 #include "api/http/http_private.h"
@@ -178,13 +179,28 @@ static void give_back(struct worker *worker, int64_t now_ms)
         malloc_trim(0);
 }
 
+/* Its client has begun the handshake and is still there, so the delay is the server's. */
+static bool awaits_its_turn(const struct conn *conn)
+{
+    struct pollfd socket = {.fd = h2o_socket_get_fd(conn->sock), .events = POLLIN | POLLRDHUP};
+    return poll(&socket, 1, 0) > 0 && socket.revents == POLLIN;
+}
+
+static bool has_timed_out(struct conn *newcomer, int64_t now_ms)
+{
+    if (now_ms - newcomer->phase_since_ms < newcomer->worker->server->limits.first_ms)
+        return false;
+    newcomer->phase_since_ms = now_ms;
+    return newcomer->enter == NULL || !awaits_its_turn(newcomer);
+}
+
 /* Those that have not sent what h2o is to begin with. */
 static void sweep_newcomers(struct worker *worker, int64_t now_ms)
 {
     for (h2o_linklist_t *node = worker->newcomers.next, *next; node != &worker->newcomers; node = next) {
         struct conn *conn = H2O_STRUCT_FROM_MEMBER(struct conn, newcomer_link, node);
         next = node->next;
-        if (!worker->is_stopping && now_ms - conn->phase_since_ms < worker->server->limits.first_ms)
+        if (!worker->is_stopping && !has_timed_out(conn, now_ms))
             continue;
         gate_leave(conn);
         h2o_socket_close(conn->sock);

@@ -211,6 +211,8 @@ static void on_state(const SSL *ssl, int where, int ret)
     struct conn *conn = sock->on_close.data;
     if ((where & (SSL_CB_HANDSHAKE_START | SSL_CB_HANDSHAKE_DONE)) != 0)
         BIO_set_callback_ex(SSL_get_wbio(ssl), where == SSL_CB_HANDSHAKE_START ? note_written : NULL);
+    if (where == SSL_CB_HANDSHAKE_START && conn->worker->n_conns > HTTP_BUFFERED_CONNS_MAX)
+        SSL_set_mode((SSL *)ssl, SSL_MODE_RELEASE_BUFFERS);
     if ((where & SSL_CB_HANDSHAKE_DONE) != 0)
         conn->ssl = (SSL *)ssl;
     if (where == SSL_CB_WRITE_ALERT && ret >> 8 == SSL3_AL_FATAL && SSL_in_init(ssl))

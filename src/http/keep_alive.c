@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "http/keep_alive.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 
 #define CONNECTIONS_PER_CACHE 2L /* an AWS client calls IAM and STS */
 #define REAP_MS               1000
+#define TRIM_CLOSED_MIN       128
 #define LIFETIME_S            300L /* so that a busy connection follows changes of DNS and of SSL_CERT_DIR */
 
 struct cache {
@@ -113,10 +115,14 @@ static int64_t reap(void *arg)
     (void)arg;
     int64_t idle_ms_max = failpoint("keep_alive.short_idle") ? 0 : KEEP_ALIVE_IDLE_MS;
     pthread_mutex_lock(&pool.mutex);
+    size_t n_before = pool.n_idle;
     close_unused(KEEP_ALIVE_CACHES_MAX, KEEP_ALIVE_BURST_MS);
     close_unused(0, idle_ms_max);
     bool has_work = pool.has_reaper = pool.n_idle > 0;
+    bool is_burst_over = n_before - pool.n_idle >= TRIM_CLOSED_MIN;
     pthread_mutex_unlock(&pool.mutex);
+    if (is_burst_over)
+        malloc_trim(0); /* or the heap keeps the memory of its connections and requests */
     return has_work ? REAP_MS : JOB_DONE;
 }
 

@@ -14,6 +14,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
+#include "api/http/http_private.h"
 #include "http_client.h"
 
 #define PORT    21203
@@ -186,6 +187,96 @@ static void bad_settings(void **state)
     assert_int_equal(http_server_start(&listener, 1, 1, test_handler, NULL, &server, &err), ERR_INVALID);
 }
 
+/* ---- Many clients at one worker ---- */
+
+#define CROWD_PORT 21204
+#define QUEUED     8
+
+static struct http_server *start_one_worker(void)
+{
+    struct http_listener listener = {.address = "127.0.0.1:21204", .cert_file = cert_file, .key_file = key_file};
+    struct http_server *server = NULL;
+    write_certificate("crowded");
+    assert_int_equal(http_server_start(&listener, 1, 1, test_handler, test_pool(), &server, &(struct err){0}), OK);
+    return server;
+}
+
+static void pipeline_over(int fd)
+{
+    static const char first[] = "GET /later HTTP/1.1\r\nHost: a\r\n\r\nGET /now HTTP/1.1\r\nHost: a\r\n\r\n";
+    static char out[200000];
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    SSL *ssl = SSL_new(ctx);
+    SSL_set_fd(ssl, fd);
+    assert_int_equal(SSL_connect(ssl), 1);
+    SSL_write(ssl, first, sizeof first - 1);
+    assert_true(ask_over(ssl, "/large?100000", out, sizeof out) > 100000);
+    assert_non_null(strstr(out, "later"));
+    assert_non_null(strstr(out, "hello"));
+    SSL_free(ssl);
+    SSL_CTX_free(ctx);
+}
+
+static void released_buffers(void **state)
+{
+    struct http_server *server = start_one_worker();
+    int fds[HTTP_BUFFERED_CONNS_MAX + 1];
+    (void)state;
+    for (size_t i = 0; i <= HTTP_BUFFERED_CONNS_MAX; i++)
+        fds[i] = client_connect(CROWD_PORT);
+    pipeline_over(fds[HTTP_BUFFERED_CONNS_MAX]);
+    for (size_t i = 0; i <= HTTP_BUFFERED_CONNS_MAX; i++)
+        close(fds[i]);
+    (void)http_server_stop(server, 0, 2000);
+}
+
+struct queue {
+    struct worker *worker;
+    struct loop_task task;
+    sem_t connected;
+    int fds[QUEUED];
+};
+
+static int time_out_once_accepted(void *arg, int64_t at_ms)
+{
+    struct queue *queue = arg;
+    if (queue->worker->n_conns > 0) {
+        worker_sweep(queue->worker, at_ms + 100 * http_limits.first_ms);
+        loop_remove_task(&queue->task);
+    }
+    return 0;
+}
+
+/* On the worker, which accepts nobody meanwhile. Plain HTTP is answered as soon as the handshake has its turn. */
+static void connect_all(void *arg)
+{
+    struct queue *queue = arg;
+    for (size_t i = 0; i < QUEUED; i++) {
+        queue->fds[i] = client_connect(CROWD_PORT);
+        client_send(queue->fds[i], "GET /now HTTP/1.1\r\nHost: a\r\n\r\n");
+    }
+    queue->task = (struct loop_task){.run = time_out_once_accepted, .ctx = queue};
+    loop_add_task(queue->worker, &queue->task);
+    sem_post(&queue->connected);
+}
+
+static void queued_handshakes(void **state)
+{
+    struct http_server *server = start_one_worker();
+    struct queue queue = {.worker = loop_at(server, 0)};
+    char out[4096];
+    (void)state;
+    sem_init(&queue.connected, 0, 0);
+    loop_post(queue.worker, 0, connect_all, &queue);
+    sem_wait(&queue.connected);
+    for (size_t i = 0; i < QUEUED; i++) {
+        client_read(queue.fds[i], out, sizeof out, SIZE_MAX, 20000);
+        assert_non_null(strstr(out, "to an HTTPS server"));
+        close(queue.fds[i]);
+    }
+    (void)http_server_stop(server, 0, 2000);
+}
+
 static int start_server(void **state)
 {
     struct http_listener listener = {.address = ADDRESS, .cert_file = cert_file, .key_file = key_file};
@@ -220,6 +311,8 @@ int main(void)
         {"what is no TLS is disconnected and harms nobody else", garbage, NULL, NULL, NULL},
         {"a reload takes new certificates, and keeps the old ones where the new are bad", reload, NULL, NULL, NULL},
         {"bad TLS settings are refused with the file's name", bad_settings, NULL, NULL, NULL},
+        {"pipelined requests are answered although a crowded worker frees buffers", released_buffers, NULL, NULL, NULL},
+        {"a handshake that waits for the server does not time out", queued_handshakes, NULL, NULL, NULL},
     };
     return cmocka_run_group_tests(tests, start_server, stop_server);
 }
