@@ -7,6 +7,7 @@ import pytest
 
 from lib.browser import Browser
 from lib.cluster import Cluster
+from lib.moto import Moto
 from lib.node import Node
 from lib.pages import log_in, rules, token_with, visit
 from lib.process import wait_for
@@ -39,6 +40,17 @@ def test_a_whole_holder_or_lease_id_in_the_filter_selects_nothing_similar(site: 
     tab.sees("Revoke these 2")
     visit(tab, f"#/leases/?filter=auth/token/create/staff/{first}")
     tab.sees("Revoke these 1")
+
+
+def test_the_filter_finds_the_lease_of_an_access_key(site: Node, tab: Browser, moto: Moto, unique: str) -> None:
+    site.root.write(f"sys/mounts/{unique}", type="aws").ok()
+    site.root.write(f"{unique}/config/root", **moto.root_config()).ok()
+    site.root.write(f"{unique}/roles/look", credential_type="iam_user",
+                    policy_document='{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]}').ok()
+    keys = [site.root.read(f"{unique}/creds/look").ok(200).data["access_key"] for _ in range(2)]
+    log_in(site, tab, site.keys.root_token, f"#/leases/?filter={keys[0]}")
+    tab.sees("Revoke these 1")
+    site.root.delete(f"sys/mounts/{unique}").ok()
 
 
 def test_the_logins_of_one_role_are_found_among_all_and_revoked_together(site: Node, tab: Browser) -> None:

@@ -129,3 +129,16 @@ def test_a_database_role_works_after_one_digit_of_its_sql_was_edited(site: Node,
 def test_a_generated_form_has_each_setting_under_one_name(inside: Browser) -> None:
     visit(inside, "#/paths/auth/approle/?at=/role/{role_name}")
     assert [len(inside.driver.find_elements("name", name)) for name in ("token_policies", "policies")] == [1, 0]
+
+
+@pytest.mark.usefixtures("world")
+def test_paths_in_a_narrow_table_are_not_broken_within_a_word(inside: Browser) -> None:
+    visit(inside, "#/paths/auth/approle/")
+    lines = inside.driver.execute_script("""
+        const link = [...document.querySelectorAll("td a, th a")].find(a => a.textContent.endsWith("/period"));
+        link.closest("table").style.width = "1px";
+        const text = [...link.childNodes].findLast(node => node.nodeType === Node.TEXT_NODE), word = new Range();
+        word.setStart(text, text.length - "period".length);
+        word.setEnd(text, text.length);
+        return word.getClientRects().length""")
+    assert lines == 1
