@@ -133,13 +133,19 @@ const struct config_block config_blocks[] = {
      "than those here are [plugins](../operating/plugins.md#seal-plugins).",
      config_static_keys},
     {"seal", config_read_seal, "seal \"awskms\"",
-     "Unseals the node with a key in [AWS KMS](../operating/unsealing.md#aws-kms).", config_awskms_keys},
+     "Unseals the node with a key in [AWS KMS](../operating/unsealing.md#aws-kms). `VAULT_AWSKMS_SEAL_KEY_ID` and "
+     "`AWS_KMS_ENDPOINT` override its settings.",
+     config_awskms_keys},
     {"seal", config_read_seal, "seal \"transit\"",
      "Unseals the node with a key in the [transit engine of another "
-     "server](../operating/unsealing.md#transit-engine-of-another-server).",
+     "server](../operating/unsealing.md#transit-engine-of-another-server). Variables override its settings: "
+     "`VAULT_TRANSIT_SEAL_` followed by `ADDR`, `TOKEN`, `KEY_NAME`, `MOUNT_PATH` or `DISABLE_RENEWAL`.",
      config_transit_keys},
     {"seal", config_read_seal, "seal \"pkcs11\"",
-     "Unseals the node with a key in an [HSM](../operating/unsealing.md#hsm).", config_pkcs11_keys},
+     "Unseals the node with a key in an [HSM](../operating/unsealing.md#hsm). Variables override its settings: "
+     "`VAULT_HSM_` followed by `LIB`, `SLOT`, `TOKEN_LABEL`, `PIN`, `KEY_LABEL`, `KEY_ID`, `MECHANISM` or "
+     "`RSA_OAEP_HASH`.",
+     config_pkcs11_keys},
     {"telemetry", config_read_telemetry, "telemetry", "Where the node sends its [metrics](../operating/metrics.md).",
      config_telemetry_keys},
     {"audit", config_read_audit, "audit \"file\" \"main\"",

@@ -11,7 +11,7 @@
 
 const struct config_key config_audit_keys[] = {
     {"options", KEY_BLOCK, 0, NULL, NULL,
-     "The [options](../operating/audit.md#options) of the device, such as `file_path`."},
+     "The [options](options.md#audit-devices) of the device, such as `file_path`."},
     {"description", KEY_TEXT, 0, NULL, NULL, "Text that `coffer audit list` shows."},
     {"local", KEY_BOOL, 0, NULL, "`false`", "Shown by `coffer audit list`; has no other effect."},
     {0},

@@ -123,7 +123,8 @@ const struct config_key config_listener_keys[] = {
     {"tls_prefer_server_cipher_suites", KEY_OTHER, 0, NULL, NULL, NULL},
     {"custom_response_headers", KEY_BLOCK, 0, NULL, NULL,
      "Headers to add to responses: `custom_response_headers { \"default\" = { \"X-Name\" = [\"value\"] } }`. Instead "
-     "of `default`, write `4xx` for a class of status codes or `404` for one."}, /* config_headers.c */
+     "of `default`, write `4xx` for a class of status codes or `404` for one. The most specific one applies."}, /* config_headers.c
+                                                                                                                 */
     {"cors_enabled", KEY_WARN, 0, NULL, NULL, NULL},
     {"cors_allowed_origins", KEY_WARN, 0, NULL, NULL, NULL},
     {0},

@@ -16,7 +16,7 @@ const struct config_key config_request_keys[] = {
     {"path", KEY_TEXT, 0, NULL, NULL, "Path of the request, such as `sys/policies/acl/admin`. Required."},
     {"data", KEY_BLOCK, 0, NULL, NULL,
      "The request's parameters. Each value can also come [from somewhere "
-     "else](../operating/configuration.md#initialising-a-cluster-from-its-configuration)."},
+     "else](options.md#sources-of-values-in-initialize)."},
     {"token", KEY_TEXT, 0, NULL, "a root token", "Token to use."},
     {"headers", KEY_BLOCK, 0, NULL, NULL, "Headers of the request."},
     {"when", KEY_BOOL, 0, NULL, "`true`",

@@ -14,8 +14,7 @@
 const struct config_key config_join_keys[] = {
     JOIN("leader_api_addr", NULL, "`api_addr` of the other node. Required without `auto_join`."),
     JOIN("auto_join", NULL,
-         "Finds the other nodes in AWS or Kubernetes instead: [its "
-         "settings](../operating/cluster.md#finding-the-nodes)."),
+         "Finds the other nodes in AWS or Kubernetes instead: [its settings](options.md#auto_join-in-aws)."),
     JOIN("auto_join_scheme", "`https`", "`https` or `http`, for the nodes that `auto_join` finds."),
     {"auto_join_port", KEY_COUNT, 0, NULL, "`8200`", "Port of the nodes that `auto_join` finds."},
     JOIN("leader_tls_servername", "the host in `leader_api_addr`", "Name that the other node's certificate must have."),

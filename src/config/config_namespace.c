@@ -36,7 +36,8 @@ static int check_network(const char *text, struct err *err)
 /* The checks are those of each member of the list. */
 const struct config_key config_namespace_keys[] = {
     {"lend", KEY_TEXTS, 0, check_resource, "nothing",
-     "What its mounts may use of the server: `aws_identity`, `pod_token`, `files`, `sockets`, `environment`."},
+     "What its mounts [may use of the server](options.md#what-a-namespace-can-be-lent): `aws_identity`, `pod_token`, "
+     "`files`, `sockets`, `environment`."},
     {"trusted_endpoints", KEY_TEXTS, 0, check_endpoint, "none",
      "URLs to which a lent identity may be sent, besides AWS's own endpoints and the API of the pod's cluster."},
     {"allowed_addresses", KEY_TEXTS, 0, check_network, "all",

@@ -56,7 +56,8 @@ const struct field sys_quota_config_fields[] = {
     {"enable_rate_limit_audit_logging", FIELD_BOOL,
      "Whether to write refused requests to the audit log. Default: false."},
     {"enable_rate_limit_response_headers", FIELD_BOOL,
-     "Whether responses have headers that show how many requests are left. Default: false."},
+     "Whether responses have headers that show how many requests are left: X-Ratelimit-Limit, X-Ratelimit-Remaining, "
+     "X-Ratelimit-Reset and Retry-After. Default: false."},
     {0},
 };
 

@@ -210,7 +210,10 @@ static const struct route routes[] = {
     {"storage/raft/snapshot-verify", OP_UPDATE, sys_snapshot_verify, ROUTE_BLOCKS,
      "Check whether a snapshot can be restored, without changing anything.", NULL, NULL},
     {"storage/raft/snapshot-import", OP_UPDATE, sys_import, ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FINAL,
-     "Import all data of OpenBao or Vault from its snapshot, into a new cluster.", NULL, NULL},
+     "Import all data of OpenBao or Vault from its snapshot, into a new cluster. The snapshot is the body. The header "
+     "X-Coffer-Import-Key has the old unseal keys, a namespace's as PATH:KEY, and X-Coffer-Import-Accept the accepted "
+     "names. Repeat the headers or use commas, and percent-encode paths and names.",
+     NULL, NULL},
     {"storage/raft/snapshot-import-force", OP_UPDATE, sys_import_force, ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FINAL,
      "Import all data of OpenBao or Vault from its snapshot, in place of the data of this cluster.", NULL, NULL},
     {"storage/raft/snapshot-import-check", OP_UPDATE, sys_import_check, ROUTE_SUDO | ROUTE_BLOCKS,
@@ -310,7 +313,9 @@ static const struct route routes[] = {
     {"namespaces/*path", OP_DELETE, sys_namespaces_delete, ROUTE_NAMESPACED | ROUTE_BLOCKS | ROUTE_FREES,
      "Delete a namespace, with all that is in it; its leases are revoked.", sys_namespace_delete_fields, NULL},
     {"kv/move", OP_UPDATE, sys_move, ROUTE_NAMESPACED | ROUTE_CHECKS_RIGHTS | ROUTE_PUBLIC_FIELDS,
-     "Move a secret of a kv engine, with all its versions and metadata.", sys_move_fields, NULL},
+     "Move a secret of a kv engine, with all its versions and metadata. Returns 204, or 400 if the destination exists "
+     "(even deleted), 403 with the missing capability, or 404 if there is no source.",
+     sys_move_fields, NULL},
     {"remount", OP_UPDATE, sys_remount, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_INJECT | ROUTE_BLOCKS,
      "Move a mount to another path; its leases and tokens are revoked.", sys_remount_fields, NULL},
     {"remount/status/:migration_id", OP_READ, sys_remount_status, ROUTE_NAMESPACED, "Read the result of a move.", NULL,
@@ -417,7 +422,8 @@ static const struct route routes[] = {
     {"wrapping/unwrap", OP_UPDATE, sys_wrapping_unwrap, ROUTE_NAMESPACED | ROUTE_WRAPPING | ROUTE_FREES,
      "Return the wrapped response; this works once.", sys_wrapping_fields, NULL},
     {"wrapping/rewrap", OP_UPDATE, sys_wrapping_rewrap, ROUTE_NAMESPACED | ROUTE_WRAPPING,
-     "Exchange a wrapping token for a new one with the same response.", sys_wrapping_fields, NULL},
+     "Exchange a wrapping token for a new one with the same response, and the same or a shorter TTL.",
+     sys_wrapping_fields, NULL},
 
     {"locked-users", OP_READ, sys_locked_users_read, ROUTE_NAMESPACED,
      "List the users who are locked out after failed logins.", sys_locked_users_fields, NULL},
@@ -463,9 +469,8 @@ static const struct route routes[] = {
      NULL},
 
     {"quotas/config", OP_READ, sys_quota_config_read, 0, "Read the settings that apply to all quotas.", NULL, NULL},
-    {"quotas/config", OP_UPDATE, sys_quota_config_write, 0,
-     "Set the settings that apply to all quotas; those left out are reset to their defaults.", sys_quota_config_fields,
-     NULL},
+    {"quotas/config", OP_UPDATE, sys_quota_config_write, 0, "Set the settings that apply to all quotas.",
+     sys_quota_config_fields, NULL},
     {"quotas/rate-limit/", OP_LIST, sys_quota_list, 0, "List the rate limits.", NULL, NULL},
     {"quotas/rate-limit/:name", OP_READ, sys_quota_read, 0, "Read a rate limit.", NULL, NULL},
     {"quotas/rate-limit/:name", OP_UPDATE, sys_quota_write, 0, "Limit how many requests each client address may send.",

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Coffer beside OpenBao on this machine. docs/developing/performance.md lists the benchmarks, and how long each takes.
+# Coffer beside OpenBao on this machine. docs/developing/performance.md names the benchmarks.
 #
 #   sh tests/bench/run.sh                 throughput, latency, memory and failover
 #   sh tests/bench/run.sh NAME            another benchmark, such as cpu or instructions

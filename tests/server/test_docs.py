@@ -324,7 +324,7 @@ def texts_below(folder):
 
 def test_the_reference_says_what_this_program_does(tmp_path):
     """docs/reference/ is made of the program's tables and constants. CONTRIBUTING.md has the two commands that write it."""
-    subprocess.run([sys.executable, TOP / "src/reference/limits/generate.py", tmp_path], check=True, timeout=60)
+    subprocess.run([sys.executable, TOP / "src/reference/generate.py", tmp_path], check=True, timeout=60)
     subprocess.run([settings.coffer_bin(), f"-write-reference={tmp_path}"], check=True, timeout=60)
     made, kept = texts_below(tmp_path), texts_below(TOP / "docs/reference")
     assert {name for name in made | kept if made.get(name) != kept.get(name)} == set(), "write it anew, as said above"

@@ -95,7 +95,10 @@ static const struct route jwt_routes[] = {
     {"oidc/callback", OP_READ, oidc_callback, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS,
      "Complete a login with a browser.", callback_fields, NULL},
     {"oidc/poll", OP_UPDATE, oidc_poll, ROUTE_UNAUTH | ROUTE_LOGIN | ROUTE_BLOCKS,
-     "Complete a login by the device flow, once the user has entered the code.", poll_fields, NULL},
+     "Complete a login by the device flow, once the user has entered the code. Call it every poll_interval seconds. "
+     "Until then it returns 400 with authorization_pending, or with slow_down if the client must wait 5s longer "
+     "between calls.",
+     poll_fields, NULL},
     {"config", OP_READ, jwt_config_read, ROUTE_BLOCKS, "Read which tokens are accepted.", config_fields, NULL},
     {"config", OP_UPDATE, jwt_config_write, ROUTE_BLOCKS, "Configure which tokens are accepted.", config_fields, NULL},
     {"role/", OP_LIST, jwt_role_list, 0, "List the roles.", list_fields, NULL},

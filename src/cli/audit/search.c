@@ -123,18 +123,26 @@ int audit_search(struct cli *cli)
 }
 
 const struct option_def audit_search_options[] = {
-    {"entity", OPTION_LIST, "Only requests of this entity (ID or name), and of the tokens that it created.", NULL,
-     NULL},
+    {"entity", OPTION_LIST,
+     "Only requests of this entity (ID or name), and of the tokens that it created. Its name, and entities merged into "
+     "it, need read on the entity.",
+     NULL, NULL},
     {"display-name", OPTION_LIST, "The same for a login's display name, such as userpass-alice.", NULL, NULL},
-    {"path", OPTION_LIST, "Only this API path or kv secret, and what is below it. * stands for any text.", NULL, NULL},
+    {"path", OPTION_LIST,
+     "Only this API path or kv secret, and what is below it. It follows kv mv, and is relative to -namespace, which "
+     "includes nested namespaces. * stands for any text.",
+     NULL, NULL},
     {"since", OPTION_TEXT, "Only from this time on: 36h or 30d ago, a date in UTC, or an RFC 3339 time.", NULL, NULL},
     {"until", OPTION_TEXT, "Only up to this time, or to the end of this date.", NULL, NULL},
-    {"value", OPTION_LIST, "Only entries with this whole value, or hash. \"-\" reads it from standard input.", NULL,
-     NULL},
+    {"value", OPTION_LIST,
+     "Only entries with this whole value, or hash. Hashing needs update on sys/audit-hash/DEVICE in the root "
+     "namespace. \"-\" reads it from standard input.",
+     NULL, NULL},
     {"device", OPTION_TEXT, "The audit device that hashes -value, for entries that name none. The default is file.",
      NULL, NULL},
     {"requests", OPTION_FLAG, "Show the entries of requests too, not only those of responses.", NULL, NULL},
     {"to-rotate", OPTION_FLAG, "List the secrets that were read or written, and have not changed since.", NULL, NULL},
-    {"unused", OPTION_TEXT, "List the secrets of this kv engine or folder that were not read.", NULL, NULL},
+    {"unused", OPTION_TEXT,
+     "List the secrets of this kv engine or folder that were not read. Needs list on the folder.", NULL, NULL},
     {0},
 };

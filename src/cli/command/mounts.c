@@ -334,10 +334,9 @@ static int auth_move(struct cli *cli)
          NULL},                                                                                                        \
         {"listing-visibility", OPTION_TEXT, "unauth: list the mount to unauthenticated clients; hidden: do not.",      \
          NULL, NULL},                                                                                                  \
-        {"passthrough-request-headers", OPTION_LIST, "Request header to pass to the engine. No effect in Coffer.",     \
-         NULL, NULL},                                                                                                  \
-        {"allowed-response-headers", OPTION_LIST, "Header that the engine may set. No effect in Coffer.", NULL, NULL}, \
-        {"plugin-version", OPTION_TEXT, "Version of an external plugin, which Coffer does not have.", NULL, NULL},     \
+        {"passthrough-request-headers", OPTION_LIST, "Request header to pass to the engine.", NULL, NULL},             \
+        {"allowed-response-headers", OPTION_LIST, "Header that the engine may set.", NULL, NULL},                      \
+        {"plugin-version", OPTION_TEXT, "Version of the plugin to run.", NULL, NULL},                                  \
         {"options", OPTION_MAP, "Engine-specific option.", NULL, NULL},                                                \
     {                                                                                                                  \
         "version", OPTION_NUMBER, "Version of the kv engine: 1 or 2.", NULL, NULL                                      \

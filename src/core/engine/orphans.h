@@ -17,7 +17,9 @@
 #define ORPHANS_DELETE_FIELDS                                                                                          \
     ORPHANS_LIST_FIELDS,                                                                                               \
     {                                                                                                                  \
-        "usernames", FIELD_STRINGS, "The orphaned users to delete; at most 100."                                       \
+        "usernames", FIELD_STRINGS,                                                                                    \
+            "The orphaned users to delete; at most 100. If one is no orphan, none is deleted. Absent users are "       \
+            "returned as not_found, so a request can be repeated."                                                     \
     }
 
 struct orphan_claims;

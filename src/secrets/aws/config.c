@@ -13,18 +13,30 @@
 const struct field aws_config_root_fields[] = {
     {"access_key", FIELD_LINE,
      "Access key ID of the IAM user that the server acts as; default: the standard AWS credential chain."},
-    {"secret_key", FIELD_LINE, "Secret access key of this user; never returned."},
+    {"secret_key", FIELD_LINE,
+     "Secret access key of this user; never returned. Give it together with access_key; an empty access_key removes "
+     "both."},
     {"region", FIELD_LINE, "AWS region; default: the server's AWS_REGION or AWS_DEFAULT_REGION, or else us-east-1."},
-    {"iam_endpoint", FIELD_LINE, "URL of the IAM endpoint; default: AWS's own."},
+    {"iam_endpoint", FIELD_LINE,
+     "URL of the IAM endpoint; default: AWS's own. Calls are signed for the partition's home region, such as "
+     "us-east-1, unless region is not named like one of AWS."},
     {"sts_endpoint", FIELD_LINE, "URL of the STS endpoint; default: AWS's own."},
     {"sts_region", FIELD_LINE, "Region of the STS endpoint, if it differs from region."},
-    {"sts_fallback_endpoints", FIELD_LIST, "URLs of STS endpoints to try in turn when sts_endpoint does not respond."},
+    {"sts_fallback_endpoints", FIELD_LIST,
+     "URLs of STS endpoints to try in turn when sts_endpoint does not respond within 2s. The server stays with the one "
+     "that answers, and tries the first again every 30s."},
     {"sts_fallback_regions", FIELD_LIST,
      "Regions of sts_fallback_endpoints, in the same order; without endpoints, AWS's own in these regions are tried."},
-    {"max_retries", FIELD_INT, "Number of retries for a failed request, up to 10; default -1: the server decides."},
-    {"username_template", FIELD_STRING, "Go template for the names of IAM users and STS sessions."},
+    {"max_retries", FIELD_INT,
+     "Number of retries for a failed request, up to 10; default -1, which means 4. A throttled call counts only while "
+     "AWS admits none."},
+    {"username_template", FIELD_STRING,
+     "Go template for the names of IAM users and STS sessions. It needs enough random characters to make each name "
+     "unique, and can use .DisplayName, .PolicyName (the role) and .Type: STS for federation_token, otherwise IAM. "
+     "Default: vault-TIME-RANDOM and vault-WHO-ROLE-TIME-RANDOM respectively."},
     {"session_name_type", FIELD_LINE,
-     "The .Type with which username_template names sessions of assumed roles: IAM (default) or STS."},
+     "The .Type with which username_template names sessions of assumed roles: IAM (default) or STS. For a template "
+     "that an earlier version stored, the default is to try IAM, and then STS if AWS refuses the name."},
     WEB_IDENTITY_FIELDS,
     ROOT_ROTATION_FIELDS,
     {0},

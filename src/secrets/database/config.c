@@ -31,11 +31,14 @@
         {"private_key", FIELD_STRING, "Private key of tls_certificate, in PEM."},                                      \
         {"disable_escaping", FIELD_BOOL,                                                                               \
          "Insert username and password into connection_url unescaped, because they are escaped already "               \
-         "(PostgreSQL)."},                                                                                             \
+         "(PostgreSQL). That keeps passwords out of its log."},                                                        \
         {"password_authentication", FIELD_STRING,                                                                      \
          "password (default), or scram-sha-256 to send the database a hash instead of each new password "              \
-         "(PostgreSQL)."},                                                                                             \
-        {"username_template", FIELD_STRING, "Go template for the names of created users."},                            \
+         "(PostgreSQL). That keeps passwords out of its log."},                                                        \
+        {"username_template", FIELD_STRING,                                                                            \
+         "Go template for the names of created users, with .DisplayName and .RoleName; default: "                      \
+         "v-WHO-ROLE-RANDOM-TIME. It needs enough random characters, or unix_time_millis, to make each name unique. "  \
+         "The built-in drivers leave an existing user of that name alone."},                                           \
         {"max_open_connections", FIELD_INT,                                                                            \
          "The most connections to the database that are open at once, up to 24; default 4; negative: 24."},            \
         {"max_idle_connections", FIELD_INT,                                                                            \
@@ -54,7 +57,8 @@ const struct field database_config_fields[] = {
     {"allowed_roles", FIELD_LIST, "Roles that may use the connection; * matches any string. Default: none."},
     {"root_rotation_statements", FIELD_STRINGS,
      "Statements that change the password of username; default: the database's own command."},
-    {"password_policy", FIELD_STRING, "Password policy (sys/policies/password) for generated passwords."},
+    {"password_policy", FIELD_STRING,
+     "Password policy (sys/policies/password) for generated passwords; default: 20 letters, digits and dashes."},
     ROOT_ROTATION_FIELDS,
     CONNECTION_FIELDS,
     {0},

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which events each change causes (docs/using/event-types.md), with a real PostgreSQL and moto."""
+"""Which events each change causes (docs/reference/events.md), with a real PostgreSQL and moto."""
 import re
 from collections.abc import Iterator
 from typing import Any
@@ -36,7 +36,7 @@ def database() -> Iterator[PostgreSQL]:
 
 def brief(events: list[Told], mount: str = "") -> list[str]:
     """Type and path. Each type must be on the page."""
-    page = (settings.TOP / "docs/using/event-types.md").read_text()
+    page = (settings.TOP / "docs/reference/events.md").read_text()
     assert [told.type for told in events if f"`{told.type}`" not in page] == []
     return [f"{told.type} {told.path.removeprefix(f'{mount}/')}" for told in events]
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the reference's page of limits: generate.py docs/reference
+"""Writes the reference's page of limits, and those of name_tables.py: generate.py docs/reference
 
-Each table of the TOML files in this folder is a topic, and each key in it something that is limited. In the text,
+Each table of the TOML files in limits/ is a topic, and each key in it something that is limited. In the text,
 {path/of/file.c:CONSTANT:unit} stands for the value of that #define. The unit is the constant's own: count, bytes, ms or s.
 """
 import argparse
@@ -13,8 +13,10 @@ import re
 import tomllib
 from collections.abc import Callable
 
+import name_tables
+
 HERE = pathlib.Path(__file__).resolve().parent
-TOP = HERE.parents[2]
+TOP = HERE.parents[1]
 PARTS = ("using", "operating")
 INTRODUCTION = """# Limits
 
@@ -85,9 +87,9 @@ def expand(placeholder: re.Match[str]) -> str:
     raise SystemExit(f"{placeholder[0]}: the unit must be count, bytes, ms or s")
 
 
-def page() -> str:
+def limits_page() -> str:
     # Parsed as one document, so that a topic in both files, whose anchors would collide, is an error.
-    topics = tomllib.loads("\n".join((HERE / f"{part}.toml").read_text() for part in PARTS))
+    topics = tomllib.loads("\n".join((HERE / f"limits/{part}.toml").read_text() for part in PARTS))
     text = INTRODUCTION
     for topic in sorted(topics, key=str.lower):
         text += f"\n## {topic}\n\n| what is limited | limit |\n|---|---|\n"
@@ -99,5 +101,8 @@ def page() -> str:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("folder", type=pathlib.Path, help="where to write limits.md")
-    (parser.parse_args().folder / "limits.md").write_text(page())
+    parser.add_argument("folder", type=pathlib.Path, help="where to write the pages")
+    output = parser.parse_args().folder
+    (output / "limits.md").write_text(limits_page())
+    for file in HERE.glob("names/*.toml"):
+        (output / f"{file.stem}.md").write_text(name_tables.page(file))
