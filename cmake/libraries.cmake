@@ -39,7 +39,7 @@ find_header(NGHTTP2_INCLUDE nghttp2/nghttp2.h libnghttp2-dev)
 find_header(LDAP_INCLUDE ldap.h libldap-dev)
 find_header(P11_INCLUDE p11-kit/pkcs11.h libp11-kit-dev PATH_SUFFIXES p11-kit-1)
 
-# ---- Libraries whose internals Coffer depends on (docs/decisions/0049-pinned-libraries.md) ----
+# ---- Libraries whose internals Coffer depends on (docs/decisions/0050-pinned-libraries.md) ----
 include(pinned)
 
 # system_or_pinned(name module versions): the target <name> is the system's library if its version matches the regular expression.
