@@ -13,7 +13,7 @@ coffer_layer(coffer_core_node SOURCES
     seal/seal.c seal/seal_auto.c seal/seal_awskms.c seal/seal_copies.c seal/seal_init.c seal/seal_keep.c seal/seal_migrate.c seal/seal_monitor.c
     seal/seal_pkcs11.c seal/seal_recovery.c seal/seal_renew.c seal/seal_setting.c seal/seal_static.c seal/seal_take_over.c seal/seal_transit.c
     seal/seal_peers.c seal/seal_plugin.c seal/seal_reload.c seal/seal_type.c seal/seal_wrap.c seal/shares.c
-    site/activation.c site/announce.c site/change.c site/copy.c site/follow.c site/history.c site/join.c site/link.c site/message.c
+    site/activation.c site/announce.c site/change.c site/copy.c site/follow.c site/handover.c site/history.c site/join.c site/link.c site/message.c
     site/peers.c site/problems.c site/role.c site/serve.c site/serve_copy.c site/serve_log.c site/site.c site/slice.c site/status.c
     site/checks.c site/members.c
     snapshot/beside.c snapshot/quarantine.c snapshot/quarantine_recovery.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_auto.c

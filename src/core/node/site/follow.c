@@ -209,12 +209,15 @@ static json_t *fetch_request(const struct follower *follower, const struct site_
 static int fetch(struct follower *follower, const struct site_records *records, struct err *err)
 {
     struct site_message response;
+    int64_t sent_ms = clock_steady_ms();
     int rc = follow_call(follower, records, fetch_request(follower, records), &response, err);
     if (rc != OK)
         return rc;
     const char *digest = json_str(response.head, "digest", NULL);
     bool needs_copy = strcmp(json_str(response.head, "result", ""), "copy") == 0;
     rc = needs_copy ? ERR_NOTFOUND : take_entries(follower, records, &response, err);
+    bool is_final = rc == OK && site_position_read(json_map_at(response.head, "position")).is_final;
+    follower->upstream.confirmed_ms = is_final ? sent_ms : 0;
     if (rc == OK && digest != NULL)
         rc = compare(follower, digest, err);
     site_message_close(&response);
@@ -228,6 +231,8 @@ void follow_note_result(struct follower *follower, int rc, const struct err *err
         log_warn("site", "cannot follow the primary: %s", err_text(err));
     if (rc == OK && failure->code != OK)
         log_info("site", "following the primary again");
+    if (rc != OK)
+        follower->upstream.confirmed_ms = 0;
     *failure = rc != OK ? *err : (struct err){0};
     failure->code = rc;
     publish(follower->core->node->site);

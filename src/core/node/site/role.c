@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* role.c — enabling, disabling, demoting and promoting a site. */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/format.h"
@@ -10,9 +9,6 @@
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "core/node/snapshot/quarantine.h"
-
-#define HAND_OVER_MS 3000 /* how long a promotion waits for the last entries of a demoted primary */
-#define LOOK_US      10000
 
 int site_require_mode(const json_t *site, enum site_mode mode, struct err *err)
 {
@@ -156,6 +152,7 @@ int site_demote(struct request *req)
 
 struct promotion {
     bool may_force;
+    int64_t asked_ms; /* steady clock */
     bool is_forced;
     int64_t data_age_ms;
 };
@@ -167,10 +164,15 @@ static int check_promotion(struct site_change *change, struct promotion *promoti
     int rc = site_require_mode(change->records.site, SITE_SECONDARY, change->err);
     if (rc == OK && position->index == 0)
         rc = err_set(change->err, ERR_INVALID, "this site has no complete copy of the primary's data yet");
+    bool was_final = position->is_final;
+    handover_verify(change->core, &change->records, promotion->asked_ms);
     promotion->is_forced = !position->is_final;
     promotion->data_age_ms = upstream_data_age_ms(change->core, &upstream, position);
     if (rc != OK || !promotion->is_forced || promotion->may_force)
         return rc;
+    if (was_final)
+        return err_set(change->err, ERR_INVALID,
+                       "the former primary does not confirm that it is still demoted. Try again when it is reachable and unsealed, or set force=true and lose anything that it has written since");
     return err_set(change->err, ERR_INVALID,
                    "no primary has handed over to this site, whose data is %.1f s old. Demote the primary first, or "
                    "set force=true and lose what it has written since",
@@ -203,21 +205,10 @@ static int promote(struct site_change *change, void *arg)
     return OK;
 }
 
-static bool awaits_hand_over(struct core *core)
-{
-    struct site_records records;
-    bool awaits = site_records_get(core, &records, NULL) == OK && site_upstream_id(records.site) != NULL &&
-                  !records.position.is_final;
-    site_records_close(&records);
-    return awaits;
-}
-
 int site_promote(struct request *req)
 {
-    struct promotion promotion = {.may_force = field_bool(req, "force", false)};
-    int64_t deadline_ms = clock_steady_ms() + HAND_OVER_MS;
-    while (!promotion.may_force && awaits_hand_over(req->core) && clock_steady_ms() < deadline_ms)
-        usleep(LOOK_US);
+    struct promotion promotion = {.may_force = field_bool(req, "force", false), .asked_ms = clock_steady_ms()};
+    handover_await(req->core, promotion.asked_ms, promotion.may_force);
     int rc = site_change_role(req->core, req->epoch, promote, &promotion, &req->err);
     if (rc != OK)
         return rc;

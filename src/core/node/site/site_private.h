@@ -42,6 +42,7 @@ struct upstream {
     int64_t current_ms; /* as in the position, where it is stored less often */
     struct err failure; /* of the last attempt. ERR_CONFLICT: diverged; ERR_UNSUPPORTED: a newer format */
     bool is_copying;
+    int64_t confirmed_ms; /* steady clock: when the last fetch was sent, if its position was final; else 0 */
     int64_t copied_records, total_records;
     int64_t compared_slices;
     int64_t namespace_rules; /* the primary's namespace_rules_digest(); 0: not known */
@@ -125,6 +126,13 @@ int site_require_mode(const json_t *site, enum site_mode mode, struct err *err) 
 /* Edits: gives the site an ID, a mode and no links; makes a primary a secondary that follows nobody. */
 int site_found(struct site_change *change, struct request *req, enum site_mode mode) MUST_CHECK;
 void site_retire(struct site_change *change, const char *successor);
+
+/* ---- handover.c. since_ms is a time of the steady clock. ---- */
+
+/* Clears position.is_final, unless the demoted site has confirmed it since then. */
+void handover_verify(struct core *core, struct site_records *records, int64_t since_ms);
+/* Waits a few seconds for that confirmation; if is_urgent, only after a recent one. */
+void handover_await(struct core *core, int64_t since_ms, bool is_urgent);
 
 /* ---- serve.c, and the handlers of its table ---- */
 

@@ -132,6 +132,7 @@ int site_status(struct core *core, json_t **ret_status, struct err *err)
     int rc = site_records_get(core, &records, err);
     if (rc != OK)
         return rc;
+    handover_verify(core, &records, clock_steady_ms() - SITE_CONNECTED_MS);
     enum site_mode mode = site_mode_of(records.site);
     json_t *status = json_pack("{s:s}", "mode", site_mode_name(mode));
     if (mode != SITE_DISABLED) {

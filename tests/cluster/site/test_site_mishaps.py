@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Aborted switches, older disks and full disks lose no data, and leave one primary."""
+import json
+import os
+import shutil
+import signal
+from pathlib import Path
+
+import pytest
+
+from lib.process import wait_for
+from lib.sites import GIVEN_ADDRESS_ONLY, Site
+
+pytestmark = pytest.mark.coffer_only
+
+
+def linked_sites(nodes, *names: str, **options: object) -> list[Site]:
+    """Of one node each. The first is the primary."""
+    primary, *secondaries = (Site(nodes.cluster(1, **options).ready(), name) for name in names)
+    primary.dr("primary/enable").ok(204)
+    for secondary in secondaries:
+        secondary.join(primary)
+    return [primary, *secondaries]
+
+
+def revive(site: Site) -> None:
+    site.cluster.revive(*site.cluster.nodes)
+
+
+def save_disk(site: Site, folder: Path) -> None:
+    """Without a restart, which would begin a new history."""
+    node = site.leader()
+    os.kill(node.process.proc.pid, signal.SIGSTOP)
+    os.waitid(os.P_PID, node.process.proc.pid, os.WSTOPPED)
+    shutil.copytree(node.data_dir, folder)
+    os.kill(node.process.proc.pid, signal.SIGCONT)
+
+
+def start_from_disk(site: Site, folder: Path) -> None:
+    site.cluster.kill_all()
+    [node] = site.cluster.nodes
+    shutil.rmtree(node.data_dir)
+    shutil.copytree(folder, node.data_dir)
+    revive(site)
+
+
+@pytest.mark.quick
+def test_a_successor_that_missed_the_abort_of_a_switch_is_not_promoted_without_the_later_writes(nodes) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    east.dr("primary/demote").ok(204)
+    west.wait_status(handed_over=True)
+    west.cluster.stop()
+    east.dr("secondary/promote", force=True).ok(200)
+    east.root.write("cubbyhole/later", x="1").ok()
+    east.dr("primary/demote").ok(204)
+    east.cluster.stop()
+    revive(west)
+    west.dr("secondary/promote").refused(400, "does not confirm")
+    assert not west.status()["handed_over"]
+    wait_for("the lost link is reported", lambda: "link" in west.problems())
+    revive(east)
+    west.wait_status(handed_over=True)
+    assert west.dr("secondary/promote").ok(200).data["forced"] is False
+    west.root.read("cubbyhole/later").ok(200)
+
+
+def test_a_hand_over_is_void_when_the_demoted_site_returns_from_older_disks(nodes, tmp_path) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    save_disk(east, tmp_path / "older")
+    east.root.write("cubbyhole/newer", x="1").ok()
+    east.dr("primary/demote").ok(204)
+    west.wait_status(handed_over=True)
+    start_from_disk(east, tmp_path / "older")
+    west.wait_status(state="idle")
+    assert "diverged" in west.problems()
+    assert west.dr("secondary/promote", force=True).ok(200).data["forced"] is True
