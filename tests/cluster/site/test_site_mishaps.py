@@ -74,3 +74,21 @@ def test_a_hand_over_is_void_when_the_demoted_site_returns_from_older_disks(node
     west.wait_status(state="idle")
     assert "diverged" in west.problems()
     assert west.dr("secondary/promote", force=True).ok(200).data["forced"] is True
+
+
+def test_a_primary_from_older_disks_that_yields_and_is_promoted_again_does_not_overwrite_a_secondary(nodes, tmp_path) -> None:
+    east, west, north = linked_sites(nodes, "east", "west", "north", env={"COFFER_FAILPOINTS": "raft.keep_little=error"})
+    save_disk(east, tmp_path / "older")
+    east.root.write("cubbyhole/newer", x="1").ok()
+    west.wait_level(east)
+    west.cluster.stop()
+    east.cluster.kill_all()
+    north.dr("secondary/promote", force=True).ok(200)
+    start_from_disk(east, tmp_path / "older")
+    east.wait_status(mode="secondary")
+    north.cluster.stop()
+    east.dr("secondary/promote", force=True).ok(200)
+    east.cluster.outrun_log()
+    revive(west)
+    wait_for("the secondary has an answer", lambda: "diverged" in west.problems() or west.copies() > 1)
+    assert west.copies() == 1

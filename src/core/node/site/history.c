@@ -7,13 +7,20 @@
 #include "base/json.h"
 #include "base/secret.h"
 
+/*
+ * A demoted site's last history must still end at the demotion. After a rollback, the entries since then have indexes
+ * at which a secondary may hold lost writes.
+ */
 void history_begin(struct site_records *records, const struct site_position *fork)
 {
     char id[SITE_ID_SIZE];
     random_base62(id, sizeof id - 1);
+    bool was_demoted = fork != NULL && json_array_size(records->histories) > 0;
+    uint64_t index = was_demoted ? fork->index : records->state.index;
+    int64_t time_ms = was_demoted ? fork->time_ms : records->state.time_ms;
     json_t *history =
-        json_pack("{s:s, s:I, s:I, s:o*}", "id", id, "index", (json_int_t)records->state.index, "time_ms",
-                  (json_int_t)records->state.time_ms, "fork", fork != NULL ? site_position_json(fork) : NULL);
+        json_pack("{s:s, s:I, s:I, s:o*}", "id", id, "index", (json_int_t)index, "time_ms",
+                  (json_int_t)time_ms, "fork", fork != NULL ? site_position_json(fork) : NULL);
     json_array_append_new(records->histories, history);
     if (json_array_size(records->histories) > HISTORIES_MAX)
         json_array_remove(records->histories, 0);

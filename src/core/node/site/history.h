@@ -13,7 +13,7 @@
 
 #define HISTORIES_MAX 256 /* a secondary that misses more changes of leader needs update-primary */
 
-/* Begins one at records->state. fork: NULL unless the site is being promoted. */
+/* Begins one at records->state, or where the site was demoted. fork: NULL unless the site is being promoted. */
 void history_begin(struct site_records *records, const struct site_position *fork);
 /* False if the position is in none. A position at a fork becomes the same place in this site's log. */
 bool history_locate(const struct site_records *records, struct site_position *position);
