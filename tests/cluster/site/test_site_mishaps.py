@@ -92,3 +92,25 @@ def test_a_primary_from_older_disks_that_yields_and_is_promoted_again_does_not_o
     revive(west)
     wait_for("the secondary has an answer", lambda: "diverged" in west.problems() or west.copies() > 1)
     assert west.copies() == 1
+
+
+@pytest.mark.quick
+def test_a_site_that_returns_from_disks_older_than_several_switches_yields(nodes, tmp_path) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    save_disk(east, tmp_path / "older")
+    for primary, secondary in ((east, west), (west, east), (east, west)):
+        primary.switch_to(secondary)
+    start_from_disk(east, tmp_path / "older")
+    east.wait_status(mode="secondary")
+    east.join(west)
+
+
+def test_a_lost_primary_yields_after_its_successor_has_handed_over_to_a_new_site(nodes) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    east.cluster.kill_all()
+    west.dr("secondary/promote", force=True).ok(200)
+    north = Site(nodes.cluster(1).ready(), "north")
+    north.join(west)
+    west.switch_to(north)
+    revive(east)
+    east.wait_status(mode="secondary")

@@ -152,6 +152,18 @@ static int check_token(const struct site_call *call, const json_t *site)
     return site_require_mode(site, SITE_PRIMARY, &call->req->err);
 }
 
+static json_t *list_former_links(const json_t *site)
+{
+    json_t *ids = json_array(), *link;
+    const char *id;
+    json_object_foreach(json_map_at(site, "links"), id, link)
+    {
+        if (site_link_is(link, "former"))
+            json_array_append_new(ids, json_string(id));
+    }
+    return ids;
+}
+
 /* Changes nothing, so that a secondary that then refuses to join leaves the token unused. */
 int serve_hello(struct site_call *call)
 {
@@ -163,6 +175,7 @@ int serve_hello(struct site_call *call)
     site_respond(call, "site", json_string(json_str(call->site, "id", "")));
     site_respond(call, "cluster_id", json_string(json_str(call->site, "cluster_id", "")));
     site_respond(call, "name", json_string(json_str(call->link, "name", "")));
+    site_respond(call, "former_links", list_former_links(call->site));
     site_respond(call, "seal", seal_config(call->req->core));
     site_respond(call, "format", json_integer(records.state.format));
     site_respond(call, "continues", json_boolean(serve_locate(call, &records, &position)));
@@ -179,6 +192,9 @@ static int exchange_token(struct site_change *change, void *arg)
     int rc = check_token(call, change->records.site);
     if (rc != OK)
         return rc;
+    const json_t *former = site_link_find(call->site, id);
+    if (site_link_is(former, "former") && has(former, "site", site) && json_object_del(links, id) == 0)
+        secret = json_str(former, "secret", ""); /* the former primary keeps its link */
     if (id[0] == '\0' || site[0] == '\0' || secret[0] == '\0' || json_object_get(links, id) != NULL)
         return err_set(change->err, ERR_INVALID, "the request to join is malformed");
     if (has(change->records.site, "id", site))

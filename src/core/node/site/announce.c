@@ -28,11 +28,12 @@ static bool sign(struct core *core, const char *link_id, const json_t *promotion
     return rc == OK;
 }
 
-/* A new reference; JSON null unless this site is a primary. */
+/* A new reference; JSON null unless this site is a primary, or has replaced the other one. */
 static json_t *own_promotion(struct core *core, const char *link_id, const json_t *site)
 {
     char mac[SITE_HASH_SIZE];
-    if (site_mode_of(site) != SITE_PRIMARY || !sign(core, link_id, site, mac))
+    bool has_replaced = site_link_is(site_link_find(site, link_id), "former");
+    if ((site_mode_of(site) != SITE_PRIMARY && !has_replaced) || !sign(core, link_id, site, mac))
         return json_null();
     return json_pack("{s:I, s:I, s:s}", "generation", (json_int_t)site_number(site, "generation"), "promoted_ms",
                      (json_int_t)site_number(site, "promoted_ms"), "mac", mac);

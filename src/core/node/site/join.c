@@ -166,6 +166,21 @@ static int save_diverged(struct join *join)
     return rc;
 }
 
+/* Sites that change places keep their link, so that one that returns from older disks still hears of the promotion. */
+static void reuse_former_link(struct join *join)
+{
+    json_t *id;
+    size_t i;
+    json_array_foreach(json_list_at(join->hello.head, "former_links"), i, id)
+    {
+        const json_t *link = site_link_find(join->records.site, json_string_value(id));
+        if (link == NULL)
+            continue;
+        snprintf(join->link_id, sizeof join->link_id, "%s", json_string_value(id));
+        json_object_set(join->record, "secret", json_object_get(link, "secret"));
+    }
+}
+
 static int activate(struct join *join)
 {
     char secret[SITE_SECRET_SIZE], new_id[SITE_ID_SIZE];
@@ -175,12 +190,28 @@ static int activate(struct join *join)
     random_base62(join->link_id, sizeof join->link_id - 1);
     snprintf(join->site_id, sizeof join->site_id, "%s", json_str(join->records.site, "id", new_id));
     json_object_set_new(join->record, "secret", json_string(secret));
+    reuse_former_link(join);
     json_t *head = json_pack("{s:s, s:s, s:s, s:s, s:o}", "kind", "activate", "link", join->link_id, "secret", secret,
                              "site", join->site_id, "addresses", site_own_addresses(join->req->core));
     secret_wipe(secret, sizeof secret);
     int rc = ask_primary(join, head, 0, &response);
     site_message_close(&response);
     return rc;
+}
+
+/* A lost primary may return after this site has handed over to a third one, which it does not know. */
+static void keep_former_links(const struct join *join, json_t *site)
+{
+    const char *id;
+    json_t *link;
+    if (!json_equal(json_object_get(join->records.site, "cluster_id"), json_object_get(site, "cluster_id")))
+        return;
+    json_object_foreach(json_map_at(join->records.site, "links"), id, link)
+    {
+        bool is_upstream = strcmp(id, join->link_id) == 0 || json_equal(json_object_get(link, "site"), json_object_get(join->record, "site"));
+        if (site_link_is(link, "former") && !is_upstream)
+            json_object_set(json_map_at(site, "links"), id, link);
+    }
 }
 
 static int put_link(struct site_change *change, void *arg)
@@ -198,6 +229,7 @@ static int put_link(struct site_change *change, void *arg)
                                            json_str(hello, "cluster_id", ""), "generation",
                                            (json_int_t)site_number(hello, "generation"), "needs_copy", join->needs_copy,
                                            "links", join->link_id, join->record));
+    keep_former_links(join, site);
     change->records.position.is_final = false;
     return OK;
 }

@@ -88,7 +88,7 @@ void peers_review(struct core *core, const json_t *record)
     struct site *site = core->node->site;
     pthread_mutex_lock(&site->mutex);
     for (struct peer *peer = site->peers; peer < site->peers + SITE_LINKS_MAX; peer++) {
-        if (site_link_find(record, peer->link) != NULL)
+        if (site_link_is(site_link_find(record, peer->link), "secondary"))
             continue;
         json_decref(peer->problems);
         *peer = (struct peer){0};

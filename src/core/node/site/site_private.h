@@ -164,7 +164,7 @@ json_t *activation_token_read(const char *token);
 void peers_note(struct site_call *call, const struct site_position *position);
 /* Zeroed if the secondary was not heard. The caller releases its `problems`. */
 struct peer peers_get(struct core *core, const char *link_id);
-/* Forgets those that `site` (or NULL) has no link to, and releases the log that the others do not need. */
+/* Forgets those that are no secondaries of `site` (or NULL), and releases the log that the others do not need. */
 void peers_review(struct core *core, const json_t *site);
 bool heartbeat_is_recent(const struct heartbeat *heartbeat);
 

@@ -10,7 +10,7 @@
  *     generation    grows with each promotion; promoted_ms is the time of this site's last one
  *     links         the other sites, by the link's ID: {kind, name, site, secret, addresses}, and settings for TLS.
  *                   kind is "token" (an unused activation token, until expires_ms), "secondary", "primary" (the one
- *                   that this site follows) or "former" (the one that it followed until its promotion)
+ *                   that this site follows) or "former" (one that it followed until a promotion)
  *     successor     of a demoted primary: the ID of the site that may be promoted without force, or ""
  *     needs_copy    an operator has allowed a copy to replace this site's data
  *     differs       a digest differed from the primary's
