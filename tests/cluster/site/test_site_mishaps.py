@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import signal
+import time
 from pathlib import Path
 
 import pytest
@@ -114,3 +115,16 @@ def test_a_lost_primary_yields_after_its_successor_has_handed_over_to_a_new_site
     west.switch_to(north)
     revive(east)
     east.wait_status(mode="secondary")
+
+
+def test_a_primary_that_was_sealed_for_a_while_asks_its_secondary_before_it_serves(nodes) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    node = east.leader()
+    east.root.write("sys/seal").ok()
+    outage_ends = time.monotonic() + 7
+    west.dr("secondary/promote", force=True).ok(200)
+    wait_for("the outage is longer than a failover", lambda: time.monotonic() > outage_ends)
+    activations = node.log_file.read_text().count("this node is active")
+    node.unseal()
+    east.wait_status(mode="secondary")
+    assert node.log_file.read_text().count("this node is active") == activations

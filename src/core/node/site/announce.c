@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/log.h"
+#include "core/commit/commit.h"
 #include "core/node/site/site_private.h"
 
 #define SILENCE_MS 1500
@@ -60,9 +61,20 @@ static int yield_to(struct site_change *change, void *promotion)
     return OK;
 }
 
+/* The node may have been active in this epoch before it was sealed, so requests from then may still try to commit. */
+static int yield_before_activation(struct core *core, uint64_t epoch, json_t *promotion, struct err *err)
+{
+    commit_pause(core->commit);
+    int rc = site_change(core, epoch, yield_to, promotion, err);
+    if (rc == OK)
+        commit_forbid(core->commit, epoch);
+    commit_resume(core->commit);
+    return rc;
+}
+
 static int demote_self(struct core *core, uint64_t epoch, json_t *promotion, bool is_serving, struct err *err)
 {
-    int rc = (is_serving ? site_change_role : site_change)(core, epoch, yield_to, promotion, err);
+    int rc = is_serving ? site_change_role(core, epoch, yield_to, promotion, err) : yield_before_activation(core, epoch, promotion, err);
     if (rc == OK)
         log_warn("site", "another site was promoted, so this one serves no secrets any more. It keeps its data until "
                          "\"coffer operator site join\"");

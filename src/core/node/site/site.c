@@ -14,6 +14,7 @@
 #define TICK_MS          1000
 #define TICK_DISABLED_MS 10000
 #define ANNOUNCE_MS      2000
+#define OUTAGE_MS 5000 /* longer than a failover */
 
 uint64_t site_epoch(struct core *core)
 {
@@ -97,8 +98,8 @@ static int64_t tick(void *arg)
     struct core *core = arg;
     struct site *site = core->node->site;
     json_t *record;
-    if (!site->may_serve && has_unsealed_leader_elsewhere(core))
-        site->may_serve = true;
+    if (core_leader_epoch(core) != 0 || has_unsealed_leader_elsewhere(core))
+        site->served_ms = clock_steady_ms();
     if (site_record_get(core, &record, NULL) != OK)
         return TICK_MS;
     enum site_mode mode = site_mode_of(record);
@@ -124,13 +125,14 @@ static int begin_history(struct site_change *change, void *ret_is_secondary)
     return OK;
 }
 
-/* If all nodes were down, a secondary may have been promoted meanwhile. A mere failover does not wait for that. */
+/* During an outage, a secondary may have been promoted. A mere failover does not wait for that. */
 static int begin_as_primary(struct core *core, uint64_t epoch, const json_t *record, bool *ret_is_secondary,
                             struct err *err)
 {
     struct site *site = core->node->site;
-    int rc = site->may_serve ? OK : announce_all(core, epoch, record, false, err);
-    if (rc == OK && site->begun_epoch != epoch)
+    bool had_outage = site->served_ms == 0 || clock_steady_ms() - site->served_ms > OUTAGE_MS;
+    int rc = had_outage ? announce_all(core, epoch, record, false, err) : OK;
+    if (rc == OK && (had_outage || site->begun_epoch != epoch))
         rc = site_change(core, epoch, begin_history, ret_is_secondary, err);
     if (rc == OK)
         site->begun_epoch = epoch;
@@ -147,7 +149,7 @@ int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, 
     if (site_mode_of(record) == SITE_PRIMARY)
         rc = begin_as_primary(core, epoch, record, ret_is_secondary, err);
     if (rc == OK)
-        core->node->site->may_serve = true;
+        core->node->site->served_ms = clock_steady_ms();
     json_decref(record);
     return rc;
 }

@@ -80,7 +80,7 @@ struct site {
     struct background_job tick_job;
     struct background_job link_job; /* follows or announces; started only if replication is enabled */
     bool has_link_job;
-    atomic_bool may_serve;    /* without first asking the secondaries whether one was promoted */
+    _Atomic int64_t served_ms; /* steady clock: when this cluster last had an unsealed leader; 0: never */
     uint64_t begun_epoch;     /* has its history; only the lifecycle thread uses it */
     struct follower follower; /* only link_job uses it */
 
