@@ -33,7 +33,7 @@ static int make_primary(struct site_change *change, void *arg)
 }
 
 /* What is no JSON is sent as it is, unsealed. */
-static void put_message(const char *text, size_t len, struct buf *ret)
+static void put_message(const char *link_id, const char *text, size_t len, struct buf *ret)
 {
     struct site_message message = {0};
     if (json_parse(text, len, &message.head, NULL) != OK) {
@@ -41,6 +41,9 @@ static void put_message(const char *text, size_t len, struct buf *ret)
         return;
     }
     json_object_del(message.head, "wait");
+    struct peer peer = peers_get(node_core(), link_id);
+    json_decref(peer.problems);
+    json_object_set_new(message.head, "nonce", json_string(peer.nonce));
     site_message_seal(SECRET, NULL, &message, ret);
     site_message_close(&message);
 }
@@ -49,7 +52,7 @@ static void send_line(const char *line)
 {
     struct buf message = BUF_INIT, body = BUF_INIT;
     struct node_answer answer;
-    put_message(line + 1, strlen(line + 1), &message);
+    put_message((char[]){line[0], '\0'}, line + 1, strlen(line + 1), &message);
     char *text = must_have(malloc(BASE64_SIZE(message.len)));
     base64_encode(buf_str(&message), message.len, text);
     buf_printf(&body, "{\"link\":\"%c\",\"message\":\"%s\"}", line[0], text);

@@ -81,6 +81,20 @@ def test_no_name_or_secret_crosses_a_link_without_tls_and_fetches_are_not_audite
     assert f"{DR}/link" not in {entry["request"]["path"] for entry in node.audit_entries()}
 
 
+@pytest.mark.quick
+def test_replayed_requests_get_no_data_and_fake_no_heartbeat(east, west, wire, through) -> None:
+    west.join(east, **through)
+    west.cluster.stop()
+    east.cluster.kill_all()
+    east.cluster.revive(*east.cluster.nodes)
+    client = east.leader().client()
+    requests = re.findall(rb'{"link":"[^}]+}', bytes(wire.seen))
+    answers = [client.request("POST", f"{DR}/link", raw=request) for request in requests]
+    assert {answer.status for answer in answers} == {200, 403}
+    assert max(len(answer.raw) for answer in answers) < 500
+    assert "last_heartbeat" not in east.status()["secondaries"][0]
+
+
 def test_a_revoked_secondary_gets_nothing_more_and_cannot_demote_the_primary(east, west, wire, through) -> None:
     west.join(east, **through)
     east.dr("primary/revoke-secondary", id=west.name).ok(204)

@@ -12,11 +12,13 @@
 #include "storage/txn/batch.h"
 
 #define CALL_MS_MAX 600000
+#define NONCE_TRIES 3
 
 struct site_link {
     struct core *core;
     uint64_t epoch;
     char id[SITE_ID_SIZE], secret[SITE_SECRET_SIZE];
+    char nonce[SITE_ID_SIZE]; /* from the last response */
     json_t *addresses;
     size_t n_failures; /* selects the address */
     struct http *http;
@@ -168,7 +170,7 @@ static int read_refusal(const struct site_link *link, struct http_reply *reply, 
     return rc;
 }
 
-int site_link_call(struct site_link *link, json_t *head, struct site_message *ret_response, struct err *err)
+static int exchange(struct site_link *link, json_t *head, struct site_message *ret_response, struct err *err)
 {
     struct buf request = BUF_INIT;
     struct http_reply reply = {0};
@@ -184,6 +186,22 @@ int site_link_call(struct site_link *link, json_t *head, struct site_message *re
     buf_close(&reply.url);
     buf_close(&reply.body);
     return rc;
+}
+
+/* The nonce is stale at first, after a lost response, and when the other site has a new leader. */
+int site_link_call(struct site_link *link, json_t *head, struct site_message *ret_response, struct err *err)
+{
+    for (int i = 0; i < NONCE_TRIES; i++) {
+        json_object_set_new(head, "nonce", json_string(link->nonce));
+        int rc = exchange(link, head, ret_response, err);
+        if (rc != OK)
+            return rc;
+        snprintf(link->nonce, sizeof link->nonce, "%s", site_word(ret_response->head, "nonce", SITE_ID_SIZE));
+        if (!json_flag(ret_response->head, "stale", false))
+            return OK;
+        site_message_close(ret_response);
+    }
+    return err_set(err, ERR_UPSTREAM, "the primary refuses the requests as replays: another cluster may use this link");
 }
 
 int site_link_call_any(struct site_link *link, json_t *head, int64_t deadline_ms, struct site_message *ret_response,

@@ -44,9 +44,23 @@ static void hold_log(struct core *core)
     site->held_index = index;
 }
 
+bool peers_use_nonce(struct site_call *call)
+{
+    struct site *site = call->req->core->node->site;
+    pthread_mutex_lock(&site->mutex);
+    struct peer *peer = find(site, call->link_id);
+    bool is_fresh = peer != NULL && secret_equal_str(peer->nonce, json_str(call->head, "nonce", ""));
+    if (is_fresh || (peer == NULL && (peer = find(site, "")) != NULL)) {
+        snprintf(peer->link, sizeof peer->link, "%s", call->link_id);
+        random_base62(peer->nonce, sizeof peer->nonce - 1);
+    }
+    site_respond(call, "nonce", json_string(peer != NULL ? peer->nonce : ""));
+    pthread_mutex_unlock(&site->mutex);
+    return is_fresh;
+}
+
 static void update(struct peer *peer, const struct site_call *call, const struct site_position *position)
 {
-    snprintf(peer->link, sizeof peer->link, "%s", call->link_id);
     peer->heartbeat = (struct heartbeat){.seen_ms = clock_steady_ms(),
                                          .duration_ms = site_number(call->head, "duration_ms"),
                                          .skew_ms = json_int(call->head, "skew_ms", 0),
@@ -65,7 +79,7 @@ void peers_note(struct site_call *call, const struct site_position *position)
     struct site *site = call->req->core->node->site;
     pthread_mutex_lock(&site->mutex);
     struct peer *peer = find(site, call->link_id);
-    if (peer != NULL || (peer = find(site, "")) != NULL)
+    if (peer != NULL)
         update(peer, call, position);
     if (position != NULL && (site->held_index == 0 || position->index < site->held_index))
         hold_log(call->req->core);

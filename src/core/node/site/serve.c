@@ -12,11 +12,12 @@ static const struct {
     const char *kind;
     const char *link_kind; /* who may send it */
     int (*handler)(struct site_call *call);
+    bool needs_nonce; /* a replay would fake a heartbeat, hold a thread, or restart a copy */
 } requests[] = {
-    {"hello", "token", serve_hello},           {"activate", "token", serve_activate},
-    {"fetch", "secondary", serve_fetch},       {"copy", "secondary", serve_copy},
-    {"announce", "secondary", serve_announce}, {"announce", "former", serve_announce},
-    {"announce", "primary", serve_announce},
+    {"hello", "token", serve_hello, false},           {"activate", "token", serve_activate, false},
+    {"fetch", "secondary", serve_fetch, true},       {"copy", "secondary", serve_copy, true},
+    {"announce", "secondary", serve_announce, false}, {"announce", "former", serve_announce, false},
+    {"announce", "primary", serve_announce, false},
 };
 
 void site_respond(struct site_call *call, const char *name, json_t *new_value)
@@ -24,12 +25,18 @@ void site_respond(struct site_call *call, const char *name, json_t *new_value)
     json_object_set_new(call->response.head, name, new_value);
 }
 
+static int ask_to_repeat(struct site_call *call)
+{
+    site_respond(call, "stale", json_true());
+    return OK;
+}
+
 static int dispatch(struct site_call *call)
 {
     const char *kind = json_str(call->head, "kind", "");
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
         if (strcmp(kind, requests[i].kind) == 0 && site_link_is(call->link, requests[i].link_kind))
-            return requests[i].handler(call);
+            return !requests[i].needs_nonce || peers_use_nonce(call) ? requests[i].handler(call) : ask_to_repeat(call);
     return fail(call->req, ERR_DENIED, "this link does not allow the request");
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/failpoint.h"
+#include "base/pool.h"
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "raft/log.h"
@@ -143,8 +144,10 @@ static void await_entries(const struct site_call *call)
 {
     const struct site_position position = site_position_read(json_map_at(call->head, "position"));
     int64_t deadline_ms = clock_steady_ms() + (json_flag(call->head, "wait", false) ? POLL_MS : 0);
+    pool_wait_begin();
     while (clock_steady_ms() < deadline_ms && has_nothing_new(call, &position))
         usleep(LOOK_US);
+    pool_wait_end();
 }
 
 static int put_addresses(struct site_change *change, void *arg)

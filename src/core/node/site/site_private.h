@@ -61,6 +61,7 @@ struct follower {
 /* What a primary's leader knows of a secondary. */
 struct peer {
     char link[SITE_ID_SIZE]; /* "": unused */
+    char nonce[SITE_ID_SIZE]; /* that its next request must have */
     struct heartbeat heartbeat;
     struct site_position position; /* the last one that was verified; zeroed if it has diverged */
     bool is_copying;               /* it does not have that position yet */
@@ -160,6 +161,8 @@ json_t *activation_token_read(const char *token);
 
 /* ---- peers.c ---- */
 
+/* Whether the request has the link's nonce, which is then replaced. The response gets the valid one. */
+bool peers_use_nonce(struct site_call *call);
 /* Records the request's heartbeat, and holds the log from the position on (or NULL). */
 void peers_note(struct site_call *call, const struct site_position *position);
 /* Zeroed if the secondary was not heard. The caller releases its `problems`. */
