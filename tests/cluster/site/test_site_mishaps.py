@@ -128,3 +128,16 @@ def test_a_primary_that_was_sealed_for_a_while_asks_its_secondary_before_it_serv
     node.unseal()
     east.wait_status(mode="secondary")
     assert node.log_file.read_text().count("this node is active") == activations
+
+
+@pytest.mark.needs_root
+def test_a_secondary_leaves_the_last_of_its_disk_for_a_promotion(nodes, small_disk) -> None:
+    [east] = linked_sites(nodes, "east")
+    west = Site(nodes.cluster(1, data_dir=small_disk / "data").ready(), "west")
+    west.join(east)
+    (small_disk / "filler").write_bytes(bytes(shutil.disk_usage(small_disk).free - 200_000))
+    wait_for("the node notices", lambda: west.root.read("sys/health").json["disk_space"] == "scarce")
+    east.root.write("cubbyhole/large", x="x" * 4_000_000).ok()
+    wait_for("the primary is told", lambda: "almost full" in str(east.status()["secondaries"]))
+    west.dr("secondary/promote", force=True).ok(200)
+    west.root.read("auth/token/lookup-self").ok(200)

@@ -128,6 +128,8 @@ static int apply(struct site_change *change, void *arg)
 {
     const struct site_message *response = arg;
     struct site_records *records = &change->records;
+    if (cluster_room(change->core->cluster) == CLUSTER_ROOM_SCARCE) /* a promotion needs the rest */
+        return err_set(change->err, ERR_NOSPACE, "the disk of this site's leader is almost full");
     records->position = site_position_read(json_map_at(response->head, "position"));
     if (records->position.index == 0 ||
         entry_walk(response->body.data, response->body.len, add_op, &change->entry) != OK)
