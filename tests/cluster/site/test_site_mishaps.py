@@ -141,3 +141,18 @@ def test_a_secondary_leaves_the_last_of_its_disk_for_a_promotion(nodes, small_di
     wait_for("the primary is told", lambda: "almost full" in str(east.status()["secondaries"]))
     west.dr("secondary/promote", force=True).ok(200)
     west.root.read("auth/token/lookup-self").ok(200)
+
+
+def test_enabling_replication_after_a_recovery_begins_no_second_quarantine(cluster) -> None:
+    survivors = cluster.standbys()
+    peers = [{"id": node.name, "address": f"127.0.0.1:{node.cluster_port}"} for node in survivors]
+    cluster.wait_level()
+    cluster.kill_all()
+    for node in survivors:
+        (node.data_dir / "raft" / "peers.json").write_text(json.dumps(peers))
+    cluster.revive(*survivors)
+    wait_for("the quarantine ends", lambda: cluster.root.write("sys/storage/raft/quarantine/revoke").status == 204)
+    wait_for("replication is enabled", lambda: Site(cluster, "east").dr("primary/enable").status == 204)
+    for node in survivors:
+        cluster.hand_over(node)
+        assert "quarantine" not in node.status()

@@ -23,6 +23,7 @@
 struct recovery {
     uint64_t last_index; /* of this node's log when it was recovered */
     const char *site_id; /* "" without replication */
+    bool was_promoted;   /* so its data may come from another site */
     bool has_begun;      /* the quarantine, in this transaction */
 };
 
@@ -34,7 +35,7 @@ static int begin_if_due(struct request *req, void *arg)
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     /* One that was copied from another site has an index of another log. */
-    bool is_own = strcmp(json_str(record, "site", ""), recovery->site_id) == 0;
+    bool is_own = !recovery->was_promoted || strcmp(json_str(record, "site", ""), recovery->site_id) == 0;
     /* A restore replaces the record, but begins a quarantine of its own. */
     recovery->has_begun = (!is_own || (uint64_t)json_int(record, "epoch", 0) <= recovery->last_index) &&
                           store_restored_index(req->core->store) <= recovery->last_index;
@@ -57,6 +58,7 @@ int quarantine_after_recovery(struct core *core, uint64_t epoch, struct err *err
     if (rc == OK)
         rc = site_record_get(core, &site, err);
     recovery.site_id = json_str(site, "id", "");
+    recovery.was_promoted = site_number(site, "promoted_ms") != 0;
     if (rc == OK)
         rc = request_run_internal(core, epoch, begin_if_due, &recovery, err);
     json_decref(site);
