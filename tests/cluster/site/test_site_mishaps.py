@@ -156,3 +156,15 @@ def test_enabling_replication_after_a_recovery_begins_no_second_quarantine(clust
     for node in survivors:
         cluster.hand_over(node)
         assert "quarantine" not in node.status()
+
+
+def test_large_records_are_copied_and_followed_through_a_standby(nodes, cluster) -> None:
+    east, west = Site(cluster, "east"), Site(nodes.cluster(1, env=GIVEN_ADDRESS_ONLY).ready(), "west")
+    value = "x" * 30_000_000
+    east.root.write("cubbyhole/copied", x=value).ok()
+    east.dr("primary/enable").ok(204)
+    west.join(east, primary_api_addr=cluster.standbys()[0].address)
+    east.root.write("cubbyhole/followed", x=value).ok()
+    west.wait_level(east)
+    west.dr("secondary/promote", force=True).ok(200)
+    assert all(west.root.read(f"cubbyhole/{name}").data["x"] == value for name in ("copied", "followed"))
