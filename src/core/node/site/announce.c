@@ -74,7 +74,8 @@ static int yield_before_activation(struct core *core, uint64_t epoch, json_t *pr
 
 static int demote_self(struct core *core, uint64_t epoch, json_t *promotion, bool is_serving, struct err *err)
 {
-    int rc = is_serving ? site_change_role(core, epoch, yield_to, promotion, err) : yield_before_activation(core, epoch, promotion, err);
+    int rc = is_serving ? site_change_role(core, epoch, yield_to, promotion, err)
+                        : yield_before_activation(core, epoch, promotion, err);
     if (rc == OK)
         log_warn("site", "another site was promoted, so this one serves no secrets any more. It keeps its data until "
                          "\"coffer operator site join\"");

@@ -16,7 +16,8 @@
 static bool is_confirmed(struct core *core, const struct site_records *records, int64_t since_ms)
 {
     int64_t confirmed_ms = upstream_get(core).confirmed_ms;
-    bool succeeds_itself = json_equal(json_object_get(records->site, "successor"), json_object_get(records->site, "id"));
+    bool succeeds_itself =
+        json_equal(json_object_get(records->site, "successor"), json_object_get(records->site, "id"));
     return records->position.is_final && (succeeds_itself || (confirmed_ms != 0 && confirmed_ms >= since_ms));
 }
 
@@ -31,8 +32,8 @@ static bool should_wait(struct core *core, int64_t since_ms, bool is_urgent)
     int64_t now_ms = clock_steady_ms();
     if (site_records_get(core, &records, NULL) != OK)
         return false;
-    bool is_expected = is_confirmed(core, &records, now_ms - SITE_CONNECTED_MS) ||
-                       (!is_urgent && now_ms < since_ms + LAST_ENTRIES_MS);
+    bool is_expected =
+        is_confirmed(core, &records, now_ms - SITE_CONNECTED_MS) || (!is_urgent && now_ms < since_ms + LAST_ENTRIES_MS);
     bool waits = is_expected && site_upstream_id(records.site) != NULL && !is_confirmed(core, &records, since_ms);
     site_records_close(&records);
     return waits;

@@ -18,9 +18,8 @@ void history_begin(struct site_records *records, const struct site_position *for
     bool was_demoted = fork != NULL && json_array_size(records->histories) > 0;
     uint64_t index = was_demoted ? fork->index : records->state.index;
     int64_t time_ms = was_demoted ? fork->time_ms : records->state.time_ms;
-    json_t *history =
-        json_pack("{s:s, s:I, s:I, s:o*}", "id", id, "index", (json_int_t)index, "time_ms",
-                  (json_int_t)time_ms, "fork", fork != NULL ? site_position_json(fork) : NULL);
+    json_t *history = json_pack("{s:s, s:I, s:I, s:o*}", "id", id, "index", (json_int_t)index, "time_ms",
+                                (json_int_t)time_ms, "fork", fork != NULL ? site_position_json(fork) : NULL);
     json_array_append_new(records->histories, history);
     if (json_array_size(records->histories) > HISTORIES_MAX)
         json_array_remove(records->histories, 0);

@@ -208,7 +208,8 @@ static void keep_former_links(const struct join *join, json_t *site)
         return;
     json_object_foreach(json_map_at(join->records.site, "links"), id, link)
     {
-        bool is_upstream = strcmp(id, join->link_id) == 0 || json_equal(json_object_get(link, "site"), json_object_get(join->record, "site"));
+        bool is_upstream = strcmp(id, join->link_id) == 0 ||
+                           json_equal(json_object_get(link, "site"), json_object_get(join->record, "site"));
         if (site_link_is(link, "former") && !is_upstream)
             json_object_set(json_map_at(site, "links"), id, link);
     }

@@ -172,7 +172,8 @@ static int check_promotion(struct site_change *change, struct promotion *promoti
         return rc;
     if (was_final)
         return err_set(change->err, ERR_INVALID,
-                       "the former primary does not confirm that it is still demoted. Try again when it is reachable and unsealed, or set force=true and lose anything that it has written since");
+                       "the former primary does not confirm that it is still demoted. Try again when it is reachable "
+                       "and unsealed, or set force=true and lose anything that it has written since");
     return err_set(change->err, ERR_INVALID,
                    "no primary has handed over to this site, whose data is %.1f s old. Demote the primary first, or "
                    "set force=true and lose what it has written since",

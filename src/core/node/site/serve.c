@@ -15,7 +15,7 @@ static const struct {
     bool needs_nonce; /* a replay would fake a heartbeat, hold a thread, or restart a copy */
 } requests[] = {
     {"hello", "token", serve_hello, false},           {"activate", "token", serve_activate, false},
-    {"fetch", "secondary", serve_fetch, true},       {"copy", "secondary", serve_copy, true},
+    {"fetch", "secondary", serve_fetch, true},        {"copy", "secondary", serve_copy, true},
     {"announce", "secondary", serve_announce, false}, {"announce", "former", serve_announce, false},
     {"announce", "primary", serve_announce, false},
 };

@@ -14,7 +14,7 @@
 #define TICK_MS          1000
 #define TICK_DISABLED_MS 10000
 #define ANNOUNCE_MS      2000
-#define OUTAGE_MS 5000 /* longer than a failover */
+#define OUTAGE_MS        5000 /* longer than a failover */
 
 uint64_t site_epoch(struct core *core)
 {

@@ -60,7 +60,7 @@ struct follower {
 
 /* What a primary's leader knows of a secondary. */
 struct peer {
-    char link[SITE_ID_SIZE]; /* "": unused */
+    char link[SITE_ID_SIZE];  /* "": unused */
     char nonce[SITE_ID_SIZE]; /* that its next request must have */
     struct heartbeat heartbeat;
     struct site_position position; /* the last one that was verified; zeroed if it has diverged */
@@ -82,8 +82,8 @@ struct site {
     struct background_job link_job; /* follows or announces; started only if replication is enabled */
     bool has_link_job;
     _Atomic int64_t served_ms; /* steady clock: when this cluster last had an unsealed leader; 0: never */
-    uint64_t begun_epoch;     /* has its history; only the lifecycle thread uses it */
-    struct follower follower; /* only link_job uses it */
+    uint64_t begun_epoch;      /* has its history; only the lifecycle thread uses it */
+    struct follower follower;  /* only link_job uses it */
 
     struct site_checks *checks; /* NULL until the site is a secondary; only tick_job uses it */
     struct site_members *members;
