@@ -24,6 +24,8 @@ enum step_result step_limit(struct request *req)
     if (req->pipeline->is_counted || has_flag(req, ROUTE_LOCAL | ROUTE_UNLIMITED) ||
         !quotas_limit_rates(req->core->quotas))
         return NEXT;
+    if (req->pipeline->is_at_secondary) /* the limits in memory are from before, and nobody could lift them */
+        return NEXT;
     req->pipeline->is_counted = true;
     bool has_role = quota_depends_on_role(req);
     enum step_result result = has_role ? step_read(req) : NEXT; /* what cannot be read is counted, too */

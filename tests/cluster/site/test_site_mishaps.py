@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from lib.process import wait_for
-from lib.sites import GIVEN_ADDRESS_ONLY, Site
+from lib.sites import DR, GIVEN_ADDRESS_ONLY, Site
 
 pytestmark = pytest.mark.coffer_only
 
@@ -168,3 +168,12 @@ def test_large_records_are_copied_and_followed_through_a_standby(nodes, cluster)
     west.wait_level(east)
     west.dr("secondary/promote", force=True).ok(200)
     assert all(west.root.read(f"cubbyhole/{name}").data["x"] == value for name in ("copied", "followed"))
+
+
+def test_a_rate_limit_from_before_a_cluster_joined_does_not_block_its_promotion(nodes) -> None:
+    [east] = linked_sites(nodes, "east")
+    west = Site(nodes.cluster(1).ready(), "west")
+    west.root.write("sys/quotas/rate-limit/old", path=f"{DR}/secondary/promote", rate=1, interval="1h").ok()
+    west.join(east)
+    west.leader().client().write(f"{DR}/secondary/promote").refused(403)
+    west.dr("secondary/promote", force=True).ok(200)
