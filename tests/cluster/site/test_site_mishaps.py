@@ -137,7 +137,8 @@ def test_a_secondary_leaves_the_last_of_its_disk_for_a_promotion(nodes, small_di
     west.join(east)
     (small_disk / "filler").write_bytes(bytes(shutil.disk_usage(small_disk).free - 200_000))
     wait_for("the node notices", lambda: west.root.read("sys/health").json["disk_space"] == "scarce")
-    east.root.write("cubbyhole/large", x="x" * 4_000_000).ok()
+    for number in range(5):
+        east.root.write(f"cubbyhole/{number}", x="x" * 900_000).ok()
     wait_for("the primary is told", lambda: "almost full" in str(east.status()["secondaries"]))
     west.dr("secondary/promote", force=True).ok(200)
     west.root.read("auth/token/lookup-self").ok(200)
@@ -158,16 +159,21 @@ def test_enabling_replication_after_a_recovery_begins_no_second_quarantine(clust
         assert "quarantine" not in node.status()
 
 
-def test_large_records_are_copied_and_followed_through_a_standby(nodes, cluster) -> None:
+def test_an_entry_larger_than_a_batch_is_followed_through_a_standby(nodes, cluster) -> None:
     east, west = Site(cluster, "east"), Site(nodes.cluster(1, env=GIVEN_ADDRESS_ONLY).ready(), "west")
-    value = "x" * 30_000_000
-    east.root.write("cubbyhole/copied", x=value).ok()
+    data = {"x": "x" * 900_000}
+    for mount in ("old", "new"):
+        east.root.write(f"sys/mounts/{mount}", type="kv-v2").ok()
+    for _ in range(6):
+        east.root.write("old/data/a", data=data).ok()
     east.dr("primary/enable").ok(204)
     west.join(east, primary_api_addr=cluster.standbys()[0].address)
-    east.root.write("cubbyhole/followed", x=value).ok()
+    copies = west.copies()
+    east.root.write("sys/kv/move", **{"from": "old/a", "to": "new/a"}).ok()
     west.wait_level(east)
     west.dr("secondary/promote", force=True).ok(200)
-    assert all(west.root.read(f"cubbyhole/{name}").data["x"] == value for name in ("copied", "followed"))
+    assert west.root.read("new/data/a").ok(200).data["data"] == data
+    assert west.copies() == copies
 
 
 def test_a_rate_limit_from_before_a_cluster_joined_does_not_block_its_promotion(nodes) -> None:
