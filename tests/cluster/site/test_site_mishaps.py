@@ -74,6 +74,7 @@ def test_a_hand_over_is_void_when_the_demoted_site_returns_from_older_disks(node
     start_from_disk(east, tmp_path / "older")
     west.wait_status(state="idle")
     assert "diverged" in west.problems()
+    wait_for("the primary is told", lambda: "diverged" in str(east.status()["secondaries"]))
     assert west.dr("secondary/promote", force=True).ok(200).data["forced"] is True
 
 

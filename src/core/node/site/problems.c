@@ -88,7 +88,7 @@ json_t *problems_of_secondary(struct core *core, const struct site_records *reco
     int64_t lag_ms = upstream_lag_ms(core, upstream, &records->position), skew_ms = upstream->heartbeat.skew_ms;
     if (records->position.index == 0)
         problems_add(problems, "copy", "the first copy is not complete");
-    if (!records->position.is_final)
+    if (!records->position.is_final || upstream->failure.code != OK)
         add_link_problem(problems, records->site, &upstream->failure);
     if (lag_ms > LAG_MAX_MS)
         problems_add(problems, "lag", "the data is %lld s old", (long long)(lag_ms / 1000));
