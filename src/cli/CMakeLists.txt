@@ -18,6 +18,7 @@ coffer_layer(coffer_cli
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
             run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c
             client/event_stream.c command/events.c run/watch.c
+            site/commands.c site/endpoint.c site/follow.c site/join.c site/promote.c site/status.c site/switch.c
             upgrade/check.c upgrade/detect.c upgrade/rules.c upgrade/scan.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML PkgConfig::ZLIB)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")

@@ -29,7 +29,7 @@ const struct field sys_autopilot_fields[] = {
     {"server_stabilization_time", FIELD_DURATION,
      "How long a new node must be healthy before it becomes a voter. Default: 10s."},
     {"disable_upgrade_migration", FIELD_BOOL, "A setting of Vault Enterprise; has no effect."},
-    {"dr_operation_token", FIELD_STRING, "A parameter of Vault Enterprise; has no effect."},
+    {"dr_operation_token", FIELD_STRING, "At a secondary site: the token to use instead of the header's."},
     {0},
 };
 

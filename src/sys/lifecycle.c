@@ -12,6 +12,7 @@
 #include "core/node/seal/seal.h"
 #include "core/node/seal/shares.h"
 #include "sys/handlers.h"
+#include "sys/replication.h"
 
 const struct field sys_init_fields[] = {
     {"secret_shares", FIELD_INT, "The number of shares to split the unseal key into."},
@@ -94,7 +95,9 @@ int sys_init_write(struct request *req)
 
 int sys_seal_status(struct request *req)
 {
-    reply_data(req, seal_status(req->core));
+    json_t *status = seal_status(req->core);
+    sys_describe_site(req, status);
+    reply_data(req, status);
     return OK;
 }
 

@@ -122,7 +122,7 @@ int sys_root_token_cancel(struct request *req)
 
 int sys_root_token_update(struct request *req)
 {
-    return root_token_update(req);
+    return root_token_update(req, &root_token_issuer);
 }
 
 int sys_decode_token(struct request *req)

@@ -3,7 +3,10 @@
 
 #include "base/json.h"
 #include "core/engine/request.h"
+#include "core/node/seal/root_token.h"
 #include "core/node/site/site.h"
+#include "core/records/site/operation_token.h"
+#include "sys/handlers.h"
 
 #define OPERATION_TOKEN                                                                                                \
     "dr_operation_token", FIELD_SECRET, "At a secondary site: the token to use instead of the header's."
@@ -25,7 +28,11 @@ const struct field sys_secondary_token_fields[] = {
     {0},
 };
 
-const struct field sys_revoke_secondary_fields[] = {{"id", FIELD_STRING, "The name of the secondary."}, {0}};
+const struct field sys_revoke_secondary_fields[] = {
+    {"id", FIELD_STRING, "The name of the secondary."},
+    {OPERATION_TOKEN},
+    {0},
+};
 
 const struct field sys_demote_fields[] = {
     {"successor", FIELD_STRING, "The secondary that may be promoted without force. Default: the only one."},
@@ -73,6 +80,16 @@ int sys_replication_status(struct request *req)
     return rc;
 }
 
+void sys_describe_site(struct request *req, json_t *seal_status)
+{
+    json_t *site = NULL;
+    if (site_record_get(req->core, &site, NULL) == OK && site_mode_of(site) != SITE_DISABLED)
+        json_object_set_new(seal_status, "replication_dr_mode", json_string(site_mode_name(site_mode_of(site))));
+    if (json_flag(site, "needs_copy", false))
+        json_object_set_new(seal_status, "replication_dr_needs_copy", json_true());
+    json_decref(site);
+}
+
 static void warn_of_cluster_addr(struct request *req)
 {
     if (field_str(req, "primary_cluster_addr", "")[0] != '\0')
@@ -89,4 +106,51 @@ int sys_promote(struct request *req)
 {
     warn_of_cluster_addr(req);
     return site_promote(req);
+}
+
+/* ---- The operation token. A change of role ends the epoch, and with it a ceremony and its write. ---- */
+
+static int require_secondary(struct request *req)
+{
+    if (site_current_mode(req->core) != SITE_SECONDARY)
+        return fail(req, ERR_INVALID, "only a secondary site has an operation token");
+    return OK;
+}
+
+int sys_operation_token_attempt(struct request *req)
+{
+    int rc = require_secondary(req);
+    if (rc != OK)
+        return rc;
+    if (req->operation == OP_DELETE)
+        return sys_root_token_cancel(req);
+    return req->operation == OP_READ ? root_token_status(req) : root_token_init(req);
+}
+
+static int issue_operation_token(struct request *req, const char **ret_token)
+{
+    json_t *member;
+    int rc = operation_token_create(req, ret_token, &member);
+    return rc == OK ? site_set(req, OPERATION_TOKEN_MEMBER, member) : rc;
+}
+
+int sys_operation_token_update(struct request *req)
+{
+    static const struct token_issuer issuer = {"an operation token", issue_operation_token};
+    int rc = require_secondary(req);
+    return rc == OK ? root_token_update(req, &issuer) : rc;
+}
+
+int sys_operation_token_delete(struct request *req)
+{
+    int rc = require_secondary(req);
+    return rc == OK ? site_set(req, OPERATION_TOKEN_MEMBER, NULL) : rc;
+}
+
+/* Vault's "list-peers -dr-token" writes, to have a body for the token. */
+int sys_secondary_raft_configuration(struct request *req)
+{
+    if (site_current_mode(req->core) != SITE_SECONDARY)
+        return fail(req, ERR_UNSUPPORTED, "1 error occurred:\n\t* unsupported operation\n\n");
+    return sys_raft_configuration(req);
 }

@@ -13,5 +13,12 @@ int sys_replication_status(struct request *req);
 int sys_replication_dr_status(struct request *req);
 int sys_primary_enable(struct request *req);
 int sys_promote(struct request *req);
+int sys_operation_token_attempt(struct request *req);
+int sys_operation_token_update(struct request *req);
+int sys_operation_token_delete(struct request *req);
+int sys_secondary_raft_configuration(struct request *req);
+
+/* Adds what a sealed node knows too; nothing without replication. */
+void sys_describe_site(struct request *req, json_t *seal_status);
 
 #endif

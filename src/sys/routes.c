@@ -70,6 +70,8 @@
 #define OPEN_ROOT  (ROUTE_OPEN_ROOT | ROUTE_PLAIN)
 /* Either kind of site serves these, so that the wrong kind can say what it is. */
 #define SITE (ROUTE_SECONDARY | ROUTE_BLOCKS)
+/* By the time of a promotion, all tokens may have expired, and the audit devices be lost with the primary. */
+#define SITE_CEREMONY (SITE | ROUTE_UNAUTH | ROUTE_PLAIN | ROUTE_RESCUES)
 
 static const struct route routes[] = {
     {"init", OP_READ, sys_init_read, BARE, "Read whether the cluster is initialized.", NULL, NULL},
@@ -180,6 +182,16 @@ static const struct route routes[] = {
      "Make this secondary the primary.", sys_promote_fields, NULL},
     {"replication/dr/secondary/disable", OP_UPDATE, site_disable_secondary, SITE | ROUTE_FINAL,
      "Stop following. The site keeps its data, and can be promoted.", sys_operation_fields, NULL},
+    {"replication/dr/secondary/generate-operation-token/attempt", OP_READ, sys_operation_token_attempt, SITE_CEREMONY,
+     "Read the progress of generating an operation token.", NULL, NULL},
+    {"replication/dr/secondary/generate-operation-token/attempt", OP_UPDATE, sys_operation_token_attempt, SITE_CEREMONY,
+     "Start generating an operation token.", sys_root_token_fields, NULL},
+    {"replication/dr/secondary/generate-operation-token/attempt", OP_DELETE, sys_operation_token_attempt, SITE_CEREMONY,
+     "Cancel generating an operation token.", NULL, NULL},
+    {"replication/dr/secondary/generate-operation-token/update", OP_UPDATE, sys_operation_token_update, SITE_CEREMONY,
+     "Enter a key share to generate an operation token, which replaces the previous one.", sys_share_fields, NULL},
+    {"replication/dr/secondary/operation-token/delete", OP_UPDATE, sys_operation_token_delete, SITE | ROUTE_FREES,
+     "Revoke the operation token.", sys_operation_fields, NULL},
 
     {"storage/raft/bootstrap/address", OP_READ, sys_raft_address, BARE,
      "Read this node's ID and cluster address, as a member that looks for the others.", NULL, NULL},
@@ -189,6 +201,8 @@ static const struct route routes[] = {
      "Answer the challenge to prove that the joining node has the unseal keys.", sys_raft_answer_fields, NULL},
     {"storage/raft/configuration", OP_READ, sys_raft_configuration, ROUTE_SECONDARY,
      "Read the members of the Raft cluster.", NULL, NULL},
+    {"storage/raft/configuration", OP_UPDATE, sys_secondary_raft_configuration, ROUTE_SECONDARY | ROUTE_READ_ONLY,
+     "Read the members of a secondary site, with the token in the body.", sys_operation_fields, NULL},
     {"storage/raft/remove-peer", OP_UPDATE, sys_raft_remove_peer, ROUTE_BLOCKS | ROUTE_SECONDARY,
      "Remove a member from the Raft cluster.", sys_raft_server_fields, NULL},
     {"storage/raft/promote", OP_UPDATE, sys_raft_promote, ROUTE_BLOCKS | ROUTE_SECONDARY, "Make a member a voter.",
@@ -367,7 +381,7 @@ static const struct route routes[] = {
      NULL},
     {"capabilities", OP_UPDATE, sys_capabilities, ROUTE_NAMESPACED | ROUTE_INJECT,
      "Read a token's capabilities on paths.", sys_capabilities_fields, NULL},
-    {"capabilities-self", OP_UPDATE, sys_capabilities_self, ROUTE_NAMESPACED | ROUTE_INJECT,
+    {"capabilities-self", OP_UPDATE, sys_capabilities_self, ROUTE_NAMESPACED | ROUTE_INJECT | ROUTE_SECONDARY,
      "Read the caller's capabilities on paths.", sys_capabilities_fields, NULL},
     {"capabilities-accessor", OP_UPDATE, sys_capabilities_accessor, ROUTE_NAMESPACED | ROUTE_INJECT,
      "Read the capabilities on paths of the token that an accessor belongs to.", sys_capabilities_fields, NULL},

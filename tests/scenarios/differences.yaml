@@ -45,7 +45,7 @@
   bao: "(nothing)"
   in: [lifecycle]
 
-- why: There is no replication between clusters, and Vault says so with this word.
+- why: Replication is not enabled, and Vault says so with this word.
   at: "replication_*_mode"
   coffer: '"disabled"'
   in: [lifecycle]

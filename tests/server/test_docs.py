@@ -212,6 +212,10 @@ def adapted(text, request, place):
         text = text.replace("https://login.example.com", request.getfixturevalue("provider").url)
         text = text.replace("oidc_client_secret=…", f"oidc_client_secret='{SECRET}'")
         install_browser(place / "bin", "ann")
+    if "https://west.example.com:8200" in text:
+        west = request.getfixturevalue("nodes").cluster(1).ready()
+        text = text.replace("https://east.example.com:8200", "$VAULT_ADDR").replace("https://west.example.com:8200", west.nodes[0].address)
+        text = text.replace("$WEST_TOKEN", west.root_token)
     if "CODE=123456" in text:  # the engine totp is the phone
         text = text.replace("CODE=123456", "coffer secrets enable totp && coffer write totp/keys/phone url=\"$(jq -r .data.url key.json)\"\n"
                                            "CODE=$(coffer read -field=code totp/code/phone)")

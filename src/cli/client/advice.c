@@ -46,6 +46,32 @@ static bool waits_to_join(struct cli *cli)
            !json_flag(status, "initialized", true) && *json_str(status, "joining", "");
 }
 
+static bool generates_root(struct cli *cli)
+{
+    return strcmp(cli->command->name, "operator generate-root") == 0;
+}
+
+static bool is_site_command(struct cli *cli)
+{
+    return strncmp(cli->command->name, "operator site ", strlen("operator site ")) == 0;
+}
+
+/* Only operators' commands get as far as a 403 there, so no other command spends a request on the question. */
+static bool lacks_token_at_secondary(struct cli *cli)
+{
+    bool is_operators = strncmp(cli->command->name, "operator ", strlen("operator ")) == 0 ||
+                        strstr(buf_str(&cli->failure), "/sys/replication/") != NULL;
+    json_t *status = NULL;
+    if (!is_operators || !has_bare_denial(cli))
+        return false;
+    struct buf denial = cli->body; /* later rows look at it */
+    cli->body = (struct buf)BUF_INIT;
+    int rc = api_call(cli, "GET", "sys/seal-status", NULL, NULL, &status);
+    buf_close(&cli->body);
+    cli->body = denial;
+    return rc == OK && strcmp(json_str(status, "replication_dr_mode", ""), "secondary") == 0;
+}
+
 const char *advice_for_missing_seal(struct cli *cli, const json_t *status)
 {
     const char *type = json_str(status, "missing_seal", NULL);
@@ -74,18 +100,33 @@ static const struct {
     {0, "onnect", has_no_address,
      "no address is set, so https://127.0.0.1:8200 was used. For a server in dev mode, run: export "
      "COFFER_ADDR=http://127.0.0.1:8200"},
+    {0, "onnect", is_site_command,
+     "check that the site is running. If its load balancer drops a secondary site, use the address of one of its "
+     "nodes; "
+     "\"coffer operator site status\" at the other site shows one."},
     {0, "onnect", NULL, "check that the server is running, and that COFFER_ADDR or -address is right."},
     {0, "resolve host", NULL, "set COFFER_ADDR or -address to the address of the server."},
     {0, "wrong version number", NULL, "the server uses http://, not https://. Change COFFER_ADDR or -address."},
     {0, "subject name", NULL,
      "the server's certificate is valid for other names. Use one of them in COFFER_ADDR, or set COFFER_TLS_SERVER_NAME "
      "to it."},
+    {0, "certificate", is_site_command,
+     "-ca-cert names the CA of the site at -address, and -primary-ca-cert that of the other site."},
     {0, "certificate", NULL,
      "set COFFER_CACERT or -ca-cert to the file of the CA that issued the server's certificate."},
     {400, "HTTPS", NULL, "the server uses https://, not http://. Change COFFER_ADDR or -address."},
     {400, "not initialized", waits_to_join,
      "this node is waiting to join a cluster. \"coffer status\" shows what it is waiting for."},
     {400, "not initialized", NULL, "run \"coffer operator init\" to initialize a new cluster."},
+    {400, "DR secondary mode", generates_root,
+     "this is a secondary site. Add -dr-token to generate its operation token."},
+    {400, "DR secondary mode", NULL,
+     "this is a secondary site, and nothing was done. Use the primary, which \"coffer operator site status\" shows."},
+    {400, "replace=true", is_site_command,
+     "if this cluster's data is no longer needed, run the command again with -replace."},
+    {403, "", lacks_token_at_secondary,
+     "a secondary site has no logins. Set COFFER_TOKEN to a token that it has copied from the primary, or to one from "
+     "\"coffer operator generate-root -dr-token\"."},
     {403, "", has_no_token, "no token is set. Log in with \"coffer login\", or set COFFER_TOKEN."},
     {403, "", misses_namespace,
      "the token belongs to a namespace. Set -namespace or COFFER_NAMESPACE to where the path is."},

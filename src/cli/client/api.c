@@ -26,6 +26,8 @@
 #define REDIRECTS_MAX 4
 #define HANDSHAKE_MS  10000
 
+const struct option_def api_dr_token_option[] = {API_DR_TOKEN_OPTION, {0}};
+
 const char *api_address(struct cli *cli)
 {
     const char *agent = option_text(cli, "agent-address");
@@ -41,7 +43,7 @@ const char *api_token(struct cli *cli)
     const char *token = json_str(cli->options, "token in use", NULL);
     struct err err = {0};
     if (token == NULL) {
-        token = env_get("TOKEN");
+        token = json_str(cli->options, "dr-token", env_get("TOKEN"));
         if (token == NULL && token_helper_load(cli, &token, &err))
             cli_mistake("Error getting the token: %s", err_text(&err));
         api_set_token(cli, token != NULL ? token : "");
@@ -177,6 +179,23 @@ static int upgrade(struct cli *cli, const struct request *request, struct http_r
     return rc;
 }
 
+bool api_reached_secondary(const struct cli *cli)
+{
+    json_t *reply = cli->status == 400 ? json_read(cli->body.data, cli->body.len) : NULL;
+    bool is_secondary = json_list_has(json_list_at(reply, "errors"), "path disabled in replication DR secondary mode");
+    json_decref(reply);
+    return is_secondary;
+}
+
+/* An open connection or a cached DNS answer would keep leading to the demoted site. */
+static int reconnect(struct cli *cli, struct err *err)
+{
+    const struct http_settings settings = http_settings(cli);
+    http_free(cli->http);
+    cli->http = http_new(&settings);
+    return apply_timeout(cli, err);
+}
+
 /* Leaves the answer in cli->body and cli->status. */
 static int exchange(struct cli *cli, struct request *request, struct err *err)
 {
@@ -189,7 +208,7 @@ static int exchange(struct cli *cli, struct request *request, struct err *err)
     buf_close(&cli->body);
     cli->body = reply.body;
     cli->status = rc ? 0 : reply.status;
-    return rc;
+    return api_reached_secondary(cli) ? reconnect(cli, err) : rc;
 }
 
 static bool is_worth_retrying(int rc, long status)
@@ -202,7 +221,7 @@ static int exchange_until_done(struct cli *cli, struct request *request, struct 
     const char *retries_text = env_get("MAX_RETRIES");
     int retries = retries_text != NULL ? atoi(retries_text) : 0;
     int rc = exchange(cli, request, err);
-    while (retries-- > 0 && is_worth_retrying(rc, cli->status)) {
+    while (retries-- > 0 && (is_worth_retrying(rc, cli->status) || api_reached_secondary(cli))) {
         uint16_t jitter;
         random_bytes(&jitter, sizeof jitter);
         usleep(1000000 + (useconds_t)jitter % 500000);

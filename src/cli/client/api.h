@@ -44,7 +44,16 @@ struct websocket;
 /* Opens a WebSocket (http/websocket.h), which is the caller's. query is consumed. */
 int api_upgrade(struct cli *cli, const char *path, json_t *query, struct websocket **ret_socket) MUST_CHECK;
 
-/* The token in use: the environment's, else the stored one; "" when there is none. */
+/* Whether a secondary site refused the last call. It has done nothing, and the address may soon lead to a primary. */
+bool api_reached_secondary(const struct cli *cli);
+
+#define API_DR_TOKEN_OPTION                                                                                            \
+    {                                                                                                                  \
+        "dr-token", OPTION_TEXT, "Operation token of a secondary site. It also works as COFFER_TOKEN.", NULL, NULL     \
+    }
+extern const struct option_def api_dr_token_option[];
+
+/* The token in use: that of -dr-token, else the environment's, else the stored one; "" when there is none. */
 const char *api_token(struct cli *cli);
 /* Uses this token from now on instead. */
 void api_set_token(struct cli *cli, const char *token);

@@ -18,25 +18,35 @@ static bool is_direct(struct cli *cli)
            !option_flag(cli, "disable-redirects");
 }
 
+void failover_init_single(struct failover *failover, struct cli *cli)
+{
+    *failover = (struct failover){.addresses = cli_keep(cli, json_pack("[s]", api_address(cli)))};
+}
+
+void failover_add(struct failover *failover, struct cli *cli, const char *address)
+{
+    bool is_downgrade = !is_https(address) && is_https(cli_text(json_array_get(failover->addresses, 0)));
+    if (is_direct(cli) && *address != '\0' && !is_downgrade && !json_list_has(failover->addresses, address))
+        json_array_append_new(failover->addresses, json_string(address));
+}
+
 void failover_init(struct failover *failover, struct cli *cli)
 {
-    const char *own = cli_printf(cli, "%s", api_address(cli));
     json_t *reply, *node;
     size_t i;
-    *failover = (struct failover){.addresses = cli_keep(cli, json_pack("[s]", own))};
+    failover_init_single(failover, cli);
     if (!is_direct(cli) || api_call(cli, "GET", "sys/ha-status", NULL, NULL, &reply) != OK)
         return;
     json_array_foreach(json_list_at(json_map_at(reply, "data"), "nodes"), i, node)
     {
-        const char *address = json_str(node, "api_address", "");
-        if (*address != '\0' && (is_https(address) || !is_https(own)) && !json_list_has(failover->addresses, address))
-            json_array_append_new(failover->addresses, json_string(address));
+        failover_add(failover, cli, json_str(node, "api_address", ""));
     }
 }
 
 bool failover_may_help(const struct cli *cli)
 {
-    return !cli->is_dry_run && (cli->status == 0 || cli->status == 429 || cli->status >= 500);
+    return !cli->is_dry_run &&
+           (cli->status == 0 || cli->status == 429 || cli->status >= 500 || api_reached_secondary(cli));
 }
 
 void failover_next(struct failover *failover, struct cli *cli)

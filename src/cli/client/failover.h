@@ -17,7 +17,10 @@ struct failover {
  * token may not read sys/ha-status, if redirects are disabled, or through an agent or a Unix socket.
  */
 void failover_init(struct failover *failover, struct cli *cli);
-/* Whether the last call failed in a way that an election or another node may mend. */
+/* Only the configured address, for a caller that learns the others elsewhere and adds them. */
+void failover_init_single(struct failover *failover, struct cli *cli);
+void failover_add(struct failover *failover, struct cli *cli, const char *address);
+/* Whether the last call failed in a way that an election, a switch of sites or another node may mend. */
 bool failover_may_help(const struct cli *cli);
 /* Further calls go to the next address. */
 void failover_next(struct failover *failover, struct cli *cli);

@@ -42,6 +42,8 @@ static const char *const sudo_paths[] = {
     "sys/rekey/backup",
     "sys/rekey/recovery-key-backup",
     "sys/remount",
+    "sys/replication/dr/primary/secondary-token",
+    "sys/replication/dr/secondary/enable",
     "sys/revoke-force/*",
     "sys/revoke-prefix/*",
     "sys/rotate",

@@ -150,6 +150,7 @@ static const struct option_def config_options[] = {
      NULL, NULL},
     {"server-stabilization-time", OPTION_DURATION, "How long a new node must be healthy before it becomes a voter.",
      NULL, NULL},
+    API_DR_TOKEN_OPTION,
     {0},
 };
 
@@ -157,7 +158,8 @@ static int autopilot_set_config(struct cli *cli)
 {
     json_t *body = json_object(), *secret;
     for (const struct option_def *option = config_options; option->name; option++)
-        option_into(cli, option->name, body, NULL);
+        if (strcmp(option->name, "dr-token") != 0)
+            option_into(cli, option->name, body, NULL);
     if (api_post(cli, CONFIG_PATH, body, &secret))
         return cli_fail(cli, "Error setting the autopilot configuration");
     return EXIT_OK;
@@ -171,11 +173,11 @@ const struct command autopilot_commands[] = {
     {"operator raft autopilot state", autopilot_state, "Show the health of the nodes", "",
      "Shows the state of each node as the active node sees it, and how many nodes may fail without an outage.\n\n"
      "$ coffer operator raft autopilot state\n",
-     NULL, 0, 0, COMMAND_FORMAT},
+     api_dr_token_option, 0, 0, COMMAND_FORMAT},
     {"operator raft autopilot get-config", autopilot_get_config, "Show the autopilot configuration", "",
      "Shows when a new node becomes a voter, and whether dead nodes are removed.\n\n"
      "$ coffer operator raft autopilot get-config\n",
-     NULL, 0, 0, COMMAND_FORMAT},
+     api_dr_token_option, 0, 0, COMMAND_FORMAT},
     {"operator raft autopilot set-config", autopilot_set_config, "Change the autopilot configuration", "",
      "Changes the given settings; the others stay as they are.\n\n"
      "$ coffer operator raft autopilot set-config -cleanup-dead-servers=true -min-quorum=3\n",

@@ -23,6 +23,7 @@ struct follower {
     int64_t lost_ms; /* when the last connection ended */
     int pause_ms;    /* before the last attempt to resume */
     bool has_warned;
+    bool saw_demotion; /* since the last connection */
     int write_error;
 };
 
@@ -68,6 +69,9 @@ static int listen_for_events(struct follower *follower)
         cli_mistake("A mount or namespace was moved, upgraded or removed; its secrets have changed without events.");
         return EXIT_OK;
     }
+    follower->saw_demotion = rc != OK && strstr(buf_str(&follower->cli->failure), "site was demoted") != NULL;
+    if (follower->saw_demotion)
+        return EXIT_OK;
     if (rc != OK && *follower->stream.position == '\0') /* a server that cannot resume */
         return report_failure(follower);
     return rc == OK || failover_may_help(follower->cli) ? EXIT_OK : report_failure(follower);
@@ -81,12 +85,29 @@ static void warn_of_outage(struct follower *follower)
     cli_mistake("The connection was lost; trying to resume: %s", buf_str(&follower->cli->failure));
 }
 
+/* Event IDs are valid at one site only, so the stream starts afresh at the new primary. */
+static int reopen(struct follower *follower)
+{
+    int rc = event_stream_open(follower->cli, &follower->stream);
+    follower->saw_demotion |= api_reached_secondary(follower->cli);
+    if (follower->cli->status != EVENT_STREAM_GONE || !follower->saw_demotion)
+        return rc;
+    struct event_stream fresh = follower->stream;
+    fresh.position[0] = '\0';
+    if ((rc = event_stream_open(follower->cli, &fresh)) != OK)
+        return rc;
+    follower->stream = fresh;
+    follower->has_warned = false;
+    cli_mistake("Another site has taken over; events during the switch may have been missed.");
+    return OK;
+}
+
 static int resume(void *arg)
 {
     struct follower *follower = arg;
     follower->pause_ms = event_stream_next_pause_ms(follower->pause_ms);
     wait_for(follower, -1, follower->pause_ms);
-    if (event_stream_open(follower->cli, &follower->stream) == OK) {
+    if (reopen(follower) == OK) {
         if (follower->has_warned)
             cli_mistake("Resumed; no event was missed.");
         follower->has_warned = false;
@@ -166,7 +187,8 @@ const struct command events_commands[] = {
     {"events subscribe", events_subscribe, "Print events as they happen", "PATTERN",
      "Prints each event whose type matches the pattern as one line of JSON. * matches any characters. If the "
      "connection ends, the command resumes by itself without losing or repeating an event. If the server's log no "
-     "longer reaches back that far, it says so and exits with status 2.\n\n"
+     "longer reaches back that far, it says so and exits with status 2. After a switch of sites, it warns of the gap "
+     "and continues.\n\n"
      "$ coffer events subscribe 'kv*'\n"
      "$ coffer events subscribe -filter='data_path == secret/data/shop/web' kv-v2/data-write\n"
      "$ coffer events subscribe -namespaces='*' -timeout=10m 'lease/*'\n",

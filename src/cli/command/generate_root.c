@@ -22,7 +22,11 @@ static int ask(struct cli *cli, const char *method, const char *part, json_t *bo
 {
     static const char *const usual[] = {"sys/generate-root-token", "sys/generate-root", NULL};
     static const char *const recovery[] = {"sys/generate-recovery-token", NULL};
-    const char *const *base = option_flag(cli, "recovery-token") ? recovery : *api_token(cli) ? usual : usual + 1;
+    static const char *const operation[] = {"sys/replication/dr/secondary/generate-operation-token", NULL};
+    const char *const *base = option_flag(cli, "dr-token")         ? operation
+                              : option_flag(cli, "recovery-token") ? recovery
+                              : *api_token(cli)                    ? usual
+                                                                   : usual + 1;
     int rc;
     do
         rc = api_call(cli, method, cli_printf(cli, "%s/%s", *base, part), NULL, json_incref(body), ret_reply);
@@ -58,7 +62,8 @@ static int print_status(struct cli *cli, const json_t *status)
     if (*encoded)
         table_row(&table, "Encoded Token", encoded);
     if (*otp) {
-        fprintf(stderr, "The one-time password below is shown once. It is needed to decode the root token.\n\n");
+        fprintf(stderr, "The one-time password below is shown once. It is needed to decode the %s token.\n\n",
+                option_flag(cli, "dr-token") ? "operation" : "root");
         table_row(&table, "OTP", otp);
     }
     table_row(&table, "OTP Length", cli_printf(cli, "%lld", (long long)json_int(status, "otp_length", 0)));
@@ -103,7 +108,8 @@ static int give(struct cli *cli)
         return code;
     if (!json_flag(status, "started", false))
         return cli_mistake("No root generation is in progress. Start a root generation by running \"coffer operator\n"
-                           "generate-root -init\". An OTP of your own must be %lld characters long.",
+                           "generate-root%s -init\". An OTP of your own must be %lld characters long.",
+                           option_flag(cli, "dr-token") ? " -dr-token" : "",
                            (long long)json_int(status, "otp_length", 0));
     code = keys_take_share(cli, status, "Unseal", &body);
     if (code)
@@ -209,6 +215,7 @@ static const struct option_def generate_root_options[] = {
     {"status", OPTION_FLAG, "Print the progress.", NULL, NULL},
     {"cancel", OPTION_FLAG, "Cancel the root token generation.", NULL, NULL},
     {"nonce", OPTION_TEXT, "Nonce that -init printed. Required with KEY.", NULL, NULL},
+    {"dr-token", OPTION_FLAG, "Generate the operation token of a secondary site. This needs no token.", NULL, NULL},
     {"recovery-token", OPTION_FLAG,
      "Generate a recovery token, for a Vault or OpenBao server started with -recovery. Coffer has no such mode.", NULL,
      NULL},

@@ -185,18 +185,18 @@ const struct command raft_commands[] = {
      "how many log entries it is behind the leader, when the leader last heard from it, and since when it is sealed or "
      "unsealed.\n\n"
      "$ coffer operator raft list-peers\n",
-     NULL, 0, 0, COMMAND_FIELD},
+     api_dr_token_option, 0, 0, COMMAND_FIELD},
     {"operator raft remove-peer", raft_remove_peer, "Remove a node from the cluster permanently", "NODE-ID",
      "Removes a node that will not return, so that it no longer counts towards the majority.\n\n"
      "$ coffer operator raft remove-peer node3\n",
-     NULL, 1, 1, COMMAND_FORMAT},
+     api_dr_token_option, 1, 1, COMMAND_FORMAT},
     {"operator raft promote", raft_promote, "Make a node a voter", "NODE-ID",
      "Makes a non-voter a voter as soon as it has caught up with the leader.\n\n"
      "$ coffer operator raft promote node4\n",
-     NULL, 1, 1, COMMAND_FORMAT},
+     api_dr_token_option, 1, 1, COMMAND_FORMAT},
     {"operator raft demote", raft_demote, "Make a node a non-voter", "NODE-ID",
      "The node keeps its copy of the data but does not count towards the majority until it is promoted.\n\n"
      "$ coffer operator raft demote node4\n",
-     NULL, 1, 1, COMMAND_FORMAT},
+     api_dr_token_option, 1, 1, COMMAND_FORMAT},
     {0},
 };

@@ -68,8 +68,12 @@ static void put_version_rows(const json_t *seal, struct table *table)
     put_if_set(table, "Storage Type", json_str(seal, "storage_type", ""));
     put_if_set(table, "Cluster Name", json_str(seal, "cluster_name", ""));
     put_if_set(table, "Cluster ID", json_str(seal, "cluster_id", ""));
+    const char *site = json_str(seal, "replication_dr_mode", "");
+    put_if_set(table, "Site", strcmp(site, "secondary") == 0 ? "secondary: serves no secrets" : site);
     if (json_flag(seal, "quarantine", false))
-        table_row(table, "Quarantine", "since a restore: see operator raft quarantine");
+        table_row(table, "Quarantine",
+                  *site != '\0' ? "since a restore or a forced promotion: see operator raft quarantine"
+                                : "since a restore: see operator raft quarantine");
     if (json_flag(seal, "disk_slow", false))
         table_row(table, "Disk", "slow: see the log of this node");
     if (json_flag(seal, "plugins_missing", false))

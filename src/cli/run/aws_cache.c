@@ -35,7 +35,7 @@ static const char *entry_path(struct cli *cli, const struct aws_cache *cache)
 
 static int refuse_cache(struct cli *cli)
 {
-    if (cli->status != 400 && cli->status != 403)
+    if ((cli->status != 400 && cli->status != 403) || api_reached_secondary(cli))
         return cli_fail(cli, "Error using the cache of AWS credentials");
     return cli_refuse("Error using the cache of AWS credentials: %s\n\n"
                       "Hint: run \"coffer login\" if you have no valid token. A batch token, or one without the policy "

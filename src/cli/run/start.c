@@ -170,7 +170,7 @@ static bool is_server_away(struct cli *cli)
     for (size_t i = 0; cli->status == 0 && i < sizeof signs / sizeof *signs; i++)
         if (strcasestr(buf_str(&cli->failure), signs[i]) != NULL)
             return true;
-    return cli->status == 429 || (cli->status >= 502 && cli->status <= 504);
+    return cli->status == 429 || (cli->status >= 502 && cli->status <= 504) || api_reached_secondary(cli);
 }
 
 static int retry_while_away(struct run *run, int (*step)(struct run *run), int64_t deadline_ms)

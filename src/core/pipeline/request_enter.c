@@ -17,6 +17,7 @@
 #include "core/pipeline/request_private.h"
 #include "core/engine/router.h"
 #include "core/pipeline/wrapping.h"
+#include "core/records/site/operation_token.h"
 #include "core/records/token/token.h"
 #include "core/engine/denial.h"
 #include "core/pipeline/verdict.h"
@@ -213,6 +214,8 @@ enum step_result step_read(struct request *req)
 static int take_token(struct request *req)
 {
     int rc = token_lookup(req, req->client_token, &req->token);
+    if (rc == ERR_DENIED && (req->pipeline->is_at_secondary || has_flag(req, ROUTE_LOCAL)))
+        rc = operation_token_lookup(req, req->client_token, &req->token);
     if (rc == ERR_DENIED)
         return request_deny(req, "token_invalid");
     if (rc == OK && req->token->num_uses != 0 && req->epoch == 0)

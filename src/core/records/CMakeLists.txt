@@ -23,7 +23,7 @@ coffer_layer(coffer_core_records SOURCES
     quota/quota.c quota/quota_leases.c quota/quota_storage.c quota/quota_table.c
     request/request_client.c request/request_room.c request/request_run.c request/request_state.c
     request/event_outcome.c rotation/root_rotation.c rotation/rotation.c rotation/static_index.c
-    site/site_record.c
+    site/operation_token.c site/site_record.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
     token/token_name.c
     LINK coffer_core_engine coffer_archive coffer_config coffer_target coffer_plugin)

@@ -135,6 +135,10 @@ func main() {
 	defer cancel()
 	root, err := vault.NewClient(vault.DefaultConfig())
 	check("making a client", err)
+	if len(os.Args) > 1 && os.Args[1] == "secondary" {
+		fmt.Println(operateSecondary(root, os.Args[2:]))
+		return
+	}
 	roleID, wrapped := prepare(ctx, root)
 	app, err := root.Clone()
 	check("cloning a client", err)

@@ -128,6 +128,19 @@ static int create(struct request *req, void *arg)
     return token_create_root(req, NULL, auth);
 }
 
+static int issue_root(struct request *req, const char **ret_token)
+{
+    struct err err = {0};
+    json_t *auth = NULL;
+    int rc = request_run_within(req->core, req->epoch, req->namespace->id, create, &auth, &err);
+    if (rc == OK)
+        *ret_token = arena_strdup(&req->arena, json_str(auth, "client_token", ""));
+    json_decref(auth);
+    return rc == OK ? OK : fail_with(req, &err);
+}
+
+const struct token_issuer root_token_issuer = {"a root token", issue_root};
+
 /* Base64 without padding, of the token XORed with the OTP. */
 static json_t *mix(const char *token, const char *otp)
 {
@@ -154,25 +167,21 @@ static int encode(const struct ceremony *ceremony, const char *token, json_t **r
 }
 
 /* Without the mutex: it waits for the log. The PGP key is looked at first: there is to be no token that nobody gets. */
-static int generate(struct request *req, const struct ceremony *ceremony, const json_t *seal)
+static int generate(struct request *req, const struct token_issuer *issuer, const struct ceremony *ceremony,
+                    const json_t *seal)
 {
-    struct err err = {0};
-    json_t *auth = NULL, *encoded = NULL;
-    int rc = recipients_check(ceremony->pgp_keys, &err);
+    int threshold = (int)json_int(seal, "threshold", 0);
+    const char *token = "";
+    json_t *encoded = NULL;
+    int rc = recipients_check(ceremony->pgp_keys, &req->err);
     if (rc == OK)
-        rc = request_run_within(req->core, req->epoch, req->namespace->id, create, &auth, &err);
-    if (rc == OK)
-        rc = encode(ceremony, json_str(auth, "client_token", ""), &encoded, &err);
-    if (rc == OK) {
-        reply_data(req,
-                   describe(req, ceremony, (int)json_int(seal, "threshold", 0), seal, "", json_string_value(encoded)));
-        log_info("core", "a root token was generated with %lld key shares", (long long)json_int(seal, "threshold", 0));
-    } else {
-        fail_with(req, &err);
-    }
+        rc = issuer->issue(req, &token);
+    if (rc != OK || (rc = encode(ceremony, token, &encoded, &req->err)) != OK)
+        return rc;
+    reply_data(req, describe(req, ceremony, threshold, seal, "", json_string_value(encoded)));
+    log_info("core", "%s was generated with %d key shares", issuer->what, threshold);
     json_decref(encoded);
-    json_decref(auth);
-    return rc;
+    return OK;
 }
 
 /* Under the mutex. ret_taken: enough were given; NULL when shares are missing. */
@@ -190,7 +199,7 @@ static int take_share(struct request *req, const json_t *seal, struct ceremony *
     return rc;
 }
 
-int root_token_update(struct request *req)
+int root_token_update(struct request *req, const struct token_issuer *issuer)
 {
     json_t *seal;
     struct ceremony *taken = NULL;
@@ -203,7 +212,7 @@ int root_token_update(struct request *req)
     rc = take_share(req, seal, &taken);
     pthread_mutex_unlock(&req->core->node->ceremony_mutex);
     if (taken != NULL)
-        rc = generate(req, taken, seal);
+        rc = generate(req, issuer, taken, seal);
     ceremony_free(taken);
     json_decref(seal);
     return rc;

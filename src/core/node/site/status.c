@@ -62,6 +62,7 @@ static json_t *describe_secondary(struct core *core, const char *link_id, const 
                              (json_int_t)(peer.is_copying ? 0 : peer.position.index), "promotion_problems", problems));
     if (peer.heartbeat.seen_ms != 0)
         add_progress(secondary, &peer);
+    json_object_set_new(secondary, "api_addresses", site_read_addresses(link));
     return secondary;
 }
 
@@ -98,8 +99,9 @@ static json_t *describe_primaries(const json_t *link, const struct upstream *ups
         return json_array();
     heartbeat.lag_ms = lag_ms;
     const char *address = upstream->address[0] != '\0' ? upstream->address : first_address(link);
-    return json_pack("[o]",
-                     describe_peer(json_str(link, "site", ""), address, upstream_is_connected(upstream), &heartbeat));
+    json_t *primary = describe_peer(json_str(link, "site", ""), address, upstream_is_connected(upstream), &heartbeat);
+    json_object_set_new(primary, "api_addresses", site_read_addresses(link));
+    return json_pack("[o]", primary);
 }
 
 static json_t *status_of_secondary(struct core *core, const struct site_records *records)

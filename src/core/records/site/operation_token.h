@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * operation_token.h — the token that key holders generate at a secondary site, where no ordinary token can be stored.
+ *
+ * A site has at most one, as a MAC in its record. The MAC covers the time of the site's last promotion, so the next
+ * promotion invalidates the token for good.
+ */
+#ifndef COFFER_CORE_RECORDS_SITE_OPERATION_TOKEN_H
+#define COFFER_CORE_RECORDS_SITE_OPERATION_TOKEN_H
+
+#include "core/records/token/token.h"
+
+#define OPERATION_TOKEN_MEMBER "operation_token" /* of the site's record */
+
+/* The request owns both results. The token is valid once the caller has stored ret_member. */
+int operation_token_create(struct request *req, const char **ret_text, json_t **ret_member) MUST_CHECK;
+/* ERR_DENIED if it is not this secondary's. The result has the root policy: the caller restricts its routes. */
+int operation_token_lookup(struct request *req, const char *text, struct token **ret_token) MUST_CHECK;
+
+#endif
