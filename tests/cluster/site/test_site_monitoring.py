@@ -77,11 +77,9 @@ def test_the_web_ui_shows_the_problems_at_both_sites_and_follows_a_switch(nodes,
     browser.open(f"{west.leader().address}/ui/")
     for text in ("This is a secondary site", "following", "namespace blocks differ"):
         browser.sees(text)
-    browser.driver.save_screenshot("/tmp/ready-a.png")
     log_in(east.leader(), browser, east.cluster.root_token, "#/cluster")
     for text in ("Site west: Namespaces", "following", "1 problem"):
         browser.sees(text)
-    browser.driver.save_screenshot("/tmp/ready-b.png")
     east.switch_to(west)
     browser.sees("This is a secondary site")
     browser.open(f"{east.leader().address}/ui/?again#/secrets/")
@@ -105,7 +103,6 @@ def test_a_copy_shows_its_progress_and_starts_again_if_the_log_outgrows_its_limi
         browser.open(f"{west.leader().address}/ui/")
         browser.sees("Copied")
         browser.sees("The first copy is not complete")
-        browser.driver.save_screenshot("/tmp/ready-c.png")
         east.cluster.outrun_log()
     finally:
         hold.unlink()
