@@ -346,6 +346,7 @@ static void check_keyring(struct core *core)
     core->node->state_replaced = false;
     core->node->is_activating = true;
     pthread_mutex_unlock(&core->node->mutex);
+    (void)failpoint("core.before_keyring_check");
     int rc = txn_follow_keyring(core->store, core->barrier, NULL);
     if (rc == OK ? needs_missing_seal(core) : rc != ERR_SEALED) {
         barrier_seal(core->barrier);
@@ -374,7 +375,7 @@ static void *lifecycle(void *arg)
             deactivate(core);
         else if (wanted != 0 && now != wanted)
             activate(core, wanted);
-        if (core->node->state_replaced && core_leader_epoch(core) == 0)
+        while (core->node->state_replaced && core_leader_epoch(core) == 0) /* it may be set again meanwhile */
             check_keyring(core);
         pthread_cond_broadcast(&core->node->changed);
         if (core->node->is_stopping && core_leader_epoch(core) == 0)

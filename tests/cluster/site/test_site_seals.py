@@ -115,3 +115,12 @@ def test_with_key_shares_rotations_and_a_rekey_are_followed_and_too_many_missed_
     node.api("PUT", "sys/unseal", key=former[0]).refused(400)
     node.unseal()
     assert_promotable(west)
+
+
+def test_a_sealed_secondary_follows_although_it_noticed_the_new_keys_twice(nodes) -> None:
+    """Its periodic check also finds them, while the check at the end of the copy is still running."""
+    east = Site(nodes.cluster(1).ready(), "east")
+    west = Site(nodes.cluster(1, env={"COFFER_FAILPOINTS": "core.before_keyring_check=sleep:1200"}).ready(), "west")
+    east.dr("primary/enable").ok()
+    west.use_token(east.token_for(west)).ok(200)
+    west.wait_level(east)
