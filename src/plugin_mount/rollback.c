@@ -16,6 +16,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/mount/mount.h"
 #include "core/records/request/request_run.h"
 #include "plugin/host.h"
@@ -61,7 +62,7 @@ static int roll_back(struct request *req, void *arg)
 {
     const struct job *job = arg;
     struct plugin_instance *instance;
-    if (req->mount->is_tainted)
+    if (req->mount->is_tainted || quarantine_is_of_promotion(req)) /* some plugins rotate as soon as they start */
         return OK;
     int rc = backend_acquire(req, &instance);
     if (rc == OK) {

@@ -49,6 +49,7 @@ struct core {
     atomic_int n_taken_on;                 /* requests that began in the epoch and are not answered yet */
     atomic_bool is_initialized;
     atomic_llong active_since_ns;                 /* wall clock */
+    atomic_llong promoted_s;                      /* see grace_promoted_s() */
     atomic_bool is_joining;                       /* joining != NULL */
     atomic_int n_requests;                        /* in the pipeline */
     atomic_uint n_commits_begun, n_commits_ended; /* by requests, for the watchdog */

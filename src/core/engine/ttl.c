@@ -22,18 +22,29 @@ static void warn_capped(struct request *req, bool is_period, int64_t asked, int6
                    a, b);
 }
 
+static int64_t max_ttl_s(const struct request *req, const struct ttl_wish *wish)
+{
+    return ttl_lesser(ttl_lesser(mount_max_ttl_s(req, wish->mount), wish->backend_max_s), wish->explicit_max_s);
+}
+
+int64_t ttl_latest_end_s(const struct request *req, const struct ttl_wish *wish)
+{
+    if (wish->period_s > 0)
+        return wish->explicit_max_s > 0 ? wish->start_s + wish->explicit_max_s : INT64_MAX;
+    return wish->start_s + max_ttl_s(req, wish);
+}
+
 int ttl_grant(struct request *req, const struct ttl_wish *wish, int64_t *ret_ttl_s)
 {
-    int64_t max = ttl_lesser(ttl_lesser(mount_max_ttl_s(req, wish->mount), wish->backend_max_s), wish->explicit_max_s);
+    int64_t max = max_ttl_s(req, wish);
     int64_t ttl = wish->increment_s > 0     ? wish->increment_s
                   : wish->backend_ttl_s > 0 ? wish->backend_ttl_s
                                             : mount_default_ttl_s(req, wish->mount);
-    int64_t end = wish->start_s + max;
+    int64_t end = ttl_latest_end_s(req, wish);
     if (wish->period_s > 0) {
         ttl = ttl_lesser(wish->period_s, max);
         if (ttl < wish->period_s)
             warn_capped(req, true, wish->period_s, max);
-        end = wish->explicit_max_s > 0 ? wish->start_s + wish->explicit_max_s : INT64_MAX;
     }
     if (wish->now_s >= end)
         return fail(req, ERR_INVALID, "past the max TTL, cannot renew");

@@ -23,6 +23,9 @@ struct ttl_wish {
 /* The lesser of two limits, of which 0 is none; 0 when neither is one. */
 int64_t ttl_lesser(int64_t a, int64_t b);
 
+/* The time that no renewal may go beyond; INT64_MAX if there is none. */
+int64_t ttl_latest_end_s(const struct request *req, const struct ttl_wish *wish);
+
 /*
  * The seconds from now that are granted. What was asked for and is not, is said as a warning.
  * ERR_INVALID "past the max TTL, cannot renew".

@@ -6,7 +6,7 @@ coffer_layer(coffer_core_node SOURCES
     cluster/join_trust.c cluster/leadership.c
     events/deliver.c events/dispatch.c events/event_id.c events/event_json.c events/events.c events/grant.c events/horizon.c events/index.c
     events/event_protobuf.c events/filter.c events/filter_parse.c events/outbox.c events/rights.c events/subscription.c events/tenant.c events/offer.c
-    expiry/expiry.c expiry/expiry_adopt.c expiry/expiry_queue.c expiry/expiry_retry.c expiry/expiry_tokens.c expiry/expiry_warn.c
+    expiry/expiry.c expiry/expiry_adopt.c expiry/expiry_queue.c expiry/expiry_release.c expiry/expiry_retry.c expiry/expiry_tokens.c expiry/expiry_warn.c
     namespace/namespace_admin.c namespace/namespace_end.c namespace/namespace_jobs.c namespace/realm_keeper.c namespace/realm_make.c
     namespace/realm_open.c namespace/realm_order.c namespace/realm_restore.c namespace/realm_wipe.c
     seal/ceremony.c seal/hsm.c seal/recipients.c seal/rekey.c seal/rekey_verify.c seal/root_token.c seal/rotate.c seal/rotate_root.c seal/rotator.c

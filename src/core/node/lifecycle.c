@@ -26,6 +26,7 @@
 #include "core/node/site/site.h"
 #include "core/node/watchdog.h"
 #include "core/records/audit/audit.h"
+#include "core/records/lease/grace.h"
 #include "core/records/mount/mount_cache.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/plugin/monitor.h"
@@ -177,6 +178,8 @@ static int prepare_active(struct core *core, uint64_t epoch, struct err *err)
         rc = follow_audit_watched(core, epoch, err);
     if (rc == ERR_INVALID)
         core_note_audit(core, false); /* where one cannot be opened on this node, another may do better */
+    if (rc == OK)
+        rc = request_run_internal(core, epoch, grace_load, NULL, err);
     if (rc == OK)
         rc = request_run_internal(core, epoch, load_quotas, core, err);
     if (rc == OK)

@@ -7,7 +7,7 @@ coffer_layer(coffer_core_records SOURCES
     identity/holder.c identity/member.c identity/origin.c identity/registry.c
     lease/expiry_order.c lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_list.c lease/lease_revoke.c
     lease/lease_revoke_request.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_warnings.c lease/lease_wish.c lease/orphans.c lease/orphans_claims.c
-    lease/lease_event.c lease/lease_names.c lease/quarantine_record.c
+    lease/grace.c lease/lease_event.c lease/lease_grace.c lease/lease_names.c lease/quarantine_record.c
     list/list_filter.c list/reply_list.c
     mfa/mfa.c mfa/mfa_check.c mfa/mfa_login.c
     mount/mount.c mount/mount_admin.c mount/mount_cache.c mount/mount_carry.c mount/mount_disable.c mount/mount_keys.c mount/mount_migrations.c
@@ -25,5 +25,5 @@ coffer_layer(coffer_core_records SOURCES
     request/event_outcome.c rotation/root_rotation.c rotation/rotation.c rotation/static_index.c
     site/operation_token.c site/site_record.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
-    token/token_name.c
+    token/token_grace.c token/token_name.c
     LINK coffer_core_engine coffer_archive coffer_config coffer_target coffer_plugin)

@@ -335,7 +335,10 @@ int database_static_revoke(struct request *req, const json_t *data)
         return OK;
     if (rc != OK || json_int(change.role, "number", 0) != json_int(data, "number", 0))
         return rc;
-    if (schedule_timer_s(req, change.role) == 0 || is_unfinished(change.role))
+    bool is_due = schedule_timer_s(req, change.role) == 0;
+    if (is_due && !is_unfinished(change.role) && rotation_is_held(req))
+        return OK;
+    if (is_due || is_unfinished(change.role))
         rc = report(req, change.name, with_locks(req, &change, rotate_if_due));
     int64_t left_s = schedule_timer_s(req, change.role);
     if (rc == OK) /* an interrupted statement may still take effect */

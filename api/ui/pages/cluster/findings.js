@@ -18,7 +18,7 @@ const aboutNodes = ({servers, failure_tolerance: spare}) => [
 ];
 
 /** After a restore the server does not know which credentials live on elsewhere: it holds those that seem to have ended. */
-function aboutRestore({since, leases = [], tokens = 0}) {
+function aboutRestore({since, leases = [], tokens = 0, forced_promotion: isPromoted}) {
   const choose = (text, what, body, asks) => button(text, async () => {
     await write(`sys/storage/raft/quarantine/${what}`, body).catch(error => {
       if (error.message !== "nothing is in quarantine") throw error;
@@ -27,6 +27,10 @@ function aboutRestore({since, leases = [], tokens = 0}) {
     again();
   }, {asks, needs: `update sys/storage/raft/quarantine/${what}`});
   const count = leases.length + tokens;
+  if (isPromoted) {
+    return [["This site was promoted by force ", when(since)], `Automatic rotation is on hold. Expired credentials and logins in quarantine: ${count}.`,
+      choose("End the quarantine", "revoke", {}, ["Has the former primary stopped?", {about: "Rotation resumes, and expired credentials are revoked.", verb: "End the quarantine"}])];
+  }
   return [["A snapshot was restored ", when(since)], count === 0 ? "Credentials that expire before you decide are kept: they may have been renewed after the snapshot was made."
     : `${count} ${count === 1 ? "credential or login" : "credentials and logins"} would have expired by now, but may have been renewed after the snapshot was made.`,
   choose("Keep them for a day", "extend", {ttl: "24h"}), choose("Let them expire", "revoke", {},

@@ -15,6 +15,7 @@
 #define STALLED_MS    10000
 
 #define RESTORED "a snapshot was restored"
+#define DEMOTED  "this site was demoted"
 
 /* ---- Ending ---- */
 
@@ -128,6 +129,14 @@ static bool run_replay(struct events *events, struct cursor *cursor)
 
 /* ---- Subscriptions ---- */
 
+/* False: it was granted before a demotion, and has ended. */
+static bool check_site(struct subscription *sub)
+{
+    if (sub->grant.cluster_tag != sub->events->cluster_tag)
+        subscription_end(sub, END_EVENTS_LOST, DEMOTED);
+    return sub->state != SUB_ENDED;
+}
+
 /* Its token may be newer than a standby's state, which must catch up first. True: there is more. */
 static bool start_arrived(struct events *events, struct tenant *tenant, uint64_t horizon)
 {
@@ -137,7 +146,7 @@ static bool start_arrived(struct events *events, struct tenant *tenant, uint64_t
             continue;
         if (!tenant_has_time(tenant))
             return true;
-        if (!rights_check(sub))
+        if (!check_site(sub) || !rights_check(sub))
             continue;
         if (events->n_started == 0)
             events->live.told = sub->grant.position;
@@ -182,6 +191,19 @@ static void notice_restore(struct events *events)
     events->restored_index = restored;
 }
 
+/* Those that have not started may be ahead of this node's state; start_arrived() checks them. */
+static void notice_demotion(struct events *events, uint32_t cluster_tag)
+{
+    if (cluster_tag == events->cluster_tag)
+        return;
+    events->cluster_tag = cluster_tag;
+    EACH_SUBSCRIPTION(sub, &events->open, open_entry)
+    {
+        if (sub->state != SUB_ARRIVED)
+            check_site(sub);
+    }
+}
+
 /* ---- A round ---- */
 
 static bool is_unused(const struct cursor *cursor)
@@ -210,12 +232,13 @@ static bool run_tenant(struct events *events, struct tenant *tenant, uint64_t ho
     return has_more;
 }
 
-static bool dispatch(struct events *events, uint64_t horizon, bool is_review)
+static bool dispatch(struct events *events, uint64_t horizon, uint32_t cluster_tag, bool is_review)
 {
     bool has_more = false;
     events->round++;
     tenants_refill(events);
     notice_restore(events);
+    notice_demotion(events, cluster_tag);
     run_live(events, horizon);
     tick(events, is_review);
     for (struct tenant *tenant = LIST_FIRST(&events->tenants); tenant != NULL; tenant = LIST_NEXT(tenant, entry))
@@ -228,16 +251,18 @@ bool dispatch_round(struct events *events, bool is_review)
     uint64_t horizon = horizon_update(events->horizon, !LIST_EMPTY(&events->open));
     struct request req = {.is_internal = true, .is_long = true, .path = ""};
     bool has_more = false;
+    uint32_t cluster_tag = 0;
     if (LIST_EMPTY(&events->open))
         return false;
     request_init(&req, events->core);
     events->req = &req;
-    if (event_id_cluster_tag(events->core->barrier, &events->cluster_tag) != OK)
+    int rc = event_id_cluster_tag(events->core, &cluster_tag);
+    if (rc == ERR_SEALED)
         end_sealed(events);
-    else if (request_begin_txn(&req) != OK)
+    else if (rc != OK || request_begin_txn(&req) != OK)
         end_all(events, "this node cannot read its state");
     else
-        has_more = dispatch(events, horizon, is_review);
+        has_more = dispatch(events, horizon, cluster_tag, is_review);
     events->req = NULL;
     request_close(&req);
     return has_more;

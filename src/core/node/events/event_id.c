@@ -6,12 +6,33 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "core/context/core.h"
+#include "core/records/site/site_record.h"
 #include "storage/barrier/barrier.h"
 
-int event_id_cluster_tag(struct barrier *barrier, uint32_t *ret_tag)
+/* The sites share the keyring, but not the log. A cluster keeps its tag until its first demotion or promotion. */
+static void name_log(const json_t *site, char *ret_name, size_t size)
+{
+    int64_t promoted_ms = site_number(site, "promoted_ms");
+    if (site_mode_of(site) == SITE_SECONDARY)
+        snprintf(ret_name, size, "secondary");
+    else if (promoted_ms != 0)
+        snprintf(ret_name, size, "%s %" PRId64, site_word(site, "id", SITE_ID_SIZE), promoted_ms);
+    else
+        snprintf(ret_name, size, "id");
+}
+
+int event_id_cluster_tag(struct core *core, uint32_t *ret_tag)
 {
     unsigned char mac[32];
-    int rc = barrier_mac(barrier, "events", "id", 2, mac);
+    char name[SITE_ID_SIZE + 32];
+    json_t *site;
+    int rc = site_record_get(core, &site, NULL);
+    if (rc != OK)
+        return rc;
+    name_log(site, name, sizeof name);
+    json_decref(site);
+    rc = barrier_mac(core_barrier(core), "events", name, strlen(name), mac);
     struct reader reader = reader_of(mac, sizeof mac);
     if (rc == OK)
         *ret_tag = reader_u32(&reader);

@@ -13,7 +13,7 @@
 
 #include "base/err.h"
 
-struct barrier;
+struct core;
 
 #define EVENT_ID_SIZE 37
 #define PLACE_END     0xffffff /* behind all events of an entry; an entry has room for fewer */
@@ -36,8 +36,8 @@ static inline uint64_t position_next_index(struct log_position position)
     return position.index + (position.place == PLACE_END);
 }
 
-/* ERR_SEALED. */
-int event_id_cluster_tag(struct barrier *barrier, uint32_t *ret_tag) MUST_CHECK;
+/* It changes when the site is demoted or promoted. ERR_SEALED, and errors of the store. */
+int event_id_cluster_tag(struct core *core, uint32_t *ret_tag) MUST_CHECK;
 void event_id_write(struct log_position position, uint32_t cluster_tag, char ret_id[EVENT_ID_SIZE]);
 /* False for a text that is no id. */
 bool event_id_read(const char *id, struct log_position *ret_position, uint32_t *ret_cluster_tag);

@@ -76,6 +76,7 @@ struct grant {
     const char *remote_addr;
     struct event_filter *filter;  /* or NULL */
     struct log_position position; /* of the leader */
+    uint32_t cluster_tag;
 };
 
 struct subscription {

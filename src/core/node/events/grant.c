@@ -146,7 +146,7 @@ int events_grant(struct request *req, const struct events_query *query)
         return fail(req, ERR_UNAVAILABLE,
                     "events need the upgrade to be finished: a node of the cluster runs an older version");
     if (rc == OK)
-        rc = event_id_cluster_tag(req->core->barrier, &tag);
+        rc = event_id_cluster_tag(req->core, &tag);
     return rc == OK ? reply(req, query, tag) : rc;
 }
 
@@ -174,7 +174,7 @@ static int read_subscription(struct subscription *sub, json_t *json, const char 
     sub->grant = read_grant(json);
     sub->client = turns_client(json_str(json, "client", ""));
     sub->is_json = json_flag(json, "json", false);
-    if (!event_id_read(json_str(json, "position", ""), &sub->grant.position, &tag) ||
+    if (!event_id_read(json_str(json, "position", ""), &sub->grant.position, &sub->grant.cluster_tag) ||
         !event_id_read(after, &sub->after, &tag))
         return err_set(err, ERR_INVALID, "the active node's answer is malformed");
     memcpy(sub->start_id, after, sizeof sub->start_id);

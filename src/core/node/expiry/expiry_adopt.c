@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/records/request/request_run.h"
@@ -45,7 +46,9 @@ static int adopt_one(struct request *req, const char *path, uint64_t epoch)
     int64_t until_s = 0;
     if (rc == OK)
         rc = quarantine_until(req, &until_s);
-    if (rc == OK && lease->state == LEASE_PENDING && lease->epoch < epoch && lease->issued_s > until_s)
+    /* Before a restore or a forced promotion, it may have been activated after all. */
+    if (rc == OK && lease->state == LEASE_PENDING && lease->epoch < epoch && lease->issued_s > until_s &&
+        lease->issued_s > grace_promoted_s(req))
         rc = lease_expire_now(req, lease);
     return rc;
 }
@@ -102,7 +105,7 @@ bool expiry_adopt(struct expiry *expiry, const char *realm, const char *common)
         return false;
     if (adopted != NULL && json_integer_value(adopted) == opened)
         return true;
-    if (!adopt(expiry, common))
+    if (!adopt(expiry, common) || !expiry_release(expiry, common))
         return false;
     json_object_set_new(expiry->adopted, realm, json_integer(opened));
     return true;

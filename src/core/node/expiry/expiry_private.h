@@ -54,6 +54,11 @@ void expiry_offer_tokens(struct expiry *expiry, struct due_list *list);
 /* Once a minute, starts a job that tells of the leases that end soon. Under the mutex. */
 void expiry_warn_if_due(struct expiry *expiry);
 
+/* ---- expiry_release.c ---- */
+
+/* Once for each epoch and open realm; common as in struct due_list. Returns whether it is done. Waits. */
+bool expiry_release(struct expiry *expiry, const char *common);
+
 /* ---- expiry_adopt.c ---- */
 
 /*

@@ -10,6 +10,7 @@
 #include "base/pool.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
@@ -27,11 +28,16 @@ struct token_run {
 static int expire_token(struct request *req, const struct due *due, bool *ret_more)
 {
     json_t *entry;
+    struct token *token;
     bool more = false;
     int rc = txn_get(req->txn, due->entry, &entry);
     if (rc != OK) /* a renewal was quicker, and has filed it for later */
         return rc == ERR_NOTFOUND ? OK : rc;
     json_decref(entry);
+    if ((rc = token_find_in_grace(req, due->target, due->when_s, &token)) != OK)
+        return rc;
+    if (token != NULL)
+        return token_settle_grace(req, token);
     rc = token_expire(req, due->target, &more);
     *ret_more |= more;
     return rc == OK && !more ? txn_delete(req->txn, due->entry) : rc;

@@ -86,6 +86,21 @@ int realm_status(struct request *req, const char *realm, json_t **ret_status)
     return OK;
 }
 
+int realm_list_sealed(struct request *req, json_t *paths)
+{
+    json_t *realms = NULL;
+    int rc = realm_list(req, &realms);
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++) {
+        const struct namespace *namespace;
+        rc = namespace_find(req, namespace_id_of_realm(req, json_string_value(json_array_get(realms, i))), &namespace);
+        if (rc == OK && namespace->is_sealed)
+            json_array_append_new(paths, json_string(namespace->path));
+        if (rc == ERR_SEALED || rc == ERR_NOTFOUND)
+            rc = OK;
+    }
+    return rc;
+}
+
 /* ---- Unsealing ---- */
 
 struct change {

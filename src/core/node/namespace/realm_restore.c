@@ -14,6 +14,7 @@
 #include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn.h"
@@ -47,18 +48,6 @@ void realm_note_unsealed(struct core *core, json_t *quarantine)
     txn_free(txn);
 }
 
-/* A new reference; NULL if there is none. */
-static int read_quarantine(struct txn *txn, json_t **ret_record)
-{
-    struct buf text = BUF_INIT;
-    *ret_record = NULL;
-    int rc = txn_get_clear(txn, TXN_CLEAR_QUARANTINE, &text);
-    if (rc == OK)
-        rc = json_parse((char *)text.data, text.len, ret_record, NULL);
-    buf_close(&text);
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
 static bool seals(const json_t *quarantine, const char *realm)
 {
     const json_t *unsealed = json_object_get(quarantine, UNSEALED);
@@ -68,7 +57,7 @@ static bool seals(const json_t *quarantine, const char *realm)
 bool realm_is_sealed_by_restore(struct txn *txn, const char *realm)
 {
     json_t *quarantine;
-    bool is_sealed = read_quarantine(txn, &quarantine) != OK || seals(quarantine, realm);
+    bool is_sealed = quarantine_read(txn, &quarantine) != OK || seals(quarantine, realm);
     json_decref(quarantine);
     return is_sealed;
 }
@@ -91,7 +80,7 @@ int realm_settle_restore(struct request *req, void *arg)
 {
     json_t *quarantine;
     (void)arg;
-    int rc = read_quarantine(req->txn, &quarantine);
+    int rc = quarantine_read(req->txn, &quarantine);
     request_own(req, quarantine);
     if (rc != OK || json_object_get(quarantine, UNSEALED) == NULL)
         return rc;

@@ -6,9 +6,11 @@
 #include "base/format.h"
 #include "base/log.h"
 #include "core/node/cluster/autopilot.h"
+#include "core/node/namespace/realm_seal.h"
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "core/node/snapshot/quarantine.h"
+#include "core/records/request/request_run.h"
 
 int site_require_mode(const json_t *site, enum site_mode mode, struct err *err)
 {
@@ -198,12 +200,35 @@ static int promote(struct site_change *change, void *arg)
 {
     struct promotion *promotion = arg;
     int rc = check_promotion(change, promotion);
-    if (rc != OK)
-        return rc;
+    if (rc == OK && promotion->is_forced)
+        rc = quarantine_put_promotion(change->core, change->records.position.current_ms, &change->entry, change->err);
+    if (rc == OK)
+        become_primary(change);
+    return rc;
+}
+
+/* The promotion has happened, so a failure here is only a warning. */
+static json_t *list_sealed_namespaces(struct request *req)
+{
+    json_t *paths = json_array();
+    request_own(req, paths);
+    if (request_begin_txn(req) != OK || realm_list_sealed(req, paths) != OK)
+        reply_warn(req, "the list of sealed namespaces is incomplete");
+    if (json_array_size(paths) > 0)
+        reply_warn(
+            req, "the namespaces in sealed_namespaces serve nothing until their key holders unseal them at this site");
+    return json_list_sorted(paths);
+}
+
+static void reply_promoted(struct request *req, const struct promotion *promotion)
+{
     if (promotion->is_forced)
-        quarantine_put_promotion(change->core, &change->entry);
-    become_primary(change);
-    return OK;
+        reply_warn(req,
+                   "a quarantine holds expired leases, automatic rotation and plugins' periodic work. Once the former "
+                   "primary has stopped, end it with \"coffer operator raft quarantine revoke\" (or \"extend\"), "
+                   "and find credentials whose leases were lost with \"coffer lease orphans\"");
+    reply_data(req, json_pack("{s:b, s:I, s:o}", "forced", promotion->is_forced, "data_age_ms",
+                              (json_int_t)promotion->data_age_ms, "sealed_namespaces", list_sealed_namespaces(req)));
 }
 
 int site_promote(struct request *req)
@@ -214,7 +239,6 @@ int site_promote(struct request *req)
     if (rc != OK)
         return rc;
     log_warn("site", "this site was promoted%s", promotion.is_forced ? " by force" : "");
-    reply_data(
-        req, json_pack("{s:b, s:I}", "forced", promotion.is_forced, "data_age_ms", (json_int_t)promotion.data_age_ms));
+    reply_promoted(req, &promotion);
     return OK;
 }

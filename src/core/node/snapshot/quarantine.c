@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
@@ -18,11 +19,20 @@
 #include "storage/snapshot/restore.h"
 #include "storage/txn/batch.h"
 
-static void put_record(struct core *core, bool is_restore, struct buf *text)
+enum cause { RECOVERY, RESTORE, PROMOTION };
+
+/* A quarantine that has not ended yet keeps its other effects. */
+static void put_record(struct core *core, enum cause cause, struct buf *text)
 {
-    json_t *record = json_pack("{s:I}", "until", (json_int_t)(core_time_ms(core) / 1000));
-    if (is_restore)
+    struct txn *txn = NULL;
+    json_t *record = json_pack("{s:I}", "until", (json_int_t)(core_time_ms(core) / 1000)), *former;
+    if (txn_begin(core->store, core->barrier, &txn, NULL) == OK && quarantine_read(txn, &former) == OK)
+        json_object_update_missing_new(record, former);
+    txn_free(txn);
+    if (cause == RESTORE)
         realm_note_unsealed(core, record);
+    if (cause == PROMOTION)
+        json_object_set_new(record, "promotion", json_true());
     json_put(text, record);
     json_decref(record);
 }
@@ -30,7 +40,7 @@ static void put_record(struct core *core, bool is_restore, struct buf *text)
 int quarantine_begin(struct request *req)
 {
     struct buf text = BUF_INIT;
-    put_record(req->core, false, &text);
+    put_record(req->core, RECOVERY, &text);
     int rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text.data, text.len);
     buf_close(&text);
     return rc;
@@ -40,23 +50,36 @@ void quarantine_put_begin(struct core *core, struct buf *entry)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    put_record(core, true, &text);
+    put_record(core, RESTORE, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     restore_put_record(entry, key, text.data, text.len);
     buf_close(&text);
 }
 
-void quarantine_put_promotion(struct core *core, struct buf *entry)
+int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err)
 {
     unsigned char key[STORE_KEY_SIZE];
     struct buf text = BUF_INIT;
-    put_record(core, false, &text);
+    put_record(core, PROMOTION, &text);
     txn_clear_key(TXN_CLEAR_QUARANTINE, key);
     entry_add_op(entry, &(struct entry_op){.key = key, .value = text.data, .len = text.len});
     buf_close(&text);
+    return grace_put_promotion(core, current_ms, entry, err);
 }
 
 /* ---- What is in it ---- */
+
+/* Whether a forced promotion has renewed it. The worker is about to release those (expiry_release.c). */
+static bool is_in_grace(struct request *req, const struct due *due)
+{
+    struct lease *lease;
+    struct token *token;
+    if (grace_promoted_s(req) == 0)
+        return false;
+    if (due->kind == 't')
+        return token_find_in_grace(req, due->target, due->when_s, &token) == OK && token != NULL;
+    return due->kind == 'l' && lease_get(req, due->target, &lease) == OK && lease_is_in_grace(req, lease);
+}
 
 /* The ids of a token's leases, at most `limit`; a new reference. */
 static int leases_of_token(struct request *req, const char *hash, size_t limit, json_t **ret_ids)
@@ -111,6 +134,8 @@ static int add_due(struct request *req, const struct due *due, json_t *leases, j
 {
     json_t *ids, *id;
     size_t i;
+    if (is_in_grace(req, due))
+        return OK;
     if (due->kind == 'l')
         return add_lease(req, due->target, "lease", leases);
     if (due->kind != 't')
@@ -157,6 +182,8 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
     list->is_of_quarantine = true;
     clock_format_rfc3339(until_s * 1000000000, text, sizeof text);
     json_object_set_new(data, "since", json_string(text));
+    if (quarantine_is_of_promotion(req))
+        json_object_set_new(data, "forced_promotion", json_true());
     if (*after != '\0' && !due_list_seek(list, after))
         rc = fail(req, ERR_INVALID, "after must be a value that an earlier response returned as next");
     if (rc == OK)
@@ -205,6 +232,8 @@ static int extend_lease(struct request *req, struct extension *extension, const 
         req->err = (struct err){0};
         return OK;
     }
+    if (rc == OK && lease->comes_round && quarantine_is_of_promotion(req))
+        return OK; /* a rotation that was held is due now */
     if (rc == OK && *lease->token != '\0' && token_lookup_hash(req, lease->token, &token) != OK) {
         req->err = (struct err){0};
         rc = lease_detach(req, lease);
@@ -216,7 +245,9 @@ static int extend_lease(struct request *req, struct extension *extension, const 
         return lease_store(req, lease);
     lease->ttl_s = extension->ttl_s;
     lease->expires_s = now_s + extension->ttl_s;
-    return lease_refile(req, lease, lease->expires_s);
+    /* The worker tells the target of a lease that is due before its end: lease_is_in_grace(). */
+    bool tells_target = lease->renewable && lease_is_in_grace(req, lease);
+    return lease_refile(req, lease, tells_target ? now_s : lease->expires_s);
 }
 
 /* ret_done: all of this entry. */
@@ -225,6 +256,8 @@ static int extend_due(struct request *req, struct extension *extension, const st
     json_t *ids, *id;
     size_t i;
     *ret_done = true;
+    if (is_in_grace(req, due))
+        return OK;
     if (due->kind == 'l')
         return extend_lease(req, extension, due->target);
     if (due->kind != 't')

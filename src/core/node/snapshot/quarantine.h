@@ -27,8 +27,11 @@ struct request;
 
 /* Puts the record on top of an entry that ends a restore: a quarantine as of now. */
 void quarantine_put_begin(struct core *core, struct buf *entry);
-/* The same in the entry of a site's forced promotion. */
-void quarantine_put_promotion(struct core *core, struct buf *entry);
+/*
+ * The same in the entry of a site's forced promotion. It also holds automatic rotation, and renews what was alive at
+ * current_ms (core/records/lease/grace.h).
+ */
+int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err) MUST_CHECK;
 /* The same in a transaction. */
 int quarantine_begin(struct request *req) MUST_CHECK;
 /* Begins one if this node was recovered with peers.json and no leader has done so. Before it becomes active; waits. */

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "core/records/identity/origin.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token_private.h"
@@ -42,7 +43,8 @@ static int load_lease(struct request *req, struct credential *credential)
     credential->record = record;
     credential->id = lease->id;
     credential->mount = lease_mount(req, lease->mount_uuid);
-    return lease_origin(req, lease, &credential->origin);
+    rc = lease_apply_grace(req, lease);
+    return rc == OK ? lease_origin(req, lease, &credential->origin) : rc;
 }
 
 static int describe_lease(struct request *req, const struct credential *credential, struct details *ret)

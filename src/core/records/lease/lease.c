@@ -7,7 +7,9 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/context/core.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota_leases.h"
@@ -142,15 +144,18 @@ const char *lease_queue(struct request *req, const struct lease *lease)
                                  : lease->mount_uuid;
 }
 
-static int file(struct request *req, struct lease *lease, int64_t when_s)
+static int put_entry(struct request *req, const struct lease *lease)
 {
-    int rc = expiry_outside_quarantine(req, when_s, &lease->filed_s);
-    if (rc != OK)
-        return rc;
     json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
     set_flag(entry, "cleanup", lease->needs_cleanup);
     set_flag(entry, "rotation", lease->comes_round);
     return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry);
+}
+
+static int file(struct request *req, struct lease *lease, int64_t when_s)
+{
+    int rc = expiry_outside_quarantine(req, when_s, &lease->filed_s);
+    return rc == OK ? put_entry(req, lease) : rc;
 }
 
 static int put_indexes(struct request *req, const struct lease *lease)
@@ -199,6 +204,17 @@ int lease_refile(struct request *req, struct lease *lease, int64_t when_s)
     return rc == OK ? lease_store(req, lease) : rc;
 }
 
+int lease_quarantine(struct request *req, struct lease *lease)
+{
+    int64_t until_s;
+    int rc = quarantine_until(req, &until_s);
+    if (rc != OK || (rc = expiry_unfile(req, lease->filed_s, 'l', lease->uid)) != OK)
+        return rc;
+    lease->filed_s = until_s != 0 ? until_s : lease_now_s(req);
+    rc = put_entry(req, lease);
+    return rc == OK ? lease_store(req, lease) : rc;
+}
+
 /*
  * A lease of another namespace is reached by a request to that one alone. The worker is at the top, and ends those of
  * all.
@@ -219,7 +235,7 @@ int lease_get(struct request *req, const char *id, struct lease **ret_lease)
     if (rc != OK)
         return rc;
     *ret_lease = lease_of(req, record);
-    return OK;
+    return lease_apply_grace(req, *ret_lease);
 }
 
 /* ---- Its renewal ---- */
@@ -250,24 +266,40 @@ static int ask_engine(struct request *req, struct lease *lease, const struct mou
     return rc;
 }
 
-static int extend_at_target(struct request *req, const struct lease *lease, const struct mount *mount)
+static int extend_at_target(struct request *req, const struct lease *lease, const struct mount *mount, int64_t ttl_s)
 {
     if (mount->engine->extend == NULL)
         return OK;
     const struct mount *own = req->mount;
     req->mount = mount;
-    int rc = mount->engine->extend(req, lease->data, lease_target_now_s(req) + lease->ttl_s + LEASE_GRACE_S);
+    int rc = mount->engine->extend(req, lease->data, lease_target_now_s(req) + ttl_s + LEASE_GRACE_S);
     req->mount = own;
     return rc;
+}
+
+static struct renew_terms terms_of(const struct lease *lease, int64_t increment_s)
+{
+    return (struct renew_terms){.ttl_s = lease->base_ttl_s,
+                                .max_ttl_s = lease->max_ttl_s,
+                                .increment_s = increment_s,
+                                .issued_s = lease->issued_s};
+}
+
+int lease_update_target(struct request *req, struct lease *lease)
+{
+    const struct mount *mount = lease_mount(req, lease->mount_uuid);
+    int64_t left_s = lease->expires_s - lease_now_s(req);
+    struct renew_terms renewal = terms_of(lease, left_s);
+    if (left_s <= 0)
+        return OK;
+    int rc = ask_engine(req, lease, mount, &renewal);
+    return rc == OK ? extend_at_target(req, lease, mount, left_s) : rc;
 }
 
 int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
 {
     const struct mount *mount = lease_mount(req, lease->mount_uuid);
-    struct renew_terms renewal = {.ttl_s = lease->base_ttl_s,
-                                  .max_ttl_s = lease->max_ttl_s,
-                                  .increment_s = increment_s,
-                                  .issued_s = lease->issued_s};
+    struct renew_terms renewal = terms_of(lease, increment_s);
     int64_t now_s = lease_now_s(req);
     if (lease->state != LEASE_ACTIVE || lease->expires_s <= now_s)
         return fail(req, ERR_INVALID, "lease expired");
@@ -284,7 +316,7 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
                             .mount = mount};
     rc = ttl_grant(req, &wish, &lease->ttl_s);
     if (rc == OK)
-        rc = extend_at_target(req, lease, mount);
+        rc = extend_at_target(req, lease, mount, lease->ttl_s);
     if (rc != OK)
         return rc;
     lease->expires_s = now_s + lease->ttl_s;

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/engine/event.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -81,7 +82,8 @@ void lease_tell_ended(struct request *req, const struct lease *lease)
 bool lease_tell_expiring(struct request *req, const struct lease *lease)
 {
     char time[40];
-    if (!is_of_client(lease) || lease->state != LEASE_ACTIVE || lease->ttl_s <= LEASE_WARNING_S)
+    if (!is_of_client(lease) || lease->state != LEASE_ACTIVE || lease->ttl_s <= LEASE_WARNING_S ||
+        lease_is_in_grace(req, lease))
         return false;
     clock_format_rfc3339(clock_ns_of_s(lease->expires_s), time, sizeof time);
     tell(req, lease, (struct event_draft){.type = "lease/expiring"}, (struct event_field){"expire_time", time});

@@ -47,6 +47,10 @@ int lease_activate_in(struct request *own, void *granted_lease) MUST_CHECK;
 int lease_store(struct request *req, struct lease *lease) MUST_CHECK;
 /* Moves it to another place in the order of expiry, and stores it. */
 int lease_refile(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
+/* The same, so that it is due when the quarantine ends. */
+int lease_quarantine(struct request *req, struct lease *lease) MUST_CHECK;
+/* Has the engine extend the credential to the lease's present end, as in a renewal. May change its data. Waits. */
+int lease_update_target(struct request *req, struct lease *lease) MUST_CHECK;
 /* Lets it go on without the token that it hangs on, which has ended. */
 int lease_detach(struct request *req, struct lease *lease) MUST_CHECK;
 /* Marks it for revocation, filed under a time. */
@@ -97,6 +101,7 @@ struct revocation {
     const char *id;
     int64_t expires_s, due_s;
     int64_t again_at_s; /* see lease_revoke_again(); or 0 */
+    bool is_held;       /* see rotation_is_held() */
     bool is_forecast;   /* in revoke_warnings() */
     bool is_preview;    /* and the lease is not being revoked */
     json_t *warnings;   /* collects them, as in lease_warnings.h; or NULL */

@@ -31,8 +31,11 @@
 #include "base/secret.h"
 #include "core/context/core.h"
 #include "core/engine/lease_lockout.h"
+#include "core/engine/rotation.h"
 #include "core/records/credential/entity_sweep.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
@@ -98,7 +101,7 @@ struct attempt {
     bool defers_cleanup, defers_rotation;
 
     bool needs_cleanup, may_have_access;
-    bool is_there, mount_is_gone, comes_round;
+    bool is_there, mount_is_gone, comes_round, is_in_grace;
     bool is_skipped; /* by force: it is known not to work */
     int64_t again_s; /* it comes round: after so long */
     bool found_nothing;
@@ -140,6 +143,9 @@ static int mark(struct request *req, void *arg)
     attempt->is_skipped |= attempt->force && lease->attempts > 0;
     attempt->mount_is_gone = lease_mount(req, lease->mount_uuid) == NULL;
     snprintf(attempt->mount_uuid, sizeof attempt->mount_uuid, "%s", lease->mount_uuid);
+    attempt->is_in_grace = attempt->entry != NULL && !attempt->mount_is_gone && lease_is_in_grace(req, lease);
+    if (attempt->is_in_grace)
+        return OK;
     json_decref(attempt->data);
     attempt->data = json_incref(lease->data);
     int64_t now_s = lease_now_s(req);
@@ -241,6 +247,15 @@ void lease_come_again(struct request *req, int64_t in_s)
     req->comes_again_s = in_s > 0 ? in_s : 1;
 }
 
+bool rotation_is_held(struct request *req)
+{
+    assert(req->revocation != NULL);
+    req->revocation->is_held = quarantine_is_of_promotion(req);
+    if (req->revocation->is_held)
+        lease_come_again(req, 0);
+    return req->revocation->is_held;
+}
+
 void lease_not_there(struct request *req)
 {
     req->found_nothing = true;
@@ -267,14 +282,18 @@ bool lease_revoke_again(struct request *req, int64_t when_s)
     return true;
 }
 
-static int begin_anew(struct request *req, struct lease *lease, int64_t in_s)
+static int begin_anew(struct request *req, const struct attempt *attempt, struct lease *lease)
 {
+    /* Whoever told it to end meanwhile has changed what the engine had gone by. */
+    int64_t in_s = lease->calls == attempt->calls ? attempt->again_s : 0;
     int rc = lease_forget_failing(req, lease);
     lease->state = LEASE_ACTIVE;
     lease->is_locked_out = false;
     lease->expires_s = lease_now_s(req) + in_s;
     lease->deadline_s = lease->due_s = lease->attempts = 0;
     lease->error = "";
+    if (rc == OK && in_s > 0 && attempt->revocation.is_held)
+        return lease_quarantine(req, lease);
     return rc == OK ? lease_refile(req, lease, lease->expires_s) : rc;
 }
 
@@ -356,8 +375,7 @@ static int settle(struct request *req, void *arg)
         return settle_failed(req, attempt, lease);
     if (attempt->again_s > 0) {
         attempt->outcome = LEASE_COMES_AGAIN;
-        /* Whoever told it to end meanwhile has changed what the engine had gone by. */
-        return begin_anew(req, lease, lease->calls == attempt->calls ? attempt->again_s : 0);
+        return begin_anew(req, attempt, lease);
     }
     if (attempt->revocation.again_at_s != 0)
         return settle_postponed(req, attempt, lease);
@@ -403,6 +421,8 @@ static int attempt_in_turn(struct core *core, uint64_t epoch, struct attempt *at
         return request_run_internal(core, epoch, forget_without_namespace, attempt, err);
     if (rc != OK || !attempt->is_there || (attempt->comes_round && attempt->defers_rotation))
         return rc;
+    if (attempt->is_in_grace)
+        return lease_settle_grace(core, epoch, attempt->id, attempt->mount_uuid);
     if (attempt->is_skipped)
         attempt->rc = err_set(&attempt->said, ERR_UPSTREAM, "it was not tried again");
     else if (!attempt->mount_is_gone)

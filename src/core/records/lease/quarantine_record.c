@@ -7,17 +7,32 @@
 #include "core/context/core_private.h"
 #include "core/engine/request.h"
 
-static int read_until(struct txn *txn, int64_t *ret_until_s)
+int quarantine_read(struct txn *txn, json_t **ret_record)
 {
     struct buf text = BUF_INIT;
-    json_t *record = NULL;
+    *ret_record = NULL;
     int rc = txn_get_clear(txn, TXN_CLEAR_QUARANTINE, &text);
-    *ret_until_s = 0;
-    if (rc == OK && (rc = json_parse((char *)text.data, text.len, &record, NULL)) == OK)
-        *ret_until_s = json_int(record, "until", 0);
-    json_decref(record);
+    if (rc == OK)
+        rc = json_parse((char *)text.data, text.len, ret_record, NULL);
     buf_close(&text);
     return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+bool quarantine_is_of_promotion(struct request *req)
+{
+    json_t *record;
+    bool is_of_promotion = quarantine_read(req->txn, &record) != OK || json_flag(record, "promotion", false);
+    json_decref(record);
+    return is_of_promotion;
+}
+
+static int read_until(struct txn *txn, int64_t *ret_until_s)
+{
+    json_t *record;
+    int rc = quarantine_read(txn, &record);
+    *ret_until_s = json_int(record, "until", 0);
+    json_decref(record);
+    return rc;
 }
 
 int quarantine_until(struct request *req, int64_t *ret_until_s)

@@ -5,12 +5,20 @@
 #ifndef COFFER_CORE_RECORDS_LEASE_QUARANTINE_RECORD_H
 #define COFFER_CORE_RECORDS_LEASE_QUARANTINE_RECORD_H
 
+#include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"
 
 struct core;
 struct request;
+struct txn;
+
+/* A new reference; NULL if there is no quarantine. */
+int quarantine_read(struct txn *txn, json_t **ret_record) MUST_CHECK;
+/* Whether a site was promoted by force, so that the former primary may still be at work. Also if that is unknown. */
+bool quarantine_is_of_promotion(struct request *req);
 
 /* The time up to which nothing ends by itself, in seconds of the cluster's time; 0 when there is no quarantine. */
 int quarantine_until(struct request *req, int64_t *ret_until_s) MUST_CHECK;

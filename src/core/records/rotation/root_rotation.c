@@ -9,6 +9,7 @@
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
+#include "core/engine/rotation.h"
 #include "core/engine/schedule.h"
 
 #define POSTPONED_S 30
@@ -77,7 +78,7 @@ int root_rotation_run(struct request *req, const json_t *data, root_rotator *rot
         return rc;
     int64_t left_s = schedule_left_s(req, record);
     if (left_s == 0)
-        return run_due(req, name, json_int(record, "rotated", 0), rotate, arg);
+        return rotation_is_held(req) ? OK : run_due(req, name, json_int(record, "rotated", 0), rotate, arg);
     lease_come_again(req, left_s);
     return OK;
 }

@@ -15,6 +15,7 @@
 #include "base/json_text.h"
 #include "core/context/core_private.h"
 #include "core/records/identity/origin.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/namespace/realm.h"
@@ -88,13 +89,15 @@ static int read_token(struct request *req, const char *hash, json_t *record, str
         .renewable = json_flag(record, "renewable", false),
         .record = record,
     };
+    token->filed_s = token->expires_s;
     token->is_batch = strcmp(token->type, "batch") == 0;
     token->is_root = json_list_has(token->policies, "root");
     snprintf(token->hash, sizeof token->hash, "%s", hash);
     if (token_is_named(hash))
         token->accessor = token->hash + 1;
     *ret_token = token;
-    return namespace_find(req, namespace_id_in(hash), &token->namespace);
+    int rc = namespace_find(req, namespace_id_in(hash), &token->namespace);
+    return rc == OK ? token_apply_grace(req, token) : rc;
 }
 
 static int64_t now_s(const struct request *req)
@@ -128,6 +131,21 @@ static int load(struct request *req, const char *hash, struct token **ret_token)
     return rc == OK ? read_token(req, hash, record, ret_token) : rc;
 }
 
+static bool is_past(const struct request *req, int64_t expires_s)
+{
+    return expires_s != 0 && expires_s <= now_s(req);
+}
+
+/* The real end is never before the stored one, so most ancestors need not be read in full. */
+static int check_ancestor(struct request *req, const char *hash, json_t *record)
+{
+    struct token *token;
+    if (!is_past(req, json_int(record, "expires", 0)))
+        return OK;
+    int rc = read_token(req, hash, record, &token);
+    return rc == OK && is_past(req, token->expires_s) ? ERR_NOTFOUND : rc;
+}
+
 /* A child is only as alive as every ancestor. */
 static int check_ancestors(struct request *req, const struct token *token)
 {
@@ -135,11 +153,8 @@ static int check_ancestors(struct request *req, const struct token *token)
     for (int depth = 0; parent[0] != '\0'; depth++) {
         json_t *ancestor;
         int rc = depth < ANCESTORS_MAX ? load_record(req, parent, &ancestor) : ERR_NOTFOUND;
-        if (rc != OK)
+        if (rc != OK || (rc = check_ancestor(req, parent, ancestor)) != OK)
             return rc;
-        int64_t expires_s = json_int(ancestor, "expires", 0);
-        if (expires_s != 0 && expires_s <= now_s(req))
-            return ERR_NOTFOUND;
         parent = json_str(ancestor, "parent", "");
     }
     return OK;
@@ -157,7 +172,7 @@ int token_check_parent(struct request *req, const char *hash)
 /* rc: of loading the token. */
 static int check_alive(struct request *req, int rc, struct token *token, struct token **ret_token)
 {
-    if (rc == OK && token->expires_s != 0 && token->expires_s <= now_s(req))
+    if (rc == OK && is_past(req, token->expires_s))
         rc = ERR_NOTFOUND;
     if (rc == OK)
         rc = check_ancestors(req, token);
@@ -172,6 +187,18 @@ int token_lookup_hash(struct request *req, const char *hash, struct token **ret_
 {
     struct token *token = NULL;
     int rc = load(req, hash, &token);
+    return check_alive(req, rc, token, ret_token);
+}
+
+int token_lookup_uncached(struct request *req, const char *hash, struct token **ret_token)
+{
+    struct token *token = NULL;
+    json_t *record;
+    int rc = txn_get(req->txn, token_record_path(req, hash), &record);
+    if (rc == OK) {
+        request_own(req, record);
+        rc = read_token(req, hash, record, &token);
+    }
     return check_alive(req, rc, token, ret_token);
 }
 

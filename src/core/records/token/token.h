@@ -48,6 +48,7 @@ struct token {
     json_t *internal;             /* of the login method; or NULL */
     json_t *bound_cidrs;          /* or NULL */
     int64_t created_s, expires_s; /* wall clock; expires 0: never */
+    int64_t filed_s;              /* the stored end, which a forced promotion may have extended */
     int64_t last_renewal_s;       /* 0: never */
     int64_t creation_ttl_s, period_s, explicit_max_ttl_s, max_ttl_s;
     int64_t renewed_ttl_s; /* what its last renewal granted; 0: not renewed yet */

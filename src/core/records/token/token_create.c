@@ -365,10 +365,10 @@ int token_create_login(struct request *req)
 
 /* ---- Renewing ---- */
 
-static const struct mount *mount_of(struct request *req, const struct token *token)
+const struct mount *token_mount(const struct mount_table *mounts, const struct token *token)
 {
-    const struct mount *mount = mount_table_by_uuid(req->mounts, json_str(token->record, "mount", ""));
-    return mount != NULL ? mount : mount_table_find(req->mounts, "auth/token/");
+    const struct mount *mount = mount_table_by_uuid(mounts, json_str(token->record, "mount", ""));
+    return mount != NULL ? mount : mount_table_find(mounts, "auth/token/");
 }
 
 /* Not the address of whoever renews, who may be an administrator. Tokens of earlier versions have none. */
@@ -419,11 +419,10 @@ static int ask_method(struct request *req, const struct token *token, const stru
     return rc;
 }
 
-/* internal: replaces the method's data; or NULL. */
-static int refile(struct request *req, struct token *token, int64_t now_s, int64_t ttl_s, json_t *internal)
+int token_store_renewal(struct request *req, struct token *token, int64_t now_s, int64_t ttl_s, json_t *internal)
 {
-    int rc = expiry_unfile(req, token->expires_s, 't', token->hash);
-    token->expires_s = now_s + ttl_s;
+    int rc = expiry_unfile(req, token->filed_s, 't', token->hash);
+    token->expires_s = token->filed_s = now_s + ttl_s;
     token->last_renewal_s = now_s;
     json_t *record = token_change(req, token);
     json_object_set_new(record, "expires", json_integer(token->expires_s));
@@ -455,7 +454,7 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
         return fail(req, ERR_INVALID, "token not found");
     if (token->expires_s == 0 || !token->renewable)
         return fail(req, ERR_INVALID, token_has_lease(token->path) ? "lease is not renewable" : "invalid lease ID");
-    const struct mount *mount = mount_of(req, token);
+    const struct mount *mount = token_mount(req->mounts, token);
     struct renew_terms renewal = {
         .ttl_s = usual_ttl_s(token),
         .max_ttl_s = token->max_ttl_s,
@@ -484,7 +483,7 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
     };
     rc = ttl_grant(req, &wish, &ttl_s);
     if (rc == OK)
-        rc = refile(req, token, wish.now_s, ttl_s, renewal.data);
+        rc = token_store_renewal(req, token, wish.now_s, ttl_s, renewal.data);
     if (rc == OK)
         rc =
             auth_object(req, client_token != NULL ? client_token : "", token->accessor, token->record, ttl_s, ret_auth);

@@ -43,8 +43,8 @@ static int remove_records(struct request *req, const struct token *token)
     lease_quota_note(req, token->hash, token->path, LEASE_OF_TOKEN);
     if (rc == OK)
         rc = held_remove(req, token);
-    if (rc == OK && token->expires_s != 0)
-        rc = expiry_unfile(req, token->expires_s, 't', token->hash);
+    if (rc == OK && token->filed_s != 0)
+        rc = expiry_unfile(req, token->filed_s, 't', token->hash);
     return rc;
 }
 
@@ -153,7 +153,7 @@ static int end_one(struct request *req, const char *hash)
         .parent = json_str(record, "parent", ""),
         .path = json_str(record, "path", ""),
         .internal = json_map_at(record, "internal"),
-        .expires_s = json_int(record, "expires", 0),
+        .filed_s = json_int(record, "expires", 0),
         .num_uses = json_int(record, "num_uses", 0),
     };
     snprintf(token.hash, sizeof token.hash, "%s", hash);

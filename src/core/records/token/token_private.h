@@ -28,6 +28,14 @@ const char *token_child_path(struct request *req, const char *parent, const char
 /* Where a token's own record is: "token/listed/<name>" or "token/id/<hash>". */
 const char *token_record_path(struct request *req, const char *hash);
 
+/* token_lookup_hash() for those that are read once, and should not displace others from the cache. */
+int token_lookup_uncached(struct request *req, const char *hash, struct token **ret_token) MUST_CHECK;
+/* The mount whose limits apply to it. */
+const struct mount *token_mount(const struct mount_table *mounts, const struct token *token);
+/* internal: replaces the method's data; or NULL. */
+int token_store_renewal(struct request *req, struct token *token, int64_t now_s, int64_t ttl_s,
+                        json_t *internal) MUST_CHECK;
+
 /* The token's record in a copy of its own, which may be changed; it is the request's. */
 json_t *token_change(struct request *req, struct token *token);
 

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * expiry_release.c — takes out of a forced promotion's quarantine what the promotion has renewed
+ * (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it: rotation_is_held().
+ */
+#include <sys/param.h>
+
+#include "core/node/expiry/expiry_private.h"
+#include "core/records/lease/grace.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
+#include "core/records/request/request_run.h"
+
+#define RELEASED_AT_ONCE 128
+
+struct release {
+    struct due_list *list;
+    size_t first;
+};
+
+/* It is due at once, since its target must learn of the new end. */
+static int release_lease(struct request *req, const struct due *due)
+{
+    struct lease *lease;
+    int rc = lease_get(req, due->target, &lease);
+    if (rc == OK && lease->filed_s == due->when_s && (lease->comes_round || lease_is_in_grace(req, lease)))
+        return lease_refile(req, lease, request_time_s(req));
+    return rc == ERR_INVALID ? OK : rc;
+}
+
+static int release_token(struct request *req, const struct due *due)
+{
+    struct token *token;
+    int rc = token_find_in_grace(req, due->target, due->when_s, &token);
+    return rc == OK && token != NULL ? token_settle_grace(req, token) : rc;
+}
+
+static int release_some(struct request *req, void *arg)
+{
+    const struct release *release = arg;
+    int rc = OK;
+    for (size_t i = release->first; rc == OK && i < MIN(release->list->n, release->first + RELEASED_AT_ONCE); i++) {
+        const struct due *due = &release->list->items[i];
+        if (due->kind == 'l')
+            rc = release_lease(req, due);
+        else if (due->kind == 't')
+            rc = release_token(req, due);
+    }
+    return rc;
+}
+
+static int release_page(struct expiry *expiry, struct due_list *list)
+{
+    struct release release = {.list = list};
+    int rc = request_run_internal(expiry->core, expiry->epoch, due_list_fill, list, NULL);
+    for (; rc == OK && release.first < list->n; release.first += RELEASED_AT_ONCE)
+        rc = request_run_internal(expiry->core, expiry->epoch, release_some, &release, NULL);
+    return rc;
+}
+
+static int check_quarantine(struct request *req, void *ret_is_of_promotion)
+{
+    *(bool *)ret_is_of_promotion = quarantine_is_of_promotion(req);
+    return OK;
+}
+
+bool expiry_release(struct expiry *expiry, const char *common)
+{
+    bool has_more = false;
+    int rc = request_run_internal(expiry->core, expiry->epoch, check_quarantine, &has_more, NULL);
+    struct due_list *list = due_list_new(common);
+    list->is_of_quarantine = true;
+    for (; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
+        rc = release_page(expiry, list);
+    due_list_free(list);
+    return rc == OK;
+}

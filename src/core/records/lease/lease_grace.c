@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lease_grace.c — leases after a forced promotion (grace.h). */
+#include <sys/param.h>
+
+#include "base/json.h"
+#include "base/log.h"
+#include "core/records/lease/grace.h"
+#include "core/records/lease/lease_private.h"
+#include "core/records/mount/mount.h"
+#include "core/records/request/request_run.h"
+#include "core/records/token/token.h"
+
+#define CONFLICTS_MAX 16
+#define RETRY_S_MAX   300
+
+/* So may a pending one, whose activation was lost. */
+static bool may_be_in_use(const struct lease *lease)
+{
+    return lease->state != LEASE_REVOKING && !lease->comes_round && !json_flag(lease->record, "own", false);
+}
+
+static int apply_in_namespace(struct request *req, const struct lease *lease, struct grace_term *term)
+{
+    struct mount_table *mounts;
+    int rc = mount_table_get(req, &mounts);
+    if (rc != OK)
+        return rc;
+    const struct ttl_wish limits = {.backend_max_s = lease->max_ttl_s,
+                                    .start_s = lease->issued_s,
+                                    .mount = mount_table_by_uuid(mounts, lease->mount_uuid)};
+    if (limits.mount != NULL)
+        rc = grace_apply(req, ttl_latest_end_s(req, &limits), term);
+    mount_table_unref(mounts);
+    return rc;
+}
+
+int lease_apply_grace(struct request *req, struct lease *lease)
+{
+    /* Not last_renewal_s, which the extension of a quarantine does not set. */
+    struct grace_term term = {lease->expires_s - lease->ttl_s, lease->expires_s, MAX(lease->ttl_s, lease->base_ttl_s)};
+    if (!lease->renewable || !grace_may_apply(req, &term) || !may_be_in_use(lease))
+        return OK;
+    const struct namespace *was = namespace_visit_of(req, lease->id);
+    int rc = apply_in_namespace(req, lease, &term);
+    namespace_visit(req, was);
+    if (term.expires_s != lease->expires_s) {
+        lease->last_renewal_s = term.granted_s;
+        lease->expires_s = term.expires_s;
+        lease->ttl_s = term.expires_s - term.granted_s;
+    }
+    return rc;
+}
+
+bool lease_is_in_grace(const struct request *req, const struct lease *lease)
+{
+    return lease->issued_s <= grace_promoted_s(req) && may_be_in_use(lease) &&
+           lease->expires_s > MAX(lease->filed_s, request_time_s(req));
+}
+
+/* ---- Settling ---- */
+
+/* A lease whose token has ended is only waiting for the end of the quarantine. */
+static bool has_lost_token(struct request *req, const struct lease *lease)
+{
+    struct token *token;
+    bool has_lost = *lease->token != '\0' && token_lookup_hash(req, lease->token, &token) == ERR_DENIED;
+    req->err = (struct err){0};
+    return has_lost;
+}
+
+/* After a conflict with a client's renewal this runs again, and so leaves the target with the client's end. */
+static int extend_and_refile(struct request *req, void *id)
+{
+    struct lease *lease;
+    int rc = lease_get(req, id, &lease);
+    if (rc != OK || !may_be_in_use(lease))
+        return rc;
+    req->waits_at = req->mount->uuid; /* the worker's threads may wait */
+    if (lease->state == LEASE_ACTIVE && !has_lost_token(req, lease))
+        rc = lease_update_target(req, lease);
+    return rc == OK ? lease_refile(req, lease, lease->expires_s) : rc;
+}
+
+/* The pause is the time since the promotion, so it doubles. */
+static int file_for_retry(struct request *req, void *id)
+{
+    struct lease *lease;
+    int rc = lease_get(req, id, &lease);
+    if (rc != OK || !lease_is_in_grace(req, lease))
+        return rc;
+    int64_t now_s = lease_now_s(req), pause_s = MIN(now_s - grace_promoted_s(req), RETRY_S_MAX);
+    return lease_refile(req, lease, MIN(now_s + MAX(pause_s, 1), lease->expires_s));
+}
+
+int lease_settle_grace(struct core *core, uint64_t epoch, const char *id, const char *mount_uuid)
+{
+    const char *namespace_id = namespace_id_in(id);
+    struct err err = {0};
+    int rc = ERR_CONFLICT;
+    for (int i = 0; rc == ERR_CONFLICT && i < CONFLICTS_MAX; i++)
+        rc = request_run_engine(core, epoch, namespace_id, mount_uuid, OP_UPDATE, extend_and_refile, (void *)id, &err);
+    if (rc != OK && request_run_within(core, epoch, namespace_id, file_for_retry, (void *)id, NULL) == OK)
+        log_warn("lease", "cannot extend a credential after the forced promotion (will be retried): %s",
+                 err_text(&err));
+    return rc;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* token_grace.c — tokens after a forced promotion (core/records/lease/grace.h). */
+#include <string.h>
+#include <sys/param.h>
+
+#include "core/records/lease/grace.h"
+#include "core/records/mount/mount.h"
+#include "core/records/token/token_private.h"
+
+/* A token role's limits are not stored in its tokens. Other methods are not asked, since they may call a service. */
+static int add_role_limits(struct request *req, const struct token *token, struct ttl_wish *limits)
+{
+    const struct mount *was = req->mount;
+    struct renew_terms terms = {.period_s = limits->period_s, .explicit_max_ttl_s = limits->explicit_max_s};
+    if (token->internal == NULL || limits->mount == NULL || strcmp(limits->mount->type, "token") != 0)
+        return OK;
+    req->mount = limits->mount;
+    int rc = req->mount->engine->renew(req, token->internal, &terms);
+    req->mount = was;
+    limits->period_s = terms.period_s;
+    limits->explicit_max_s = terms.explicit_max_ttl_s;
+    return rc;
+}
+
+static int apply_within_limits(struct request *req, const struct token *token, const struct mount *mount,
+                               struct grace_term *term)
+{
+    const struct err before = req->err;
+    struct ttl_wish limits = {.backend_max_s = token->max_ttl_s,
+                              .period_s = token->period_s,
+                              .explicit_max_s = token->explicit_max_ttl_s,
+                              .start_s = token->created_s,
+                              .mount = mount};
+    int rc = add_role_limits(req, token, &limits);
+    if (rc != ERR_INTERNAL)
+        return rc == OK ? grace_apply(req, ttl_latest_end_s(req, &limits), term) : rc;
+    req->err = before; /* its role is gone, so it cannot be renewed */
+    return OK;
+}
+
+int token_apply_grace(struct request *req, struct token *token)
+{
+    struct grace_term term = {MAX(token->created_s, token->last_renewal_s), token->expires_s,
+                              MAX(token->creation_ttl_s, token->renewed_ttl_s)};
+    struct mount_table *mounts;
+    if (!token->renewable || token->expires_s == 0 || !grace_may_apply(req, &term))
+        return OK;
+    const struct namespace *was = namespace_visit(req, token->namespace);
+    int rc = mount_table_get(req, &mounts);
+    if (rc == OK) {
+        rc = apply_within_limits(req, token, token_mount(mounts, token), &term);
+        mount_table_unref(mounts);
+    }
+    namespace_visit(req, was);
+    if (term.expires_s != token->expires_s)
+        token->last_renewal_s = term.granted_s;
+    token->expires_s = term.expires_s;
+    return rc;
+}
+
+int token_find_in_grace(struct request *req, const char *hash, int64_t filed_s, struct token **ret_token)
+{
+    struct token *token;
+    *ret_token = NULL;
+    if (grace_promoted_s(req) == 0 || !token_is_hash(hash))
+        return OK;
+    int rc = token_lookup_uncached(req, hash, &token);
+    if (rc == OK && token->filed_s == filed_s && token->expires_s > filed_s)
+        *ret_token = token;
+    if (rc == ERR_DENIED)
+        req->err = (struct err){0};
+    return rc == ERR_DENIED ? OK : rc;
+}
+
+int token_settle_grace(struct request *req, struct token *token)
+{
+    return token_store_renewal(req, token, token->last_renewal_s, token->expires_s - token->last_renewal_s, NULL);
+}
