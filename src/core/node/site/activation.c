@@ -97,7 +97,7 @@ static int add_token(struct site_change *change, void *arg)
                        SITE_LINKS_MAX);
     json_object_set_new(links, order->link,
                         json_pack("{s:s, s:s, s:s, s:I}", "kind", "token", "name", order->name, "secret", order->secret,
-                                  "expires_ms", (json_int_t)(now_ms + order->ttl_s * 1000)));
+                                  "expires_ms", (json_int_t)now_ms + order->ttl_s * 1000));
     return OK;
 }
 
