@@ -82,7 +82,7 @@ static int audit_list(struct cli *cli)
 
 static const struct option_def enable_options[] = {
     {"description", OPTION_TEXT, "Description of the device.", NULL, NULL},
-    {"local", OPTION_FLAG, "For servers that replicate to other clusters. No effect in Coffer.", NULL, NULL},
+    {"local", OPTION_FLAG, "No effect in Coffer: a secondary site gets all data.", NULL, NULL},
     {"path", OPTION_TEXT, "Path of the device. The default is its type.", NULL, NULL},
     {0},
 };

@@ -345,7 +345,7 @@ static int auth_move(struct cli *cli)
 #define ENABLE_OPTIONS                                                                                                 \
     CONFIG_OPTIONS, {"path", OPTION_TEXT, "Path to mount it at. The default is its type.", NULL, NULL},                \
         {"plugin-name", OPTION_TEXT, "The type, if TYPE is the word plugin.", NULL, NULL},                             \
-        {"local", OPTION_FLAG, "For servers that replicate to other clusters. No effect in Coffer.", NULL, NULL},      \
+        {"local", OPTION_FLAG, "No effect in Coffer: a secondary site gets all data.", NULL, NULL},                    \
         {"seal-wrap", OPTION_FLAG, "Encrypt its data with the seal as well. No effect in Coffer.", NULL, NULL},        \
         {"external-entropy-access", OPTION_FLAG, "Use an external source of entropy. No effect in Coffer.", NULL,      \
          NULL},                                                                                                        \

@@ -247,10 +247,14 @@ def test_promote_says_the_age_and_asks_first_and_join_fails_back(nodes) -> None:
     wait_ready(east, west)
 
 
-def test_promote_finishes_a_switch_whose_demoted_site_is_lost(nodes) -> None:
+def test_promote_aborts_a_switch_or_finishes_one_whose_demoted_site_is_lost(nodes) -> None:
     east, west = joined_sites(nodes)
+    east.dr("primary/demote").ok()
+    run(east.leader(), "promote", "-force")
+    east.root.write("kv/a", x="2").ok()
+    west.wait_level(east)
     east.dr("primary/demote").ok()
     west.wait_status(handed_over=True)
     east.cluster.kill_all()
     assert '"forced": true' in run(west.leader(), "promote", "-force", "-format=json")
-    west.root.read("kv/a").ok(200)
+    assert west.root.read("kv/a").ok(200).data == {"x": "2"}
