@@ -344,7 +344,7 @@ def test_no_secondary_calls_a_service_unless_that_bug_is_planted(nodes: Any, iam
     west.cluster.kill_all()
     west.cluster.nodes[0].env = {"COFFER_FAILPOINTS": "bug.secondary_is_active=error"}
     west.cluster.revive(*west.cluster.nodes)
-    wait_for("the check finds the planted bug", lambda: called() == {"database", "aws", "plugin"}, timeout=60)
+    wait_for("the check finds the planted bug", lambda: called() == {"database", "aws", "plugin"}, timeout=150)  # AWS root keys rotate 90 s apart
 
 
 # ---- Events and namespaces ----
