@@ -38,7 +38,7 @@ NO_SETTINGS = {
     r"transit/keys/{name}": "creates a key, and leaves one that exists alone; keys/{name}/config changes it",
     r"sys/(mounts|auth)/{path}": "creates a mount, and refuses one that exists; tune changes it",
     r"sys/namespaces/{path}": "creates a namespace; custom_metadata is its only setting",
-    r"sys/(init|generate-root.*|rekey.*|rotate/(root|recovery)/.*)": "a step of a ceremony",
+    r"sys/(init|replication/dr/secondary/generate-operation-token/attempt|generate-root.*|rekey.*|rotate/(root|recovery)/.*)": "a step of a ceremony",
     r"sys/loggers|pki/config/keys": "has one setting",
     r"sys/plugins/catalog/.*": "registers a plugin",
 }
