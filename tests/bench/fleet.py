@@ -28,6 +28,8 @@ PODS_PER_ACCOUNT = 10
 # The delay of their reviews. Each row has its own, so that the first login of each account creates its entity.
 MOUNTS = {"leader": 250, "standby": 250, "bystander": 3000, "balancer": 250}
 WRITERS = 32
+# Real clients have CPUs of their own. At the servers' priority, these would stall in their handshakes until they are disconnected.
+BEHIND_CLIENTS = ["nice", "-n", "10"]
 FILES_MAX = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 
 
@@ -178,7 +180,7 @@ def measure(name: str, authority: Authority, api: StandIn | RealApi, jwts: list[
     """The cells of a server's column, and whether any client failed."""
     cls, config = SERVERS[name]
     with tempfile.TemporaryDirectory() as folder:
-        cluster = Cluster(pathlib.Path(folder), authority, cls=cls, config_extra=config, listener_extra=production.LISTENER)
+        cluster = Cluster(pathlib.Path(folder), authority, cls=cls, config_extra=config, listener_extra=production.LISTENER, launcher=BEHIND_CLIENTS)
         try:
             fleet, cells = Fleet(cluster, api, jwts), {}
             for row, size in sizes.items():
