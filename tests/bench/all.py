@@ -21,7 +21,7 @@ from lib import settings
 from lib.process import wait_for
 
 BENCHMARKS = ("cpu", "growth", "bench", "writes", "credentials", "scale", "search", "tokens", "many_namespaces", "namespaces", "fair", "plugin",
-              "fleet", "events", "budgets", "who_can", "first_page", "audit_search", "migration", "shares", "instructions")
+              "fleet", "events", "sites", "budgets", "who_can", "first_page", "audit_search", "migration", "shares", "instructions")
 PAGES = (settings.TOP / "docs/developing/performance.md", settings.TOP / "README.md")
 PICTURE = settings.TOP / "docs/developing/performance.svg"
 SECTION = re.compile(r"(<!-- ([\w-]+): begin -->\n).*?(<!-- \2: end -->)", re.DOTALL)

@@ -25,7 +25,7 @@ done
 bench=bench
 case ${1:-} in
 all | who-can | audit-search | cpu | plugin | growth | credentials | scale | search | tokens | writes | fair | instructions | shares | \
-    migration | namespaces | many-namespaces | first-page | fleet | budgets | events)
+    migration | namespaces | many-namespaces | first-page | fleet | budgets | events | sites)
     bench=$(echo "$1" | tr - _)
     shift
     ;;

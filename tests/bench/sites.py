@@ -1,0 +1,269 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A secondary site at a distance: its lag, planned switches, copies, and what it costs the primary. Run it with `run.sh sites`."""
+import argparse
+import bisect
+import concurrent.futures
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import pathlib
+import re
+import signal
+import statistics
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
+
+from bench import BENCH, KEYS, POLICY, VALUE, percentile, say
+from sections import save
+
+from lib.certs import Authority
+from lib.cluster import Cluster
+from lib.distance import Delay
+from lib.node import Coffer
+from lib.process import wait_for
+from lib.production import token_with_policy
+from lib.sites import DR, Site
+
+ROUND_TRIP_MS = 100
+CONNECTIONS = 64
+RECORDS_PER_SECRET = 3
+SAMPLE_S = 0.025
+COPY_LIMIT_S = 600
+
+T = TypeVar("T")
+
+
+# ---- Sites and their load ----
+
+class FarNode(Coffer):
+    """Its api_addr is a proxy's, so the other site learns no address that bypasses the delay. Clients connect directly."""
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, start=False, **options)
+        self.delay = Delay(self.port, ROUND_TRIP_MS / 2000)
+        self.start()
+
+    def config(self) -> str:
+        return super().config().replace(self.address, f"https://{self.host}:{self.delay.port}")
+
+
+@contextlib.contextmanager
+def new_site(authority: Authority, name: str, size: int = 3) -> Iterator[Site]:
+    with tempfile.TemporaryDirectory(dir=authority.folder) as folder:
+        cluster = Cluster(pathlib.Path(folder), authority, size, cls=FarNode)
+        try:
+            yield Site(cluster.ready(), name)
+            for node in cluster.nodes:
+                node.process.check()
+        finally:
+            cluster.kill_all()
+
+
+def prepare(site: Site) -> str:
+    """Returns the writers' token."""
+    site.root.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
+    return token_with_policy(site.root, "bench", POLICY)
+
+
+def check_distance(secondary: Site) -> None:
+    [primary] = secondary.status()["primaries"]
+    assert int(primary["last_heartbeat_duration_ms"]) >= 0.9 * ROUND_TRIP_MS, f"the link bypasses the delay: {primary}"
+
+
+def cpu_seconds(site: Site) -> float:
+    return sum(node.process.cpu_seconds() for node in site.cluster.nodes)
+
+
+@dataclasses.dataclass
+class Writes:
+    rate: float = 0
+    cpu_us: float = 0  # of all nodes of the site, for one write
+
+
+@contextlib.contextmanager
+def writing(site: Site, token: str, rate: int = 0, keys: int = KEYS) -> Iterator[Writes]:
+    """At its present leader. Without a rate, as many as it takes. The figures are set at the end."""
+    command = ["wrk", "-t1", f"-c{CONNECTIONS}", "-d1h", "--timeout", "20s", "-H", f"X-Vault-Token: {token}",
+               "-s", BENCH / "sites.lua", site.leader().address, "--", json.dumps({"data": {"value": VALUE}}), str(keys), str(rate)]
+    writes, cpu, began = Writes(), cpu_seconds(site), time.monotonic()
+    with subprocess.Popen(command, env={**os.environ, "OPENSSL_CONF": os.devnull}, stdout=subprocess.PIPE, text=True) as wrk:
+        try:
+            yield writes
+        finally:
+            wrk.send_signal(signal.SIGINT)
+        writes.rate = float(wrk.communicate()[0].split()[-1])
+    writes.cpu_us = (cpu_seconds(site) - cpu) * 1e6 / max(1, writes.rate * (time.monotonic() - began))
+
+
+@contextlib.contextmanager
+def sampling(sample: Callable[[], T], every_s: float = SAMPLE_S) -> Iterator[list[T]]:
+    samples, is_over = [sample()], threading.Event()
+
+    def run() -> None:
+        while not is_over.wait(every_s):
+            samples.append(sample())
+        samples.append(sample())
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(run)
+        try:
+            yield samples
+        finally:
+            is_over.set()
+        running.result()
+
+
+# ---- Lag and switches ----
+
+def measure_lag(east: Site, west: Site, token: str, options: argparse.Namespace) -> list[str]:
+    """From before the primary is asked for its index until the secondary has answered with that index or a later one."""
+    primary, secondary = east.leader().client(), west.leader().client()
+    with (writing(east, token, options.rate) as writes,
+          sampling(lambda: (secondary.read(f"{DR}/status").ok(200).data["last_remote_wal"], time.monotonic())) as arrived):
+        with sampling(lambda: (time.monotonic(), primary.read(f"{DR}/status").ok(200).data["last_wal"])) as written:
+            time.sleep(4 * options.seconds)
+        west.wait_level(east)
+    check_distance(west)
+    lags = [arrived[bisect.bisect_left(arrived, (index,))][1] - when for when, index in written]
+    return [f"| lag at {writes.rate:,.0f} writes /s | {statistics.median(lags):.2f} s | {percentile(lags, 0.99):.2f} s | {max(lags):.2f} s |"]
+
+
+def pause_of_switch(old: Site, new: Site, token: str, rate: int) -> float:
+    """The longest time between two acknowledged writes of a client that tries both sites."""
+    clients = [site.leader().client(token) for site in (old, new)]
+
+    def write() -> float | None:
+        is_written = any(client.write("kv/data/probe", data={"value": VALUE}).status == 200 for client in clients)
+        return time.monotonic() if is_written else None
+    with writing(old, token, rate), writing(new, token, rate), sampling(write) as times:
+        time.sleep(1)
+        assert not old.switch_to(new).data["copy"]
+    assert times[0] and times[-1], "no site took the write"
+    check_distance(old)
+    return max(later - earlier for earlier, later in itertools.pairwise(filter(None, times)))
+
+
+def following(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
+    with new_site(authority, "east") as east, new_site(authority, "west") as west:
+        token = prepare(east)
+        east.dr("primary/enable").ok()
+        west.join(east)
+        yield from ("", "| what | median | p99 | worst |", "|---|--:|--:|--:|", *measure_lag(east, west, token, options))
+        pauses = [pause_of_switch(old, new, token, options.rate) for old, new in [(east, west), (west, east)] * options.rounds]
+        yield f"| pause of writes in {len(pauses)} planned switches | {statistics.median(pauses):.2f} s | | {max(pauses):.2f} s |"
+
+
+# ---- What it costs the primary ----
+
+def cost_round(east: Site, token: str, options: argparse.Namespace) -> dict[str, list[Writes]]:
+    def measure() -> Iterator[Writes]:
+        for rate in (options.rate, 0):
+            with writing(east, token, rate) as writes:
+                time.sleep(options.seconds)
+            yield writes
+    figures = {"none": list(measure())}
+    east.dr("primary/enable").ok()
+    with new_site(east.cluster.authority, "west") as west:
+        west.join(east)
+        figures["follows"] = list(measure())
+        check_distance(west)
+        for node in west.cluster.nodes:
+            node.process.pause()
+        figures["hangs"] = list(measure())
+    east.dr("primary/disable").ok()
+    return figures
+
+
+def cost(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
+    with new_site(authority, "east") as east:
+        token = prepare(east)
+        with writing(east, token):  # until each write also deletes the oldest version
+            wait_for("the secrets have all versions", lambda: (east.root.read("kv/metadata/key-0").data or {}).get("oldest_version"), 120)
+        rounds = [cost_round(east, token, options) for _ in range(options.rounds)]
+    medians = {name: [statistics.median(column) for column in zip(*((full.rate, full.cpu_us, paced.cpu_us)
+                                                                    for paced, full in (one[name] for one in rounds)), strict=True)]
+               for name in rounds[0]}
+    yield from ("", f"| secondary | writes /s at full load | primary's µs per write | the same at {options.rate:,} /s |", "|---|--:|--:|--:|")
+    for name, figures in medians.items():
+        cells = (f"{figure:,.0f}" + (f" ({figure / alone - 1:+.0%})" if name != "none" else "")
+                 for figure, alone in zip(figures, medians["none"], strict=True))
+        yield f"| {name} | {' | '.join(cells)} |"
+
+
+# ---- Copies ----
+
+def fill(site: Site, token: str, secrets: int) -> None:
+    """A single node does it faster; the other two join afterwards. The restart frees the memory that all this took."""
+    with writing(site, token, keys=2 * secrets):
+        wait_for("the secrets are written", lambda: site.root.read(f"kv/data/key-{secrets}").status == 200, 1800, every=0.2)
+    for name in ("node2", "node3"):
+        site.cluster.join(site.cluster.add_node(name))
+    site.cluster.wait_voters(3, COPY_LIMIT_S)
+    site.cluster.wait_level(COPY_LIMIT_S)
+    for node in site.cluster.nodes:
+        node.process.stop(COPY_LIMIT_S)
+    site.cluster.revive(*site.cluster.nodes)
+    site.cluster.read_after_election("kv/config")
+
+
+def private_mb(site: Site) -> float:
+    return max(node.process.memory_kb("RssAnon") for node in site.cluster.nodes) / 1024
+
+
+def copy_all(east: Site, west: Site) -> str:
+    """Until the secondary also has what was written during the copy."""
+    def reaches(index: int) -> None:
+        wait_for(f"the secondary has index {index}", lambda: east.status()["secondaries"][0]["last_remote_wal"] >= index,
+                 COPY_LIMIT_S, every=0.2)
+    began = time.monotonic()
+    with sampling(lambda: (private_mb(east), private_mb(west)), 0.1) as memory:
+        west.use_token(east.token_for(west)).ok(200)
+        reaches(1)
+        copied = time.monotonic()
+        reaches(east.status()["last_wal"])
+    records = re.search(r"a snapshot was restored: (\d+) records", "".join(node.process.text() for node in west.cluster.nodes))[1]
+    primary_mb, secondary_mb = map(max, zip(*memory, strict=True))
+    return (f"{int(records):,} | {west.copies()} | {copied - began:.0f} s | {time.monotonic() - began:.0f} s | "
+            f"{primary_mb:.0f} MB | {secondary_mb:.0f} MB")
+
+
+def copies(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
+    yield from ("", "| first copy, beside writes /s | records | attempts | copied after | caught up after | primary | secondary |",
+                "|--:|--:|--:|--:|--:|--:|--:|")
+    with new_site(authority, "east", size=1) as east:
+        token = prepare(east)
+        east.dr("primary/enable").ok()
+        fill(east, token, options.records // RECORDS_PER_SECRET)
+        for rate in (options.rate, 0):
+            with new_site(authority, "west") as west, writing(east, token, rate) as writes:
+                row = copy_all(east, west)
+            yield f"| {'' if rate else 'full load: '}{writes.rate:,.0f} | {row} |"
+
+
+PARTS = {"following": following, "cost": cost, "copies": copies}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--parts", nargs="+", default=list(PARTS), choices=list(PARTS))
+    parser.add_argument("--rate", type=int, default=1000, help="writes a second")
+    parser.add_argument("--records", type=int, default=1_000_000, help="that are copied")
+    parser.add_argument("--seconds", type=float, default=4, help="for each figure of the cost; the lag gets four times as long")
+    parser.add_argument("--rounds", type=int, default=3, help="of the cost, and of switches there and back")
+    options = parser.parse_args()
+    lines = [f"Two sites of three nodes, with a round trip of {ROUND_TRIP_MS} ms; `kv` v2 writes over {CONNECTIONS} connections."]
+    with tempfile.TemporaryDirectory(prefix="coffer-sites-") as folder:
+        authority = Authority(pathlib.Path(folder))
+        for line in itertools.chain(*(PARTS[part](authority, options) for part in options.parts)):
+            say(line)
+            lines.append(line)
+    save("sites", "\n".join(lines))
+
+
+if __name__ == "__main__":
+    main()
