@@ -276,20 +276,24 @@ chaos_lacks() {
     fi
 }
 
-# A short form of what docs/developing/reliability.md records.
+# chaos_once SCRIPT ARGUMENT …
 chaos_once() {
-    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" tests/cluster/chaos/run.py \
-        --seconds "$CHAOS_SECONDS" --longest 6 --seed "$CHAOS_SEED"
+    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" "$@" --seed "$CHAOS_SEED"
 }
 
 # Late service is a wait that timed out, and gets a second try; nothing else does.
-chaos() {
-    build test || return 1
-    chaos_once
+chaos_run() {
+    chaos_once "$@"
     status=$?
     [ $status -eq $CHAOS_LATE ] || return $status
     say "once more, with the same seed"
-    chaos_once && echo "chaos, seed $CHAOS_SEED: service came late" >>"$REPEATED"
+    chaos_once "$@" && echo "$1, seed $CHAOS_SEED: service came late" >>"$REPEATED"
+}
+
+# Short forms of what docs/developing/reliability.md describes.
+chaos() {
+    build test && chaos_run tests/cluster/chaos/run.py --seconds "$CHAOS_SECONDS" --longest 6 &&
+        chaos_run tests/cluster/chaos/sites/run.py
 }
 
 chaos_if_possible() {

@@ -24,7 +24,7 @@ RESPONSE_ID = re.compile(r'"id":\s*"([0-9a-f-]{36})"')
 
 def linearizable(world, load):
     """Every key's history, with what all keys hold in the end."""
-    session = clients.Session(load, load.seed)
+    session = load.session(load.seed)
     for name in load.left_registers + [register.name for register in load.registers]:
         clients.read_register(load, session, 0, name)
     load.history.close()
@@ -37,8 +37,8 @@ def linearizable(world, load):
 
 
 def nothing_lost(world, load):
-    for name, folder, lines in (("the ledger", "kv/metadata/ledger", load.ledger), ("the Go clients' ledger", "go", load.go_ledger)):
-        answer = world.cluster.root.list(folder).ok(200, 404)
+    for name, folder, lines in load.ledgers:
+        answer = load.admin.list(folder).ok(200, 404)
         lost = lines - set(answer.data["keys"] if answer.status == 200 else ())
         print(f"  {len(lines)} lines acknowledged in {name}", flush=True)
         assert lines, f"{name} is empty"
@@ -49,7 +49,7 @@ def nothing_lost(world, load):
 def written_once(world: World, load: clients.Load) -> None:
     """The lines whose outcome was unknown; the others were checked when they were acknowledged."""
     for line in load.unsure_lines:
-        answer = world.cluster.root.read(f"kv/metadata/ledger/{line}").ok(200, 404)
+        answer = load.admin.read(f"kv/metadata/ledger/{line}").ok(200, 404)
         if answer.status == 200:
             clients.check_written_once(load, line, answer.data["current_version"])
 
@@ -99,7 +99,7 @@ def compare_under_load(world, load, target):
     """A lease is on record for as long as its user exists, and what a client was given has both until its end. Only what was so
     both before and after the leases were listed counts. False if they could not be listed."""
     before, given = target.users(), clients.sample(load, target.credential, len(load.credentials))
-    reply = clients.Session(load, load.seed).ask("LIST", f"sys/leases/lookup/{target.mount}/creds", timeout=5)
+    reply = load.session(load.seed).ask("LIST", f"sys/leases/lookup/{target.mount}/creds", timeout=5)
     if reply.outcome != "ok" or reply.status not in (200, 404):
         return False
     leased = {key.rstrip("/") for key in reply.json["data"]["keys"]} if reply.status == 200 else set()
@@ -197,8 +197,8 @@ CHECKS = (
 )
 
 
-def check_all(world, load):
-    for name, check, servers in CHECKS:
+def check_all(world, load, table=CHECKS):
+    for name, check, servers in table:
         if world.server in servers:
             print(f"checking: {name}", flush=True)
             try:

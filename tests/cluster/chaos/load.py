@@ -19,6 +19,7 @@ from collections.abc import Iterator
 
 import urllib3
 
+from lib.client import Client
 from lib.damage import SECRET
 
 from . import plugin_mount
@@ -77,8 +78,11 @@ class Session:
         self.load.count(reply)
         return reply
 
+    def headers(self, token: str | None = None) -> dict[str, str]:
+        return {"X-Vault-Token": token or self.world.cluster.root_token}
+
     def _follow(self, method, url, body, token, timeout):
-        headers = {"X-Vault-Token": token or self.world.cluster.root_token}
+        headers = self.headers(token)
         data = None if body is None else json.dumps(body)
         try:
             for _ in range(4):
@@ -110,7 +114,7 @@ class Session:
 
 
 class Load:
-    def __init__(self, world, seed, slowdown=1.0):
+    def __init__(self, world, seed, slowdown=1.0, workers=None):
         self.world, self.seed, self.slowdown = world, seed, slowdown
         self.hurry_until = 0.0
         self.over, self.lock = threading.Event(), threading.Lock()
@@ -120,13 +124,22 @@ class Load:
         self.registers = [Register(f"r{number}-0") for number in range(5)]
         self.left_registers, self.subscribers = [], []
         self.ledger, self.go_ledger, self.credentials = set(), set(), []
+        self.ledgers = [("the ledger", "kv/metadata/ledger", self.ledger), ("the Go clients' ledger", "go", self.go_ledger)]
         self.unsure_lines = set()  # of the ledger
         self.plugin_ledger, self.plugin_refused = set(), set()
-        workers = WORKERS[world.server]
+        workers = workers or WORKERS[world.server]
         self.turns = [threading.Lock() for _ in workers]  # each worker's own, for a step
         self.threads = [threading.Thread(target=self._work, args=(worker, number), daemon=True)
                         for number, worker in enumerate(workers)]
         world.load = self
+
+    def session(self, seed: int) -> Session:
+        return Session(self, seed)
+
+    @property
+    def admin(self) -> Client:
+        """At the active node, in the clients' namespace."""
+        return self.world.cluster.root
 
     def prepare(self):
         root = self.world.cluster.root
@@ -165,7 +178,7 @@ class Load:
         time.sleep(GO_TICK_S)
 
     def _work(self, worker, number):
-        session = Session(self, self.seed * 1000 + number)
+        session = self.session(self.seed * 1000 + number)
         steps = worker(self, session, number)
         try:
             while not self.over.is_set():
@@ -350,7 +363,7 @@ def check_policy(load, session, number, key, token):
 # ---- Tokens with a number of uses ----
 
 def use_up_tokens(load, session, _number):
-    helpers = [Session(load, load.seed * 1000 + 500 + helper) for helper in range(3)]
+    helpers = [load.session(load.seed * 1000 + 500 + helper) for helper in range(3)]
     with concurrent.futures.ThreadPoolExecutor(len(helpers)) as pool:
         while True:
             made = session.ask("POST", "auth/token/create",
@@ -422,7 +435,7 @@ def lengthen(session, lease_id, ends):
 
 
 def ask_for_tokens(load, session, number):
-    checker = Session(load, load.seed * 1000 + 900 + number)
+    checker = load.session(load.seed * 1000 + 900 + number)
 
     def check(token):
         reply = checker.ask("GET", "auth/token/lookup-self", token=token)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 from typing import Any
 
+from lib import settings
 from lib.auto_seal import initialise
 from lib.cluster import Cluster
 from lib.node import Coffer, Node
@@ -36,6 +37,12 @@ class Machine(Coffer):
     def node_id(self) -> str:
         return self.name if self.generation == 1 else f"{self.name}-{self.generation}"
 
+    def renew_identity(self) -> None:
+        """Another node ID and other ports, from its next start on."""
+        self.generation += 1
+        self.port, self.cluster_port = settings.free_port_pair()
+        self.cluster_addr_port = self.cluster_port
+
     def config(self) -> str:
         return super().config() + f"request_forwarding = {str(self.forwards).lower()}\n" + "".join(self.seals)
 
@@ -52,7 +59,7 @@ class AutoUnsealed(Cluster):
         node.keys = self.keys
         node.api("POST", "sys/storage/raft/join", leader_api_addr=(through or self.wait_leader()).address,
                  leader_ca_cert=self.authority.ca_file.read_text(), **extra).ok(200)
-        wait_for(f"{node.name} has joined", lambda: node.health() in (200, 429), timeout=60)
+        wait_for(f"{node.name} has joined", lambda: node.health() in (200, 429, 472), timeout=60)
 
 
 def ship_audit_log(node: Node) -> None:

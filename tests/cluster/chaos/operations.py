@@ -4,7 +4,6 @@ import random
 import signal
 import time
 
-from lib import settings
 from lib.process import wait_for
 
 from .machine import Machine, wipe
@@ -28,9 +27,7 @@ def destroy(world: World, node: Machine) -> Machine:
 
 def replace(world: World, node: Machine) -> None:
     """Nobody but autopilot removes the dead one."""
-    node.generation += 1
-    node.port, node.cluster_port = settings.free_port_pair()
-    node.cluster_addr_port = node.cluster_port
+    node.renew_identity()
     world.join(node)
     wanted = {one.node_id: True for one in world.nodes}
     world.expect(REPLACED, f"the voters are {sorted(wanted)}", lambda: world.members("voter") == wanted, 40)

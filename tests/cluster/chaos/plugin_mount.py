@@ -72,8 +72,8 @@ def keep_plugin_ledger(load: Load, session: Session, _number: int) -> Iterator[f
 
 
 def check_ledger(world: World, load: Load) -> None:
-    world.expect("each node comes back", "the plugin answers", lambda: world.cluster.root.list(MOUNT).status == 200, 60)
-    stored = set(world.cluster.root.list(MOUNT).ok(200).data["keys"])
+    world.expect("each node comes back", "the plugin answers", lambda: load.admin.list(MOUNT).status == 200, 60)
+    stored = set(load.admin.list(MOUNT).ok(200).data["keys"])
     print(f"  {len(load.plugin_ledger)} lines acknowledged by the plugin", flush=True)
     assert load.plugin_ledger, "the plugin's ledger is empty"
     if lost := load.plugin_ledger - stored:

@@ -61,7 +61,7 @@ def arguments():
 def enter_namespaces():
     """This program again, as the first process of namespaces that end with it."""
     command = ["unshare", "--net", "--mount", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc",
-               sys.executable, str(HERE / "run.py"), *sys.argv[1:]]
+               sys.executable, *sys.argv]
     os.execvpe(command[0], command, {**os.environ, INSIDE: "yes"})
 
 
@@ -207,10 +207,10 @@ def report(given, folder, violations):
     folder.rmdir()
 
 
-def status_of(violations):
+def status_of(violations, late=LATE):
     if not violations:
         return 0
-    return 3 if all(check == LATE for check, _ in violations) else 1
+    return 3 if all(check == late for check, _ in violations) else 1
 
 
 def main():

@@ -101,11 +101,11 @@ TESTED = {
 }
 
 
-def find(planted, first_seed, run):
+def find(planted, first_seed, run, options=("--seconds", str(SECONDS), "--pairs", "0", "--longest", "3")):
     """The seed that shows it, or None."""
     for seed in range(first_seed, first_seed + SEEDS):
-        command = [sys.executable, str(run), "--seconds", str(SECONDS), "--seed", str(seed), "--faults", planted.faults,
-                   "--pairs", "0", "--longest", "3", "--failpoints", planted.failpoints, *planted.options]
+        command = [sys.executable, str(run), *options, "--seed", str(seed), "--faults", planted.faults,
+                   "--failpoints", planted.failpoints, *planted.options]
         ran = subprocess.run(command, text=True, capture_output=True, check=False, env=os.environ)
         found = [line.strip() for line in ran.stdout.splitlines() if line.strip().startswith(planted.found_by)]
         if ran.returncode == 1 and found:

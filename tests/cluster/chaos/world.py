@@ -44,39 +44,47 @@ class Beyond(Exception):
 
 
 class World:
+    disk_mb = DISK_MB
+
     def __init__(self, folder, size, server="coffer", failpoints="", forwards=True):
         self.folder, self.server, self.forwards = folder, server, forwards
         self.began = time.monotonic()
         self.violations, self.digests, self.faulty = [], {}, []
         self.lock, self.watch = threading.Lock(), Watch()
         self.events = open(folder / "events.jsonl", "w", buffering=1, encoding="utf-8")
-        names = [f"node{number}" for number in range(1, size + 1)]
-        self.network = Network([*names, SPARE], BUILT / "chaos" / "network")
         self.authority = Authority(folder)
-        self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if server == "coffer"}
         self.seals = [StaticSeal(folder / "seals", name).stanza(name=name) for name in ("first", "second")]
-        self.cluster = Cluster(folder, self.authority, 0, cls=DirectBao) if server == "bao" else \
-            AutoUnsealed(folder, self.authority, 0, cls=Machine, seals=self.seals, forwards=forwards)
         self.may_end, self.outsiders = {}, set()
         self.flips, self.damaged = collections.Counter(), set()  # by node name: bits flipped so far; not repaired yet
         self.timings = collections.defaultdict(list)  # {what: [seconds]}
         self.pool = concurrent.futures.ThreadPoolExecutor(2 * size)
-        for name in names:
-            self._add_node(name, f"autopilot.any_threshold=error,{failpoints}")
-        self.cluster.ready()
-        self.nodes = self.cluster.nodes
-        if server == "coffer":
-            self.cluster.root.write("sys/storage/raft/autopilot/configuration", cleanup_dead_servers=True, min_quorum=size,
-                                    dead_server_last_contact_threshold="5s", server_stabilization_time="2s").ok(204)
+        self._start(size, f"autopilot.any_threshold=error,{failpoints}")
 
-    def _add_node(self, name, failpoints):
+    def _start(self, size, failpoints):
+        names = [f"node{number}" for number in range(1, size + 1)]
+        self.network = Network([*names, SPARE], BUILT / "chaos" / "network")
+        self.targets = {kind: kind(self.network.addresses[OUTSIDE]) for kind in (Aws, Postgres) if self.server == "coffer"}
+        self.cluster = self._start_cluster(names, failpoints, plugin_mount.config() if self.server == "coffer" else "")
+        self.nodes = self.cluster.nodes
+
+    def _start_cluster(self, names, failpoints, config):
+        cluster = Cluster(self.folder, self.authority, 0, cls=DirectBao) if self.server == "bao" else \
+            AutoUnsealed(self.folder, self.authority, 0, cls=Machine, seals=self.seals, forwards=self.forwards)
+        for name in names:
+            self._add_node(cluster, name, failpoints, config)
+        cluster.ready()
+        if self.server == "coffer":
+            cluster.root.write("sys/storage/raft/autopilot/configuration", cleanup_dead_servers=True, min_quorum=len(names),
+                               dead_server_last_contact_threshold="5s", server_stabilization_time="2s").ok(204)
+        return cluster
+
+    def _add_node(self, cluster, name, failpoints, config):
         home = self.folder / name
         data = home / "data"
         data.mkdir(parents=True)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs", str(data)], check=True)
-        node = self.cluster.add_node(name, data_dir=data, host=self.network.addresses[name], start=False,
-                                     config_extra=plugin_mount.config() if self.server == "coffer" else "",
-                                     env={"COFFER_FAILPOINTS": failpoints}, launcher=self.network.launcher(name))
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={self.disk_mb}m", "tmpfs", str(data)], check=True)
+        node = cluster.add_node(name, data_dir=data, host=self.network.addresses[name], start=False, config_extra=config,
+                                env={"COFFER_FAILPOINTS": failpoints}, launcher=self.network.launcher(name))
         if self.server == "coffer":  # a program in Go makes its system calls itself
             node.faults.clear()
         node.start()
@@ -292,7 +300,7 @@ class World:
 
     def stop(self):
         """No more is expected of anything."""
-        for node in self.cluster.nodes:
+        for node in self.nodes:
             if node.process is not None:
                 node.process.kill()
         for target in self.targets.values():
