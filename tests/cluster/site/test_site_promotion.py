@@ -146,6 +146,34 @@ def test_renewable_tokens_count_as_renewed_at_a_forced_promotion_within_their_ma
     wait_for("they are deleted", lambda: not (east.root.within("team").list("auth/token/accessors").json.get("data") or {}).get("keys"))
 
 
+def test_a_forced_promotion_keeps_to_the_limits_of_the_last_renewal(nodes: Any, database: PostgreSQL) -> None:
+    def renewed_token(name: str, before: dict[str, str], after: dict[str, str]) -> str:
+        east.root.write(f"auth/approle/role/{name}", role_id=name, token_ttl="8h", **before).ok()
+        secret_id = east.root.write(f"auth/approle/role/{name}/secret-id").ok(200).data["secret_id"]
+        token = new_token(east.root, "auth/approle/login", role_id=name, secret_id=secret_id)
+        east.root.write(f"auth/approle/role/{name}", **after).ok()
+        east.root.write("auth/token/renew", token=token).ok(200)
+        return token
+
+    def renewed_user(name: str, before: str, after: str) -> Answer:
+        user = new_user(east.root, name, default_ttl="8h", max_ttl=before)
+        east.root.write(f"db/roles/{name}", max_ttl=after).ok()
+        east.root.write("sys/leases/renew", lease_id=user.lease_id).ok(200)
+        return user
+
+    east, west = two_sites(nodes, faults=True)
+    mount_database(east.root, database)
+    east.root.write("sys/auth/approle", type="approle").ok()
+    maxima = [("lowered", "30h", "11h"), ("raised", "9h", "12h")]
+    users = [renewed_user(*change) for change in maxima]
+    tokens = [renewed_token(name, {"token_max_ttl": before}, {"token_max_ttl": after}) for name, before, after in maxima]
+    tokens.append(renewed_token("shorter", {"token_period": "20h"}, {"token_period": "3h"}))
+    tokens.append(renewed_token("finite", {"token_period": "20h"}, {"token_period": "0", "token_max_ttl": "14h"}))
+    lose_primary(east, west, 10 * HOUR)
+    assert [round(lease_of(west.root, user)["ttl"] / HOUR) for user in users] == [1, 2]
+    assert [round(west.root.write("auth/token/lookup", token=token).ok(200).data["ttl"] / HOUR) for token in tokens] == [1, 2, 3, 4]
+
+
 def test_a_second_forced_promotion_builds_on_the_first_and_revives_no_token_that_had_expired(nodes: Any) -> None:
     east, west = two_sites(nodes, faults=True)
     expired, alive = (new_token(east.root, ttl=ttl) for ttl in ("1h", "10h"))

@@ -33,6 +33,8 @@ int grace_apply(struct request *req, int64_t latest_end_s, struct grace_term *te
 
 /* ---- lease_grace.c ---- */
 
+/* At a renewal: records the engine's maximum, which changes with the role. The caller stores the lease. */
+void lease_note_limits(struct lease *lease, const struct renew_terms *renewal);
 /* Sets the new times in a lease that was just loaded. */
 int lease_apply_grace(struct request *req, struct lease *lease) MUST_CHECK;
 /* Whether a promotion keeps it alive beyond its place in the order of expiry. */
@@ -42,6 +44,7 @@ int lease_settle_grace(struct core *core, uint64_t epoch, const char *id, const 
 
 /* ---- The same for tokens: token/token_grace.c ---- */
 
+void token_note_limits(struct request *req, struct token *token, const struct renew_terms *renewal);
 int token_apply_grace(struct request *req, struct token *token) MUST_CHECK;
 /* ret_token: NULL unless a promotion keeps it alive beyond its entry at filed_s. */
 int token_find_in_grace(struct request *req, const char *hash, int64_t filed_s, struct token **ret_token) MUST_CHECK;

@@ -321,6 +321,7 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s)
         return rc;
     lease->expires_s = now_s + lease->ttl_s;
     lease->last_renewal_s = now_s;
+    lease_note_limits(lease, &renewal);
     req->lease = lease;
     lease_tell_renewed(req, lease);
     return lease_refile(req, lease, lease->expires_s);

@@ -19,13 +19,24 @@ static bool may_be_in_use(const struct lease *lease)
     return lease->state != LEASE_REVOKING && !lease->comes_round && !json_flag(lease->record, "own", false);
 }
 
+static int64_t last_max_ttl_s(const struct lease *lease)
+{
+    return json_int(lease->record, "renewed_max_ttl", lease->max_ttl_s);
+}
+
+void lease_note_limits(struct lease *lease, const struct renew_terms *renewal)
+{
+    if (renewal->max_ttl_s != last_max_ttl_s(lease))
+        json_object_set_new(lease->record, "renewed_max_ttl", json_integer(renewal->max_ttl_s));
+}
+
 static int apply_in_namespace(struct request *req, const struct lease *lease, struct grace_term *term)
 {
     struct mount_table *mounts;
     int rc = mount_table_get(req, &mounts);
     if (rc != OK)
         return rc;
-    const struct ttl_wish limits = {.backend_max_s = lease->max_ttl_s,
+    const struct ttl_wish limits = {.backend_max_s = last_max_ttl_s(lease),
                                     .start_s = lease->issued_s,
                                     .mount = mount_table_by_uuid(mounts, lease->mount_uuid)};
     if (limits.mount != NULL)

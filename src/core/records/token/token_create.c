@@ -13,6 +13,7 @@
 #include "core/records/identity/holder.h"
 #include "core/records/identity/member.h"
 #include "core/records/identity/origin.h"
+#include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/mount/mount.h"
@@ -481,9 +482,10 @@ int token_renew(struct request *req, struct token *token, const char *client_tok
         .now_s = lease_now_s(req),
         .mount = mount,
     };
-    rc = ttl_grant(req, &wish, &ttl_s);
-    if (rc == OK)
-        rc = token_store_renewal(req, token, wish.now_s, ttl_s, renewal.data);
+    if ((rc = ttl_grant(req, &wish, &ttl_s)) != OK)
+        return rc;
+    token_note_limits(req, token, &renewal);
+    rc = token_store_renewal(req, token, wish.now_s, ttl_s, renewal.data);
     if (rc == OK)
         rc =
             auth_object(req, client_token != NULL ? client_token : "", token->accessor, token->record, ttl_s, ret_auth);

@@ -3,9 +3,29 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/json.h"
 #include "core/records/lease/grace.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token_private.h"
+
+/* Those of its last renewal, or else of its creation. */
+static struct ttl_wish last_limits(const struct token *token, const struct mount *mount)
+{
+    return (struct ttl_wish){.backend_max_s = json_int(token->record, "renewed_max_ttl", token->max_ttl_s),
+                             .period_s = json_int(token->record, "renewed_period", token->period_s),
+                             .explicit_max_s = token->explicit_max_ttl_s,
+                             .start_s = token->created_s,
+                             .mount = mount};
+}
+
+void token_note_limits(struct request *req, struct token *token, const struct renew_terms *renewal)
+{
+    const struct ttl_wish last = last_limits(token, NULL);
+    if (renewal->max_ttl_s != last.backend_max_s)
+        json_object_set_new(token_change(req, token), "renewed_max_ttl", json_integer(renewal->max_ttl_s));
+    if (renewal->period_s != last.period_s)
+        json_object_set_new(token_change(req, token), "renewed_period", json_integer(renewal->period_s));
+}
 
 /* A token role's limits are not stored in its tokens. Other methods are not asked, since they may call a service. */
 static int add_role_limits(struct request *req, const struct token *token, struct ttl_wish *limits)
@@ -26,12 +46,10 @@ static int apply_within_limits(struct request *req, const struct token *token, c
                                struct grace_term *term)
 {
     const struct err before = req->err;
-    struct ttl_wish limits = {.backend_max_s = token->max_ttl_s,
-                              .period_s = token->period_s,
-                              .explicit_max_s = token->explicit_max_ttl_s,
-                              .start_s = token->created_s,
-                              .mount = mount};
+    struct ttl_wish limits = last_limits(token, mount);
     int rc = add_role_limits(req, token, &limits);
+    if (limits.period_s > 0)
+        term->ttl_s = MIN(limits.period_s, token->renewed_ttl_s > 0 ? token->renewed_ttl_s : token->creation_ttl_s);
     if (rc != ERR_INTERNAL)
         return rc == OK ? grace_apply(req, ttl_latest_end_s(req, &limits), term) : rc;
     req->err = before; /* its role is gone, so it cannot be renewed */
