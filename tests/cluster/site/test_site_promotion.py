@@ -174,6 +174,21 @@ def test_a_forced_promotion_keeps_to_the_limits_of_the_last_renewal(nodes: Any, 
     assert [round(west.root.write("auth/token/lookup", token=token).ok(200).data["ttl"] / HOUR) for token in tokens] == [1, 2, 3, 4]
 
 
+@pytest.mark.quick
+def test_a_higher_maximum_or_a_new_role_revives_no_token_in_quarantine(nodes: Any) -> None:
+    east, west = two_sites(nodes, faults=True)
+    east.root.write("auth/token/roles/capped", token_explicit_max_ttl="9h").ok()
+    east.root.write("auth/token/roles/deleted").ok()
+    tokens = [new_token(east.root, f"auth/token/create/{role}", ttl="8h") for role in ("capped", "deleted")]
+    east.root.delete("auth/token/roles/deleted").ok()
+    lose_primary(east, west, 10 * HOUR)
+    accessor = west.root.write("auth/token/create", ttl="1s").ok(200).auth["accessor"]
+    wait_for("the worker has passed the quarantine", lambda: accessor not in west.root.list("auth/token/accessors").ok(200).data["keys"])
+    for role in ("capped", "deleted"):
+        west.root.write(f"auth/token/roles/{role}", token_explicit_max_ttl="30h").ok()
+    assert [west.leader().client(token).read("auth/token/lookup-self").status for token in tokens] == [403, 403]
+
+
 def test_a_second_forced_promotion_builds_on_the_first_and_revives_no_token_that_had_expired(nodes: Any) -> None:
     east, west = two_sites(nodes, faults=True)
     expired, alive = (new_token(east.root, ttl=ttl) for ttl in ("1h", "10h"))

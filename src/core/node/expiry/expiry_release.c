@@ -32,7 +32,9 @@ static int release_token(struct request *req, const struct due *due)
 {
     struct token *token;
     int rc = token_find_in_grace(req, due->target, due->when_s, &token);
-    return rc == OK && token != NULL ? token_settle_grace(req, token) : rc;
+    if (rc != OK)
+        return rc;
+    return token != NULL ? token_settle_grace(req, token) : token_deny_grace(req, due->target, due->when_s);
 }
 
 static int release_some(struct request *req, void *arg)

@@ -49,5 +49,7 @@ int token_apply_grace(struct request *req, struct token *token) MUST_CHECK;
 /* ret_token: NULL unless a promotion keeps it alive beyond its entry at filed_s. */
 int token_find_in_grace(struct request *req, const char *hash, int64_t filed_s, struct token **ret_token) MUST_CHECK;
 int token_settle_grace(struct request *req, struct token *token) MUST_CHECK;
+/* For an expired token that stays in quarantine: a higher maximum or a new role must not revive it. */
+int token_deny_grace(struct request *req, const char *hash, int64_t filed_s) MUST_CHECK;
 
 #endif

@@ -7,6 +7,7 @@
 #include "core/records/lease/grace.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token_private.h"
+#include "storage/txn/txn.h"
 
 /* Those of its last renewal, or else of its creation. */
 static struct ttl_wish last_limits(const struct token *token, const struct mount *mount)
@@ -93,4 +94,17 @@ int token_find_in_grace(struct request *req, const char *hash, int64_t filed_s, 
 int token_settle_grace(struct request *req, struct token *token)
 {
     return token_store_renewal(req, token, token->last_renewal_s, token->expires_s - token->last_renewal_s, NULL);
+}
+
+int token_deny_grace(struct request *req, const char *hash, int64_t filed_s)
+{
+    json_t *record = NULL;
+    int rc = token_is_hash(hash) ? txn_get(req->txn, token_record_path(req, hash), &record) : ERR_NOTFOUND;
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    request_own(req, record);
+    if (json_int(record, "expires", 0) != filed_s || !json_flag(record, "renewable", false))
+        return OK;
+    json_object_set_new(record, "renewable", json_false());
+    return txn_put(req->txn, token_record_path(req, hash), record);
 }
