@@ -64,8 +64,12 @@ int restrictions_apply(const struct config_listener *listener, struct http_call 
 /* A namespace may come first. Secrets with such a path match too, but their envelope has none of the fields. */
 static bool may_be_status(const struct http_call *call)
 {
-    static const char *const routes[] = {"sys/health", "sys/leader", "sys/seal-status", "sys/unseal",
-                                         "sys/replication/"};
+    static const char *const routes[] = {"sys/health",
+                                         "sys/leader",
+                                         "sys/seal-status",
+                                         "sys/unseal",
+                                         "sys/replication/status",
+                                         "sys/replication/dr/status"};
     char path[REQUEST_PATH_MAX + 1];
     if (strncmp(call->path, "/v1/", 4) != 0 || path_canonical(call->path + 4, path, sizeof path, NULL) != OK)
         return false;
@@ -111,7 +115,8 @@ static bool redact_sites(json_t *data)
 {
     json_t *status = json_map_at(data, "dr") != NULL ? json_map_at(data, "dr") : data, *site;
     size_t i;
-    if (json_object_get(status, "site_id") == NULL)
+    bool has_peers = json_object_get(status, "primaries") != NULL || json_object_get(status, "secondaries") != NULL;
+    if (!has_peers || json_object_get(status, "site_id") == NULL)
         return false;
     redact_site(status);
     json_array_foreach(json_list_at(status, "primaries"), i, site) redact_site(site);

@@ -163,6 +163,10 @@ def test_a_lost_link_and_its_lag_are_reported_and_a_redacting_listener_tells_no_
         for path in (f"{DR}/status", "sys/replication/status"):
             assert node.host.encode() not in node.client().read(path).ok(200).raw
     assert_redacted(primary)
+    secret = {"site_id": "east", "api_address": "https://db.example.com"}
+    for path in ("kv/sys/replication/db", "kv/sys/health"):
+        east.root.write(path, **secret).ok()
+        assert east.root.read(path).ok(200).data == secret
     primary.stop()
     for node in (primary, secondary):
         node.faults.shift_clock(60)
