@@ -19,6 +19,8 @@ int site_request_promotion(struct endpoint *site, bool force, json_t **ret_resul
                     cli_text(json_array_get(sealed, i)));
     if (endpoint_refresh(site) != EXIT_OK)
         return cli_refuse("The site was promoted, but does not serve yet. See the log of its leader.");
+    if (!endpoint_has(site, "mode", "primary"))
+        return cli_refuse("The site was promoted, but is no longer the primary. Another site may have taken over.");
     *ret_result = result;
     return EXIT_OK;
 }

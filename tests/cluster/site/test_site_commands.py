@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """`coffer operator site`, and the commands that keep running during a switch."""
+import http.server
 import json
 import re
+import threading
 import types
 
 import pytest
@@ -258,3 +260,24 @@ def test_promote_aborts_a_switch_or_finishes_one_whose_demoted_site_is_lost(node
     east.cluster.kill_all()
     assert '"forced": true' in run(west.leader(), "promote", "-force", "-format=json")
     assert west.root.read("kv/a").ok(200).data == {"x": "2"}
+
+
+class DemotedAgain(http.server.BaseHTTPRequestHandler):
+    """Accepts a promotion, and is a secondary at the next request."""
+
+    def do_GET(self) -> None:
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps({"data": {"mode": "secondary", "last_remote_wal": 1}}).encode())
+
+    def do_POST(self) -> None:
+        self.do_GET()
+
+
+def test_promote_fails_if_the_site_is_not_the_primary_afterwards(nodes) -> None:
+    with http.server.HTTPServer(("127.0.0.1", 0), DemotedAgain) as site:
+        threading.Thread(target=site.serve_forever, args=(0.02,), daemon=True).start()
+        done = nodes.node().cli("operator", "site", "promote", "-force", f"-address=http://127.0.0.1:{site.server_port}", token="any")
+        site.shutdown()
+    assert done.returncode == 2 and "no longer the primary" in done.stderr
