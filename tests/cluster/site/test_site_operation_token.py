@@ -88,8 +88,8 @@ def test_the_token_allows_only_what_a_secondary_serves_and_is_audited(sites) -> 
         leader.client(token).read(path).refused(400, "path disabled")
     east.leader().client(token).read(MEMBERS).refused(403)
     leader.client(token[:-1] + "!").read(MEMBERS).refused(403)
-    leader.client().write(MEMBERS, dr_operation_token=token).ok(200)
-    assert leader.audit_entries()[-1]["auth"]["display_name"] == "dr-operation-token"
+    request_id = leader.client().write(MEMBERS, dr_operation_token=token).ok(200).json["request_id"]
+    assert {entry["auth"]["display_name"] for entry in leader.audit_entries() if entry["request"].get("id") == request_id} == {"dr-operation-token"}
     assert f"{CEREMONY}/update" in {entry["request"]["path"] for entry in leader.audit_entries()}
     for file in (leader.audit_file, leader.log_file):
         assert token not in file.read_text() and leader.keys.shares[0] not in file.read_text()
