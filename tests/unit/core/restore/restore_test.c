@@ -3,6 +3,7 @@
 #include "base/format.h"
 #include "core/node/node_private.h"
 #include "core/node/seal/seal_private.h"
+#include "core/node/site/site.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/snapshot/restore.h"
@@ -100,6 +101,23 @@ int64_t core_time_ms(struct core *core)
 void quarantine_put_begin(struct core *core, struct buf *entry)
 {
     (void)core, (void)entry;
+}
+
+void site_lock(struct core *core)
+{
+    (void)core;
+    assert_true(is_paused);
+}
+
+void site_unlock(struct core *core)
+{
+    (void)core;
+}
+
+int site_put_restored(struct core *core, const struct site_position *position, struct buf *entry)
+{
+    (void)core, (void)position, (void)entry;
+    return OK;
 }
 
 /* ---- Files, which these tests do not restore from ---- */
