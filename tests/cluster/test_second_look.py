@@ -45,15 +45,17 @@ def test_read_errors_on_all_nodes_stop_none(nodes: Any, tmp_path: pathlib.Path, 
 def test_a_passing_read_error_in_entries_that_are_not_applied_yet_stops_no_node(nodes: Any) -> None:
     cluster = with_secret(nodes, 2, faults=True)
     leader, [standby] = cluster.wait_leader(), cluster.standbys()
-    cluster.kill_all()  # the newest entries are only in the logs
-    standby.start()
-    standby.faults.fail("read", errno.EIO, "raft/log")
+    standby.process.pause()
+    leader.root.write("kv/uncommitted", x="1").refused(503)  # a start applies what is known to be committed, but not this
+    cluster.kill_all()
     leader.start()
-    says(standby, "cannot read log entry")
-    standby.faults.clear()
+    leader.faults.fail("read", errno.EIO, "raft/log")
+    standby.start()
+    says(leader, "cannot read log entry")
+    leader.faults.clear()
     for node in cluster.nodes:
         node.unseal()
-    assert serves_secret(cluster, standby)
+    assert serves_secret(cluster, leader)
 
 
 def test_a_bad_sector_stops_no_single_node_and_is_repaired_once_there_is_a_peer(nodes: Any) -> None:
