@@ -92,6 +92,7 @@ NO_SECRETS = {
     ("src/secrets/transit/import.c", "digests[i].name"): "an algorithm's name",
     ("src/sys/leases.c", "token->path"): "the path that made a token",
     ("src/core/records/token/token.c", "(*ret_token)->path"): "where it was made",
+    ("src/core/node/site/activation.c", "token"): "the prefix of all activation tokens",
     ("src/core/records/token/token.c", "client_token"): "how each token of one kind begins",
     ("storage/snapshot/snapshot_read.c", "claimed"): "a checksum; it is TLS that keeps others out",
 }

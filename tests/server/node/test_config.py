@@ -358,6 +358,7 @@ def test_the_pid_file_comes_and_goes(idle):
     pid_file = idle.folder / "pid"
     idle.config_extra = f'pid_file = "{pid_file}"\n'
     idle.start()
+    wait_for("the file is written, once the server listens", pid_file.exists)
     assert int(pid_file.read_text()) == idle.process.pid
     refuses(idle, idle.config())  # a second one in the same directory
     assert int(pid_file.read_text()) == idle.process.pid

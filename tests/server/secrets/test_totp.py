@@ -94,7 +94,8 @@ def test_no_code_is_good_again_when_others_were_used_since_or_the_key_was_writte
     while int(time.time()) // period < count + 4:
         for away in (1, 0, -1):
             code = code_of(KEY, period, away=away)
-            if root.write(f"{totp}/code/k", code=code).status == 200:
+            answer = root.write(f"{totp}/code/k", code=code)
+            if answer.status == 200 and answer.data["valid"]:  # the oldest one may expire on its way
                 used.append(code)
         root.write(f"{totp}/keys/k", key=KEY, period=period).ok(204)
         time.sleep(0.3)
