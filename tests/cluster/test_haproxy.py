@@ -45,3 +45,10 @@ def test_the_audit_log_has_the_clients_address_whichever_node_was_asked(rolling)
     assert seen == [f"127.0.0.{number}" for number in range(2, 8)]
     forwarders = {entry.get("forwarded_from") for entry in entries}
     assert len(forwarders) == (1 if rolling.config == "haproxy-active.cfg" else 3)
+
+
+def test_clients_are_served_although_the_checks_of_all_nodes_fail(production) -> None:
+    for node in production.cluster.nodes:
+        production.haproxy.fail_checks(node)
+    assert not any(production.haproxy.states().values())
+    assert ask_from("127.0.0.2", production.haproxy, production.cluster.authority.ca_file, "/v1/sys/mounts", production.root.token) == 200

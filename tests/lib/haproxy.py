@@ -31,8 +31,8 @@ class HAProxy:
 
     def _with_servers(self, text: str) -> str:
         for node in self.cluster.nodes:
-            text, found = re.subn(rf"server {node.name} \S+", f"server {node.name} 127.0.0.1:{node.port}", text)
-            assert found == 1, f"no server {node.name} in the configuration"
+            text, found = re.subn(rf"(server {node.name}(-unchecked)?) \S+", rf"\1 127.0.0.1:{node.port}", text)
+            assert found, f"no server {node.name} in the configuration"
         return text
 
     def _bundle(self):
@@ -51,6 +51,10 @@ class HAProxy:
     def avoid(self, node) -> None:
         """Sends no new connections to this node."""
         assert not self._command(f"set weight coffer/{node.name} 0").strip()
+
+    def fail_checks(self, node) -> None:
+        """From now on, as if they timed out."""
+        assert not self._command(f"disable health coffer/{node.name}; set server coffer/{node.name} health down").strip()
 
     def states(self):
         """{name of the server: whether HAProxy sends requests to it}"""

@@ -27,7 +27,7 @@ SWITCH_RIGHTS = {f"{DR}/primary/demote": ["update"], f"{DR}/secondary/promote": 
 
 class PrimaryOnlyProxy(HAProxy):
     def _config(self, text: str) -> str:
-        return super()._config(text).replace("200,472", "200")
+        return super()._config(text).replace("200,472", "200").replace("backup no-check", "disabled")
 
 
 def run(node: Node, *words: str, code: int = 0, token: str | None = None, **options: object) -> str:
