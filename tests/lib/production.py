@@ -8,7 +8,7 @@ Its client works in a nested namespace with quotas, with a token that is not roo
 import itertools
 import json
 
-from .client import Client
+from .client import Answer, Client
 from .cluster import Cluster
 from .haproxy import HAProxy
 from .process import wait_for
@@ -27,8 +27,11 @@ QUOTAS = {
 
 def token_with_policy(operator: Client, name: str, policy: str, **options: object) -> str:
     operator.write(f"sys/policies/acl/{name}", policy=policy).ok()
-    created = operator.write("auth/token/create-orphan", policies=[name], no_default_policy=True, **options)
-    return created.ok(200).auth["client_token"]
+
+    def create() -> Answer | None:
+        answer = operator.write("auth/token/create-orphan", policies=[name], no_default_policy=True, **options)
+        return None if answer.status == 503 and b"are being counted" in answer.raw else answer
+    return wait_for("the leases under a new quota are counted", create).ok(200).auth["client_token"]
 
 
 class Production:
