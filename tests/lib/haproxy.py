@@ -32,7 +32,7 @@ class HAProxy:
     def _with_servers(self, text: str) -> str:
         for node in self.cluster.nodes:
             text, found = re.subn(rf"(server {node.name}(-unchecked)?) \S+", rf"\1 127.0.0.1:{node.port}", text)
-            assert found, f"no server {node.name} in the configuration"
+            assert found == (2 if "option allbackups" in text else 1), f"{found} servers {node.name} in the configuration"
         return text
 
     def _bundle(self):
