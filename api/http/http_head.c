@@ -15,11 +15,18 @@ static bool name_is(const char *line, size_t len, const char *name)
     return len > n && line[n] == ':' && strncasecmp(line, name, n) == 0;
 }
 
+/* h2o accepts any method. A proxy could read one that contains a colon as a header's name. */
+static bool looks_like_header(const char *line, size_t len)
+{
+    const char *colon = memchr(line, ':', len);
+    return colon != NULL && memchr(line, ' ', (size_t)(colon - line)) == NULL;
+}
+
 static const char *check_request_line(const char *line, size_t len, struct counts *counts)
 {
     static const char version[] = " HTTP/1.";
     size_t n = sizeof version - 1;
-    if (len < n + 1 || memcmp(line + len - n - 1, version, n) != 0)
+    if (len < n + 1 || memcmp(line + len - n - 1, version, n) != 0 || looks_like_header(line, len))
         return "malformed request line";
     counts->is_http10 = line[len - 1] == '0';
     return NULL;

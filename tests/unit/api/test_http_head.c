@@ -64,6 +64,14 @@ static void lines(void **state)
     assert_problem("GET / HTTP/2.0\r\nHost: a\r\n\r\n", "request line");
 }
 
+static void methods(void **state)
+{
+    (void)state;
+    assert_problem("\r\ntransfer-encoding: HTTP/1.0\r\n\r\n", "request line");
+    assert_problem("Content-Length:3 / HTTP/1.1\r\nHost: a\r\n\r\n", "request line");
+    assert_problem("GET https://a:1/b:c HTTP/1.1\r\nHost: a\r\n\r\n", NULL);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -71,6 +79,7 @@ int main(void)
         {"a body whose length is given twice is refused", lengths, NULL, NULL, NULL},
         {"no Host, and two of them, are refused", hosts, NULL, NULL, NULL},
         {"bare line feeds and folded lines are refused", lines, NULL, NULL, NULL},
+        {"a request line that could be read as a header is refused", methods, NULL, NULL, NULL},
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
