@@ -3,6 +3,7 @@
 
 Each file in names/ becomes a page, and each of its tables a section. The names are read from the source, so a description of a
 name that the program lacks is an error. In a table with a `pattern`, so is a name without a description.
+A section without `rows` has only its `text`, for tables that are not about names, such as a file's syntax.
 """
 import dataclasses
 import pathlib
@@ -11,6 +12,15 @@ import tomllib
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 WORD_IN_QUOTES = r'"([\w./-]+)"'
+
+
+@dataclasses.dataclass
+class Text:
+    title: str
+    text: str
+
+    def markdown(self) -> str:
+        return f"\n## {self.title}\n\n{self.text.strip()}\n"
 
 
 @dataclasses.dataclass
@@ -47,7 +57,8 @@ def table_row(cells: list[str]) -> str:
 
 def page(file: pathlib.Path) -> str:
     document = tomllib.loads(file.read_text())
-    tables = [Table(**table) for table in document["table"]]
-    for table in tables:
-        table.check()
-    return f"# {document['title']}\n\n{document['text'].strip()}\n" + "".join(table.markdown() for table in tables)
+    sections: list[Table | Text] = [Table(**table) if "rows" in table else Text(**table) for table in document["table"]]
+    for section in sections:
+        if isinstance(section, Table):
+            section.check()
+    return f"# {document['title']}\n\n{document['text'].strip()}\n" + "".join(section.markdown() for section in sections)
