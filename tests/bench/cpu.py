@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import signal
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -68,15 +69,23 @@ def measure(site: Site, load: Load, is_audited: bool, seconds: float, perf_file:
         return cpu_us(site.bed, load, seconds)
 
 
+def measure_in_turns(loads: dict[Site, Load], name: str, is_audited: bool, options: argparse.Namespace) -> list[float]:
+    """Each cluster's mean over the rounds. The order alternates, so that neither always runs first."""
+    sites = list(loads)
+    stem = re.sub(r"\W+", "-", name) + ("-audit" if is_audited else "")
+    samples: dict[Site, list[float]] = {site: [] for site in sites}
+    for number in range(options.rounds):
+        for site in reversed(sites) if number % 2 else sites:
+            perf_file = options.perf / f"{stem}.data" if options.perf and site is sites[0] else None
+            samples[site].append(measure(site, loads[site], is_audited, options.seconds, perf_file))
+    return [statistics.mean(times) for times in samples.values()]
+
+
 def measure_row(sites: list[Site], name: str, options: argparse.Namespace) -> list[list[float]]:
-    def perf_file(site: Site, is_audited: bool) -> pathlib.Path | None:
-        stem = re.sub(r"\W+", "-", name) + ("-audit" if is_audited else "")
-        return options.perf / f"{stem}.data" if options.perf and site is sites[0] else None
     loads = {site: ROWS[name](site) for site in sites}
     for site, load in loads.items():
         send(site.bed, load, WARM_UP_S)
-    return [[measure(site, load, is_audited, options.seconds, perf_file(site, is_audited)) for site, load in loads.items()]
-            for is_audited in (False, True)]
+    return [measure_in_turns(loads, name, is_audited, options) for is_audited in (False, True)]
 
 
 def label(name: str, options: argparse.Namespace) -> str:
@@ -108,7 +117,8 @@ def measure_all(sites: list[Site], options: argparse.Namespace) -> Figures:
 
 
 def save_sections(figures: Figures, options: argparse.Namespace) -> None:
-    save("cpu", "\n".join([f"Three nodes; {CONNECTIONS} connections; {options.seconds:g} s a figure. CPU time per request, in µs:", "",
+    seconds = options.seconds * options.rounds
+    save("cpu", "\n".join([f"Three nodes; {CONNECTIONS} connections; {seconds:g} s a figure. CPU time per request, in µs:", "",
                            *table_head("OpenBao"), *(table_row(*row) for row in figures.items())]))
     save("picture", draw("OpenBao's CPU time divided by Coffer's; in brackets, Coffer's first", figures))
 
@@ -116,7 +126,8 @@ def save_sections(figures: Figures, options: argparse.Namespace) -> None:
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, epilog="The rows: " + "; ".join(ROWS))
     parser.add_argument("--rows", nargs="+", default=[""], metavar="TEXT", help="only the rows whose name contains one of these")
-    parser.add_argument("--seconds", type=float, default=2, help="for each figure")
+    parser.add_argument("--seconds", type=float, default=2, help="for each figure and round")
+    parser.add_argument("--rounds", type=int, default=1, help="a figure is their mean; a difference of 10 %% needs about 20")
     parser.add_argument("--binary", help="the Coffer program; without it, run.sh builds a release")
     parser.add_argument("--against", default="openbao", metavar="openbao|none|PROGRAM", help="PROGRAM: another build of Coffer")
     parser.add_argument("--revoked", type=int, default=1000, help="entries of the CRL that is downloaded")

@@ -28,6 +28,7 @@ PODS_PER_ACCOUNT = 10
 # The delay of their reviews. Each row has its own, so that the first login of each account creates its entity.
 MOUNTS = {"leader": 250, "standby": 250, "bystander": 3000, "balancer": 250}
 WRITERS = 32
+IDLE_SHARE = 0.08  # of a core, for all nodes
 # Real clients have CPUs of their own. At the servers' priority, these would stall in their handshakes until they are disconnected.
 BEHIND_CLIENTS = ["nice", "-n", "10"]
 FILES_MAX = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -98,13 +99,16 @@ class Fleet:
         assert not result.failures, result
         return cpu
 
-    def page_through(self, n: int) -> float:
+    def is_idle(self) -> bool:
+        before = self.cpu_seconds()
+        time.sleep(1)
+        return self.cpu_seconds() - before < IDLE_SHARE
+
+    def page_through(self, folder: str, n: int) -> float:
+        wait_for("the nodes have finished their background work", self.is_idle, timeout=120)
         leader = self.cluster.wait_leader()
-        self.write(leader, [f"kv/data/{n}/secret-{i}" for i in range(n)])
-        self.cluster.wait_level()
-        time.sleep(1)  # the nodes are still moving the writes to their files
         names, before = [""], self.cpu_seconds()
-        while (page := leader.client(self.token).list(f"kv/metadata/{n}/", after=names[-1], limit=250).ok(200, 404)).status == 200:
+        while (page := leader.client(self.token).list(f"kv/metadata/{folder}/", after=names[-1], limit=250).ok(200, 404)).status == 200:
             names += page.data["keys"]
             assert len(names) <= n + 1, "the server does not page"
         assert len(names) == n + 1
@@ -157,8 +161,11 @@ class Fleet:
         return f"{forwarded / direct:.2f} times: {forwarded:,.0f} µs to {direct:,.0f} µs"
 
     def paging(self, n: int) -> str:
+        """Ten small folders and a large one are written together, so that the same share of each is still in memory."""
         n = max(1, n // 5) if self.cluster.cls is PatientBao else n  # or it takes minutes
-        few, many = self.page_through(n), self.page_through(10 * n)
+        self.write(self.cluster.wait_leader(), [f"kv/data/{folder}/secret-{i}" for i in range(10 * n) for folder in (f"small-{i % 10}", "large")])
+        self.cluster.wait_level()
+        few, many = statistics.median(self.page_through(f"small-{i}", n) for i in range(10)), self.page_through("large", 10 * n)
         return f"{many / few:.1f} times: {many:.2f} s for {10 * n:,}, {few:.3f} s for {n:,}"
 
 
