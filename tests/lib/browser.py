@@ -145,6 +145,11 @@ class Browser:
         """Where the focus is."""
         self.driver.switch_to.active_element.send_keys(text)
 
+    def type_in_dialog(self, text: str) -> None:
+        """Waits for the dialog, which may open only after a request."""
+        wait_for("a dialog's input has the focus", lambda: self._poll("return document.activeElement.matches('dialog[open] input')"), timeout=10)
+        self.type(text)
+
     def complaints(self):
         """What the browser itself had against the pages: blocked scripts, errors in them."""
         return [entry["message"] for entry in self.driver.get_log("browser") if entry["level"] == "SEVERE" and entry["source"] != "network"]

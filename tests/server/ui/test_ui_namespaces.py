@@ -61,7 +61,7 @@ def test_a_namespace_is_created_filled_and_deleted(site: Node, inside: Browser):
     inside.press("Namespace: root")
     inside.press("All namespaces")
     inside.press("Delete payments/")
-    inside.type("payments")
+    inside.type_in_dialog("payments")
     inside.press("Delete")
     inside.sees("The namespace payments/ was deleted")
     assert site.root.read("sys/namespaces/payments").status == 404

@@ -39,7 +39,7 @@ def test_revoking_the_token_asks_first(site: Node, tab: Browser, policy: str, is
     tab.press("Revoke token")
     tab.settles()
     if policy == "root":
-        tab.type("root")
+        tab.type_in_dialog("root")
     if is_second:
         site.root.write("auth/token/revoke", token=token).ok()
     tab.confirm("Revoke", "all tokens and credentials that were created with it")

@@ -52,7 +52,7 @@ def tick(label: str) -> Step:
 
 
 def enter(text: str) -> Step:
-    return Step("type", [text])
+    return Step("type_in_dialog", [text])
 
 
 def confirm(verb: str, question: str) -> Step:
