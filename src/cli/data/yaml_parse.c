@@ -302,6 +302,19 @@ static int read_node(struct parser *parser, json_t **ret_value)
     return rc;
 }
 
+static bool is_deeper_than(json_t *value, int levels)
+{
+    if (levels == 0)
+        return json_is_array(value) || json_is_object(value);
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (is_deeper_than(json_array_get(value, i), levels - 1))
+            return true;
+    for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at))
+        if (is_deeper_than(json_object_iter_value(at), levels - 1))
+            return true;
+    return false;
+}
+
 /* Empty documents, as a last "---" makes one, do not count. */
 static int read_documents(struct parser *parser, json_t **found)
 {
@@ -310,7 +323,9 @@ static int read_documents(struct parser *parser, json_t **found)
         json_t *value = json_null();
         if (parser->event.type == YAML_DOCUMENT_START_EVENT)
             rc = read_next_node(parser, &value);
-        if (json_is_null(*found))
+        if (is_deeper_than(value, JSON_DEPTH_MAX))
+            rc = refuse(parser, "with its aliases resolved, the document is nested too deeply");
+        else if (json_is_null(*found))
             *found = json_incref(value);
         else if (!json_is_null(value))
             rc = refuse(parser, "the file has more than one document");

@@ -116,6 +116,7 @@ def test_yaml_keeps_the_spelling_of_what_yaml_1_1_would_convert(server: Node, kv
     ("a.yaml", b"a: 1\nb: s3cret\xe9\n", "line 2: the text is not UTF-8"),
     ("a.yaml", b"a:s3cret\n", "a blank after the colon"),
     ("a.yaml", b"a: " + b"[" * 100 + b"]" * 100, "nested too deeply"),
+    ("a.yaml", b"a0: &a0 x\n" + b"".join(b"a%d: &a%d [*a%d]\n" % (n + 1, n + 1, n) for n in range(64)), "with its aliases resolved"),
     ("a.yaml", b"a0: &a0 x\n" + b"".join(b"a%d: &a%d [*a%d, *a%d]\n" % (n + 1, n + 1, n, n) for n in range(50)), "10,000 values"),
     ("a.yaml", b"# nothing\n", "contains no values"),
     (".env", b"", "contains no values"),
