@@ -215,7 +215,7 @@ static bool belongs_to(const struct entry *entry, const struct entry *above)
     bool is_above_short =
         above->n_before == 0 || (above->n_before == 1 && above->before[0]->line == above->before[0]->last_line);
     return entry->line == above->line + 1 && entry->n_before == 0 && is_one_line(entry) && is_one_line(above) &&
-           is_above_short;
+           is_above_short && strchr(above->key, '\n') == NULL;
 }
 
 struct widths {

@@ -2,6 +2,7 @@
 """`coffer policy fmt` writes what `bao policy fmt` writes, and a file that it cannot read stays as it is."""
 import os
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -50,6 +51,14 @@ def test_there_is_one_line_end_at_the_end_if_there_is_anything(tmp_path, text, w
     path = tmp_path / "a.hcl"
     path.write_bytes(text.encode())
     assert formatted(settings.coffer_bin(), path).returncode == 0 and path.read_bytes() == wanted.encode()
+
+
+def test_a_label_of_two_lines_is_formatted_in_one_run(tmp_path: Path) -> None:
+    path = tmp_path / "a.hcl"
+    path.write_text('path "${\n}" {} path "b" {}')
+    for _ in range(2):
+        assert formatted(settings.coffer_bin(), path).returncode == 0
+        assert path.read_text() == 'path "${\n}" {}\n\npath "b" {}\n'
 
 
 @pytest.mark.parametrize("text", BROKEN)
