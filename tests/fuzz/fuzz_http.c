@@ -28,7 +28,9 @@ static void handle(void *ctx, struct http_call *call)
     struct refusal refusal = {.status = 200};
     (void)ctx;
     if (call_read_request(call, &req, &refusal) == OK) {
-        assert(req.path[0] != '/' && strstr(req.path, "//") == NULL && strstr(req.path, "/../") == NULL);
+        /* The path of a list ends in a slash, even the empty one. */
+        assert(req.path[0] != '/' || (req.path[1] == '\0' && operation_lists(req.operation)));
+        assert(strstr(req.path, "//") == NULL && strstr(req.path, "/../") == NULL);
         if (req.read_body != NULL && req.read_body(req.body_type, req.body, req.body_len, &req.data, &req.err) != OK)
             refusal.status = 400;
     }

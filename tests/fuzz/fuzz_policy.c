@@ -22,7 +22,8 @@ static void ask(const struct acl *acl, const char *path)
     json_t *body = json_pack("{s:s, s:i}", "a", path, "b", 1);
     for (int operation = OP_READ; operation <= OP_RENEW; operation++) {
         struct acl_verdict verdict = acl_check(acl, (enum operation)operation, path, body);
-        if (operation != OP_HELP && verdict.allowed && acl_capabilities(acl, path, operation == OP_LIST) == CAP_DENY)
+        unsigned capabilities = acl_capabilities(acl, path, operation_lists((enum operation)operation));
+        if (operation != OP_HELP && verdict.allowed && capabilities == CAP_DENY)
             abort();
     }
     acl_touches(acl, path);
