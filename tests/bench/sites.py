@@ -160,6 +160,25 @@ def following(authority: Authority, options: argparse.Namespace) -> Iterator[str
 
 # ---- What it costs the primary ----
 
+def pin(pid: int, cores: list[int]) -> None:
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), cores)
+
+
+@contextlib.contextmanager
+def own_cores(site: Site) -> Iterator[None]:
+    """Real sites share no processor. The proxies, and the clients and sites that start meanwhile, get the other half of the cores."""
+    cores = sorted(os.sched_getaffinity(0))
+    for node in site.cluster.nodes:
+        pin(node.process.pid, cores[len(cores) // 2:])
+    pin(os.getpid(), cores[:len(cores) // 2] or cores)
+    try:
+        yield
+    finally:
+        pin(os.getpid(), cores)
+
+
 def cost_round(east: Site, token: str, options: argparse.Namespace) -> dict[str, list[Writes]]:
     def measure() -> Iterator[Writes]:
         for rate in (options.rate, 0):
@@ -184,7 +203,8 @@ def cost(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
         token = prepare(east)
         with writing(east, token):  # until each write also deletes the oldest version
             wait_for("the secrets have all versions", lambda: (east.root.read("kv/metadata/key-0").data or {}).get("oldest_version"), 120)
-        rounds = [cost_round(east, token, options) for _ in range(options.rounds)]
+        with own_cores(east):
+            rounds = [cost_round(east, token, options) for _ in range(options.rounds)]
     medians = {name: [statistics.median(column) for column in zip(*((full.rate, full.cpu_us, paced.cpu_us)
                                                                     for paced, full in (one[name] for one in rounds)), strict=True)]
                for name in rounds[0]}
