@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/context/core.h"
+#include "core/node/site/site.h"
 #include "raft/contact.h"
 
 #define PATIENCE_MS 10000 /* for an active node to take a request */
@@ -185,12 +186,30 @@ static void age(struct dispatcher *dispatcher, struct relays *relays, int64_t le
     }
 }
 
+static void expire_link_relays(struct relays *relays, int64_t now_ms)
+{
+    for (struct relay *relay = TAILQ_FIRST(relays); relay != NULL; relay = TAILQ_NEXT(relay, link))
+        if (strcmp(relay->call->path, "/v1/" SITE_LINK_PATH) == 0)
+            relay->deadline_ms = now_ms;
+}
+
+/* A secondary site always has a request open and retries by itself, so a stopping node awaits no leader for it. */
+static void release_other_sites(struct dispatcher *dispatcher, int64_t now_ms)
+{
+    for (struct upstream *at = LIST_FIRST(&dispatcher->upstreams); at != NULL; at = LIST_NEXT(at, link))
+        expire_link_relays(&at->relays, now_ms);
+    expire_link_relays(&dispatcher->waiting, now_ms);
+    expire_link_relays(&dispatcher->retries, now_ms);
+}
+
 /* Waiting for one of an older leader's connections is not waiting for a leader. */
 static void tick(struct dispatcher *dispatcher, int64_t now_ms)
 {
     int64_t elapsed_ms = now_ms - dispatcher->ticked_ms;
     bool is_connected = dispatcher->has_leader && count_connections(dispatcher) > 0;
     dispatcher->ticked_ms = now_ms;
+    if (loop_is_draining(dispatcher->worker) && (!is_connected || dispatcher->is_leader_silent))
+        release_other_sites(dispatcher, now_ms);
     for (struct upstream *at = LIST_FIRST(&dispatcher->upstreams); at != NULL; at = LIST_NEXT(at, link))
         upstream_check(at, now_ms);
     age(dispatcher, &dispatcher->waiting, is_connected ? 0 : elapsed_ms, now_ms);

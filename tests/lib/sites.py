@@ -6,6 +6,8 @@
     west.join(east)
     east.switch_to(west)
 """
+import json
+
 from .client import Answer, Client, NoAnswer
 from .cluster import Cluster
 from .node import Node
@@ -23,6 +25,18 @@ def _leads(node: Node) -> bool:
         return False
 
 
+def operation_token(node: Node) -> str:
+    """The ceremony of two key holders, by the command line."""
+    def run(*words: str) -> dict:
+        done = node.cli("operator", "generate-root", "-dr-token", "-format=json", *words)
+        assert done.returncode == 0, done.stderr
+        return json.loads(done.stdout)
+    attempt = run("-init")
+    steps = [run(f"-nonce={attempt['nonce']}", share) for share in node.keys.shares[:2]]
+    assert [step["complete"] for step in steps] == [False, True]
+    return run(f"-decode={steps[-1]['encoded_token']}", f"-otp={attempt['otp']}")["token"]
+
+
 class Site:
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.cluster, self.name = cluster, name
@@ -30,6 +44,10 @@ class Site:
     def leader(self) -> Node:
         """Unlike Cluster.wait_leader(), also of a secondary."""
         return wait_for(f"{self.name} has a leader", lambda: next(filter(_leads, self.cluster.running()), None), every=0.02)
+
+    def standby(self) -> Node:
+        leader = self.leader()
+        return next(node for node in self.cluster.running() if node is not leader)
 
     @property
     def root(self) -> Client:

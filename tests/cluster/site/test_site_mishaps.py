@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Aborted switches, older disks and full disks lose no data, and leave one primary."""
+import contextlib
+import http.client
 import json
 import os
 import shutil
 import signal
+import ssl
 import time
 from pathlib import Path
 
 import pytest
+from cluster.test_damaged_files import damage_entry, operator
 
 from lib.process import wait_for
 from lib.sites import DR, GIVEN_ADDRESS_ONLY, Site
@@ -184,3 +188,52 @@ def test_a_rate_limit_from_before_a_cluster_joined_does_not_block_its_promotion(
     west.join(east)
     west.leader().client().write(f"{DR}/secondary/promote").refused(403)
     west.dr("secondary/promote", force=True).ok(200)
+
+
+@pytest.mark.parametrize("has_arrived", [True, False])
+def test_after_repair_log_at_the_primary_a_secondary_follows_on_unless_it_has_a_lost_entry(nodes, tmp_path, has_arrived: bool) -> None:
+    east, west = linked_sites(nodes, "east", "west")
+    [node] = east.cluster.nodes
+    node.stop()
+    older_state = shutil.copy(node.data_dir / "state/data.mdb", tmp_path)
+    revive(east)
+    east.root.write("cubbyhole/kept", x="1").ok()
+    west.wait_level(east)
+    if not has_arrived:
+        west.cluster.stop()
+    first_lost = east.status()["last_wal"] + 1
+    for _ in range(3):
+        east.root.write("cubbyhole/lost", x="1").ok()
+    if has_arrived:
+        west.wait_level(east)
+        west.cluster.stop()
+    node.stop()
+    shutil.copy(older_state, node.data_dir / "state")  # as after a crash, the newest entries are only in the log
+    damage_entry(node, first_lost)
+    assert operator(node, "repair-log")[0] == 2
+    revive(east)
+    for _ in range(10):  # they take the indexes of the lost ones
+        east.root.write("cubbyhole/later", x="1").ok()
+
+    revive(west)
+    if has_arrived:
+        wait_for("both sites report it", lambda: "diverged" in west.problems() and "diverged" in str(east.status()["secondaries"]))
+    else:
+        west.wait_level(east)
+    west.dr("secondary/promote", force=True).ok(200)
+    assert west.root.list("cubbyhole").ok(200).data["keys"] == ["kept", "lost" if has_arrived else "later"]
+
+
+@pytest.mark.quick
+def test_a_stopping_standby_answers_another_site_without_waiting_for_its_lost_leader(nodes) -> None:
+    east = Site(nodes.cluster(2).ready(), "east")
+    leader, standby = east.leader(), east.standby()
+    tls = ssl.create_default_context(cafile=nodes.authority.ca_file)
+    with contextlib.closing(http.client.HTTPSConnection(standby.host, standby.port, context=tls)) as link:
+        link.request("POST", f"/v1/{DR}/link", "{}")
+        assert b"missing link" in link.getresponse().read()
+        leader.process.pause()
+        link.request("POST", f"/v1/{DR}/link", "{}")
+        standby.stop()
+        assert link.getresponse().status in (502, 503)
+    leader.kill()
