@@ -17,20 +17,23 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from bench import BENCH, KEYS, POLICY, VALUE, percentile, say
 from sections import save
 
+from lib.auto_seal import AutoUnsealed
 from lib.certs import Authority
+from lib.client import Client
 from lib.cluster import Cluster
-from lib.distance import Delay
-from lib.node import Coffer
+from lib.loose_kms import LooseKms
+from lib.node import Node
 from lib.process import wait_for
-from lib.production import token_with_policy
+from lib.production import NAMESPACE, set_up_audit_and_namespace, token_with_policy
+from lib.production_sites import APP_POLICY, MOUNTS, ROUND_TRIP_MS, FarNode, check_distance, node_config
+from lib.running import client_env
 from lib.sites import DR, Site
 
-ROUND_TRIP_MS = 100
 CONNECTIONS = 64
 RECORDS_PER_SECRET = 3
 SAMPLE_S = 0.025
@@ -41,39 +44,66 @@ T = TypeVar("T")
 
 # ---- Sites and their load ----
 
-class FarNode(Coffer):
-    """Its api_addr is a proxy's, so the other site learns no address that bypasses the delay. Clients connect directly."""
+class Bare:
+    """Clients write at the leader, which has nothing but their mount."""
+    cluster_class, config, namespace, policy = Cluster, "", "", POLICY
 
-    def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, start=False, **options)
-        self.delay = Delay(self.port, ROUND_TRIP_MS / 2000)
-        self.start()
+    def __init__(self, authority: Authority) -> None:
+        self.authority, self.token = authority, ""
 
-    def config(self) -> str:
-        return super().config().replace(self.address, f"https://{self.host}:{self.delay.port}")
+    @contextlib.contextmanager
+    def new_site(self, name: str, size: int = 3) -> Iterator[Site]:
+        with tempfile.TemporaryDirectory(dir=self.authority.folder) as folder:
+            cluster = self.cluster_class(pathlib.Path(folder), self.authority, size, cls=FarNode, config_extra=self.config)
+            try:
+                yield Site(cluster.ready(), name)
+                for node in cluster.nodes:
+                    node.process.check()
+            finally:
+                cluster.kill_all()
+
+    def prepare(self, site: Site) -> None:
+        admin = site.root.within(self.namespace)
+        admin.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
+        self.token = token_with_policy(admin, "bench", self.policy)
+
+    def entry_node(self, site: Site) -> Node:
+        return site.leader()
+
+    def client(self, site: Site) -> Client:
+        return self.entry_node(site).client(self.token).within(self.namespace)
+
+    @contextlib.contextmanager
+    def subscribed(self, _site: Site) -> Iterator[None]:
+        yield
 
 
-@contextlib.contextmanager
-def new_site(authority: Authority, name: str, size: int = 3) -> Iterator[Site]:
-    with tempfile.TemporaryDirectory(dir=authority.folder) as folder:
-        cluster = Cluster(pathlib.Path(folder), authority, size, cls=FarNode)
-        try:
-            yield Site(cluster.ready(), name)
-            for node in cluster.nodes:
-                node.process.check()
-        finally:
-            cluster.kill_all()
+class Production(Bare):
+    """Clients write through a standby into a nested namespace, with audit files, two seals, a plugin and a subscriber."""
+    cluster_class, namespace, policy = AutoUnsealed, NAMESPACE, f"{POLICY}\n{APP_POLICY}"
 
+    def __init__(self, authority: Authority) -> None:
+        super().__init__(authority)
+        self.config = node_config({"east": LooseKms(), "west": LooseKms()})
 
-def prepare(site: Site) -> str:
-    """Returns the writers' token."""
-    site.root.write("sys/mounts/kv", type="kv", options={"version": "2"}).ok(204)
-    return token_with_policy(site.root, "bench", POLICY)
+    def prepare(self, site: Site) -> None:
+        set_up_audit_and_namespace(site.root)
+        site.root.within(NAMESPACE).write("sys/mounts/plugin", type=MOUNTS["plugin"]).ok(204)
+        super().prepare(site)
 
+    def entry_node(self, site: Site) -> Node:
+        return site.standby() if len(site.cluster.nodes) > 1 else site.leader()
 
-def check_distance(secondary: Site) -> None:
-    [primary] = secondary.status()["primaries"]
-    assert int(primary["last_heartbeat_duration_ms"]) >= 0.9 * ROUND_TRIP_MS, f"the link bypasses the delay: {primary}"
+    @contextlib.contextmanager
+    def subscribed(self, site: Site) -> Iterator[None]:
+        node, is_secondary = self.entry_node(site), site.status()["mode"] == "secondary"
+        with subprocess.Popen([node.binary, "events", "subscribe", f"-namespace={NAMESPACE}", "kv*"], stdout=subprocess.DEVNULL,
+                              stderr=subprocess.DEVNULL, env=client_env(node, node.folder, self.token)) as subscriber:
+            try:
+                yield
+                assert is_secondary or subscriber.poll() is None, "the subscriber has ended"
+            finally:
+                subscriber.kill()
 
 
 def cpu_seconds(site: Site) -> float:
@@ -87,12 +117,13 @@ class Writes:
 
 
 @contextlib.contextmanager
-def writing(site: Site, token: str, rate: int = 0, keys: int = KEYS) -> Iterator[Writes]:
-    """At its present leader. Without a rate, as many as it takes. The figures are set at the end."""
-    command = ["wrk", "-t1", f"-c{CONNECTIONS}", "-d1h", "--timeout", "20s", "-H", f"X-Vault-Token: {token}",
-               "-s", BENCH / "sites.lua", site.leader().address, "--", json.dumps({"data": {"value": VALUE}}), str(keys), str(rate)]
+def writing(site: Site, setup: Bare, rate: int = 0, keys: int = KEYS) -> Iterator[Writes]:
+    """Without a rate, as many as it takes. The figures are set at the end."""
+    command = ["wrk", "-t1", f"-c{CONNECTIONS}", "-d1h", "--timeout", "20s", "-H", f"X-Vault-Token: {setup.token}",
+               *(["-H", f"X-Vault-Namespace: {setup.namespace}"] if setup.namespace else []),
+               "-s", BENCH / "sites.lua", setup.entry_node(site).address, "--", json.dumps({"data": {"value": VALUE}}), str(keys), str(rate)]
     writes, cpu, began = Writes(), cpu_seconds(site), time.monotonic()
-    with subprocess.Popen(command, env={**os.environ, "OPENSSL_CONF": os.devnull}, stdout=subprocess.PIPE, text=True) as wrk:
+    with setup.subscribed(site), subprocess.Popen(command, env={**os.environ, "OPENSSL_CONF": os.devnull}, stdout=subprocess.PIPE, text=True) as wrk:
         try:
             yield writes
         finally:
@@ -120,10 +151,10 @@ def sampling(sample: Callable[[], T], every_s: float = SAMPLE_S) -> Iterator[lis
 
 # ---- Lag and switches ----
 
-def measure_lag(east: Site, west: Site, token: str, options: argparse.Namespace) -> list[str]:
+def measure_lag(east: Site, west: Site, setup: Bare, options: argparse.Namespace) -> list[str]:
     """From before the primary is asked for its index until the secondary has answered with that index or a later one."""
     primary, secondary = east.leader().client(), west.leader().client()
-    with (writing(east, token, options.rate) as writes,
+    with (writing(east, setup, options.rate) as writes,
           sampling(lambda: (secondary.read(f"{DR}/status").ok(200).data["last_remote_wal"], time.monotonic())) as arrived):
         with sampling(lambda: (time.monotonic(), primary.read(f"{DR}/status").ok(200).data["last_wal"])) as written:
             time.sleep(4 * options.seconds)
@@ -133,14 +164,14 @@ def measure_lag(east: Site, west: Site, token: str, options: argparse.Namespace)
     return [f"| lag at {writes.rate:,.0f} writes /s | {statistics.median(lags):.2f} s | {percentile(lags, 0.99):.2f} s | {max(lags):.2f} s |"]
 
 
-def pause_of_switch(old: Site, new: Site, token: str, rate: int) -> float:
+def pause_of_switch(old: Site, new: Site, setup: Bare, rate: int) -> float:
     """The longest time between two acknowledged writes of a client that tries both sites."""
-    clients = [site.leader().client(token) for site in (old, new)]
+    clients = [setup.client(site) for site in (old, new)]
 
     def write() -> float | None:
         is_written = any(client.write("kv/data/probe", data={"value": VALUE}).status == 200 for client in clients)
         return time.monotonic() if is_written else None
-    with writing(old, token, rate), writing(new, token, rate), sampling(write) as times:
+    with writing(old, setup, rate), writing(new, setup, rate), sampling(write) as times:
         time.sleep(1)
         assert not old.switch_to(new).data["copy"]
     assert times[0] and times[-1], "no site took the write"
@@ -148,13 +179,13 @@ def pause_of_switch(old: Site, new: Site, token: str, rate: int) -> float:
     return max(later - earlier for earlier, later in itertools.pairwise(filter(None, times)))
 
 
-def following(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
-    with new_site(authority, "east") as east, new_site(authority, "west") as west:
-        token = prepare(east)
+def following(setup: Bare, options: argparse.Namespace) -> Iterator[str]:
+    with setup.new_site("east") as east, setup.new_site("west") as west:
+        setup.prepare(east)
         east.dr("primary/enable").ok()
         west.join(east)
-        yield from ("", "| what | median | p99 | worst |", "|---|--:|--:|--:|", *measure_lag(east, west, token, options))
-        pauses = [pause_of_switch(old, new, token, options.rate) for old, new in [(east, west), (west, east)] * options.rounds]
+        yield from ("", "| what | median | p99 | worst |", "|---|--:|--:|--:|", *measure_lag(east, west, setup, options))
+        pauses = [pause_of_switch(old, new, setup, options.rate) for old, new in [(east, west), (west, east)] * options.rounds]
         yield f"| pause of writes in {len(pauses)} planned switches | {statistics.median(pauses):.2f} s | | {max(pauses):.2f} s |"
 
 
@@ -179,15 +210,15 @@ def own_cores(site: Site) -> Iterator[None]:
         pin(os.getpid(), cores)
 
 
-def cost_round(east: Site, token: str, options: argparse.Namespace) -> dict[str, list[Writes]]:
+def cost_round(east: Site, setup: Bare, options: argparse.Namespace) -> dict[str, list[Writes]]:
     def measure() -> Iterator[Writes]:
         for rate in (options.rate, 0):
-            with writing(east, token, rate) as writes:
+            with writing(east, setup, rate) as writes:
                 time.sleep(options.seconds)
             yield writes
     figures = {"none": list(measure())}
     east.dr("primary/enable").ok()
-    with new_site(east.cluster.authority, "west") as west:
+    with setup.new_site("west") as west:
         west.join(east)
         figures["follows"] = list(measure())
         check_distance(west)
@@ -198,13 +229,13 @@ def cost_round(east: Site, token: str, options: argparse.Namespace) -> dict[str,
     return figures
 
 
-def cost(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
-    with new_site(authority, "east") as east:
-        token = prepare(east)
-        with writing(east, token):  # until each write also deletes the oldest version
-            wait_for("the secrets have all versions", lambda: (east.root.read("kv/metadata/key-0").data or {}).get("oldest_version"), 120)
+def cost(setup: Bare, options: argparse.Namespace) -> Iterator[str]:
+    with setup.new_site("east") as east:
+        setup.prepare(east)
+        with writing(east, setup):  # until each write also deletes the oldest version
+            wait_for("the secrets have all versions", lambda: (setup.client(east).read("kv/metadata/key-0").data or {}).get("oldest_version"), 120)
         with own_cores(east):
-            rounds = [cost_round(east, token, options) for _ in range(options.rounds)]
+            rounds = [cost_round(east, setup, options) for _ in range(options.rounds)]
     medians = {name: [statistics.median(column) for column in zip(*((full.rate, full.cpu_us, paced.cpu_us)
                                                                     for paced, full in (one[name] for one in rounds)), strict=True)]
                for name in rounds[0]}
@@ -217,10 +248,10 @@ def cost(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
 
 # ---- Copies ----
 
-def fill(site: Site, token: str, secrets: int) -> None:
+def fill(site: Site, setup: Bare, secrets: int) -> None:
     """A single node does it faster; the other two join afterwards. The restart frees the memory that all this took."""
-    with writing(site, token, keys=2 * secrets):
-        wait_for("the secrets are written", lambda: site.root.read(f"kv/data/key-{secrets}").status == 200, 1800, every=0.2)
+    with writing(site, setup, keys=2 * secrets):
+        wait_for("the secrets are written", lambda: setup.client(site).read(f"kv/data/key-{secrets}").status == 200, 1800, every=0.2)
     for name in ("node2", "node3"):
         site.cluster.join(site.cluster.add_node(name))
     site.cluster.wait_voters(3, COPY_LIMIT_S)
@@ -228,7 +259,7 @@ def fill(site: Site, token: str, secrets: int) -> None:
     for node in site.cluster.nodes:
         node.process.stop(COPY_LIMIT_S)
     site.cluster.revive(*site.cluster.nodes)
-    site.cluster.read_after_election("kv/config")
+    site.cluster.read_after_election("sys/mounts")
 
 
 def private_mb(site: Site) -> float:
@@ -252,15 +283,15 @@ def copy_all(east: Site, west: Site) -> str:
             f"{primary_mb:.0f} MB | {secondary_mb:.0f} MB")
 
 
-def copies(authority: Authority, options: argparse.Namespace) -> Iterator[str]:
+def copies(setup: Bare, options: argparse.Namespace) -> Iterator[str]:
     yield from ("", "| first copy, beside writes /s | records | attempts | copied after | caught up after | primary | secondary |",
                 "|--:|--:|--:|--:|--:|--:|--:|")
-    with new_site(authority, "east", size=1) as east:
-        token = prepare(east)
+    with setup.new_site("east", size=1) as east:
+        setup.prepare(east)
         east.dr("primary/enable").ok()
-        fill(east, token, options.records // RECORDS_PER_SECRET)
+        fill(east, setup, options.records // RECORDS_PER_SECRET)
         for rate in (options.rate, 0):
-            with new_site(authority, "west") as west, writing(east, token, rate) as writes:
+            with setup.new_site("west") as west, writing(east, setup, rate) as writes:
                 row = copy_all(east, west)
             yield f"| {'' if rate else 'full load: '}{writes.rate:,.0f} | {row} |"
 
@@ -275,11 +306,12 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=1_000_000, help="that are copied")
     parser.add_argument("--seconds", type=float, default=4, help="for each figure of the cost; the lag gets four times as long")
     parser.add_argument("--rounds", type=int, default=3, help="of the cost, and of switches there and back")
+    parser.add_argument("--production", action="store_true", help=Production.__doc__)
     options = parser.parse_args()
     lines = [f"Two sites of three nodes, with a round trip of {ROUND_TRIP_MS} ms; `kv` v2 writes over {CONNECTIONS} connections."]
     with tempfile.TemporaryDirectory(prefix="coffer-sites-") as folder:
-        authority = Authority(pathlib.Path(folder))
-        for line in itertools.chain(*(PARTS[part](authority, options) for part in options.parts)):
+        setup = (Production if options.production else Bare)(Authority(pathlib.Path(folder)))
+        for line in itertools.chain(*(PARTS[part](setup, options) for part in options.parts)):
             say(line)
             lines.append(line)
     save("sites", "\n".join(lines))

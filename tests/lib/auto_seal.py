@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes that unseal themselves, whatever their seal."""
-from .node import Keys
+from typing import Any
+
+from .cluster import Cluster
+from .node import Keys, Node
 from .process import wait_for
 
 
@@ -24,3 +27,18 @@ def restart_with(node, stanza):
 
 def says(node, text):
     wait_for(f"it says: {text}", lambda: text in node.process.text())
+
+
+class AutoUnsealed(Cluster):
+    def ready(self, shares: int = 1, threshold: int = 1) -> "AutoUnsealed":
+        self.keys = initialise(self.nodes[0], shares, threshold)
+        for node in self.nodes[1:]:
+            self.join(node)
+        self.wait_voters(len(self.nodes))
+        return self
+
+    def join(self, node: Node, through: Node | None = None, **extra: Any) -> None:
+        node.keys = self.keys
+        node.api("POST", "sys/storage/raft/join", leader_api_addr=(through or self.wait_leader()).address,
+                 leader_ca_cert=self.authority.ca_file.read_text(), **extra).ok(200)
+        wait_for(f"{node.name} has joined", lambda: node.health() in (200, 429, 472), timeout=60)

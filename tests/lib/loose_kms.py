@@ -11,6 +11,8 @@ import time
 from .moto import REGION
 from .web import Service
 
+GONE = {action: (400, {"__type": "NotFoundException", "message": "the key does not exist"}) for action in ("Encrypt", "Decrypt")}
+
 
 class LooseKms:
     def __init__(self):

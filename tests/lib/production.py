@@ -34,6 +34,16 @@ def token_with_policy(operator: Client, name: str, policy: str, **options: objec
     return wait_for("the leases under a new quota are counted", create).ok(200).auth["client_token"]
 
 
+def set_up_audit_and_namespace(root: Client) -> None:
+    # Relative to each node's working directory, so that each has its own file.
+    root.write("sys/audit/file", type="file", options={"file_path": "/proc/self/cwd/audit.log"}).ok(204)
+    tenant, team = NAMESPACE.split("/")
+    root.write(f"sys/namespaces/{tenant}").ok()
+    root.within(tenant).write(f"sys/namespaces/{team}").ok()
+    for kind, limits in QUOTAS.items():
+        root.write(f"sys/quotas/{kind}/{tenant}", path=f"{tenant}/", **limits).ok()
+
+
 class Production:
     """`root` is the operator, in the root namespace; `admin` administers NAMESPACE. Both go through the load balancer."""
 
@@ -48,18 +58,9 @@ class Production:
         self.address = self.haproxy.address
         self.wait_balanced()
         self.root = Client(self.address, self.cluster.authority.ca_file, self.cluster.root_token)
-        # Relative to each node's working directory, so that each has its own file.
-        self.root.write("sys/audit/file", type="file", options={"file_path": "/proc/self/cwd/audit.log"}).ok(204)
-        self._create_namespace()
+        set_up_audit_and_namespace(self.root)
         self.admin = self.with_policy(ADMIN_POLICY)
         return self
-
-    def _create_namespace(self) -> None:
-        tenant, team = NAMESPACE.split("/")
-        self.root.write(f"sys/namespaces/{tenant}").ok()
-        self.root.within(tenant).write(f"sys/namespaces/{team}").ok()
-        for kind, limits in QUOTAS.items():
-            self.root.write(f"sys/quotas/{kind}/{tenant}", path=f"{tenant}/", **limits).ok()
 
     def with_policy(self, policy: str, **token_options: object) -> Client:
         """A client in the namespace, whose token has only this policy."""

@@ -8,10 +8,7 @@ import subprocess
 from typing import Any
 
 from lib import settings
-from lib.auto_seal import initialise
-from lib.cluster import Cluster
 from lib.node import Coffer, Node
-from lib.process import wait_for
 
 AUDIT_FILE = "audit.log"  # in the data directory
 HEAD_BYTES = 4096  # stay, because Coffer appends only to a file that begins like an audit log
@@ -45,21 +42,6 @@ class Machine(Coffer):
 
     def config(self) -> str:
         return super().config() + f"request_forwarding = {str(self.forwards).lower()}\n" + "".join(self.seals)
-
-
-class AutoUnsealed(Cluster):
-    def ready(self, shares: int = 1, threshold: int = 1) -> "AutoUnsealed":
-        self.keys = initialise(self.nodes[0], shares, threshold)
-        for node in self.nodes[1:]:
-            self.join(node)
-        self.wait_voters(len(self.nodes))
-        return self
-
-    def join(self, node: Node, through: Node | None = None, **extra: Any) -> None:
-        node.keys = self.keys
-        node.api("POST", "sys/storage/raft/join", leader_api_addr=(through or self.wait_leader()).address,
-                 leader_ca_cert=self.authority.ca_file.read_text(), **extra).ok(200)
-        wait_for(f"{node.name} has joined", lambda: node.health() in (200, 429, 472), timeout=60)
 
 
 def ship_audit_log(node: Node) -> None:

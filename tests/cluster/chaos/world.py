@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from lib import settings
+from lib.auto_seal import AutoUnsealed
 from lib.certs import Authority
 from lib.client import NoAnswer
 from lib.cluster import Cluster
@@ -21,7 +22,7 @@ from lib.static_seal import StaticSeal
 from lib.watch import Watch
 
 from . import plugin_mount
-from .machine import AutoUnsealed, Machine
+from .machine import Machine
 from .network import OUTSIDE, Network
 from .targets import Aws, Postgres
 

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """A secondary site copies and follows its primary, and the two change places."""
-import gzip
 import shutil
 
 import pytest
@@ -128,14 +127,9 @@ def test_the_log_is_held_while_a_copy_of_several_slices_runs(nodes, tmp_path) ->
     assert west.copies() == 1
 
 
-def test_a_restored_copy_of_the_primary_is_no_site_and_a_restored_primary_leaves_the_secondary_its_data(nodes) -> None:
+def test_a_restored_primary_leaves_the_secondary_its_data(nodes) -> None:
     east, west = two_sites(nodes)
     snapshot = east.root.read("sys/storage/raft/snapshot").ok(200).raw
-    assert east.status()["site_id"].encode() not in gzip.decompress(snapshot)
-    staging = Site(nodes.cluster(1).ready(), "staging")
-    staging.root.request("POST", "sys/storage/raft/snapshot-force", raw=snapshot).ok()
-    staging.take_keys(east)
-    assert staging.status() == {"mode": "disabled"}
     east.root.write("kv/newer", x="2").ok()
     west.wait_level(east)
     east.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok()

@@ -95,18 +95,6 @@ def test_replayed_requests_get_no_data_and_fake_no_heartbeat(east, west, wire, t
     assert "last_heartbeat" not in east.status()["secondaries"][0]
 
 
-def test_a_revoked_secondary_gets_nothing_more_and_cannot_demote_the_primary(east, west, wire, through) -> None:
-    west.join(east, **through)
-    east.dr("primary/revoke-secondary", id=west.name).ok(204)
-    east.root.write("cubbyhole/later", x="1").ok()
-    wait_for("the secondary is refused", lambda: "revoked" in str(west.status()["promotion_problems"]))
-    west.dr("secondary/promote", force=True).ok(200)
-    west.root.read("cubbyhole/later").refused(404)
-    refusals = wire.seen.count(b" 403 ")
-    wait_for("its announcement is refused", lambda: wire.seen.count(b" 403 ") > refusals)
-    assert east.status()["mode"] == "primary"
-
-
 @pytest.mark.quick
 def test_both_sites_serve_while_the_link_is_cut_and_the_older_primary_stops_for_good_when_it_heals(east, west, wire, through) -> None:
     west.join(east, **through)

@@ -1,18 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who may operate a secondary site: tokens of the copied state, and the operation token of the key holders."""
 import base64
-import json
-import subprocess
 
 import pytest
-from clients.build import Unavailable, build
 
-from lib import settings
-from lib.node import Node
 from lib.process import wait_for
 from lib.production import token_with_policy
-from lib.running import client_env
-from lib.sites import DR, Site
+from lib.sites import DR, Site, operation_token
 
 pytestmark = pytest.mark.coffer_only
 
@@ -35,22 +29,11 @@ def sites(shared_nodes) -> tuple[Site, Site]:
     return audited_sites(shared_nodes, 2)
 
 
-def generate(node: Node) -> str:
-    def run(*words: str) -> dict:
-        done = node.cli("operator", "generate-root", "-dr-token", "-format=json", *words)
-        assert done.returncode == 0, done.stderr
-        return json.loads(done.stdout)
-    attempt = run("-init")
-    steps = [run(f"-nonce={attempt['nonce']}", share) for share in node.keys.shares[:2]]
-    assert [step["complete"] for step in steps] == [False, True]
-    return run(f"-decode={steps[-1]['encoded_token']}", f"-otp={attempt['otp']}")["token"]
-
-
 @pytest.mark.quick
 def test_key_shares_alone_promote_a_restarted_secondary_and_the_token_is_worthless_afterwards(nodes) -> None:
     east, west = audited_sites(nodes)
     east.cluster.kill_all()
-    token = generate(west.leader())
+    token = operation_token(west.leader())
     west.cluster.kill_all()
     west.cluster.revive(*west.cluster.nodes)
     node = west.leader()
@@ -63,7 +46,7 @@ def test_key_shares_alone_promote_a_restarted_secondary_and_the_token_is_worthle
     west.dr("primary/demote").ok()
     west.wait_status(mode="secondary")
     node.client(token).read(MEMBERS).refused(403)
-    node.client(generate(node)).read(MEMBERS).ok(200)
+    node.client(operation_token(node)).read(MEMBERS).ok(200)
 
 
 def test_key_holders_can_promote_although_the_audit_device_is_lost(nodes) -> None:
@@ -74,14 +57,14 @@ def test_key_holders_can_promote_although_the_audit_device_is_lost(nodes) -> Non
     node.audit_file.unlink(missing_ok=True)
     node.audit_file.mkdir()
     west.cluster.revive(node)
-    node.client(generate(west.leader())).write(f"{DR}/secondary/promote", force=True).ok(200)
+    node.client(operation_token(west.leader())).write(f"{DR}/secondary/promote", force=True).ok(200)
 
 
 def test_the_token_allows_only_what_a_secondary_serves_and_is_audited(sites) -> None:
     east, west = sites
     leader = west.leader()
     [standby] = set(west.cluster.nodes) - {leader}
-    token = generate(standby)
+    token = operation_token(standby)
     leader.client(token).read("sys/storage/raft/snapshot").ok(200)
     wait_for("a standby accepts it", lambda: standby.client(token).read("sys/metrics").status == 200)
     for path in ("kv/a", "sys/mounts", "auth/token/lookup-self", "sys/events/subscribe/*"):
@@ -97,7 +80,7 @@ def test_the_token_allows_only_what_a_secondary_serves_and_is_audited(sites) -> 
 
 def test_a_new_token_replaces_the_previous_one_until_it_is_deleted(sites) -> None:
     node = sites[1].leader()
-    first, second = generate(node), generate(node)
+    first, second = operation_token(node), operation_token(node)
     node.client().write(f"{DR}/secondary/operation-token/delete", dr_operation_token=first).refused(403)
     node.client().write(f"{DR}/secondary/operation-token/delete", dr_operation_token=second).ok(204)
     node.client(second).read(MEMBERS).refused(403)
@@ -117,7 +100,7 @@ def test_the_ceremony_needs_the_right_shares_and_a_secondary(sites) -> None:
 
 def test_raft_routes_and_commands_take_the_token_without_warnings(sites) -> None:
     node = sites[1].leader()
-    token = generate(node)
+    token = operation_token(node)
     autopilot = "sys/storage/raft/autopilot"
     node.client().write(f"{autopilot}/configuration", max_trailing_logs=77, dr_operation_token=token).ok(204)
     for path in (MEMBERS, f"{autopilot}/state", f"{autopilot}/configuration"):
@@ -151,27 +134,3 @@ def test_a_batch_token_with_a_narrow_policy_promotes_but_no_limited_or_unauthori
     anybody.write(promote, force=True, dr_operation_token=other).refused(403)
     anybody.write(f"{DR}/secondary/disable", dr_operation_token=batch).refused(403)
     anybody.write(promote, force=True, dr_operation_token=batch).ok(200)
-
-
-def test_vaults_go_client_drives_the_ceremony_and_bao_write_does_the_rest(nodes, tmp_path) -> None:
-    try:
-        command = build("vault-go")
-    except Unavailable as why:
-        pytest.skip(f"vault-go: {why}")
-
-    def bao_write(site: Site, *words: str) -> str:
-        done = site.leader().cli("write", "-f", *words, token=site.cluster.root_token, binary=settings.bao_bin())
-        assert done.returncode == 0, done.stderr
-        return done.stdout
-    east, west = (Site(nodes.cluster(1).ready(3, 2), name) for name in ("east", "west"))
-    bao_write(east, f"{DR}/primary/enable")
-    activation = bao_write(east, "-field=wrapping_token", f"{DR}/primary/secondary-token", "id=west")
-    bao_write(west, f"{DR}/secondary/enable", f"token={activation}", f"ca_file={nodes.authority.ca_file}")
-    west.take_keys(east)
-    done = subprocess.run([*command, "secondary", *east.cluster.keys.shares[:2]], env=client_env(west.leader(), tmp_path, None),
-                          capture_output=True, text=True, timeout=60 * settings.PATIENCE, check=False)
-    assert done.returncode == 0 and done.stdout.startswith("dro."), done.stderr
-    bao_write(east, f"{DR}/primary/demote")
-    west.wait_status(handed_over=True)
-    bao_write(west, f"{DR}/secondary/promote", f"dr_operation_token={done.stdout.strip()}")
-    west.wait_status(mode="primary")

@@ -7,7 +7,7 @@ import pytest
 from lib.auto_seal import initialise, restart_with, wait_open
 from lib.ceremony import RECOVERY, rekey
 from lib.cluster import Cluster
-from lib.loose_kms import LooseKms
+from lib.loose_kms import GONE, LooseKms
 from lib.process import wait_for
 from lib.site_readiness import appears, disappears, joined
 from lib.sites import Site
@@ -15,7 +15,6 @@ from lib.static_seal import StaticSeal
 
 pytestmark = pytest.mark.coffer_only
 
-GONE = {action: (400, {"__type": "NotFoundException", "message": "the key does not exist"}) for action in ("Encrypt", "Decrypt")}
 ROOT_KEYS_FOLLOWED = 16
 
 
