@@ -21,6 +21,7 @@
 #define META_SUM    56 /* bytes before its checksum */
 #define BUCKET_HEAD 16
 #define DEPTH_MAX   32
+#define ROOT_PAGES  64 /* searched for a bucket, at most: the branches of a damaged file may share pages */
 
 enum page_flag { PAGE_BRANCH = 1, PAGE_LEAF = 2 };
 #define LEAF_IS_BUCKET 1u
@@ -174,16 +175,16 @@ static int walk(struct bolt *bolt, const struct page *page, int depth)
 }
 
 /* There are few: they are gone through one by one. */
-static int find_bucket(const struct bolt *bolt, const struct page *page, const char *name, int depth,
+static int find_bucket(const struct bolt *bolt, const struct page *page, const char *name, int *n_pages,
                        struct element *ret)
 {
     struct page child;
-    int rc = depth < 4 ? ERR_NOTFOUND : ERR_CORRUPT;
+    int rc = ++*n_pages <= ROOT_PAGES ? ERR_NOTFOUND : ERR_CORRUPT;
     for (unsigned i = 0; rc == ERR_NOTFOUND && i < page->count; i++) {
         if (!read_element(page, i, ret))
             return ERR_CORRUPT;
         if (page->flags == PAGE_BRANCH)
-            rc = find_page(bolt, ret->page, &child) ? find_bucket(bolt, &child, name, depth + 1, ret) : ERR_CORRUPT;
+            rc = find_page(bolt, ret->page, &child) ? find_bucket(bolt, &child, name, n_pages, ret) : ERR_CORRUPT;
         else if (ret->is_bucket && ret->key_len == strlen(name) && memcmp(ret->key, name, ret->key_len) == 0)
             rc = OK;
     }
@@ -198,7 +199,8 @@ int bolt_each(const void *data, size_t size, const char *bucket, bolt_visit *vis
     uint64_t root;
     if (!find_root(&bolt, &root) || !find_page(&bolt, root, &page))
         return ERR_CORRUPT;
-    int rc = find_bucket(&bolt, &page, bucket, 0, &found);
+    int n_pages = 0;
+    int rc = find_bucket(&bolt, &page, bucket, &n_pages, &found);
     if (rc != OK)
         return rc;
     if (found.len < BUCKET_HEAD)

@@ -6,6 +6,7 @@ import gzip
 import hashlib
 import io
 import shutil
+import struct
 import tarfile
 
 import pytest
@@ -364,6 +365,17 @@ def test_a_stopped_servers_own_file_will_do(nodes, new):
     damaged = bytearray(file.read_bytes())
     damaged[8192:] = bytes(len(damaged) - 8192)
     send(new, bytes(damaged), bao.keys.shares).refused(400, "vault.db is damaged")
+
+
+def test_a_file_whose_branches_share_their_pages_is_refused_without_a_long_search(old: tuple, new: Node) -> None:
+    size, fan_out = 65536, 4000
+    meta = struct.pack("<4I5Q", 0xED0CDAED, 2, size, 0, 2, 0, 0, 0, 1)  # the root is page 2
+    checksum = 0xCBF29CE484222325
+    for byte in meta:
+        checksum = (checksum ^ byte) * 0x100000001B3 % 2**64
+    branches = [struct.pack("<QHHI", page, 1, fan_out, 0) + struct.pack("<IIQ", 0, 0, page + 1) * fan_out for page in (2, 3, 4)]
+    pages = [bytes(16) + meta + struct.pack("<Q", checksum), b"", *branches, struct.pack("<QHHI", 5, 2, fan_out, 0)]
+    send(new, b"".join(page.ljust(size, b"\0") for page in pages), old[0].keys.shares[:2]).refused(400, "vault.db is damaged")
 
 
 def test_a_server_without_a_cluster_gets_one(old, nodes):
