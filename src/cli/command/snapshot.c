@@ -218,6 +218,7 @@ static int quarantine_extend(struct cli *cli)
     option_into(cli, "ttl", body, NULL);
     if (api_call(cli, "POST", "sys/storage/raft/quarantine/extend", NULL, body, &reply))
         return cli_fail(cli, "Error ending the quarantine");
+    output_warnings(reply);
     return cli_success(cli, "Success! Leases kept: %lld", (long long)json_int(json_map_at(reply, "data"), "leases", 0));
 }
 

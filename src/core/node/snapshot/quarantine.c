@@ -217,6 +217,7 @@ struct extension {
     struct due_list *list;
     size_t at, next; /* in the list: done up to here, and up to there once this transaction is committed */
     size_t n, page;  /* leases so far, and in this transaction */
+    bool has_untold; /* the target of some lease will not learn of its new end */
 };
 
 #define EXTENDED_AT_ONCE 128
@@ -245,8 +246,10 @@ static int extend_lease(struct request *req, struct extension *extension, const 
         return lease_store(req, lease);
     lease->ttl_s = extension->ttl_s;
     lease->expires_s = now_s + extension->ttl_s;
+    lease_note_extension(req, lease);
     /* The worker tells the target of a lease that is due before its end: lease_is_in_grace(). */
     bool tells_target = lease->renewable && lease_is_in_grace(req, lease);
+    extension->has_untold |= !tells_target && !lease->comes_round && !json_flag(lease->record, "own", false);
     return lease_refile(req, lease, tells_target ? now_s : lease->expires_s);
 }
 
@@ -354,6 +357,9 @@ int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
     due_list_free(extension.list);
     if (rc != OK)
         return fail_with(req, &err);
+    if (extension.has_untold)
+        reply_warn(req, "Some leases are not renewable, or a node runs an older version. They are kept, but "
+                        "credentials with an expiry time of their own are not extended.");
     *ret_n = extension.n;
     return OK;
 }

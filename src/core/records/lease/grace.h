@@ -37,7 +37,9 @@ int grace_apply(struct request *req, int64_t latest_end_s, struct grace_term *te
 void lease_note_limits(struct lease *lease, const struct renew_terms *renewal);
 /* Sets the new times in a lease that was just loaded. */
 int lease_apply_grace(struct request *req, struct lease *lease) MUST_CHECK;
-/* Whether a promotion keeps it alive beyond its place in the order of expiry. */
+/* At the extension of a quarantine. The caller stores the lease. */
+void lease_note_extension(struct request *req, struct lease *lease);
+/* Whether that, or a promotion, keeps it alive beyond its place in the order of expiry. */
 bool lease_is_in_grace(const struct request *req, const struct lease *lease);
 /* Tells the target of such a lease's new end, and files it there; after a failure, for a retry. Waits. */
 int lease_settle_grace(struct core *core, uint64_t epoch, const char *id, const char *mount_uuid) MUST_CHECK;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lease_grace.c — leases after a forced promotion (grace.h). */
+/* lease_grace.c — leases that a forced promotion (grace.h) or the end of a quarantine has extended. */
 #include <sys/param.h>
 
+#include "base/format.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "core/records/lease/grace.h"
@@ -62,9 +63,21 @@ int lease_apply_grace(struct request *req, struct lease *lease)
     return rc;
 }
 
+void lease_note_extension(struct request *req, struct lease *lease)
+{
+    if (request_format(req) >= FORMAT_2_2) /* an older leader would revoke a lease that is due before its end */
+        json_object_set_new(lease->record, "extended", json_integer(lease_now_s(req)));
+}
+
+/* The last time that it may have been extended without its target's knowledge; or 0. */
+static int64_t extended_s(const struct request *req, const struct lease *lease)
+{
+    return MAX(grace_promoted_s(req), json_int(lease->record, "extended", 0));
+}
+
 bool lease_is_in_grace(const struct request *req, const struct lease *lease)
 {
-    return lease->issued_s <= grace_promoted_s(req) && may_be_in_use(lease) &&
+    return lease->issued_s <= extended_s(req, lease) && may_be_in_use(lease) &&
            lease->expires_s > MAX(lease->filed_s, request_time_s(req));
 }
 
@@ -92,14 +105,14 @@ static int extend_and_refile(struct request *req, void *id)
     return rc == OK ? lease_refile(req, lease, lease->expires_s) : rc;
 }
 
-/* The pause is the time since the promotion, so it doubles. */
+/* The pause is the time since the extension, so it doubles. */
 static int file_for_retry(struct request *req, void *id)
 {
     struct lease *lease;
     int rc = lease_get(req, id, &lease);
     if (rc != OK || !lease_is_in_grace(req, lease))
         return rc;
-    int64_t now_s = lease_now_s(req), pause_s = MIN(now_s - grace_promoted_s(req), RETRY_S_MAX);
+    int64_t now_s = lease_now_s(req), pause_s = MIN(now_s - extended_s(req, lease), RETRY_S_MAX);
     return lease_refile(req, lease, MIN(now_s + MAX(pause_s, 1), lease->expires_s));
 }
 
@@ -111,7 +124,6 @@ int lease_settle_grace(struct core *core, uint64_t epoch, const char *id, const 
     for (int i = 0; rc == ERR_CONFLICT && i < CONFLICTS_MAX; i++)
         rc = request_run_engine(core, epoch, namespace_id, mount_uuid, OP_UPDATE, extend_and_refile, (void *)id, &err);
     if (rc != OK && request_run_within(core, epoch, namespace_id, file_for_retry, (void *)id, NULL) == OK)
-        log_warn("lease", "cannot extend a credential after the forced promotion (will be retried): %s",
-                 err_text(&err));
+        log_warn("lease", "cannot extend a credential to its lease's new end (will be retried): %s", err_text(&err));
     return rc;
 }
