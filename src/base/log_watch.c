@@ -18,6 +18,7 @@ struct watcher {
     int fd;
     enum log_level level;
     bool as_json;
+    json_t *client;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -37,6 +38,7 @@ static void find_least(void)
 static void drop(size_t i)
 {
     close(watchers[i].fd);
+    json_decref(watchers[i].client);
     watchers[i] = watchers[--n_watchers];
     find_least();
 }
@@ -51,25 +53,46 @@ static void drop_gone(void)
     }
 }
 
-/* So that who reads knows at once that all is well. */
-static void greet(const struct watcher *watcher)
+static void tell(const struct watcher *watcher, enum log_level level, const char *text)
 {
-    char line[LOG_LINE_MAX], text[64];
-    struct log_entry entry = {.level = LOG_INFO, .module = "server", .text = text};
-    snprintf(text, sizeof text, "the log follows, from \"%s\" on", log_level_text(watcher->level));
+    char line[LOG_LINE_MAX];
+    struct log_entry entry = {.level = level, .module = "server", .text = text};
     log_stamp(&entry);
     (void)!write(watcher->fd, line, log_format(&entry, watcher->as_json, line));
 }
 
-int log_watch(enum log_level level, bool as_json, int *ret_fd, struct err *err)
+/* So that who reads knows at once that all is well. */
+static void greet(const struct watcher *watcher)
+{
+    char text[64];
+    snprintf(text, sizeof text, "the log follows, from \"%s\" on", log_level_text(watcher->level));
+    tell(watcher, LOG_INFO, text);
+}
+
+static void drop_client(const json_t *client, const char *reason)
+{
+    char text[128];
+    snprintf(text, sizeof text, "the stream ends: %s", reason);
+    for (size_t i = n_watchers; i-- > 0;) {
+        if (watchers[i].client != client)
+            continue;
+        tell(&watchers[i], LOG_WARN, text);
+        drop(i);
+    }
+}
+
+int log_watch(enum log_level level, bool as_json, json_t *client, int *ret_fd, struct err *err)
 {
     int ends[2], rc = OK;
-    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
-        return err_set(err, ERR_UNAVAILABLE, "no pipe for the log: %s", strerror(errno));
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
+        rc = err_set(err, ERR_UNAVAILABLE, "no pipe for the log: %s", strerror(errno));
+        json_decref(client);
+        return rc;
+    }
     pthread_mutex_lock(&lock);
     drop_gone();
     if (n_watchers < LOG_WATCHERS_MAX) {
-        watchers[n_watchers++] = (struct watcher){.fd = ends[1], .level = level, .as_json = as_json};
+        watchers[n_watchers++] = (struct watcher){.fd = ends[1], .level = level, .as_json = as_json, .client = client};
         greet(&watchers[n_watchers - 1]);
         find_least();
     } else {
@@ -81,8 +104,29 @@ int log_watch(enum log_level level, bool as_json, int *ret_fd, struct err *err)
     } else {
         close(ends[0]);
         close(ends[1]);
+        json_decref(client);
     }
     return rc;
+}
+
+bool log_watch_review(const char *(*reason_to_end)(void *arg, const json_t *client), void *arg)
+{
+    json_t *clients[LOG_WATCHERS_MAX];
+    pthread_mutex_lock(&lock);
+    drop_gone();
+    size_t n = n_watchers;
+    for (size_t i = 0; i < n; i++)
+        clients[i] = json_incref(watchers[i].client);
+    pthread_mutex_unlock(&lock);
+    for (size_t i = 0; i < n; i++) {
+        const char *reason = reason_to_end(arg, clients[i]); /* it may log */
+        pthread_mutex_lock(&lock);
+        if (reason != NULL)
+            drop_client(clients[i], reason);
+        json_decref(clients[i]);
+        pthread_mutex_unlock(&lock);
+    }
+    return n > 0;
 }
 
 void log_watch_end(void)

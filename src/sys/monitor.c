@@ -4,8 +4,8 @@
  */
 #include <strings.h>
 
-#include "base/log_watch.h"
 #include "core/engine/request.h"
+#include "core/node/log_stream.h"
 #include "sys/handlers.h"
 
 const struct field sys_monitor_fields[] = {
@@ -18,15 +18,14 @@ int sys_monitor(struct request *req)
 {
     const char *format = field_str(req, "log_format", "standard");
     struct file_range log = {.size = FILE_SIZE_PIPE};
-    struct err err = {0};
     enum log_level level;
     bool as_json = strcasecmp(format, "json") == 0;
     if (log_parse_level(field_str(req, "log_level", ""), &level) != OK)
         return fail(req, ERR_INVALID, "unknown log level");
     if (!as_json && strcasecmp(format, "standard") != 0)
         return fail(req, ERR_INVALID, "unknown log format");
-    if (log_watch(level, as_json, &log.fd, &err) != OK)
-        return fail_with(req, &err);
-    reply_file(req, &log, "text/plain; charset=utf-8");
-    return OK;
+    int rc = log_stream_open(req, level, as_json, &log.fd);
+    if (rc == OK)
+        reply_file(req, &log, "text/plain; charset=utf-8");
+    return rc;
 }

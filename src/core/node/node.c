@@ -305,6 +305,7 @@ void core_end_work(struct core *core, int drain_ms)
     seal_auto_stop(core);
     events_stop(core->node->events);
     core_await_requests(core, drain_ms);
+    job_stop(&core->node->log_review);
     plugin_monitor_stop(core->plugin_monitor);
     realm_keeper_stop(core->node->realm_keeper);
     lifecycle_stop(core);

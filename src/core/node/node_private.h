@@ -65,6 +65,8 @@ struct node {
     struct events *events; /* events/events.h */
     struct site *site;     /* site/site.h */
     struct background_job tidy_job;
+    struct background_job log_review; /* log_stream.c; it starts with the first stream */
+    atomic_bool has_log_review;
     struct watchdog *watchdog;
 
     json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
