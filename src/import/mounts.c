@@ -11,8 +11,10 @@
 #include "core/context/core.h"
 #include "core/engine/external.h"
 #include "core/engine/internal.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
+#include "core/records/namespace/namespace.h"
 #include "core/records/token/lockout.h"
 #include "import/import_private.h"
 #include "core/records/identity/registry.h"
@@ -259,6 +261,8 @@ static int put_table(struct import *import, const json_t *rows)
     json_decref(mounts);
     if (rc == OK) /* what this server always has, and the other one not */
         rc = mount_init(import_request(import));
+    if (rc == OK && namespace_is_top(import_request(import)->namespace))
+        rc = event_backfill_note_import(import_request(import));
     return rc == OK ? OK
                     : err_set(import->err, rc, "the table of mounts cannot be written: %s",
                               err_text(&import_request(import)->err));

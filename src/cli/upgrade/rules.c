@@ -652,9 +652,19 @@ const struct upgrade_rule upgrade_rules[] = {
      .from = FROM_A63F8F64,
      .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
                "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
-               "with 4410; they stayed silent. `delete_version_after` sends `kv-v2/data-delete` for secrets written "
-               "from now on.",
+               "with 4410; they stayed silent. `delete_version_after` sends `kv-v2/data-delete` for deletions after "
+               "the upgrade.",
      .page = "using/events.md#who-gets-which-event"},
+    {.id = "monitor-token",
+     .from = UP_TO_A63F8F64,
+     .change = "A `sys/monitor` stream ends when its token ends or loses the right to it, or the node is sealed.",
+     .advice = "Renew the token of a long-running `coffer monitor`, and do not spend its last use on the stream.",
+     .page = "operating/troubleshooting.md#inspecting-a-node"},
+    {.id = "quarantine-extend",
+     .from = UP_TO_A63F8F64,
+     .change = "`quarantine extend` also extends the credentials of renewable leases, as a renewal does. A database "
+               "login could expire while its lease lived.",
+     .page = "operating/snapshots.md#quarantine"},
     {.id = "memory-budgets",
      .from = UP_TO_A63F8F64,
      .change = "A request that takes more than 256 MiB of memory, or 1 GiB in the root namespace, gets 413. A tenant "

@@ -205,8 +205,9 @@ struct engine {
 
     const struct type_alias *aliases;
     const struct unsupported *unsupported;
-    const struct policy_source *policy_sources; /* of an auth method: see policy_source.h */
-    const struct event_effect *event_effects;   /* event.h */
+    const struct policy_source *policy_sources;  /* of an auth method: see policy_source.h */
+    const struct event_effect *event_effects;    /* event.h */
+    const struct event_backfill *event_backfill; /* event_schedule.h */
     enum lockout_names lockout;
     const char
         *wrapped_accessor; /* the member of a reply's data that is shown as wrapped_accessor when it is wrapped */

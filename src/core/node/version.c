@@ -8,7 +8,7 @@
 #include "core/engine/request.h"
 #include "storage/txn/txn.h"
 
-#define RECORD       "core/versions"
+#define RECORD       "/core/versions"
 #define VERSIONS_MAX 1000 /* then the oldest are forgotten */
 
 const char *version_date(void)

@@ -219,6 +219,7 @@ const struct engine kv_engine = {
     .type = "kv",
     .kind = ENGINE_SECRET,
     .event_effects = event_effects,
+    .event_backfill = &kv_event_backfill,
     .description = "key/value secret storage",
     .routes_of = routes_of,
     .mounted = mounted,

@@ -69,11 +69,61 @@ int kv_cancel_deletion_event(struct request *req, const struct kv_key *key)
     return key->had_deletion_time ? event_cancel(req, key->id) : OK;
 }
 
+static int schedule_deletion(struct request *req, const struct kv_key *key, const char *path)
+{
+    int64_t when_s = kv_key_version(key, key->current)->deleted_ns / 1000000000 + 1;
+    return event_schedule(req, key->id, when_s, types[KV_EVENT_DATA_DELETE].type,
+                          arena_join(&req->arena, types[KV_EVENT_DATA_DELETE].route, path, NULL));
+}
+
 int kv_schedule_deletion_event(struct request *req, const struct kv_key *key)
 {
     const struct kv_version *current = kv_key_version(key, key->current);
     if (current == NULL || current->deleted_ns == 0 || kv_version_is_gone(req, current))
         return kv_cancel_deletion_event(req, key);
-    return event_schedule(req, key->id, current->deleted_ns / 1000000000 + 1, types[KV_EVENT_DATA_DELETE].type,
-                          path_of(req, types[KV_EVENT_DATA_DELETE].route));
+    return schedule_deletion(req, key, capture(req, "path"));
 }
+
+/* ---- Missing deletion events ---- */
+
+static int check_key(struct request *req, const struct kv_key *key, int64_t since_ns, bool *ret_is_missing)
+{
+    const struct kv_version *current = kv_key_version(key, key->current);
+    if (current == NULL || current->deleted_ns == 0 || current->is_destroyed)
+        return OK;
+    if (key->is_scheduled)
+        return event_lacks_timer(req, key->id, ret_is_missing);
+    *ret_is_missing = current->deleted_ns >= since_ns;
+    return OK;
+}
+
+/* A damaged key cannot be read anyway, and must not hold up the others. */
+static int check_missing(struct request *req, const char *path, int64_t since_ns, bool *ret_is_missing)
+{
+    struct arena arena;
+    struct kv_key key;
+    arena_init(&arena);
+    *ret_is_missing = false;
+    int rc = kv_key_load_at(req, arena_join(&arena, "meta/", path, NULL), &arena, &key);
+    if (rc == OK)
+        rc = check_key(req, &key, since_ns, ret_is_missing);
+    arena_close(&arena);
+    return rc == ERR_NOTFOUND || rc == ERR_CORRUPT ? OK : rc;
+}
+
+static int schedule_missing(struct request *req, const char *path)
+{
+    const char *record = arena_join(&req->arena, "meta/", path, NULL);
+    struct arena arena;
+    struct kv_key key;
+    arena_init(&arena);
+    int rc = kv_key_load_at(req, record, &arena, &key);
+    if (rc == OK && !key.is_scheduled)
+        rc = kv_key_put(req, record, &key);
+    if (rc == OK)
+        rc = schedule_deletion(req, &key, path);
+    arena_close(&arena);
+    return rc;
+}
+
+const struct event_backfill kv_event_backfill = {.dir = "meta/", .check = check_missing, .schedule = schedule_missing};

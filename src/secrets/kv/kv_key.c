@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/secret.h"
@@ -53,13 +54,22 @@ int kv_key_load_or_make(struct request *req, struct kv_key *ret_key)
     return OK;
 }
 
-int kv_key_save(struct request *req, const struct kv_key *key)
+int kv_key_put(struct request *req, const char *path, const struct kv_key *key)
 {
+    const struct kv_version *current = kv_key_version(key, key->current);
+    struct kv_key stored = *key;
+    stored.is_scheduled = current != NULL && current->deleted_ns != 0 && request_format(req) >= FORMAT_2_2;
     struct buf text = BUF_INIT;
     buf_reserve(&text, 256 + 64 * key->n_versions);
-    kv_record_write(&text, key);
-    int rc = mount_put_text(req, key_path(req), &text);
+    kv_record_write(&text, &stored);
+    int rc = mount_put_text(req, path, &text);
     buf_close(&text);
+    return rc;
+}
+
+int kv_key_save(struct request *req, const struct kv_key *key)
+{
+    int rc = kv_key_put(req, key_path(req), key);
     return rc == OK ? kv_schedule_deletion_event(req, key) : rc;
 }
 

@@ -70,6 +70,8 @@ const char *kv_key_new_id(struct request *req);
 /* The key that the path names, or a new one without versions. */
 int kv_key_load_or_make(struct request *req, struct kv_key *ret_key) MUST_CHECK;
 int kv_key_save(struct request *req, const struct kv_key *key) MUST_CHECK;
+/* Stores only its record, at this path. The caller must schedule the deletion event. */
+int kv_key_put(struct request *req, const char *path, const struct kv_key *key) MUST_CHECK;
 int kv_key_exists(struct request *req, bool *ret_exists);
 /* The custom metadata: a new reference, or NULL if there is none. */
 json_t *kv_key_custom(const struct kv_key *key);
@@ -120,6 +122,7 @@ enum kv_event {
 /* The event for when delete_version_after deletes the current version. The first also cancels an outdated one. */
 int kv_schedule_deletion_event(struct request *req, const struct kv_key *key) MUST_CHECK;
 int kv_cancel_deletion_event(struct request *req, const struct kv_key *key) MUST_CHECK;
+extern const struct event_backfill kv_event_backfill;
 /* If rc is OK, adds the event for the key that the path names. Returns rc. */
 int kv_event_if_ok(struct request *req, int rc, enum kv_event event) MUST_CHECK;
 /* The same for an event that tells the key's versions. */

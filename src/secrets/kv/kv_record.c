@@ -25,6 +25,7 @@ static const struct scalar {
     {"cas_required", offsetof(struct kv_key, limits.cas_required), true},
     {"metadata_cas_required", offsetof(struct kv_key, limits.metadata_cas_required), true},
     {"strict_limit", offsetof(struct kv_key, is_limit_strict), true},
+    {"scheduled", offsetof(struct kv_key, is_scheduled), true},
 };
 
 #define N_SCALARS (sizeof scalars / sizeof scalars[0])

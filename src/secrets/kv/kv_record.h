@@ -42,6 +42,7 @@ struct kv_key {
     int64_t metadata_version;
     struct kv_limits limits;
     bool is_limit_strict;   /* limits.max_versions was written by a version in which it always overrides the mount's */
+    bool is_scheduled;      /* the deletion of its current version has had its event, or has one scheduled */
     bool had_deletion_time; /* its current version, when it was loaded; not stored */
     struct kv_version *versions; /* sorted by number */
     size_t n_versions, capacity;

@@ -17,11 +17,15 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/pool.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
+#include "core/node/version.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
@@ -104,6 +108,22 @@ static void add_realm(void *arg, struct barrier *realm)
     json_array_append_new(arg, json_string(barrier_realm_id(realm)));
 }
 
+/* Subscribers are also told of what came due since this version was first active, such as during a rolling upgrade. */
+static int start_backfill(struct request *req, void *arg)
+{
+    const char *realm = arg;
+    bool is_needed = false;
+    json_t *history;
+    int rc = realm[0] != '\0' ? namespace_enter_id(req, namespace_id_of_realm(req, realm)) : OK;
+    if (rc == OK)
+        rc = event_backfill_is_needed(req, &is_needed);
+    if (rc != OK || !is_needed || (rc = version_history(req, &history)) != OK)
+        return rc;
+    request_own(req, history);
+    const json_t *newest = json_array_get(history, json_array_size(history) - 1);
+    return event_backfill_start_realm(req, json_int(newest, "installed", request_time_ns(req)));
+}
+
 /* realm: "" for the cluster's. */
 static void walk_realm(struct expiry *expiry, const char *realm, struct round *round)
 {
@@ -114,6 +134,8 @@ static void walk_realm(struct expiry *expiry, const char *realm, struct round *r
         snprintf(common, sizeof common, "/own/%s/", realm);
     round->is_to_adopt |= !expiry_adopt(expiry, realm, common);
     walk(expiry, common, round);
+    /* After a failure, the next walk tries again. */
+    (void)!request_run_internal(expiry->core, expiry->epoch, start_backfill, (void *)realm, NULL);
 }
 
 /* Each time another one is first: the threads that end tokens take one list at a time. */

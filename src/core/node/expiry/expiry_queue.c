@@ -21,6 +21,7 @@
 #include "core/node/expiry/expiry_private.h"
 #include "core/node/expiry/expiry_retry.h"
 #include "core/records/credential/entity_sweep.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/event/event_timer.h"
 #include "core/records/lease/lease_private.h"
 #include "core/context/metrics.h"
@@ -264,6 +265,8 @@ static int run_job(struct expiry *expiry, const struct due *due, struct lease_pr
         return entity_sweep_run(expiry->core, expiry->epoch, due);
     if (due->kind == EVENT_TIMER_KIND)
         return event_timer_run(expiry->core, expiry->epoch, due);
+    if (due->kind == EVENT_BACKFILL_KIND)
+        return event_backfill_run(expiry->core, expiry->epoch, due);
     return lease_attempt(expiry->core, expiry->epoch, due, ret_progress);
 }
 

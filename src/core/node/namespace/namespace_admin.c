@@ -11,6 +11,7 @@
 #include "core/node/namespace/namespace_end.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace_private.h"
@@ -121,6 +122,8 @@ static int furnish(struct request *req, const char *id)
         return rc;
     namespace_visit(req, namespace);
     rc = mount_init(req);
+    if (rc == OK && namespace_has_seal(id))
+        rc = event_backfill_skip_realm(req);
     if (rc == OK)
         rc = policy_write(req, &(struct policy_record){.name = "default", .text = policy_default_text}, NULL);
     namespace_visit(req, was);

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/secret.h"
 #include "core/node/node_private.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
@@ -90,6 +91,8 @@ static int write_first(struct request *req, void *arg)
         rc = put_seal(req, birth);
     if (rc == OK)
         rc = mount_init(req);
+    if (rc == OK)
+        rc = event_backfill_skip_realm(req);
     if (rc == OK)
         rc = policy_write(req, &(struct policy_record){.name = "default", .text = policy_default_text}, NULL);
     return rc == OK ? token_create_root(req, birth->wish->root_token, &birth->auth) : rc;

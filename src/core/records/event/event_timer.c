@@ -45,6 +45,12 @@ static bool has_timer(const struct request *req, const json_t *event)
     return timer != NULL && namespace_has_name(req->namespace, timer);
 }
 
+/* One that is due may have fired while its mount was in another namespace. */
+static bool has_running_timer(const struct request *req, const json_t *event)
+{
+    return has_timer(req, event) && json_int(event, "timer_s", 0) > request_time_s(req);
+}
+
 static int stop_timer(struct request *req, const json_t *event)
 {
     if (!has_timer(req, event))
@@ -74,8 +80,7 @@ int event_schedule(struct request *req, const char *name, int64_t when_s, const 
     if (rc != OK)
         return rc;
     json_object_update_new(event, json_pack("{s:s, s:s, s:I}", "type", type, "path", path, "when", (json_int_t)when_s));
-    int64_t timer_s = json_int(event, "timer_s", 0);
-    if (has_timer(req, event) && timer_s > request_time_s(req) && timer_s <= when_s)
+    if (has_running_timer(req, event) && json_int(event, "timer_s", 0) <= when_s)
         return mount_put(req, path_of(req, name), event);
     rc = stop_timer(req, event);
     return rc == OK ? save_with_new_timer(req, name, event) : rc;
@@ -88,6 +93,15 @@ int event_cancel(struct request *req, const char *name)
     if (rc == OK)
         rc = stop_timer(req, event);
     return rc == OK ? mount_delete(req, path_of(req, name)) : rc;
+}
+
+int event_lacks_timer(struct request *req, const char *name, bool *ret_lacks)
+{
+    json_t *event;
+    int rc = load(req, name, &event);
+    if (rc == OK)
+        *ret_lacks = json_object_size(event) > 0 && !has_running_timer(req, event);
+    return rc;
 }
 
 /* ---- When a timer is due ---- */
@@ -112,7 +126,7 @@ static int visit_mount(struct request *req, const json_t *entry)
     if (rc != OK)
         return rc;
     req->mount = mount_table_by_uuid(table, json_str(entry, "uuid", ""));
-    if (req->mount != NULL && !req->mount->is_disabled)
+    if (req->mount != NULL && !req->mount->is_disabled && !req->mount->is_elsewhere)
         rc = tell_if_due(req, json_str(entry, "name", ""), json_str(entry, "to", ""));
     req->mount = NULL;
     mount_table_unref(table);

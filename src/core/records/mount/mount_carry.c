@@ -16,6 +16,7 @@
 #include "base/buf.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "core/records/event/event_backfill.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
@@ -153,7 +154,10 @@ static int settle_there(struct request *req, const struct mount_moving *job, boo
     json_object_del(row, "move");
     if (has_arrived)
         json_object_del(row, "tainted");
-    return mount_row_replace(req, job->to, row);
+    struct mount mount;
+    mount_parse(req, row, &mount);
+    rc = has_arrived ? event_backfill_start_mount(req, &mount) : OK;
+    return rc == OK ? mount_row_replace(req, job->to, row) : rc;
 }
 
 static int settle(struct request *req, const struct mount_moving *job, bool has_arrived, const char **ret_whole_path)

@@ -346,3 +346,15 @@ void namespace_each(struct core *core, uint64_t epoch, visit_fn *fn, void *arg)
     each_in(core, epoch, "/" REGISTRY, fn, arg);
     barrier_each_realm(core->barrier, each_in_realm, &each);
 }
+
+int namespace_next_in_realm(struct request *req, const char *after, const char **ret_id)
+{
+    const char *dir = arena_join(&req->arena, namespace_common_of(req, namespace_suffix(req)), REGISTRY, NULL);
+    json_t *ids;
+    int rc = txn_list_next(req->txn, dir, after[0] != '\0' ? after : NULL, 1, &ids);
+    if (rc != OK)
+        return rc;
+    request_own(req, ids);
+    *ret_id = json_string_value(json_array_get(ids, 0));
+    return OK;
+}

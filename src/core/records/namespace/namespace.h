@@ -122,6 +122,8 @@ int namespace_enter_id(struct request *req, const char *id) MUST_CHECK;
  */
 void namespace_each(struct core *core, uint64_t epoch,
                     void (*fn)(struct core *core, uint64_t epoch, const char *namespace_id, void *arg), void *arg);
+/* Goes through those that are registered in the request's realm. after: "" at first. ret_id: NULL at the end. */
+int namespace_next_in_realm(struct request *req, const char *after, const char **ret_id) MUST_CHECK;
 
 /* Adds the names of the children, as directories, to names (storage/txn/names.h); with is_deep, of all below as paths.
  */
