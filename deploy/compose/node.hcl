@@ -37,4 +37,7 @@ seal "static" {
   current_key    = "file:///run/coffer-tls/unseal.key"
 }
 
+# A client may stay connected to a former leader, and cannot follow a redirect from outside.
+request_forwarding = true
+
 ui = true # https://127.0.0.1:8200

@@ -1,13 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The shipped HAProxy configurations: where requests go, and whose they are taken to be."""
+import contextlib
+import http.client
 import json
 import shutil
 import socket
 import ssl
+from typing import Any
 
 import pytest
 
 from cluster.rolling import Rolling
+from lib.haproxy import HAProxy
+from lib.process import wait_for
 
 pytestmark = [pytest.mark.coffer_only,
               pytest.mark.skipif(shutil.which("haproxy") is None, reason="haproxy is not installed")]
@@ -52,3 +57,35 @@ def test_clients_are_served_although_the_checks_of_all_nodes_fail(production) ->
         production.haproxy.fail_checks(node)
     assert not any(production.haproxy.states().values())
     assert ask_from("127.0.0.2", production.haproxy, production.cluster.authority.ca_file, "/v1/sys/mounts", production.root.token) == 200
+
+
+@pytest.mark.parametrize("config", ["haproxy-active.cfg", "../compose/haproxy.cfg"])
+def test_old_and_new_clients_reach_the_last_active_node_although_all_checks_fail(nodes: Any, config: str) -> None:
+    cluster = nodes.cluster(3, storage_extra="performance_multiplier = 10").ready()
+    context = ssl.create_default_context(cafile=cluster.authority.ca_file)
+
+    def connect() -> http.client.HTTPSConnection:
+        return stack.enter_context(contextlib.closing(http.client.HTTPSConnection("127.0.0.1", haproxy.port, context=context, timeout=60)))
+
+    def reaches_leader(client: http.client.HTTPSConnection) -> bool:
+        client.request("GET", "/v1/sys/health")
+        return json.load(client.getresponse())["standby"] is False
+
+    def is_routed_to(leader: Any) -> bool:
+        with contextlib.suppress(OSError, ValueError):  # before the first request, a slow check leaves no node to use
+            return [name for name, up in haproxy.states().items() if up] == [leader.name] and reaches_leader(connect())
+        return False
+
+    with contextlib.ExitStack() as stack:
+        haproxy = HAProxy(cluster.folder, config, cluster)
+        stack.callback(haproxy.stop)
+        first = cluster.wait_leader()
+        wait_for("HAProxy uses the leader", lambda: is_routed_to(first))
+        cluster.root.write("sys/step-down").ok()
+        wait_for("it uses the next one", lambda: any(is_routed_to(node) for node in cluster.nodes if node is not first))
+        old = connect()
+        assert reaches_leader(old)
+        for node in cluster.nodes:
+            haproxy.fail_checks(node)
+        assert not any(haproxy.states().values())
+        assert all(map(reaches_leader, [old, connect(), connect(), connect()]))

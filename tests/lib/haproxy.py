@@ -16,7 +16,7 @@ class HAProxy:
         self.folder, self.cluster = folder, cluster
         self.port, self.socket = settings.free_port(), folder / "haproxy.sock"
         self.address = f"https://127.0.0.1:{self.port}"
-        self.config_file = folder / name
+        self.config_file = folder / "haproxy.cfg"
         self.config_file.write_text(self._config((FOLDER / name).read_text()))
         self.process = Process(["haproxy", "-db", "-f", self.config_file], folder / "haproxy.log")
         wait_for("HAProxy has found its servers", lambda: any(self.states().values()))
@@ -25,7 +25,8 @@ class HAProxy:
         """The shipped text with this test's addresses and files in it."""
         cluster = self.cluster
         text = re.sub(r"bind :8200", f"bind 127.0.0.1:{self.port}", text)
-        text = text.replace("/etc/haproxy/coffer-ca.pem", str(cluster.authority.ca_file))
+        text = re.sub(r"(?<=ca-file )\S+", str(cluster.authority.ca_file), text)
+        text = re.sub(r" (verifyhost|resolvers) \w+", "", text)  # Compose's names of containers
         text = text.replace("/etc/haproxy/coffer.pem", str(self._bundle()))
         return self._with_servers(text).replace("global\n", f"global\n    stats socket {self.socket} level admin\n", 1)
 
