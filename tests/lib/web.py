@@ -19,7 +19,7 @@ class Service:
                 service.asked.append(self.path)
                 answer = service.answers.get(path, lambda request: (404, {"message": "Not Found"}))
                 status, data, *headers = answer(self) if callable(answer) else (200, answer)
-                body = json.dumps(data).encode()
+                body = data if isinstance(data, bytes) else json.dumps(data).encode()
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(body)))
                 for name, value in headers[0].items() if headers else ():

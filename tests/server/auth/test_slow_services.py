@@ -15,8 +15,10 @@ from urllib.parse import urlsplit
 
 import pytest
 import requests
+from joserfc.jwk import KeySet
 from server.auth.test_aws_auth import Mount as AwsMount
 from server.auth.test_github import ACME, GitHub
+from server.auth.test_jwt import make_role, new_key, signed
 from server.auth.test_ldap import settings_for
 
 from lib.aws_faults import FaultyAws
@@ -141,6 +143,23 @@ def test_many_ldap_logins_wait_at_once(root: Client, unique: str, authority: Aut
         assert statuses(gate.all_at_once(lambda: root.write(f"auth/{unique}/login/ann", password=PASSWORD))) == {200}
 
 
+def test_many_github_logins_wait_at_once(root: Client, unique: str) -> None:
+    with contextlib.closing(GitHub()) as github, Gate(github.url) as gate:
+        github.people["ghp_ann"] = {"login": "ann", "orgs": [ACME], "teams": []}
+        root.write(f"sys/auth/{unique}", type="github").ok(204)
+        root.write(f"auth/{unique}/config", organization="acme", base_url=gate.url).ok()
+        assert statuses(gate.all_at_once(lambda: root.write(f"auth/{unique}/login", token="ghp_ann"))) == {200}
+
+
+def test_many_aws_logins_wait_at_once(server: Node, unique: str, moto: Moto) -> None:
+    mount = AwsMount(server, moto, unique)
+    arn, keys = mount.user("ann")
+    mount.role(arn).ok(204)
+    with Gate(moto.url) as gate:
+        mount.configure(sts_endpoint=gate.url)
+        assert len({auth["client_token"] for auth in gate.all_at_once(lambda: mount.login(keys))}) == MANY
+
+
 def test_many_certificates_wait_for_ocsp_at_once(server: Node, root: Client, unique: str, tmp_path: pathlib.Path) -> None:
     company = Signer("Company")
     ann = company.issue("ann")
@@ -237,6 +256,31 @@ def test_githubs_secondary_rate_limit_is_waited_for(root: Client, unique: str) -
         calls = throttle(github, "/user/teams", 1, 403, "1")
         root.write(f"auth/{unique}/login", token="ghp_ann").ok(200)
     assert calls[1] - calls[0] >= 1
+
+
+def test_a_throttled_fetch_of_jwt_keys_is_sent_again_after_the_pause(root: Client, unique: str) -> None:
+    key = new_key()
+    with contextlib.closing(Service({"/keys": lambda _: (200, KeySet([key]).as_dict(private=False))})) as issuer:
+        calls = throttle(issuer, "/keys", 1, 429, "1")
+        root.write(f"sys/auth/{unique}", type="jwt").ok(204)
+        root.write(f"auth/{unique}/config", jwks_url=f"{issuer.url}/keys").ok(204)
+        make_role(root, f"auth/{unique}")
+        root.write(f"auth/{unique}/login", role="r", jwt=signed(key)).ok(200)
+    assert calls[1] - calls[0] >= 1
+
+
+def test_a_throttled_ocsp_query_is_sent_again_after_the_pause(server: Node, root: Client, unique: str, tmp_path: pathlib.Path) -> None:
+    company = Signer("Company")
+    ann = company.issue("ann")
+
+    def relay(request: Request) -> tuple:
+        return 200, requests.post(responder.url, data=request.body, timeout=60).content
+    with contextlib.closing(Responder(company, good=[ann])) as responder, contextlib.closing(Service({"/": relay})) as front:
+        calls = throttle(front, "/", 1, 429, "1")
+        root.write(f"sys/auth/{unique}", type="cert").ok(204)
+        root.write(f"auth/{unique}/certs/c", certificate=company.pem, ocsp_enabled=True, ocsp_servers_override=front.url).ok()
+        answer = requests.post(f"{server.address}/v1/auth/{unique}/login", cert=ann.files(tmp_path), verify=root.ca_file, timeout=60)
+    assert answer.status_code == 200 and calls[1] - calls[0] >= 1
 
 
 def test_a_login_that_sts_throttles_is_sent_again(server: Node, unique: str, moto: Moto) -> None:
