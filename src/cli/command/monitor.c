@@ -24,9 +24,8 @@ static const struct option_def monitor_options[] = {
 
 const struct command monitor_commands[] = {
     {"monitor", monitor, "Stream a server's log", "",
-     "Prints the server's new log entries until the server stops or is sealed, the token ends, or you press Ctrl-C. "
-     "-log-level is independent of the "
-     "server's own log level, so it can show entries that the server does not write to its log.\n\n"
+     "Prints the server's new log entries until the server stops, the token ends, or you press Ctrl-C. -log-level is "
+     "independent of the server's own log level, so it can show entries that the server does not write to its log.\n\n"
      "$ coffer monitor -log-level=debug\n",
      monitor_options, 0, 0, 0},
     {0},

@@ -26,20 +26,35 @@ static int check_token(struct request *req, const char *text, const char *path)
     return rc;
 }
 
-/* An overloaded node, whose log is of most interest, checks again at the next review. */
+/* A token whose last use opened the stream is gone at once, so only its expiry time is left to check. */
+static json_t *describe_client(const struct request *req)
+{
+    if (req->token->num_uses == 1 || req->token->num_uses < 0)
+        return json_pack("{s:I}", "expires", (json_int_t)req->token->expires_s);
+    return json_pack("{s:s, s:s}", "token", req->client_token, "path", req->path);
+}
+
+static int check_client(struct request *req, const json_t *client)
+{
+    const char *token = json_str(client, "token", NULL);
+    int64_t expires_s = json_int(client, "expires", 0);
+    if (token != NULL)
+        return check_token(req, token, json_str(client, "path", ""));
+    return expires_s == 0 || request_time_s(req) < expires_s ? OK : ERR_DENIED;
+}
+
+/* A sealed or overloaded node, whose log is of most interest, checks again at the next review. */
 static const char *reason_to_end(void *core, const json_t *client)
 {
     struct request req = {.is_internal = true, .is_long = true, .path = ""};
     request_init(&req, core);
     int rc = request_begin_txn(&req);
     if (rc == OK)
-        rc = check_token(&req, json_str(client, "token", ""), json_str(client, "path", ""));
+        rc = check_client(&req, client);
     request_close(&req);
-    if (rc == OK || rc == ERR_UNAVAILABLE)
+    if (rc == OK || rc == ERR_UNAVAILABLE || rc == ERR_SEALED)
         return NULL;
-    if (rc == ERR_DENIED)
-        return "the token has ended, or may no longer read the log";
-    return rc == ERR_SEALED ? "the node is sealed" : "the token cannot be checked";
+    return rc == ERR_DENIED ? "the token has ended, or may no longer read the log" : "the token cannot be checked";
 }
 
 static int64_t review(void *core)
@@ -51,8 +66,7 @@ int log_stream_open(struct request *req, enum log_level level, bool as_json, int
 {
     struct err err = {0};
     struct budget *budget = budget_pause(); /* the client's record outlives the request */
-    json_t *client = json_pack("{s:s, s:s}", "token", req->client_token, "path", req->path);
-    int rc = log_watch(level, as_json, client, ret_fd, &err);
+    int rc = log_watch(level, as_json, describe_client(req), ret_fd, &err);
     budget_resume(budget);
     if (rc != OK)
         return fail_with(req, &err);

@@ -2,6 +2,7 @@
 """A stream of sys/monitor lasts only as long as its token may read it."""
 import contextlib
 import signal
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -48,8 +49,21 @@ def test_taking_access_away_ends_that_stream_alone(shared_production: Production
         assert any(SAID in line for line in spared)
 
 
-def test_a_sealed_node_cannot_check_tokens_and_ends_its_streams(node: Node) -> None:
+def test_a_stream_outlasts_a_seal_and_its_token_is_checked_again_afterwards(node: Node) -> None:
     node.ready()
-    with stream(node, node.keys.root_token) as lines:
+    token = node.root.write("auth/token/create").ok(200).auth["client_token"]
+    with stream(node, token) as lines:
         node.root.write("sys/seal").ok()
-        assert "the stream ends: the node is sealed" in list(lines)[-1]
+        time.sleep(1.5)  # a check is due every second
+        node.unseal()
+        assert any("this node is active" in line for line in lines)
+        node.root.write("auth/token/revoke", token=token).ok()
+        assert "the stream ends: the token has ended" in list(lines)[-1]
+
+
+def test_a_stream_that_took_the_last_use_lasts_for_the_tokens_ttl(server: Node) -> None:
+    long, short = (server.root.write("auth/token/create", num_uses=1, ttl=ttl).ok(200).auth["client_token"] for ttl in ("1h", "5s"))
+    with stream(server, long) as lasting, stream(server, short) as ending:
+        assert "the stream ends: the token has ended" in list(ending)[-1]
+        server.process.signal(signal.SIGHUP)
+        assert any(SAID in line for line in lasting)
