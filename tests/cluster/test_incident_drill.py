@@ -9,11 +9,12 @@ from typing import Any
 
 import pytest
 
+from lib import released
 from lib.browser import Browser
 from lib.databases import PostgreSQL
 from lib.incident import Team, on_call_policy
 from lib.process import wait_for
-from lib.production import NAMESPACE
+from lib.production import NAMESPACE, Production
 from lib.strict_iam import StrictIam
 from lib.terminal import Terminal
 
@@ -72,23 +73,38 @@ def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: Str
     assert re.findall(r"secret/(?:data/)?(\w+)", to_rotate.stdout) == ["seen"], to_rotate.stderr
 
 
-def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: StrictIam, database: PostgreSQL) -> None:
-    node = nodes.released("a63f8f64")
-    team, token = Team(node.root, iam, database), node.keys.root_token
-    dev, batch, other = team.log_in("dev").take(2), team.log_in("dev", "batch").take(1), team.log_in("dev2").take(1)
-    node.upgrade()
-    for value in (dev.keys[0], iam.live_keys()[dev.keys[0]], *dev.users):
-        assert node.cli("lease", "find", "-field=entity_id", value, token=token).stdout == dev.entity_id
-    assert "not recorded" in node.cli("lease", "find", batch.keys[0], token=token).stdout
-    listed = node.cli("lease", "list", "-holders", "aws", token=token).stdout
-    assert re.search(rf"userpass-dev2 +{other.keys[0]}", listed)
-    assert len(node.root.list("sys/leases/lookup/", detailed="true", credential=other.keys[0]).data["leases"]) == 1
+def upgrade(production: Production) -> None:
+    cluster = production.cluster
+    for node in [*cluster.standbys(), cluster.wait_leader()]:
+        node.stop()
+        node.binary = node.default_binary()
+        cluster.revive(node)
+        cluster.read_after_election("sys/mounts")
+        cluster.wait_level()
+    production.wait_balanced()
 
-    report = json.loads(wait_for("the format is raised", lambda: node.cli("entity", "revoke", "-format=json", "dev", token=token).stdout))
+
+def test_leases_of_the_last_release_are_found_and_revoked(nodes: Any, iam: StrictIam, database: PostgreSQL) -> None:
+    production = nodes.production(binary=released.binary("a63f8f64"))
+    team, token = Team(production.admin, iam, database), production.with_policy(on_call_policy()).token
+    dev, batch, other = team.log_in("dev").take(2), team.log_in("dev", "batch").take(1), team.log_in("dev2").take(1)
+    upgrade(production)
+
+    def run(*arguments: str, token: str = token) -> str:
+        return production.cluster.standbys()[0].cli(*arguments, token=token, env={"VAULT_NAMESPACE": NAMESPACE}).stdout
+
+    for value in (dev.keys[0], iam.live_keys()[dev.keys[0]], *dev.users):
+        assert run("lease", "find", "-field=entity_id", value) == dev.entity_id
+    assert "not recorded" in run("lease", "find", batch.keys[0])
+    assert re.search(rf"userpass-dev2 +{other.keys[0]}", run("lease", "list", "-holders", "aws", token=team.admin.token))
+    admin = production.at_standby(team.admin)
+    assert len(admin.list("sys/leases/lookup/", detailed="true", credential=other.keys[0]).data["leases"]) == 1
+
+    report = json.loads(wait_for("the format is raised", lambda: run("entity", "revoke", "-format=json", "dev")))
     assert [one["outcome"] for one in report["credentials"]] == ["revoked"] * 5 and report["unattributed"] == 2
     team.assert_only_works_for(batch, other)
-    node.root.write(f"identity/entity/id/{dev.entity_id}", disabled=False).ok()
-    batch.client.read("auth/token/lookup-self").refused(403)
+    admin.write(f"identity/entity/id/{dev.entity_id}", disabled=False).ok()
+    production.at_standby(batch.client).read("auth/token/lookup-self").refused(403)
 
 
 def test_a_refused_revocation_and_a_user_that_stays_are_reported(server: Any, iam: StrictIam, database: PostgreSQL) -> None:
