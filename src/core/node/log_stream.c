@@ -11,13 +11,32 @@
 
 #define REVIEW_MS 1000
 
-static int check_token(struct request *req, const char *text, const char *path)
+/* A stored token is kept as its hash. If the stream took its last use, only its expiry time is left to check. */
+static json_t *describe_client(const struct request *req)
 {
+    const struct token *token = req->token;
+    if (token->num_uses < 0)
+        return json_pack("{s:I}", "expires", (json_int_t)token->expires_s);
+    if (token->is_batch || token->hash[0] == '\0')
+        return json_pack("{s:s, s:s}", "token", req->client_token, "path", req->path);
+    return json_pack("{s:s, s:s}", "hash", token->hash, "path", req->path);
+}
+
+static int find_token(struct request *req, const json_t *client, struct token **ret_token)
+{
+    const char *text = json_str(client, "token", NULL);
+    if (text == NULL)
+        return token_lookup_hash(req, json_str(client, "hash", ""), ret_token);
+    int rc = token_lookup(req, text, ret_token);
+    return rc == ERR_DENIED ? operation_token_lookup(req, text, ret_token) : rc;
+}
+
+static int check_token(struct request *req, const json_t *client)
+{
+    const char *path = json_str(client, "path", "");
     struct token *token;
     struct acl *acl = NULL;
-    int rc = token_lookup(req, text, &token);
-    if (rc == ERR_DENIED)
-        rc = operation_token_lookup(req, text, &token);
+    int rc = find_token(req, client, &token);
     if (rc == OK)
         rc = policy_acl(req, token, path, &acl);
     if (rc == OK && (acl_capabilities(acl, path, false) & (CAP_ROOT | CAP_READ)) == 0)
@@ -26,20 +45,11 @@ static int check_token(struct request *req, const char *text, const char *path)
     return rc;
 }
 
-/* A token whose last use opened the stream is gone at once, so only its expiry time is left to check. */
-static json_t *describe_client(const struct request *req)
-{
-    if (req->token->num_uses == 1 || req->token->num_uses < 0)
-        return json_pack("{s:I}", "expires", (json_int_t)req->token->expires_s);
-    return json_pack("{s:s, s:s}", "token", req->client_token, "path", req->path);
-}
-
 static int check_client(struct request *req, const json_t *client)
 {
-    const char *token = json_str(client, "token", NULL);
-    int64_t expires_s = json_int(client, "expires", 0);
-    if (token != NULL)
-        return check_token(req, token, json_str(client, "path", ""));
+    int64_t expires_s = json_int(client, "expires", -1);
+    if (expires_s < 0)
+        return check_token(req, client);
     return expires_s == 0 || request_time_s(req) < expires_s ? OK : ERR_DENIED;
 }
 

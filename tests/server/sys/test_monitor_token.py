@@ -51,7 +51,7 @@ def test_taking_access_away_ends_that_stream_alone(shared_production: Production
 
 def test_a_stream_outlasts_a_seal_and_its_token_is_checked_again_afterwards(node: Node) -> None:
     node.ready()
-    token = node.root.write("auth/token/create").ok(200).auth["client_token"]
+    token = node.root.write("auth/token/create", num_uses=2).ok(200).auth["client_token"]
     with stream(node, token) as lines:
         node.root.write("sys/seal").ok()
         time.sleep(1.5)  # a check is due every second
