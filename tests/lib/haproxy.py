@@ -55,7 +55,10 @@ class HAProxy:
 
     def fail_checks(self, node) -> None:
         """From now on, as if they timed out."""
-        assert not self._command(f"disable health coffer/{node.name}; set server coffer/{node.name} health down").strip()
+        assert not self._command(f"disable health coffer/{node.name}").strip()
+        wait_for("no check is in progress, whose success would still count",
+                 lambda: not re.search(rf"^coffer,{node.name},.*,\* ", self._command("show stat"), re.MULTILINE))
+        assert not self._command(f"set server coffer/{node.name} health down").strip()
 
     def states(self):
         """{name of the server: whether HAProxy sends requests to it}"""
