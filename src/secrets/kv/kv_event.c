@@ -93,8 +93,14 @@ static int check_key(struct request *req, const struct kv_key *key, int64_t sinc
         return OK;
     if (key->is_scheduled)
         return event_lacks_timer(req, key->id, ret_is_missing);
-    *ret_is_missing = current->deleted_ns >= since_ns;
-    return OK;
+    if (current->deleted_ns < since_ns)
+        return OK;
+    /* Without delete_version_after, a past deletion was a client's, and has had its event. */
+    struct kv_limits config;
+    int rc = kv_config_load(req, &config);
+    if (rc == OK)
+        *ret_is_missing = !kv_version_is_gone(req, current) || kv_key_deletion_ns(key, &config, since_ns) != 0;
+    return rc;
 }
 
 /* A damaged key cannot be read anyway, and must not hold up the others. */
