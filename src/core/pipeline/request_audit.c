@@ -75,6 +75,8 @@ enum step_result step_audit_response(struct request *req)
             return NEXT;
         if (core_leader_epoch(req->core) == 0)
             return withhold(req);
+        if (audit_is_enabled(req->core->audit))
+            request_leave_pool_if_small(req); /* or one of the pool's few threads would wait for the device */
         if (begin_entry(req, true))
             return WAIT;
     }

@@ -31,24 +31,39 @@ static void run_long(void *arg)
     request_run(req);
 }
 
-/* There it stays until it is answered: to put a long answer on record, and to send it, takes long too. */
+/* It stays there: auditing and sending a long response takes long too. */
 static void resume_long(struct request *req)
 {
     pool_run_in_turn(req->pipeline->long_pool, req->pipeline->long_for, req->pipeline->client, run_long, req);
 }
 
-void request_go_on_apart(struct request *req)
+static void enter_pool(struct request *req)
 {
+    if (!req->is_long)
+        req->pipeline->resume_at_front = req->resume;
     req->is_long = true;
     req->resume = resume_long;
+}
+
+void request_go_on_apart(struct request *req)
+{
+    enter_pool(req);
     req->resume(req);
 }
 
 void request_stay_in_pool(struct request *req)
 {
-    req->is_long = true;
-    req->resume = resume_long;
+    enter_pool(req);
     run_long(req);
+}
+
+void request_leave_pool_if_small(struct request *req)
+{
+    const struct pipeline *pipeline = req->pipeline;
+    if (pipeline->resume_at_front == NULL || !pipeline->is_handled || pipeline->is_large || req->body_len > SHORT_BODY)
+        return;
+    req->is_long = false;
+    req->resume = pipeline->resume_at_front;
 }
 
 /*

@@ -50,6 +50,8 @@ struct pipeline {
     struct token *wrapping;                                 /* of ROUTE_WRAPPING: the token that the request is about */
     const struct wrapped *rewraps;                          /* the answer was wrapped before; see wrapping.h */
     const char *denial_header;                              /* see request_deny_by_acl() */
+    /* req->resume from before it entered long_pool */
+    void (*resume_at_front)(struct request *req);
 };
 
 /*
@@ -125,6 +127,8 @@ bool request_was_long(const struct request *req);
 void request_go_on_apart(struct request *req);
 /* On a thread of its long_pool: the request goes on at once, and stays in that pool until it is freed. */
 void request_stay_in_pool(struct request *req);
+/* After its handler: unless its body or result is large, the request ends on the front's thread after its next wait. */
+void request_leave_pool_if_small(struct request *req);
 /* Before a body is read: NEXT, and read_body is NULL when it is not worth reading; LONG; or FAIL. */
 enum step_result request_weigh_body(struct request *req);
 /* ERR_TOO_LARGE for more values than a stranger may send. */
