@@ -125,7 +125,7 @@ void request_note_long(const struct request *req);
 bool request_was_long(const struct request *req);
 /* After LONG: the request runs there, from its first step on. */
 void request_go_on_apart(struct request *req);
-/* On a thread of its long_pool: the request goes on at once, and stays in that pool until it is freed. */
+/* On a thread of its long_pool: the request goes on at once, and stays in that pool. */
 void request_stay_in_pool(struct request *req);
 /* After its handler: unless its body or result is large, the request ends on the front's thread after its next wait. */
 void request_leave_pool_if_small(struct request *req);
