@@ -22,7 +22,7 @@
 #include "storage/txn/names.h"
 
 #define TRIES     3
-#define LONG_LIST 16384 /* bytes */
+#define LONG_LIST (64 << 10) /* bytes; a shorter one costs an HTTP worker less than a TLS handshake does */
 
 static bool is_to_keep(const struct request *req)
 {
