@@ -268,7 +268,7 @@ def test_whoever_fetches_a_long_list_holds_up_nobody_who_has_a_token(nodes):
         return time.monotonic() - began >= 0.7
     assert not is_apart()
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        list(pool.map(revoke, range(450)))
+        list(pool.map(revoke, range(1800)))
     assert is_apart()
 
 
