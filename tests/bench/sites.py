@@ -38,6 +38,7 @@ CONNECTIONS = 64
 RECORDS_PER_SECRET = 3
 SAMPLE_S = 0.025
 COPY_LIMIT_S = 600
+CHECKPOINT_S = 9  # any pause, such as for starting a site, lets the nodes move earlier writes to their files, for so long
 
 T = TypeVar("T")
 
@@ -212,6 +213,7 @@ def own_cores(site: Site) -> Iterator[None]:
 
 def cost_round(east: Site, setup: Bare, options: argparse.Namespace) -> dict[str, list[Writes]]:
     def measure() -> Iterator[Writes]:
+        time.sleep(CHECKPOINT_S)
         for rate in (options.rate, 0):
             with writing(east, setup, rate) as writes:
                 time.sleep(options.seconds)
