@@ -316,12 +316,13 @@ def test_a_flood_without_a_token_makes_nothing_grow(server, path, body):
     client = server.client()
     client.write(path, **body)
     wait_for("the log has made its spare file", lambda: len(list(server.data_dir.rglob("log/*.log"))) >= 2)
-    memory, disk = server.process.memory_kb(), disk_use(server.data_dir)
+    memory, disk, entries = server.process.memory_kb(), disk_use(server.data_dir), log_entries(server)
     for number in range(400):
         answer = client.write(path, **{key: value if key != "server_id" else f"n{number}" for key, value in body.items()})
         assert answer.status < 500 or answer.status == 503, answer
     assert server.process.memory_kb() - memory < 20_000 * settings.PATIENCE  # sanitizers keep what was freed for a while
     assert disk_use(server.data_dir) - disk < 100_000
+    assert log_entries(server) - entries < 40
     assert "n399" not in str(server.root.read("sys/storage/raft/configuration").data)
 
 
@@ -344,8 +345,13 @@ def test_a_challenge_to_a_joining_node_is_remembered_by_nobody(node):
         answer(base64.b64encode(made_up).decode()).refused(400, "the challenge is not this cluster's")
 
 
+def log_entries(node) -> int:
+    return node.client().read("sys/leader").ok(200).json["raft_committed_index"]
+
+
 def disk_use(folder):
-    return sum(path.stat().st_blocks * 512 for path in folder.rglob("*") if path.is_file())
+    """Without the state file: it grows only through log entries, but up to a minute later, so also by earlier tests' writes."""
+    return sum(path.stat().st_blocks * 512 for path in folder.rglob("*") if path.is_file() and path.name != "data.mdb")
 
 
 @pytest.mark.coffer_only
