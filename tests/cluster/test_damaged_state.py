@@ -16,7 +16,7 @@ from lib.cluster import Cluster
 from lib.damage import CHECKSUM, KEY, SECRET, copies_of_secret, flip, state_file
 from lib.node import Node
 from lib.process import wait_for
-from lib.repair import HURRY, REPAIRED, alone_with_secret, exits, says, serves_secret, with_secret, write_secret
+from lib.repair import HURRY, REPAIRED, alone_with_secret, exits, read_from, says, serves_secret, with_secret, write_secret
 
 pytestmark = pytest.mark.coffer_only
 
@@ -75,7 +75,7 @@ def test_a_leader_with_a_damaged_key_never_says_not_found_and_is_repaired_under_
         wait_for("it is repaired", is_repaired)
     assert "handing leadership over: the state is damaged" in leader.process.text()
     assert serves_secret(cluster, leader)
-    assert set(acknowledged) <= set(map(int, leader.root.list("kv/n").ok(200).data["keys"]))
+    assert set(acknowledged) <= set(map(int, read_from(cluster, leader, "kv/n", list="true")["keys"]))
     assert metric(leader, "state_repairs_total") == 1
 
 
@@ -168,7 +168,7 @@ def test_a_leader_that_nobody_can_relieve_is_repaired_from_a_non_voter_and_serve
         before = len(acknowledged)
         wait_for("it takes writes again", lambda: len(acknowledged) > before + 5)
     assert serves_secret(cluster, leader)
-    assert set(acknowledged) <= set(map(int, leader.root.list("kv/n").ok(200).data["keys"]))
+    assert set(acknowledged) <= set(map(int, read_from(cluster, leader, "kv/n", list="true")["keys"]))
 
 
 def test_nodes_that_are_all_damaged_stop_and_say_so(nodes) -> None:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nodes with the secret that damage.py finds, and what becomes of them when it is damaged."""
+from .client import Answer
 from .cluster import Cluster
 from .damage import SECRET
 from .node import Node
@@ -44,6 +45,14 @@ def exits(node: Node) -> str:
     return node.process.text()
 
 
+def read_from(cluster: Cluster, node: Node, path: str, **query: str) -> dict:
+    """Makes the node the leader first. One that was repaired quickly may still lose the election that its damage began."""
+    def served() -> Answer | None:
+        cluster.hand_over(node)
+        answer = node.root.read(path, **query)
+        return None if answer.status in (307, 503) else answer
+    return wait_for(f"{node.name} serves {path}", served).ok(200).data
+
+
 def serves_secret(cluster: Cluster, node: Node) -> bool:
-    cluster.hand_over(node)
-    return node.root.read("kv/secret").ok(200).data == SECRET
+    return read_from(cluster, node, "kv/secret") == SECRET
