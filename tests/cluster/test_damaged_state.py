@@ -4,6 +4,7 @@ import contextlib
 import functools
 import os
 import pathlib
+import re
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -139,7 +140,8 @@ def test_damage_on_the_disk_is_found_although_the_page_cache_hides_it(nodes, tmp
         node = alone_with_secret(nodes, env=HURRY, data_dir=folder / "data")
         cached = copies_of_secret(state_file(node))
         with open(image, "r+b", buffering=0) as file:
-            os.pwrite(file.fileno(), b"rubbish", image.read_bytes().index(cached[-1][1]) + 100)
+            for copy in re.finditer(re.escape(cached[-1][1]), image.read_bytes()):  # some are in unused parts of pages
+                os.pwrite(file.fileno(), b"rubbish", copy.start() + 100)
         assert copies_of_secret(state_file(node)) == cached
         assert "a record does not fit its checksum" in exits(node)
     finally:
