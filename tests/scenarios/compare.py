@@ -145,10 +145,10 @@ def _everything(answer, variables):
 _NOTHING = object()
 
 
-def are_equal(place, ours, theirs, apart_s=0):
+def are_equal(place, ours, theirs):
     word = place.rpartition(".")[2]
     if type(ours) is type(theirs) is int and (word in TICKING or ours in ANY_MOMENT):
-        return abs(ours - theirs) <= 5 * settings.PATIENCE + apart_s
+        return abs(ours - theirs) <= 5 * settings.PATIENCE
     return type(ours) is type(theirs) and ours == theirs
 
 
@@ -156,12 +156,12 @@ def _show(value):
     return "(nothing)" if value is _NOTHING else json.dumps(value, ensure_ascii=False)
 
 
-def compare(coffer, bao, coffer_variables, bao_variables, apart_s=0):
-    """The Differences between two Answers. apart_s: how much later the second server may have done a step."""
+def compare(coffer, bao, coffer_variables, bao_variables):
+    """The Differences between two Answers."""
     ours, theirs = _everything(coffer, coffer_variables), _everything(bao, bao_variables)
     places = list(ours) + [place for place in theirs if place not in ours]
     return [Difference(place, _show(ours.get(place, _NOTHING)), _show(theirs.get(place, _NOTHING)))
-            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING), apart_s)]
+            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING))]
 
 
 # ---- What is wanted ----
@@ -212,11 +212,9 @@ class WantedList:
 
 def _play_steps(scenario, players, wanted, judged):
     """What went otherwise than it should, as text."""
-    apart_s = 0
     for step in scenario.steps:
         if step.word == "wait":
             time.sleep(float(step.argument))
-        began = time.monotonic()
         try:
             coffer, bao = (player.play(step) for player in players)
         except Mistake as mistake:
@@ -224,8 +222,7 @@ def _play_steps(scenario, players, wanted, judged):
             return
         if coffer is None:
             continue
-        apart_s = max(apart_s, int(time.monotonic() - began))  # generating an RSA key can take seconds
-        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players), apart_s))
+        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players)))
         if (coffer, bao)[judged].status != step.status or found:
             heading = f"  {scenario.path.name}:{step.line}: {step} => {step.status}, and Coffer answered {coffer.status}"
             yield "\n".join([heading, *map(str, found)])
