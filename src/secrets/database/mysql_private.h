@@ -33,12 +33,22 @@ extern struct mysql_library {
 #undef MEMBER
 } my;
 
+/* OBJECTS: views, routines or triggers, but no events. */
+enum mysql_defines { MYSQL_DEFINES_NOTHING, MYSQL_DEFINES_OBJECTS, MYSQL_DEFINES_EVENTS };
+
+struct mysql_definers {
+    json_t *kinds; /* enum mysql_defines by user name; or NULL */
+    uint64_t generation;
+    int64_t expires_ms;
+};
+
 struct sql_connection {
     MYSQL *mysql;
     json_t *settings; /* of the session, from connection_url */
     char *database;   /* that connection_url names; or NULL */
     bool has_failed;
     enum sql_failure failure;
+    struct mysql_definers definers; /* the last listing */
 };
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err);
@@ -57,5 +67,11 @@ int mysql_find_user(struct sql_connection *connection, const char *username, enu
                     struct err *err);
 int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+
+/* What a user that is locked out has defined. */
+int mysql_definers_find(struct sql_connection *connection, const char *username, enum mysql_defines *ret_kind,
+                        struct err *err) MUST_CHECK;
+/* Call it once a user is locked out and its sessions are gone. */
+void mysql_definers_invalidate(void);
 
 #endif

@@ -9,8 +9,6 @@
 #define NO_SUCH_THREAD 1094
 #define IS_A_DEFINER   4006
 
-#define DEFINED(table) "SELECT 1 FROM information_schema." table " WHERE LOCATE('{{name}}@', definer) = 1"
-
 static void add_row(void *rows, const char *value)
 {
     json_array_append_new(rows, json_string_nocheck(value != NULL ? value : ""));
@@ -24,16 +22,6 @@ static int select_for(struct sql_connection *connection, const char *text, const
     sql_fill(text, (const struct sql_place[]){{"name", username}, {0}}, sql_put_escaped, &filled);
     int rc = mysql_each_row(connection, buf_str(&filled), add_row, rows, err);
     buf_close(&filled);
-    return rc;
-}
-
-static int has_rows(struct sql_connection *connection, const char *text, const char *username, bool *ret_has,
-                    struct err *err)
-{
-    json_t *rows = json_array();
-    int rc = select_for(connection, text, username, rows, err);
-    *ret_has = json_array_size(rows) > 0;
-    json_decref(rows);
     return rc;
 }
 
@@ -132,8 +120,7 @@ static int kill_sessions(struct sql_connection *connection, const char *username
 static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
 {
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
-    bool is_any;
-    int rc = has_rows(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", "", &is_any, err);
+    int rc = mysql_run(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", err);
     if (rc == ERR_DENIED)
         return err_set(err, rc, "his open sessions cannot be looked for without PROCESS");
     while ((rc = kill_sessions(connection, username, err)) == OK) {
@@ -155,6 +142,7 @@ int mysql_lock_out(struct sql_connection *connection, const struct sql_user *use
     if (locked != OK && locked != ERR_NOTFOUND)
         return locked;
     int rc = end_sessions(connection, user->name, err);
+    mysql_definers_invalidate();
     return rc == OK ? locked : rc;
 }
 
@@ -169,12 +157,9 @@ static int keep_definer(const struct sql_user *user, struct err *err)
 /* Views and routines break without their definer. But its events would run on by themselves, and must not. */
 static int drop_locked(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
-    bool has_events = false, is_needed = false;
-    int rc = has_rows(connection, DEFINED("events"), user->name, &has_events, err);
-    if (rc == OK && !has_events)
-        rc = has_rows(connection, DEFINED("views") " UNION " DEFINED("routines") " UNION " DEFINED("triggers"),
-                      user->name, &is_needed, err);
-    if (rc != OK || is_needed)
+    enum mysql_defines kind;
+    int rc = mysql_definers_find(connection, user->name, &kind, err);
+    if (rc != OK || kind == MYSQL_DEFINES_OBJECTS)
         return rc == OK ? keep_definer(user, err) : rc;
     rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
     if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
@@ -183,10 +168,15 @@ static int drop_locked(struct sql_connection *connection, const struct sql_user 
     return rc == OK ? keep_definer(user, err) : rc;
 }
 
+/* A user that stays is locked again: a replica that missed the first time may have been promoted. */
 int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
-    int rc = mysql_lock_out(connection, user, err);
+    struct err why = {0};
+    int dropped = drop_locked(connection, user, &why);
+    if (dropped == OK || dropped == ERR_NOTFOUND)
+        return end_sessions(connection, user->name, err);
+    int rc = dropped == ERR_TIMEOUT ? OK : mysql_lock_out(connection, user, err);
     if (rc == OK)
-        rc = drop_locked(connection, user, err);
+        return err_set(err, dropped, "%s", err_text(&why));
     return rc == ERR_NOTFOUND ? OK : rc;
 }

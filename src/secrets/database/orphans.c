@@ -75,8 +75,11 @@ static int delete_user(struct request *req, void *arg, const char *name)
     int rc = database_lock(database, &err);
     if (rc != OK)
         return fail_with(req, &err);
-    rc = database->sql->drop_user(database->connection, &(struct sql_user){name, "%", ""}, &err);
-    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
+    const struct sql_user user = {name, "%", ""};
+    rc = database->sql->lock_out(database->connection, &user, &err);
+    if (rc == OK)
+        rc = database->sql->drop_user(database->connection, &user, &err);
+    return rc == OK || rc == ERR_NOTFOUND ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
 }
 
 /* The user may be part of the URL. database_name_login() finds it there: "<driver> <user>@<address>". */

@@ -7,7 +7,9 @@
 #include "secrets/database/postgresql_private.h"
 
 /* clang-format off */
-#define USER_OID "(SELECT oid FROM pg_roles WHERE rolname = {{name}})"
+#define USER_OID "to_regrole(quote_ident({{name}}))::oid"
+/* The view pg_stat_activity takes longer to plan than its function takes to run. */
+#define FROM_SESSIONS " FROM pg_stat_get_activity(NULL) WHERE usesysid = " USER_OID
 #define DEPENDS_ON_USER \
     " d.refclassid = 'pg_authid'::regclass AND d.refobjid = " USER_OID \
     " AND d.dbid = (SELECT oid FROM pg_database WHERE datname = current_database())"
@@ -25,9 +27,9 @@
 static const char terminate[] =
     "DO $coffer$ DECLARE r record; BEGIN"
     " BEGIN"
-    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {{name}};"
+    "  PERFORM pg_terminate_backend(pid)" FROM_SESSIONS ";"
     " EXCEPTION WHEN insufficient_privilege THEN" BECOME_MEMBER
-    "  PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = {{name}};"
+    "  PERFORM pg_terminate_backend(pid)" FROM_SESSIONS ";"
     " END; "
     "END $coffer$";
 
@@ -49,10 +51,21 @@ static const char owns_code[] =
     "   WHERE conrelid = c.oid AND (confupdtype IN ('c', 'n', 'd') OR confdeltype IN ('c', 'n', 'd'))))"
     " LIMIT 1";
 
-/* DROP OWNED revokes ALL, which fails for a grantor who holds only some privileges. So those are revoked by name. */
+#define DROP_ROLE \
+    BECOME_MEMBER \
+    " EXECUTE format('REASSIGN OWNED BY %I TO %I', {{name}}," \
+    "  coalesce(nullif({{owner}}, ''), current_user::text));" \
+    " EXECUTE format('DROP OWNED BY %I', {{name}});" \
+    " EXECUTE format('DROP ROLE %I', {{name}});"
+
+/*
+ * DROP OWNED revokes ALL, which can fail for a grantor who holds only some privileges. Then those are revoked by name.
+ * That comes second because it reads every user's grants on each table.
+ */
 static const char drop[] =
     POSTGRESQL_LIMIT_LOCK_WAIT ";"
-    "DO $coffer$ DECLARE r record; BEGIN"
+    "DO $coffer$ DECLARE r record; BEGIN" DROP_ROLE
+    " EXCEPTION WHEN lock_not_available THEN RAISE; WHEN OTHERS THEN"
     " FOR r IN SELECT c.oid, a.attname, p.privilege_type FROM pg_shdepend d JOIN pg_class c ON c.oid = d.objid"
     "   LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = d.objsubid,"
     "   aclexplode(coalesce(a.attacl, c.relacl)) p"
@@ -60,11 +73,7 @@ static const char drop[] =
     "   AND p.grantee = d.refobjid AND p.grantor <> c.relowner AND pg_has_role(p.grantor, 'USAGE') LOOP"
     "  EXECUTE format('REVOKE %s %s ON %s FROM %I CASCADE',"
     "   r.privilege_type, '(' || quote_ident(r.attname) || ')', r.oid::regclass, {{name}});"
-    " END LOOP;" BECOME_MEMBER
-    " EXECUTE format('REASSIGN OWNED BY %I TO %I', {{name}},"
-    "  coalesce(nullif({{owner}}, ''), current_user::text));"
-    " EXECUTE format('DROP OWNED BY %I', {{name}});"
-    " EXECUTE format('DROP ROLE %I', {{name}}); "
+    " END LOOP;" DROP_ROLE
     "END $coffer$";
 /* clang-format on */
 
@@ -108,7 +117,7 @@ static int end_sessions(struct sql_connection *connection, const struct sql_user
 {
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
     do {
-        int rc = run_for(connection, "SELECT true FROM pg_stat_activity WHERE usename = {{name}} LIMIT 1", user, err);
+        int rc = run_for(connection, "SELECT true" FROM_SESSIONS " LIMIT 1", user, err);
         if (rc != OK || !connection->has_row)
             return rc;
         rc = run_for(connection, terminate, user, err);

@@ -100,8 +100,8 @@ struct sql_driver {
     /* Refuses its logins, ends its sessions and waits until they are gone. ERR_NOTFOUND: no such user. */
     int (*lock_out)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
     /*
-     * lock_out(), which holds whatever becomes of the rest, and then the drop. OK if there is no such user. ERR_EXISTS:
-     * it stays, locked, for the sake of its objects.
+     * Call lock_out() first if anybody may have logged in. OK if there is no such user. ERR_EXISTS: it stays, locked,
+     * for the sake of its objects.
      */
     int (*drop_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 };

@@ -125,6 +125,27 @@ def test_a_definer_is_locked_out_and_its_view_and_function_still_work(mount: Mou
     assert not mysql.may(name, password) and mysql.do("SELECT *, shop.f() FROM shop.v") == ["0", "3"]
 
 
+def test_a_view_that_was_created_just_after_another_revocation_keeps_its_definer(mount: Mount, mysql: Database) -> None:
+    mount.connect(mysql, max_open_connections=1).role(MY_MIGRATOR)
+    (first, _, first_lease), (name, password, lease) = mount.user(), mount.user()
+    mount.revoke(first_lease)
+    assert mysql.may(name, password, "CREATE VIEW shop.late AS SELECT count(*) FROM shop.orders")
+    assert "definer" in mount.revoke(lease)
+    assert first not in mysql.users() and mysql.do("SELECT * FROM shop.late") == ["0"]
+
+
+def test_a_revocation_of_many_users_keeps_only_the_definers(mount: Mount, mysql: Database) -> None:
+    mount.connect(mysql, username_template="v-a@{{random 20}}").role(MY_MIGRATOR + "; GRANT TRIGGER ON shop.* TO '{{name}}'@'%'")
+    users = [mount.user() for _ in range(20)]
+    objects = ["VIEW shop.many AS SELECT 1", "PROCEDURE shop.many() SELECT 1", "TRIGGER shop.many AFTER DELETE ON shop.orders FOR EACH ROW SET @n = 1"]
+    for (name, password, _), created in zip(users, objects, strict=False):
+        assert mysql.may(name, password, f"CREATE {created}")
+    mount.client.write(f"sys/leases/revoke-prefix/{mount.path}", sync=False).ok()
+    wait_for("the leases are gone", lambda: mount.client.list(f"sys/leases/lookup/{mount.path}/creds/app").status == 404)
+    assert {name for name in mysql.users() if "@" in name} == {name for name, _, _ in users[:3]}
+    assert not any(mysql.may(name, password) for name, password, _ in users[:3])
+
+
 def test_the_definer_of_an_event_keeps_no_privileges(mount: Mount, mysql: Database) -> None:
     name, password, lease = mount.connect(mysql).role(MY_MIGRATOR).user()
     assert mysql.may(name, password, "CREATE VIEW shop.w AS SELECT 1; CREATE EVENT shop.e ON SCHEDULE EVERY 1 HOUR DO SELECT 1")
