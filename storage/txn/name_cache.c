@@ -25,11 +25,19 @@ struct slot {
     char after[]; /* where the index begins */
 };
 
+/* A large directory whose first page was requested without an index. */
+struct visit {
+    unsigned char dir[STORE_DIR_SIZE];
+    int64_t expires_ms;
+};
+
 struct name_cache {
     pthread_mutex_t lock;
     pthread_cond_t released;
     struct slot *slots; /* the most recently used first */
     size_t n_builds;
+    struct visit visits[INDEXES_MAX]; /* a ring */
+    size_t n_visits;
 };
 
 /* ---- Evicting ---- */
@@ -184,15 +192,37 @@ static int count_down(void *arg, const unsigned char *key, const void *value, si
     return --*left > 0 ? OK : ERR_TOO_LARGE;
 }
 
-static bool is_worth_indexing(const struct txn_dir *dir, size_t limit)
+static bool is_large(const struct txn_dir *dir, size_t limit)
 {
     size_t left = limit < DIR_NAMES_MIN ? DIR_NAMES_MIN : limit + 1;
     return store_view_scan(dir->view, dir->key, NULL, count_down, &left) == ERR_TOO_LARGE;
 }
 
+/* Records a visit, and returns whether the directory has had another one recently. */
+static bool record_visit(struct name_cache *cache, const struct txn_dir *dir)
+{
+    int64_t now_ms = clock_steady_ms();
+    bool is_repeated = false;
+    pthread_mutex_lock(&cache->lock);
+    for (size_t i = 0; i < INDEXES_MAX && !is_repeated; i++)
+        is_repeated =
+            now_ms < cache->visits[i].expires_ms && memcmp(cache->visits[i].dir, dir->key, STORE_DIR_SIZE) == 0;
+    struct visit *visit = &cache->visits[cache->n_visits++ % INDEXES_MAX];
+    memcpy(visit->dir, dir->key, STORE_DIR_SIZE);
+    visit->expires_ms = now_ms + NAME_CACHE_IDLE_MS;
+    pthread_mutex_unlock(&cache->lock);
+    return is_repeated;
+}
+
+/* Many clients only want the first page, for which a scan takes less time and almost no memory. */
+static bool is_worth_indexing(struct name_cache *cache, const struct txn_dir *dir, const struct names *page)
+{
+    return is_large(dir, names_limit(page)) && (names_after(page)[0] != '\0' || record_visit(cache, dir));
+}
+
 static int build_and_read(struct name_cache *cache, const struct txn_dir *dir, struct names *page)
 {
-    if (!may_block(dir) || !is_worth_indexing(dir, names_limit(page)))
+    if (!may_block(dir) || !is_worth_indexing(cache, dir, page))
         return ERR_NOTFOUND;
     struct slot *slot = acquire_new(cache, dir, names_after(page));
     if (slot == NULL)

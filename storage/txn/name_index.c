@@ -111,8 +111,6 @@ static void append(struct name_index *index, const unsigned char *key, const cha
 /* A name is inserted at most once between two merges. */
 static void insert(struct name_index *index, const unsigned char *key, const char *name)
 {
-    if (strcmp(name, index->after) <= 0 || (index->last != NULL && strcmp(name, index->last) > 0))
-        return;
     size_t at = upper_bound(index->entries, index->n_sorted, name);
     if (at == 0 || strcmp(index->entries[at - 1]->name, name) != 0) {
         append(index, key, name);
@@ -122,11 +120,17 @@ static void insert(struct name_index *index, const unsigned char *key, const cha
     }
 }
 
+static bool is_in_range(const struct name_index *index, const char *name)
+{
+    return strcmp(name, index->after) > 0 && (index->last == NULL || strcmp(name, index->last) <= 0);
+}
+
 /* ---- Building ---- */
 
 struct loader {
     struct name_index *index;
     const struct txn_dir *dir;
+    void (*add)(struct name_index *index, const unsigned char *key, const char *name);
     struct buf name;
 };
 
@@ -134,15 +138,15 @@ static int load_record(void *arg, const unsigned char *key, const void *value, s
 {
     struct loader *loader = arg;
     int rc = txn_decrypt_name(loader->dir, key, value, len, &loader->name);
-    if (rc == OK)
-        insert(loader->index, key, buf_str(&loader->name));
+    if (rc == OK && is_in_range(loader->index, buf_str(&loader->name)))
+        loader->add(loader->index, key, buf_str(&loader->name));
     return rc;
 }
 
 /* From a new snapshot: the transaction's own is older than the watch, which would miss the puts in between. */
 static int load_all(struct name_index *index, struct txn_dir dir)
 {
-    struct loader loader = {.index = index, .dir = &dir};
+    struct loader loader = {.index = index, .dir = &dir, .add = append}; /* a scan has no duplicates */
     int rc = store_view_begin(dir.txn->store, &dir.view, NULL);
     if (rc != OK)
         return rc;
@@ -213,7 +217,7 @@ static int compare_keys(const void *a, const void *b)
 
 static int load_puts(struct name_index *index, const struct txn_dir *dir, struct buf *keys)
 {
-    struct loader loader = {.index = index, .dir = dir};
+    struct loader loader = {.index = index, .dir = dir, .add = insert};
     int rc = OK;
     qsort(keys->data, keys->len / STORE_KEY_SIZE, STORE_KEY_SIZE, compare_keys);
     for (size_t at = 0; rc == OK && at < keys->len; at += STORE_KEY_SIZE)

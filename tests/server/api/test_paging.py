@@ -45,7 +45,7 @@ def test_the_names_of_later_pages_are_in_memory_until_the_node_is_sealed(large: 
     large.restart()
     large.unseal()
     large.wait_active()
-    assert page(large.root) == NAMES[:250]
+    assert page(large.root) == NAMES[:250] and page(large.root, NAMES[249]) == NAMES[250:500]
     assert large.process.find_in_memory(later) == later
     large.root.write("sys/seal").ok(204)
     wait_for("the names are wiped", lambda: not large.process.find_in_memory(later))

@@ -66,6 +66,7 @@ static struct fixture *indexed(void **state)
 {
     change_range(*state, 0, NAMES, true);
     check_page(*state, NULL);
+    check_page(*state, NULL);
     return *state;
 }
 
@@ -81,6 +82,18 @@ static void test_cost(void **state)
     check_page(f, "02890");
     name_cache_drop_all(f->store);
     assert_false(page_is_cheap(f, NULL));
+}
+
+static void test_first_page(void **state)
+{
+    struct fixture *f = *state;
+    change_range(f, 0, NAMES, true);
+    check_page(f, NULL);
+    assert_false(page_is_cheap(f, "00020"));
+    check_page(f, "00020");
+    assert_true(page_is_cheap(f, "00040"));
+    check_page(f, NULL);
+    assert_true(page_is_cheap(f, NULL));
 }
 
 static void change_at_random(struct txn *txn, unsigned *seed)
@@ -192,6 +205,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST("a page reads about as many records as it has names, also between writes", test_cost),
+        TEST("one first page builds no index, but a later or a repeated page does", test_first_page),
         TEST("a page is that of the reader's snapshot and own writes, however old", test_snapshots),
         TEST("pages are right while other threads write, page and drop the index", test_threads),
         TEST("an index that has missed writes is rebuilt", test_overflow),
