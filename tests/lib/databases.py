@@ -184,14 +184,18 @@ class MariaDB(Database):
             f"CREATE USER 'admin'@'%' IDENTIFIED BY '{PASSWORD}';\nGRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;\n")
         (self.folder / "first.sql").chmod(0o644)
 
+    def folder_options(self) -> list[str]:
+        """A starting server deletes the temporary tables in its tmpdir, which crashes another server that uses them."""
+        return ["--no-defaults", f"--datadir={self.folder}/data", f"--tmpdir={self.folder}"]
+
     def make(self):
         self.write_first_statements()
-        self.once(_program("mariadb-install-db", "/usr/bin"), "--no-defaults", f"--datadir={self.folder}/data",
+        self.once(_program("mariadb-install-db", "/usr/bin"), *self.folder_options(),
                   "--skip-test-db", "--auth-root-authentication-method=normal")
 
     def server(self):
         first = [] if self.process else [f"--init-file={self.folder}/first.sql"]
-        return [_program("mariadbd", "/usr/sbin"), "--no-defaults", f"--datadir={self.folder}/data", f"--port={self.port}",
+        return [_program("mariadbd", "/usr/sbin"), *self.folder_options(), f"--port={self.port}",
                 "--bind-address=127.0.0.1,127.0.0.2", f"--socket={self.folder}/socket", "--skip-name-resolve", *first,
                 *(f"--ssl-{name}={file}" for name, file in zip(("ca", "cert", "key"), self.tls or ())),
                 *([] if self.tls else ["--skip-ssl"])]  # from 11.4 on it makes itself a certificate
@@ -216,7 +220,7 @@ class MySQL(MariaDB):
     least_rights = MariaDB.least_rights.replace(MariaDB.connection_admin, connection_admin)
 
     def _mysqld(self) -> list[str]:
-        return [str(conda.install("mysql") / "bin/mysqld"), "--no-defaults", f"--datadir={self.folder}/data", "--skip-log-bin",
+        return [str(conda.install("mysql") / "bin/mysqld"), *self.folder_options(), "--skip-log-bin",
                 "--innodb-redo-log-capacity=8M", "--innodb-flush-method=nosync"]
 
     def make(self) -> None:
