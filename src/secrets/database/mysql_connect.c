@@ -165,7 +165,7 @@ void mysql_disconnect(void *handle)
     struct sql_connection *connection = handle;
     my.mysql_close(connection->mysql);
     json_decref(connection->settings);
-    json_decref(connection->definers.kinds);
+    json_decref(connection->definers.sets);
     free(connection->database);
     free(connection);
 }

@@ -9,21 +9,20 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/json.h"
 #include "secrets/database/mysql_private.h"
 
 #define LISTING_LIFE_MS 1000 /* an administrator can change a definer at any time */
 #define DEFINERS(table) "SELECT DISTINCT CAST(definer AS BINARY) FROM information_schema." table
 
-/* A later row overrides an earlier one. */
+/* The first that names a user decides, and those after it are not asked. */
 static const struct {
     const char *query;
     enum mysql_defines kind;
 } sources[] = {
+    {DEFINERS("events"), MYSQL_DEFINES_EVENTS},
     {DEFINERS("views"), MYSQL_DEFINES_OBJECTS},
     {DEFINERS("routines"), MYSQL_DEFINES_OBJECTS},
     {DEFINERS("triggers"), MYSQL_DEFINES_OBJECTS},
-    {DEFINERS("events"), MYSQL_DEFINES_EVENTS},
 };
 
 /* One for all connections, because a user may be locked out on one and dropped on another. */
@@ -34,40 +33,46 @@ void mysql_definers_invalidate(void)
     generation++;
 }
 
-struct listing {
-    json_t *kinds;
-    enum mysql_defines kind;
-};
-
-static void add_definer(void *arg, const char *account)
+/* Statements that have failed half-way may have defined something for a user that was never locked out. */
+bool mysql_definers_are_current(const struct sql_connection *connection)
 {
-    const struct listing *listing = arg;
-    const char *at = account != NULL ? strrchr(account, '@') : NULL;
-    if (at != NULL)
-        json_object_setn_new_nocheck(listing->kinds, account, (size_t)(at - account), json_integer(listing->kind));
+    const struct mysql_definers *definers = &connection->definers;
+    return !connection->has_failed && definers->generation == generation && clock_steady_ms() < definers->expires_ms;
 }
 
-static int list_definers(struct sql_connection *connection, struct err *err)
+static void add_definer(void *names, const char *account)
+{
+    const char *at = account != NULL ? strrchr(account, '@') : NULL;
+    if (at != NULL)
+        json_object_setn_new_nocheck(names, account, (size_t)(at - account), json_true());
+}
+
+static int list_next_source(struct sql_connection *connection, struct err *err)
 {
     struct mysql_definers *definers = &connection->definers;
-    int rc = OK;
-    json_decref(definers->kinds);
-    *definers = (struct mysql_definers){.kinds = json_object(), .generation = generation};
-    for (size_t i = 0; rc == OK && i < sizeof sources / sizeof sources[0]; i++) {
-        struct listing listing = {definers->kinds, sources[i].kind};
-        rc = mysql_each_row(connection, sources[i].query, add_definer, &listing, err);
-    }
-    if (rc == OK)
-        definers->expires_ms = clock_steady_ms() + LISTING_LIFE_MS;
+    const char *query = sources[json_array_size(definers->sets)].query;
+    json_t *names = json_object();
+    json_array_append_new(definers->sets, names);
+    int rc = mysql_each_row(connection, query, add_definer, names, err);
+    definers->expires_ms = rc == OK ? clock_steady_ms() + LISTING_LIFE_MS : 0;
     return rc;
 }
 
 int mysql_definers_find(struct sql_connection *connection, const char *username, enum mysql_defines *ret_kind,
                         struct err *err)
 {
-    const struct mysql_definers *definers = &connection->definers;
-    bool is_current = definers->generation == generation && clock_steady_ms() < definers->expires_ms;
-    int rc = is_current ? OK : list_definers(connection, err);
-    *ret_kind = (enum mysql_defines)json_int(definers->kinds, username, MYSQL_DEFINES_NOTHING);
-    return rc;
+    struct mysql_definers *definers = &connection->definers;
+    if (!mysql_definers_are_current(connection)) {
+        json_decref(definers->sets);
+        *definers = (struct mysql_definers){.sets = json_array(), .generation = generation};
+    }
+    *ret_kind = MYSQL_DEFINES_NOTHING;
+    for (size_t i = 0; *ret_kind == MYSQL_DEFINES_NOTHING && i < sizeof sources / sizeof sources[0]; i++) {
+        int rc = i < json_array_size(definers->sets) ? OK : list_next_source(connection, err);
+        if (rc != OK)
+            return rc;
+        if (json_object_get(json_array_get(definers->sets, i), username) != NULL)
+            *ret_kind = sources[i].kind;
+    }
+    return OK;
 }

@@ -37,7 +37,7 @@ extern struct mysql_library {
 enum mysql_defines { MYSQL_DEFINES_NOTHING, MYSQL_DEFINES_OBJECTS, MYSQL_DEFINES_EVENTS };
 
 struct mysql_definers {
-    json_t *kinds; /* enum mysql_defines by user name; or NULL */
+    json_t *sets; /* of user names, one for each kind of object listed so far; or NULL */
     uint64_t generation;
     int64_t expires_ms;
 };
@@ -71,6 +71,7 @@ int mysql_drop_user(struct sql_connection *connection, const struct sql_user *us
 /* What a user that is locked out has defined. */
 int mysql_definers_find(struct sql_connection *connection, const char *username, enum mysql_defines *ret_kind,
                         struct err *err) MUST_CHECK;
+bool mysql_definers_are_current(const struct sql_connection *connection);
 /* Call it once a user is locked out and its sessions are gone. */
 void mysql_definers_invalidate(void);
 

@@ -134,7 +134,7 @@ static int end_sessions(struct sql_connection *connection, const char *username,
 /* ---- Revoking ---- */
 
 /* MySQL before 5.7 and MariaDB before 10.4 cannot lock. Sessions outlive their account. */
-int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+static int lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int locked = run_for_accounts(connection, "ALTER USER {{it}} ACCOUNT LOCK", user, err);
     if (locked == ERR_UPSTREAM && my.mysql_errno(connection->mysql) == SYNTAX_ERROR)
@@ -142,8 +142,14 @@ int mysql_lock_out(struct sql_connection *connection, const struct sql_user *use
     if (locked != OK && locked != ERR_NOTFOUND)
         return locked;
     int rc = end_sessions(connection, user->name, err);
-    mysql_definers_invalidate();
     return rc == OK ? locked : rc;
+}
+
+int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = lock_out(connection, user, err);
+    mysql_definers_invalidate();
+    return rc;
 }
 
 static int keep_definer(const struct sql_user *user, struct err *err)
@@ -168,15 +174,24 @@ static int drop_locked(struct sql_connection *connection, const struct sql_user 
     return rc == OK ? keep_definer(user, err) : rc;
 }
 
-/* A user that stays is locked again: a replica that missed the first time may have been promoted. */
-int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+static int drop_or_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     struct err why = {0};
     int dropped = drop_locked(connection, user, &why);
     if (dropped == OK || dropped == ERR_NOTFOUND)
         return end_sessions(connection, user->name, err);
-    int rc = dropped == ERR_TIMEOUT ? OK : mysql_lock_out(connection, user, err);
+    int rc = dropped == ERR_TIMEOUT ? OK : lock_out(connection, user, err);
+    return rc == OK ? err_set(err, dropped, "%s", err_text(&why)) : rc;
+}
+
+/*
+ * A replica that missed the lock-out may have been promoted. So it is repeated before a listing of definers, which can
+ * time out, and for a user that stays.
+ */
+int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = mysql_definers_are_current(connection) ? OK : lock_out(connection, user, err);
     if (rc == OK)
-        return err_set(err, dropped, "%s", err_text(&why));
+        rc = drop_or_lock_out(connection, user, err);
     return rc == ERR_NOTFOUND ? OK : rc;
 }

@@ -134,6 +134,14 @@ def test_a_view_that_was_created_just_after_another_revocation_keeps_its_definer
     assert first not in mysql.users() and mysql.do("SELECT * FROM shop.late") == ["0"]
 
 
+def test_a_failed_creation_just_after_a_revocation_does_not_break_its_view(mount: Mount, mysql: Database) -> None:
+    _, _, lease = mount.connect(mysql, "admin", max_open_connections=1).role(MY_USER).user()
+    mount.role(MY_MIGRATOR + "; CREATE DEFINER = '{{name}}'@'%' VIEW shop.half AS SELECT count(*) FROM shop.orders; NONSENSE")
+    mount.revoke(lease)
+    assert mount.creds().status >= 400
+    assert mysql.do("SELECT * FROM shop.half") == ["0"]
+
+
 def test_a_revocation_of_many_users_keeps_only_the_definers(mount: Mount, mysql: Database) -> None:
     mount.connect(mysql, username_template="v-a@{{random 20}}").role(MY_MIGRATOR + "; GRANT TRIGGER ON shop.* TO '{{name}}'@'%'")
     users = [mount.user() for _ in range(20)]
