@@ -198,33 +198,51 @@ static bool is_large(const struct txn_dir *dir, size_t limit)
     return store_view_scan(dir->view, dir->key, NULL, count_down, &left) == ERR_TOO_LARGE;
 }
 
-/* Records a visit, and returns whether the directory has had another one recently. */
-static bool record_visit(struct name_cache *cache, const struct txn_dir *dir)
+static void add_visit(struct name_cache *cache, const struct txn_dir *dir)
 {
-    int64_t now_ms = clock_steady_ms();
-    bool is_repeated = false;
     pthread_mutex_lock(&cache->lock);
-    for (size_t i = 0; i < INDEXES_MAX && !is_repeated; i++)
-        is_repeated =
-            now_ms < cache->visits[i].expires_ms && memcmp(cache->visits[i].dir, dir->key, STORE_DIR_SIZE) == 0;
     struct visit *visit = &cache->visits[cache->n_visits++ % INDEXES_MAX];
     memcpy(visit->dir, dir->key, STORE_DIR_SIZE);
-    visit->expires_ms = now_ms + NAME_CACHE_IDLE_MS;
+    visit->expires_ms = clock_steady_ms() + NAME_CACHE_IDLE_MS;
     pthread_mutex_unlock(&cache->lock);
-    return is_repeated;
 }
 
-/* Many clients only want the first page, for which a scan takes less time and almost no memory. */
-static bool is_worth_indexing(struct name_cache *cache, const struct txn_dir *dir, const struct names *page)
+/* Removes the directory's recent visits, and returns whether it had any. */
+static bool take_visits(struct name_cache *cache, const struct txn_dir *dir)
 {
-    return is_large(dir, names_limit(page)) && (names_after(page)[0] != '\0' || record_visit(cache, dir));
+    int64_t now_ms = clock_steady_ms();
+    bool has_any = false;
+    pthread_mutex_lock(&cache->lock);
+    for (struct visit *visit = cache->visits; visit < cache->visits + INDEXES_MAX; visit++) {
+        if (now_ms < visit->expires_ms && memcmp(visit->dir, dir->key, STORE_DIR_SIZE) == 0) {
+            visit->expires_ms = 0;
+            has_any = true;
+        }
+    }
+    pthread_mutex_unlock(&cache->lock);
+    return has_any;
 }
 
-static int build_and_read(struct name_cache *cache, const struct txn_dir *dir, struct names *page)
+/*
+ * Where a new index begins, or NULL for none. Many clients only want the first page, for which a scan takes less time
+ * and almost no memory. The request after that builds an index that has the first page too.
+ */
+static const char *choose_start(struct name_cache *cache, const struct txn_dir *dir, const char *after)
 {
-    if (!may_block(dir) || !is_worth_indexing(cache, dir, page))
+    if (take_visits(cache, dir))
+        return "";
+    if (after[0] != '\0')
+        return after;
+    add_visit(cache, dir);
+    return NULL;
+}
+
+static int build_and_read(struct name_cache *cache, const struct txn_dir *dir, struct names *page, bool is_rebuild)
+{
+    if (!may_block(dir) || !is_large(dir, names_limit(page)))
         return ERR_NOTFOUND;
-    struct slot *slot = acquire_new(cache, dir, names_after(page));
+    const char *start = is_rebuild ? names_after(page) : choose_start(cache, dir, names_after(page));
+    struct slot *slot = start != NULL ? acquire_new(cache, dir, start) : NULL;
     if (slot == NULL)
         return ERR_NOTFOUND;
     int rc = name_index_build(dir, slot->after, INDEX_BYTES_MAX, &slot->index);
@@ -239,12 +257,12 @@ static int read_page(struct name_cache *cache, const struct txn_dir *dir, struct
     struct slot *slot = NULL;
     int rc = acquire(cache, dir, names_after(page), &slot);
     if (rc != OK)
-        return rc == ERR_NOTFOUND ? build_and_read(cache, dir, page) : rc;
+        return rc == ERR_NOTFOUND ? build_and_read(cache, dir, page, false) : rc;
     rc = name_index_read(slot->index, dir, page);
     if (rc == ERR_CONFLICT && !may_block(dir))
         rc = ERR_BUSY;
     release(cache, slot, rc != ERR_CONFLICT);
-    return rc == ERR_CONFLICT ? build_and_read(cache, dir, page) : rc;
+    return rc == ERR_CONFLICT ? build_and_read(cache, dir, page, true) : rc;
 }
 
 int name_cache_read(const struct txn_dir *dir, struct names *page)

@@ -92,7 +92,6 @@ static void test_first_page(void **state)
     assert_false(page_is_cheap(f, "00020"));
     check_page(f, "00020");
     assert_true(page_is_cheap(f, "00040"));
-    check_page(f, NULL);
     assert_true(page_is_cheap(f, NULL));
 }
 
@@ -205,7 +204,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST("a page reads about as many records as it has names, also between writes", test_cost),
-        TEST("one first page builds no index, but a later or a repeated page does", test_first_page),
+        TEST("one first page builds no index, and the second page builds one that has both", test_first_page),
         TEST("a page is that of the reader's snapshot and own writes, however old", test_snapshots),
         TEST("pages are right while other threads write, page and drop the index", test_threads),
         TEST("an index that has missed writes is rebuilt", test_overflow),
