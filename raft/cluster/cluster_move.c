@@ -6,6 +6,7 @@
  * over the time there is; it is in a hurry only when memory fills. When it cannot keep up, applying waits, and with it
  * whoever writes: ever longer, the less room there is in memory.
  */
+#include <malloc.h>
 #include <stdlib.h>
 
 #include "base/log.h"
@@ -143,6 +144,15 @@ static int move_piece(struct cluster *cluster)
     return is_done ? LOOK_MS : rest(moving, &memory);
 }
 
+/* After a burst of writes, malloc would keep the memory of the moved records for good. */
+static void trim_after_burst(struct cluster_moving *moving, const struct store_memory *memory)
+{
+    bool has_much = memory->waiting >= MUCH;
+    if (moving->had_much && !has_much)
+        malloc_trim(0);
+    moving->had_much = has_much;
+}
+
 static int look(struct cluster *cluster)
 {
     struct cluster_moving *moving = &cluster->moving;
@@ -154,6 +164,7 @@ static int look(struct cluster *cluster)
     if (moving->is_running)
         return move_piece(cluster);
     store_memory(cluster->options.store, &memory);
+    trim_after_burst(moving, &memory);
     store_position(cluster->options.store, &position, NULL);
     if (position.index != moving->index)
         moving->changed = cluster_now();

@@ -144,6 +144,7 @@ struct cluster_compacting {
 /* cluster_move.c; the mover's alone, but for the last */
 struct cluster_moving {
     bool is_running;
+    bool had_much;           /* in memory, when last checked between moves */
     atomic_bool is_stuck;    /* there is no room on the disk */
     uint64_t began;          /* ms: the last move */
     uint64_t index, changed; /* of the state; ms: when that was first seen */
