@@ -142,7 +142,8 @@ class Fleet:
             result, _ = self.run(self.pods(n, haproxy.port, "balancer", *READS, request("POST", "auth/token/renew-self")))
         finally:
             haproxy.stop()
-        return f"{result}, with at most {max(node.process.memory_kb('VmHWM') for node in self.cluster.nodes) / 1024:,.0f} MB a node"
+        peak_mb = max(node.process.memory_kb("VmHWM") for node in self.cluster.nodes) / 1024
+        return f"{result}, with at most {result.slowest:.0f} s a response and {peak_mb:,.0f} MB a node"
 
     def silence(self, n: int) -> str:
         leader, standbys = self.cluster.wait_leader(), self.cluster.standbys()

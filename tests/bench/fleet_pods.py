@@ -19,7 +19,7 @@ from lib.process import Process, wait_for
 
 PROGRAM = settings.TOP / "build/crowd"
 AUDIENCE = "https://kubernetes.default.svc"
-TIMEOUT_S = 60  # as in Vault's Go client
+TIMEOUT_S = 60  # for each request, as in Vault's Go client
 
 
 def build() -> None:
@@ -39,6 +39,7 @@ def client(port: int, requests: list[dict[str, str]], token: str = "") -> dict[s
 class Result:
     seconds: float
     outcomes: dict[str, int]
+    slowest: float  # seconds, of the successful requests
 
     @property
     def failures(self) -> str:

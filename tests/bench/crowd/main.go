@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"net"
 	"net/http"
 	"os"
@@ -26,12 +27,13 @@ type client struct {
 	Requests       []request
 	conn           net.Conn
 	reader         *bufio.Reader
+	slowest        float64 // seconds, of its successful requests
 }
 
 type plan struct {
 	Clients   []*client
 	Connected bool // before the clock starts
-	Timeout   int  // seconds, for everything
+	Timeout   int  // seconds, for each request; the first includes connecting
 }
 
 func must(err error) {
@@ -50,7 +52,7 @@ func (c *client) connect(number int, deadline time.Time) error {
 		return err
 	}
 	c.conn, c.reader = conn, bufio.NewReader(conn)
-	return conn.SetDeadline(deadline)
+	return nil
 }
 
 // A client without a token takes the one in the response.
@@ -76,30 +78,36 @@ func (c *client) send(r request) (int, error) {
 }
 
 // Returns "served", or why the client gave up. It tries nothing twice.
-func (c *client) run(number int, deadline time.Time) string {
-	if c.conn == nil && c.connect(number, deadline) != nil {
+func (c *client) run(number int, timeout time.Duration) string {
+	began := time.Now()
+	if c.conn == nil && c.connect(number, began.Add(timeout)) != nil {
 		return "no connection"
 	}
 	defer c.conn.Close()
 	for _, r := range c.Requests {
+		must(c.conn.SetDeadline(began.Add(timeout)))
 		if status, err := c.send(r); err != nil {
 			return "no response"
 		} else if status/100 != 2 {
 			return fmt.Sprint(status)
 		}
+		c.slowest, began = math.Max(c.slowest, time.Since(began).Seconds()), time.Now()
 	}
 	return "served"
 }
 
-func (p *plan) run(deadline time.Time) map[string]int {
-	results, outcomes := make(chan string), map[string]int{}
+func (p *plan) run(timeout time.Duration) map[string]any {
+	results, outcomes, began, slowest := make(chan string), map[string]int{}, time.Now(), 0.0
 	for number, c := range p.Clients {
-		go func(number int, c *client) { results <- c.run(number, deadline) }(number, c)
+		go func(number int, c *client) { results <- c.run(number, timeout) }(number, c)
 	}
 	for range p.Clients {
 		outcomes[<-results]++
 	}
-	return outcomes
+	for _, c := range p.Clients {
+		slowest = math.Max(slowest, c.slowest)
+	}
+	return map[string]any{"seconds": time.Since(began).Seconds(), "outcomes": outcomes, "slowest": slowest}
 }
 
 func measure(file string) {
@@ -107,15 +115,13 @@ func measure(file string) {
 	text, err := os.ReadFile(file)
 	must(err)
 	must(json.Unmarshal(text, &p))
-	deadline := time.Now().Add(time.Duration(p.Timeout) * time.Second)
+	timeout := time.Duration(p.Timeout) * time.Second
 	for i := 0; p.Connected && i < len(p.Clients); i++ {
-		must(p.Clients[i].connect(i, deadline))
+		must(p.Clients[i].connect(i, time.Now().Add(timeout)))
 	}
 	fmt.Println("ready")
 	io.Copy(io.Discard, os.Stdin)
-	began := time.Now()
-	outcomes := p.run(deadline)
-	must(json.NewEncoder(os.Stdout).Encode(map[string]any{"seconds": time.Since(began).Seconds(), "outcomes": outcomes}))
+	must(json.NewEncoder(os.Stdout).Encode(p.run(timeout)))
 }
 
 func main() {
