@@ -37,13 +37,15 @@ static int run_with(struct sql_connection *connection, const char *text, const j
 
 /* ---- Accounts ---- */
 
+/* The only index begins with Host. GROUP BY gets a loose index scan, which reads a row per host and not all users. */
+#define ACCOUNTS_OF_USER                                                                                               \
+    "SELECT CONCAT(QUOTE(MIN(User)), '@', QUOTE(Host)) FROM mysql.user WHERE User = '{{name}}' GROUP BY Host"
+
 /* ERR_DENIED is expected of some logins, and no reason to close the connection. */
 static int list_accounts(struct sql_connection *connection, const char *username, json_t *accounts, struct err *err)
 {
     bool had_failed = connection->has_failed;
-    int rc =
-        select_for(connection, "SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) FROM mysql.user WHERE User = '{{name}}'",
-                   username, accounts, err);
+    int rc = select_for(connection, ACCOUNTS_OF_USER, username, accounts, err);
     if (rc == ERR_DENIED)
         connection->has_failed = had_failed;
     return rc;

@@ -205,6 +205,33 @@ def test_an_account_with_a_host_ends_although_coffer_may_not_list_users(mount: M
     assert name not in mysql.users()
 
 
+def rows_read(mysql: Database) -> int:
+    return sum(int(word) for word in mysql.do("SHOW GLOBAL STATUS LIKE 'Handler_read%'") if word.isdigit())
+
+
+@pytest.fixture
+def crowded_mysql(mysql: Database) -> Iterator[Database]:
+    others = ",".join(f"{letter}{number}@'{host}'" for letter in "az" for number in range(500) for host in ("%", "10.%", "172.%"))
+    mysql.do(f"CREATE USER {others}")
+    yield mysql
+    mysql.do(f"DROP USER {others}")
+
+
+def test_a_credential_does_not_make_the_database_read_all_its_users(mount: Mount, crowded_mysql: Database) -> None:
+    mount.connect(crowded_mysql).role(MY_USER)
+    before = rows_read(crowded_mysql)
+    mount.user()
+    assert 0 < rows_read(crowded_mysql) - before < 1500
+
+
+def test_accounts_at_all_hosts_are_dropped_among_many_users(mount: Mount, crowded_mysql: Database) -> None:
+    url = crowded_mysql.url + "?sql_mode='ONLY_FULL_GROUP_BY'"
+    name, _, lease = mount.connect(crowded_mysql, connection_url=url).role(MY_USER).user()
+    crowded_mysql.do(f"CREATE USER '{name}'@'10.%', '{name}'@'11.%', '{name}'@'zone.example'")
+    mount.revoke(lease)
+    assert name not in crowded_mysql.users()
+
+
 def test_imported_users_with_sql_characters_in_their_names_are_dropped(nodes: Any, postgresql: Database, mysql: Database,
                                                                        tmp_path: pathlib.Path) -> None:
     def count() -> list[str]:
