@@ -57,9 +57,10 @@ void tail_push_head(struct tail *tail, const struct entry_head *head)
 {
     if (tail->count == tail->cap)
         grow(tail);
+    uint64_t start = tail->count > 0 ? slot_of(tail, tail_last(tail))->end : 0;
     tail->count++;
-    *slot_of(tail, tail_last(tail)) =
-        (struct tail_slot){.term = head->term, .len = (uint32_t)head->len, .type = head->type};
+    *slot_of(tail, tail_last(tail)) = (struct tail_slot){
+        .term = head->term, .end = start + head->len, .len = (uint32_t)head->len, .type = head->type};
     tail->bytes += head->len;
 }
 
@@ -118,14 +119,21 @@ void tail_evict(struct tail *tail, uint64_t upto, uint64_t max_bytes)
         drop_entry(tail, slot_of(tail, tail->kept++));
 }
 
+static uint64_t bytes_between(const struct tail *tail, uint64_t first, uint64_t last)
+{
+    return slot_of(tail, last)->end - slot_of(tail, first)->end + slot_of(tail, first)->len;
+}
+
+/* A binary search, because it runs after each batch while the log waits to be trimmed. */
 uint64_t tail_keep_from(const struct tail *tail, uint64_t upto, uint64_t max_entries, uint64_t max_bytes)
 {
-    uint64_t from = upto + 1, bytes = 0;
-    while (from > tail->first && upto + 1 - from < max_entries) {
-        bytes += slot_of(tail, from - 1)->len;
-        if (bytes > max_bytes)
-            break;
-        from--;
+    uint64_t low = tail->first, high = upto + 1;
+    while (low < high) {
+        uint64_t middle = low + (high - low) / 2;
+        if (upto - middle < max_entries && bytes_between(tail, middle, upto) <= max_bytes)
+            high = middle;
+        else
+            low = middle + 1;
     }
-    return from;
+    return high;
 }

@@ -17,6 +17,7 @@
 
 struct tail_slot {
     uint64_t term;
+    uint64_t end;        /* the running total of len; only differences mean anything */
     struct entry *entry; /* NULL: on disk only */
     uint32_t len;
     uint8_t type;
