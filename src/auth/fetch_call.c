@@ -33,7 +33,7 @@ static CURL *call_new(struct host_access host, const struct fetch *fetch, const 
                       struct answer *answer)
 {
     const char *const settings[] = {cas->pem, cas->with_machine ? "+" : "", NULL};
-    CURL *curl = curl_call_new(host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
+    CURL *curl = curl_call_new_bare(host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
     curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, UPLOAD_BUFFER);

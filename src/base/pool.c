@@ -291,8 +291,10 @@ static void set_waiting(bool is_waiting)
     if (pool == NULL)
         return;
     pthread_mutex_lock(&pool->mutex);
+    bool was_called = line_next(pool) != NULL; /* that thread calls the next one */
     count(pool, current.line, ACTIVE, is_waiting ? -1 : 1);
-    call_thread(pool);
+    if (!was_called)
+        call_thread(pool);
     pthread_mutex_unlock(&pool->mutex);
 }
 

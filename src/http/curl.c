@@ -30,7 +30,7 @@ static void restrict_addresses(CURL *handle, struct host_access host)
     curl_easy_setopt(handle, CURLOPT_OPENSOCKETDATA, host.rules);
 }
 
-CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
+CURL *curl_call_new_bare(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
 {
     CURL *handle = must_have(curl_easy_init());
     curl_easy_setopt(handle, CURLOPT_URL, url);
@@ -42,8 +42,14 @@ CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, l
     curl_easy_setopt(handle, CURLOPT_USERAGENT, "coffer");
     curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, buf_take);
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, answer);
-    trust_machine(handle, NULL);
     restrict_addresses(handle, host);
+    return handle;
+}
+
+CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
+{
+    CURL *handle = curl_call_new_bare(host, url, connect_ms, total_ms, answer);
+    trust_machine(handle, NULL);
     return handle;
 }
 

@@ -17,6 +17,8 @@
  * that `host` may reach.
  */
 CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
+/* The same without reading the machine's CA files, for trust_store_attach(). */
+CURL *curl_call_new_bare(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
 void curl_call_free(CURL *handle);
 /* Why this thread's last call failed: as curl_easy_strerror(), but it tells of a refused address. */
 const char *curl_call_strerror(CURLcode code);

@@ -154,7 +154,7 @@ void trust_store_attach(CURL *curl, const struct trusted_cas *cas)
     } else if (!cas->with_machine) {
         curl_set_pem(curl, CURLOPT_CAINFO_BLOB, cas->pem);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    } else if (cas->pem[0] != '\0') {
-        trust_machine(curl, cas->pem);
+    } else {
+        trust_machine(curl, cas->pem[0] != '\0' ? cas->pem : NULL);
     }
 }

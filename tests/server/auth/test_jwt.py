@@ -422,12 +422,13 @@ def test_a_role_s_addresses_hold_for_the_login_and_for_the_token(server, root, m
 
 
 @pytest.mark.parametrize("name", ["SSL_CERT_FILE", "SSL_CERT_DIR"])
-def test_a_server_believes_the_authorities_that_its_environment_names(nodes, fake, authority, tmp_path, name):
+@pytest.mark.parametrize("proxy", [{}, {"https_proxy": "https://127.0.0.1:1", "no_proxy": "*"}], ids=["shared CAs", "CAs per call"])
+def test_a_server_believes_the_authorities_that_its_environment_names(nodes, fake, authority, tmp_path, name, proxy):
     company = fake((200, {}, {"keys": []}), certificate=authority.issue("keys"))
     (tmp_path / "trusted").mkdir()
     place = tmp_path / "trusted" / "company.crt"
     place.write_text(authority.ca_file.read_text())
-    node = nodes.node(env={name: str(place if name == "SSL_CERT_FILE" else place.parent)})
+    node = nodes.node(env={name: str(place if name == "SSL_CERT_FILE" else place.parent), **proxy})
     node.start()
     node.ready()
     node.root.write("sys/auth/jwt", type="jwt").ok(204)
