@@ -24,6 +24,8 @@ struct batch {
     struct buf reads;   /* ids, ID_SIZE each */
     struct buf changes; /* ids */
     struct buf counts;  /* struct batch_count each */
+    struct buf markers; /* more reads, of a later snapshot: see find_marker() in txn_write.c */
+    uint64_t markers_index;
     uint32_t n_events;
     struct buf events; /* encoded as in an entry */
 };

@@ -20,6 +20,7 @@ void batch_free(struct batch *batch)
         return;
     buf_close(&batch->ops);
     buf_close(&batch->reads);
+    buf_close(&batch->markers);
     buf_close(&batch->changes);
     buf_close(&batch->counts);
     buf_close(&batch->events);

@@ -31,18 +31,27 @@ int txn_begin(struct store *store, struct barrier *barrier, struct txn **ret_txn
     return OK;
 }
 
+static void discard_writes(struct txn *txn)
+{
+    for (size_t i = 0; i < txn->n_writes; i++)
+        json_decref(txn->writes[i]->shared);
+    txn->n_writes = txn->put_bytes = 0;
+    txn->last = NULL;
+    txn->events = txn->last_event = NULL;
+    idmap_close(&txn->by_id);
+    buf_close(&txn->markers);
+}
+
 void txn_free(struct txn *txn)
 {
     if (txn == NULL)
         return;
     store_view_end(txn->view);
-    for (size_t i = 0; i < txn->n_writes; i++)
-        json_decref(txn->writes[i]->shared);
+    discard_writes(txn);
     arena_close(&txn->arena);
     buf_close(&txn->scratch);
     buf_close(&txn->reads);
     basis_free(txn->basis);
-    idmap_close(&txn->by_id);
     free(txn->writes);
     free(txn->last_dir);
     free(txn);
@@ -61,6 +70,12 @@ void txn_release(struct txn *txn)
     txn->was_released = true;
     store_view_end(txn->view);
     txn->view = NULL;
+}
+
+void txn_rollback(struct txn *txn)
+{
+    discard_writes(txn);
+    txn_release(txn);
 }
 
 void txn_set_bound(struct txn *txn, size_t records)

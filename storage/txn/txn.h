@@ -46,6 +46,8 @@ uint64_t txn_index(const struct txn *txn);
  * after, has changed since the first. NULL is fine.
  */
 void txn_release(struct txn *txn);
+/* Discards all writes and events, and releases the snapshot. The commit still validates what was read. */
+void txn_rollback(struct txn *txn);
 
 /*
  * From now on paths lie below this directory ("ns/AbC123/", or "" for the top), so that whoever names one need not know

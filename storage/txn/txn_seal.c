@@ -65,6 +65,9 @@ int txn_seal(struct txn *txn, struct batch **ret_batch, struct err *err)
     struct batch *batch = must_have(calloc(1, sizeof *batch));
     batch->index = txn_index(txn);
     buf_put(&batch->reads, txn->reads.data, txn->reads.len);
+    if (txn->markers.len > 0)
+        buf_put(&batch->markers, txn->markers.data, txn->markers.len);
+    batch->markers_index = txn->markers_index;
     struct barrier_nonces nonces = {0};
     int rc = OK;
     for (size_t i = 0; i < txn->n_writes && rc == OK; i++) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* txn_write.c — what a transaction writes, and the directories' markers that go with it. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,24 @@ static void write_place(struct txn *txn, struct path path, const struct place *p
 
 /* ---- Writing ---- */
 
+/*
+ * After txn_release(), a marker is validated against the snapshot that it was read from. Busy directories empty and
+ * fill all the time, which would otherwise restart every request that has waited in a queue.
+ */
+static int find_marker(struct txn *txn, struct path path, struct place *ret)
+{
+    size_t before = txn->reads.len;
+    int rc = find_place(txn, path, ret);
+    if (rc != OK || !txn->was_released || txn->reads.len == before)
+        return rc;
+    if (txn->markers.len == 0)
+        txn->markers_index = store_view_index(txn->view);
+    assert(txn->reads.len == before + ID_SIZE);
+    buf_put(&txn->markers, txn->reads.data + before, ID_SIZE);
+    txn->reads.len = before;
+    return OK;
+}
+
 /* A directory's marker is set with the first thing in it: upwards, until a directory has one. */
 static int put_with_markers(struct txn *txn, struct path path, const void *data, size_t len)
 {
@@ -100,7 +119,7 @@ static int put_with_markers(struct txn *txn, struct path path, const void *data,
     txn->last = txn_find_write(txn, place.key);
     while (!place.is_there && path.dir_len > 0) {
         path = path_marker(path);
-        rc = find_place(txn, path, &place);
+        rc = find_marker(txn, path, &place);
         if (rc != OK)
             return rc;
         if (!place.is_there)

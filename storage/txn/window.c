@@ -59,19 +59,22 @@ void window_free(struct window *window)
     free(window);
 }
 
-bool window_conflicts(const struct window *window, const struct batch *batch)
+static bool has_changed_since(const struct window *window, const struct buf *ids, uint64_t index)
 {
-    if (batch->index < window->floor)
-        return true;
-    for (size_t at = 0; at < batch->reads.len; at += ID_SIZE) {
-        const unsigned char *id = batch->reads.data + at;
-        if (window->latest[bucket_of(window, id)] <= batch->index)
+    for (size_t at = 0; at < ids->len; at += ID_SIZE) {
+        const unsigned char *id = ids->data + at;
+        if (window->latest[bucket_of(window, id)] <= index)
             continue;
-        if (idmap_get(&window->young.changed, id) > batch->index + 1 ||
-            idmap_get(&window->old.changed, id) > batch->index + 1)
+        if (idmap_get(&window->young.changed, id) > index + 1 || idmap_get(&window->old.changed, id) > index + 1)
             return true;
     }
     return false;
+}
+
+bool window_conflicts(const struct window *window, const struct batch *batch)
+{
+    return batch->index < window->floor || has_changed_since(window, &batch->reads, batch->index) ||
+           has_changed_since(window, &batch->markers, batch->markers_index);
 }
 
 static void forget_oldest(struct window *window)

@@ -32,6 +32,8 @@ struct lease_terms {
  * ERR_DENIED, ERR_INVALID: the token that the lease would hang on is gone, or ends with this request.
  */
 int lease_begin(struct request *req, const struct lease_terms *terms, json_t *data) MUST_CHECK;
+/* lease_begin() and request_commit(), for a handler that has queued for a target and should not lose its slot. */
+int lease_commit_pending(struct request *req, const struct lease_terms *terms, json_t *data) MUST_CHECK;
 /* The secret is there: the lease counts from now, and stands in the answer. Commits. */
 int lease_activate(struct request *req) MUST_CHECK;
 /*

@@ -109,13 +109,12 @@ static int begin(struct request *req, const struct order *order)
                                       .event_type = "database/creds-create"};
     const struct new_user *user = &order->user;
     bool is_plugin = database_is_plugin(order->config);
-    int rc = lease_begin(req, &terms,
-                         json_pack("{s:s, s:s, s:s, s:s*, s:O, s:O*, s:O*, s:I}", "db_name", order->db_name, "role",
-                                   user->role_name, "username", user->name, "request", is_plugin ? req->id : NULL,
-                                   "revocation_statements", json_object_get(user->role, "revocation_statements"),
-                                   "object_owner", json_object_get(user->role, "object_owner"), "accounts",
-                                   user->accounts, "ttl", (json_int_t)ttl_s));
-    return rc == OK ? request_commit(req) : rc;
+    return lease_commit_pending(
+        req, &terms,
+        json_pack("{s:s, s:s, s:s, s:s*, s:O, s:O*, s:O*, s:I}", "db_name", order->db_name, "role", user->role_name,
+                  "username", user->name, "request", is_plugin ? req->id : NULL, "revocation_statements",
+                  json_object_get(user->role, "revocation_statements"), "object_owner",
+                  json_object_get(user->role, "object_owner"), "accounts", user->accounts, "ttl", (json_int_t)ttl_s));
 }
 
 /* If the user may exist, the worker sees to it. The request's error stays. */

@@ -79,6 +79,18 @@ def seconds_after_lease(root: Client, database: Database, answer: Answer) -> flo
 
 # ---- Conflicts ----
 
+@pytest.mark.parametrize("connections", [1, 4])
+@pytest.mark.parametrize("database", [KINDS[1]], indirect=True, ids=["mysql"])
+def test_requests_that_queue_for_a_connection_do_not_restart_each_other(root: Client, unique: str, database: Database, connections: int) -> None:
+    def uses_of_connection() -> int:
+        return int(database.do("SHOW GLOBAL STATUS LIKE 'Com_set_option'")[1])
+    configure(root, unique, database, max_open_connections=connections)
+    before = uses_of_connection()
+    create(root, unique, n=100)
+    assert 100 - connections <= uses_of_connection() - before < 120
+    root.write(f"sys/leases/revoke-prefix/{unique}").ok(204)
+
+
 @pytest.mark.quick
 def test_fifty_clients_get_their_users_at_once_and_all_are_dropped(root: Client, mount: str, database: Database) -> None:
     users = names(create(root, mount, n=100))

@@ -707,6 +707,53 @@ static void test_release(void **state)
     assert_int_equal(commit(f, txn), OK);
 }
 
+static void test_markers_after_release(void **state)
+{
+    struct fixture *f = *state;
+    struct txn *txn = begin(f);
+    txn_release(txn);
+    put_now(f, "a/b/other", "1");
+    put(txn, "a/b/own", "2");
+    assert_int_equal(commit(f, txn), OK);
+
+    txn = begin(f);
+    txn_release(txn);
+    put_now(f, "c/other", "1");
+    put(txn, "c/own", "2");
+    delete_now(f, "c/other");
+    txn_release(txn);
+    put(txn, "a/later", "3");
+    assert_int_equal(commit(f, txn), ERR_CONFLICT);
+}
+
+/* Its first write went into a directory that has been emptied since. */
+static struct txn *rolled_back(struct fixture *f)
+{
+    put_now(f, "role", "old");
+    put_now(f, "a/other", "1");
+    struct txn *txn = begin(f);
+    assert_string_equal(text_at(txn, "role"), "old");
+    txn_release(txn);
+    put(txn, "a/first", "1");
+    delete_now(f, "a/other");
+    txn_rollback(txn);
+    put(txn, "a/second", "2");
+    return txn;
+}
+
+static void test_rollback(void **state)
+{
+    struct fixture *f = *state;
+    struct txn *txn = rolled_back(f);
+    put_now(f, "role", "new");
+    assert_int_equal(commit(f, txn), ERR_CONFLICT);
+    assert_int_equal(commit(f, rolled_back(f)), OK);
+    txn = begin(f);
+    assert_string_equal(names_in(txn, ""), "a/,role");
+    assert_string_equal(names_in(txn, "a/"), "second");
+    txn_free(txn);
+}
+
 static void test_bound(void **state)
 {
     struct fixture *f = *state;
@@ -836,6 +883,9 @@ int main(void)
         TEST("a sealed barrier is found out at every call that needs it", test_sealed),
         TEST("a batch that no entry could hold is refused", test_too_large),
         TEST("a snapshot that was let go is replaced by a newer one, and conflicts are still found", test_release),
+        TEST("after a release, a directory conflicts only if it comes or goes after the put",
+             test_markers_after_release),
+        TEST("a rollback discards the writes, and the reads are still validated", test_rollback),
         TEST("after as many records as it may read, a transaction reads nothing more", test_bound),
         TEST("a batch says which of the records that are counted come and go", test_counts),
         TEST("directories are told from what else is in one", test_dirs),

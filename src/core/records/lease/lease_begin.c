@@ -17,7 +17,8 @@
 #include "core/records/token/token.h"
 #include "core/engine/ttl.h"
 
-#define UID_LEN 24
+#define UID_LEN      24
+#define COMMIT_TRIES 5
 
 /*
  * A request's last call to the outside may go out when its time is just not up, take long, and show its effect late
@@ -131,6 +132,35 @@ int lease_begin(struct request *req, const struct lease_terms *terms, json_t *da
     lease->event_type = terms->event_type;
     req->lease = lease;
     return lease_insert(req, lease, lease->deadline_s);
+}
+
+static void truncate_warnings(struct request *req, size_t n)
+{
+    while (json_array_size(req->warnings) > n)
+        json_array_remove(req->warnings, n);
+}
+
+static int try_to_commit(struct request *req, const struct lease_terms *terms, json_t *data)
+{
+    int rc = lease_begin(req, terms, json_incref(data));
+    return rc == OK ? request_commit(req) : rc;
+}
+
+/*
+ * Pending leases conflict over the directories of their indexes. If the handler's own reads are outdated, every try
+ * fails, and the handler runs again.
+ */
+int lease_commit_pending(struct request *req, const struct lease_terms *terms, json_t *data)
+{
+    size_t n_warnings = json_array_size(req->warnings);
+    int rc, tries = txn_has_writes(req->txn) ? 1 : COMMIT_TRIES;
+    while ((rc = try_to_commit(req, terms, data)) == ERR_CONFLICT && --tries > 0) {
+        txn_rollback(req->txn);
+        truncate_warnings(req, n_warnings);
+        req->lease = NULL;
+    }
+    json_decref(data);
+    return rc;
 }
 
 void lease_set_ttl(struct request *req, int64_t ttl_s)
@@ -249,8 +279,7 @@ int lease_record(struct request *req, const struct lease_terms *terms, json_t *d
     size_t n_warnings = json_array_size(req->warnings);
     int rc;
     while ((rc = try_to_record(req, terms, data)) == ERR_CONFLICT)
-        while (json_array_size(req->warnings) > n_warnings)
-            json_array_remove(req->warnings, n_warnings);
+        truncate_warnings(req, n_warnings);
     json_decref(data);
     if (rc == OK)
         note_target_up(req);
