@@ -43,7 +43,7 @@ uint64_t txn_index(const struct txn *txn);
 /*
  * Lets go of the snapshot while there is something long to wait for: an old one keeps the store from using pages again.
  * What is read afterwards comes from a newer one. The commit still finds out whether anything that was read, before or
- * after, has changed since the first. NULL is fine.
+ * after, has changed since the first; for the markers of a put's directories, since they were read. NULL is fine.
  */
 void txn_release(struct txn *txn);
 /* Discards all writes and events, and releases the snapshot. The commit still validates what was read. */

@@ -792,9 +792,9 @@ def test_a_session_token_is_temporary(aws):
 @pytest.mark.parametrize("credential_type, action", [("session_token", "GetSessionToken"), ("federation_token", "GetFederationToken")])
 def test_a_server_that_has_a_role_is_told_which_credentials_need_a_user(pod, moto, tmp_path, credential_type, action):
     (tmp_path / "token").write_text("t")
-    moto.let_pass(100)  # revocations of earlier tests may use up some
     policy = {"policy_document": json.dumps(EC2_ONLY)} if credential_type == "federation_token" else {}
     pod.role("s", credential_type=credential_type, **policy).ok(204)
+    moto.let_pass(1)  # as late as possible: any other call would use it up
     pod.creds("s").refused(400, f"sts:{action} needs the key of an IAM user")
 
 

@@ -81,14 +81,16 @@ def seconds_after_lease(root: Client, database: Database, answer: Answer) -> flo
 
 @pytest.mark.parametrize("connections", [1, 4])
 @pytest.mark.parametrize("database", [KINDS[1]], indirect=True, ids=["mysql"])
-def test_requests_that_queue_for_a_connection_do_not_restart_each_other(root: Client, unique: str, database: Database, connections: int) -> None:
+def test_requests_that_queue_for_a_connection_do_not_restart_each_other(shared_production, unique: str, database: Database, connections: int) -> None:
     def uses_of_connection() -> int:
         return int(database.do("SHOW GLOBAL STATUS LIKE 'Com_set_option'")[1])
-    configure(root, unique, database, max_open_connections=connections)
+    admin = shared_production.at_standby(shared_production.admin)
+    configure(admin, unique, database, max_open_connections=connections)
     before = uses_of_connection()
-    create(root, unique, n=100)
+    users = names(create(admin, unique, n=100))
     assert 100 - connections <= uses_of_connection() - before < 120
-    root.write(f"sys/leases/revoke-prefix/{unique}").ok(204)
+    assert len(users) == 100 and users <= set(database.users())
+    admin.write(f"sys/leases/revoke-prefix/{unique}").ok(204)
 
 
 @pytest.mark.quick
