@@ -5,6 +5,7 @@ Its first calls are free; they make Coffer's own user. From then on a wrong secr
 unknown key InvalidClientTokenId, and what a policy does not allow AccessDenied.
 """
 import json
+import pathlib
 import socket
 import sys
 
@@ -16,6 +17,7 @@ from .process import Process, wait_for
 REGION = "us-east-1"
 OWN_USER = "coffer"  # whom Coffer itself acts as
 FREE_CALLS = 6
+SERVER = pathlib.Path(__file__).with_name("moto_server.py")  # run with -P, or it would import this file as moto
 
 ALLOW_ALL = json.dumps({"Version": "2012-10-17", "Statement": [
     {"Effect": "Allow", "Action": ["iam:*", "sts:*"], "Resource": "*"}]})
@@ -33,7 +35,7 @@ class Moto:
     def __init__(self, folder, host="127.0.0.1"):
         self.host, self.port = host, settings.free_port()
         self.url = f"http://{host}:{self.port}"
-        self.process = Process([sys.executable, "-m", "moto.server", "-H", host, "-p", self.port],
+        self.process = Process([sys.executable, "-P", SERVER, "-H", host, "-p", self.port],
                                folder / "moto.log", {"INITIAL_NO_AUTH_ACTION_COUNT": str(FREE_CALLS)})
         wait_for("moto listens", self._listens, timeout=60)
         self._unchecked_iam = self.client("iam", "free", "free")  # reused: making a client takes longer than the calls
@@ -46,7 +48,7 @@ class Moto:
     def _reset_once(self):
         """An empty AWS with a new key for Coffer."""
         requests.post(f"{self.url}/moto-api/reset", timeout=30).raise_for_status()
-        self.let_pass(FREE_CALLS)
+        requests.post(f"{self.url}/moto-api/reset-auth", data=str(FREE_CALLS), timeout=30).raise_for_status()
         self._create_own_user()
 
     def reset(self):
@@ -59,10 +61,6 @@ class Moto:
             except botocore.exceptions.ClientError as refusal:
                 last = refusal
         raise last
-
-    def let_pass(self, calls):
-        """As many calls, signed or not, are free again: it takes none without a signature otherwise, as AWS does some."""
-        requests.post(f"{self.url}/moto-api/reset-auth", data=str(calls), timeout=30).raise_for_status()
 
     def _create_admin(self, name):
         self._unchecked_iam.create_user(UserName=name)

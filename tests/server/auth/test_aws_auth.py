@@ -412,7 +412,6 @@ def test_coffer_login_finds_the_keys_where_tools_of_aws_find_them(server, aws, t
     elif place == "pod":
         (tmp_path / "token").write_text("a-token\n")
         env |= {"AWS_ROLE_ARN": arn, "AWS_WEB_IDENTITY_TOKEN_FILE": str(tmp_path / "token"), "AWS_ENDPOINT_URL_STS": aws.moto.url}
-        aws.moto.let_pass(1)
     elif place == "file":
         (tmp_path / ".aws").mkdir()
         lines = "\n".join(f"{name} = {value}" for name, value in zip(names, keys))

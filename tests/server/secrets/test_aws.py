@@ -181,7 +181,6 @@ def test_in_a_pod_of_eks_it_acts_as_the_pods_role_with_a_token_that_is_read_anew
     pod.creds().refused(400, f"AWS_WEB_IDENTITY_TOKEN_FILE: cannot open {token}")
     for text, passed in (("first", 0), ("second", 3400)):
         token.write_text(f"{text}\n")
-        moto.let_pass(1)
         pod.node.faults.shift_clock(passed)
         assert pod.ec2(pod.creds().ok(200)) == "yes"
         asked = faults.forms["AssumeRoleWithWebIdentity"]
@@ -190,7 +189,6 @@ def test_in_a_pod_of_eks_it_acts_as_the_pods_role_with_a_token_that_is_read_anew
 
 def test_temporary_keys_are_kept_until_shortly_before_their_end_and_longer_if_there_are_no_others(pod, moto, faults, tmp_path):
     (tmp_path / "token").write_text("t")
-    moto.let_pass(1)
     for _ in range(3):
         pod.creds().ok(200)
     assert faults.count("AssumeRoleWithWebIdentity") == 1
@@ -221,7 +219,6 @@ def test_who_is_set_up_as_somebody_in_aws_is_never_taken_for_the_instance(nodes,
 
 def test_a_role_whose_token_aws_cannot_check_at_the_moment_is_asked_for_again(pod, moto, faults, tmp_path):
     (tmp_path / "token").write_text("t")
-    moto.let_pass(1)
     faults.on("AssumeRoleWithWebIdentity", "IDPCommunicationError")
     pod.creds().ok(200)
 
@@ -794,7 +791,6 @@ def test_a_server_that_has_a_role_is_told_which_credentials_need_a_user(pod, mot
     (tmp_path / "token").write_text("t")
     policy = {"policy_document": json.dumps(EC2_ONLY)} if credential_type == "federation_token" else {}
     pod.role("s", credential_type=credential_type, **policy).ok(204)
-    moto.let_pass(1)  # as late as possible: any other call would use it up
     pod.creds("s").refused(400, f"sts:{action} needs the key of an IAM user")
 
 

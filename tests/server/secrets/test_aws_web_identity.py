@@ -73,7 +73,6 @@ class VerifyingSts(FaultyAws):
             return super()._forward(request, body)
         if code := self.refusal(form["WebIdentityToken"][0]):
             return 400, REFUSED % code.encode()
-        self.moto.let_pass(1)
         status, answer = super()._forward(request, body)
         self.secret_keys.append(answer.partition(b"<SecretAccessKey>")[2].partition(b"<")[0])
         return status, answer
