@@ -6,7 +6,7 @@
 
 #include "secrets/database/mysql_private.h"
 
-#define SERVER_LOST 2000 /* from here on the client's own errors: nobody knows what the server did */
+#define SERVER_LOST  2000 /* from here on the client's own errors: nobody knows what the server did */
 #define ROW_OVERHEAD 64   /* bytes that it takes to keep a value */
 
 /* ---- Statements ---- */
@@ -64,7 +64,7 @@ static int read_rows(struct sql_connection *connection, void (*visit)(void *arg,
     size_t bytes = 0;
     int rc = OK;
     if (result == NULL)
-        return visit != NULL ? say(connection, err) : OK;
+        return connection->mysql->field_count != 0 ? say(connection, err) : OK;
     for (MYSQL_ROW row; rc == OK && (row = my.mysql_fetch_row(result)) != NULL;) {
         bytes += ROW_OVERHEAD + (row[0] != NULL ? strlen(row[0]) : 0);
         if (bytes > SQL_RESULT_BYTES_MAX)
@@ -78,13 +78,14 @@ static int read_rows(struct sql_connection *connection, void (*visit)(void *arg,
     return rc;
 }
 
-int mysql_run(struct sql_connection *connection, const char *text, struct err *err)
+int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
+                   void *arg, struct err *err)
 {
     int more = 0;
     if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
         return say(connection, err);
     do { /* each result has to be taken, or the next statement is refused */
-        int rc = read_rows(connection, NULL, NULL, err);
+        int rc = read_rows(connection, visit, arg, err);
         if (rc != OK)
             return rc;
         more = my.mysql_next_result(connection->mysql);
@@ -92,17 +93,20 @@ int mysql_run(struct sql_connection *connection, const char *text, struct err *e
     return more > 0 ? say(connection, err) : OK;
 }
 
+int mysql_run(struct sql_connection *connection, const char *text, struct err *err)
+{
+    return mysql_each_row(connection, text, NULL, NULL, err);
+}
+
+static int run_given(struct sql_connection *connection, const char *text, struct err *err)
+{
+    connection->needs_reset = true;
+    return mysql_run(connection, text, err);
+}
+
 static bool is_reusable_mysql(const struct sql_connection *connection)
 {
     return !connection->has_failed && (connection->mysql->server_status & SERVER_STATUS_IN_TRANS) == 0;
-}
-
-int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
-                   void *arg, struct err *err)
-{
-    if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
-        return say(connection, err);
-    return read_rows(connection, visit, arg, err);
 }
 
 static int each_user_mysql(struct sql_connection *connection, void (*visit)(void *arg, const char *name), void *arg,
@@ -126,7 +130,7 @@ static enum sql_failure last_failure(const struct sql_connection *connection, co
     {                                                                                                                  \
         .name = "MySQL", .username_template = (template), .username_max = (max), .own_rotation = OWN_ROTATION,         \
         .rotation = "ALTER USER '{{username}}'@'%' IDENTIFIED BY '{{password}}'", .escapes_backslash = true,           \
-        .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = mysql_run,      \
+        .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = run_given,      \
         .is_reusable = is_reusable_mysql, .reset = mysql_reset, .find_user = mysql_find_user, .has_hosts = true,       \
         .each_user = each_user_mysql, .drop_user = mysql_drop_user, .lock_out = mysql_lock_out,                        \
         .last_failure = last_failure,                                                                                  \

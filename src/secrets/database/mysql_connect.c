@@ -3,11 +3,13 @@
 #include <errmsg.h>
 #include <mysql.h>
 #include <mysql/plugin_auth.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/library.h"
 #include "base/log.h"
 #include "base/lookup.h"
@@ -16,6 +18,7 @@
 #include "secrets/database/mysql_url.h"
 
 #define ACCESS_DENIED 1045
+#define PING_EVERY_MS 100
 #define FIRST_STEP    "coffer_tls_first"
 
 /* These are in <mysql/client_plugin.h>, which includes a file that Debian's package lacks. */
@@ -255,8 +258,9 @@ static void set_variables(struct sql_connection *connection, json_t *settings)
 }
 
 /* The server keeps the current database, and MySQL forgets the character set. */
-int mysql_reset(struct sql_connection *connection, struct err *err)
+static int reset_session(struct sql_connection *connection, struct err *err)
 {
+    connection->needs_reset = false;
     if (my.mysql_reset_connection(connection->mysql) != 0 ||
         (connection->database != NULL && my.mysql_select_db(connection->mysql, connection->database) != 0))
         return err_set(err, ERR_UPSTREAM, "%s", my.mysql_error(connection->mysql));
@@ -264,6 +268,23 @@ int mysql_reset(struct sql_connection *connection, struct err *err)
     if (rc == OK)
         set_variables(connection, connection->settings);
     return rc;
+}
+
+/* An idle socket is readable only if the server has closed it. A server that has vanished takes a ping to notice. */
+static int check_alive(struct sql_connection *connection, struct err *err)
+{
+    struct pollfd idle = {.fd = my.mysql_get_socket(connection->mysql), .events = POLLIN};
+    if (clock_steady_ms() - connection->checked_ms < PING_EVERY_MS && poll(&idle, 1, 0) == 0)
+        return OK;
+    if (my.mysql_ping(connection->mysql) != 0)
+        return err_set(err, ERR_UPSTREAM, "%s", my.mysql_error(connection->mysql));
+    connection->checked_ms = clock_steady_ms();
+    return OK;
+}
+
+int mysql_reset(struct sql_connection *connection, struct err *err)
+{
+    return connection->needs_reset ? reset_session(connection, err) : check_alive(connection, err);
 }
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err)

@@ -22,6 +22,7 @@
     X(mysql_free_result)                                                                                               \
     X(mysql_reset_connection)                                                                                          \
     X(mysql_select_db)                                                                                                 \
+    X(mysql_ping)                                                                                                      \
     X(mysql_errno)                                                                                                     \
     X(mysql_error)                                                                                                     \
     X(mysql_close)
@@ -44,8 +45,11 @@ struct mysql_definers {
 
 struct sql_connection {
     MYSQL *mysql;
-    json_t *settings; /* of the session, from connection_url */
-    char *database;   /* that connection_url names; or NULL */
+    json_t *settings;   /* of the session, from connection_url */
+    char *database;     /* that connection_url names; or NULL */
+    bool needs_reset;   /* an operator's statements may have changed the session */
+    bool sees_sessions; /* it is known to have the PROCESS privilege */
+    int64_t checked_ms; /* when it last answered a ping */
     bool has_failed;
     enum sql_failure failure;
     struct mysql_definers definers; /* the last listing */
@@ -56,17 +60,17 @@ void mysql_disconnect(void *handle);
 int mysql_reset(struct sql_connection *connection, struct err *err);
 int mysql_name_login(const struct sql_target *target, struct buf *ret, struct err *err);
 
-/* sql_driver's run(). */
+/* Like sql_driver's run(), for the driver's own statements: no reset follows them. */
 int mysql_run(struct sql_connection *connection, const char *text, struct err *err);
-/* Calls visit with the first value of each row. */
+/* Likewise, and calls visit with the first value of each row of each statement. */
 int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
                    void *arg, struct err *err);
 
 /* sql_driver's functions of these names, in mysql_users.c. */
 int mysql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                     struct err *err);
-int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
-int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int mysql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err);
+int mysql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err);
 
 /* What a user that is locked out has defined. */
 int mysql_definers_find(struct sql_connection *connection, const char *username, enum mysql_defines *ret_kind,

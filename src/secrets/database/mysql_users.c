@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mysql_users.c — MariaDB and MySQL: locking users out and dropping them. A user has an account for each host. */
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -61,30 +62,42 @@ int mysql_find_user(struct sql_connection *connection, const char *username, enu
     return rc == ERR_DENIED ? OK : rc;
 }
 
-static void add_account(json_t *accounts, const struct sql_user *user)
+/* A new reference. */
+static json_t *account_of(const struct sql_user *user)
 {
     const struct sql_place places[] = {{"name", user->name}, {"host", user->host}, {0}};
-    struct buf account = BUF_INIT;
-    sql_fill("'{{name}}'@'{{host}}'", places, sql_put_escaped, &account);
-    add_row(accounts, buf_str(&account));
-    buf_close(&account);
+    struct buf text = BUF_INIT;
+    sql_fill("'{{name}}'@'{{host}}'", places, sql_put_escaped, &text);
+    json_t *account = json_string_nocheck(buf_str(&text));
+    buf_close(&text);
+    return account;
 }
 
-/* ERR_NOTFOUND: there is none. */
-static int run_for_accounts(struct sql_connection *connection, const char *text, const struct sql_user *user,
-                            struct err *err)
+/* Sets is_only_host. ERR_NOTFOUND: there is no account. */
+static int run_for_accounts(struct sql_connection *connection, const char *text, struct sql_user *user, struct err *err)
 {
-    json_t *accounts = json_array();
+    json_t *accounts = json_array(), *known = account_of(user);
     int rc = list_accounts(connection, user->name, accounts, err);
+    user->is_only_host = rc == OK && json_array_size(accounts) == 1 && json_equal(json_array_get(accounts, 0), known);
     bool is_unlisted = rc == ERR_DENIED;
     if (is_unlisted)
-        add_account(accounts, user);
+        json_array_append(accounts, known);
     if (rc == OK || is_unlisted)
         rc = json_array_size(accounts) > 0 ? OK : ERR_NOTFOUND;
     for (size_t i = 0; rc == OK && i < json_array_size(accounts); i++)
         rc = run_with(connection, text, json_array_get(accounts, i), err);
     json_decref(accounts);
+    json_decref(known);
     return rc == ERR_UPSTREAM && is_unlisted && connection->failure == SQL_NO_SUCH_USER ? ERR_NOTFOUND : rc;
+}
+
+/* Listing the accounts costs half as much as a drop, so the lock-out's listing serves unless the drop is refused. */
+static int drop_accounts(struct sql_connection *connection, struct sql_user *user, struct err *err)
+{
+    json_t *known = account_of(user);
+    int rc = user->is_only_host ? run_with(connection, "DROP USER {{it}}", known, err) : ERR_UPSTREAM;
+    json_decref(known);
+    return rc == ERR_UPSTREAM ? run_for_accounts(connection, "DROP USER {{it}}", user, err) : rc;
 }
 
 /* ---- Sessions ---- */
@@ -118,11 +131,30 @@ static int kill_sessions(struct sql_connection *connection, const char *username
     return rc;
 }
 
+/*
+ * MariaDB's KILL USER is several times cheaper than reading processlist. Returns whether it found no session. A proxy
+ * may answer a KILL itself, so only the server's count proves that.
+ */
+static bool kill_user_finds_none(struct sql_connection *connection, const char *username)
+{
+    if (strstr(connection->mysql->server_version, "MariaDB") == NULL)
+        return false;
+    json_t *rows = json_array();
+    int rc = select_for(connection, "KILL USER '{{name}}'; SELECT ROW_COUNT()", username, rows, NULL);
+    const char *count = json_string_value(json_array_get(rows, 0));
+    bool is_none = rc == OK && count != NULL && strcmp(count, "0") == 0;
+    json_decref(rows);
+    return is_none;
+}
+
 /* Without PROCESS, processlist silently omits other users' sessions, whereas innodb_trx gives an error. */
 static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
 {
+    if (connection->sees_sessions && kill_user_finds_none(connection, username))
+        return OK;
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
     int rc = mysql_run(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", err);
+    connection->sees_sessions = rc == OK;
     if (rc == ERR_DENIED)
         return err_set(err, rc, "his open sessions cannot be looked for without PROCESS");
     while ((rc = kill_sessions(connection, username, err)) == OK) {
@@ -136,7 +168,7 @@ static int end_sessions(struct sql_connection *connection, const char *username,
 /* ---- Revoking ---- */
 
 /* MySQL before 5.7 and MariaDB before 10.4 cannot lock. Sessions outlive their account. */
-static int lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+static int lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
 {
     int locked = run_for_accounts(connection, "ALTER USER {{it}} ACCOUNT LOCK", user, err);
     if (locked == ERR_UPSTREAM && my.mysql_errno(connection->mysql) == SYNTAX_ERROR)
@@ -147,7 +179,7 @@ static int lock_out(struct sql_connection *connection, const struct sql_user *us
     return rc == OK ? locked : rc;
 }
 
-int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+int mysql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
 {
     int rc = lock_out(connection, user, err);
     mysql_definers_invalidate();
@@ -163,20 +195,20 @@ static int keep_definer(const struct sql_user *user, struct err *err)
 }
 
 /* Views and routines break without their definer. But its events would run on by themselves, and must not. */
-static int drop_locked(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+static int drop_locked(struct sql_connection *connection, struct sql_user *user, struct err *err)
 {
     enum mysql_defines kind;
     int rc = mysql_definers_find(connection, user->name, &kind, err);
     if (rc != OK || kind == MYSQL_DEFINES_OBJECTS)
         return rc == OK ? keep_definer(user, err) : rc;
-    rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
+    rc = drop_accounts(connection, user, err);
     if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
         return rc;
     rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
     return rc == OK ? keep_definer(user, err) : rc;
 }
 
-static int drop_or_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+static int drop_or_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
 {
     struct err why = {0};
     int dropped = drop_locked(connection, user, &why);
@@ -190,7 +222,7 @@ static int drop_or_lock_out(struct sql_connection *connection, const struct sql_
  * A replica that missed the lock-out may have been promoted. So it is repeated before a listing of definers, which can
  * time out, and for a user that stays.
  */
-int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+int mysql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err)
 {
     int rc = mysql_definers_are_current(connection) ? OK : lock_out(connection, user, err);
     if (rc == OK)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a revocation leaves in the database, with a hosted database's privileges and users who run migrations."""
 import concurrent.futures
+import contextlib
 import pathlib
 import socket
 from collections.abc import Iterator
@@ -218,7 +219,7 @@ def crowded_mysql(mysql: Database) -> Iterator[Database]:
 
 
 def test_a_credential_does_not_make_the_database_read_all_its_users(mount: Mount, crowded_mysql: Database) -> None:
-    mount.connect(crowded_mysql).role(MY_USER)
+    mount.connect(crowded_mysql, username_template="v-{{random 20}}").role(MY_USER)
     before = rows_read(crowded_mysql)
     mount.user()
     assert 0 < rows_read(crowded_mysql) - before < 1500
@@ -230,6 +231,16 @@ def test_accounts_at_all_hosts_are_dropped_among_many_users(mount: Mount, crowde
     crowded_mysql.do(f"CREATE USER '{name}'@'10.%', '{name}'@'11.%', '{name}'@'zone.example'")
     mount.revoke(lease)
     assert name not in crowded_mysql.users()
+
+
+def test_a_revocation_of_many_users_drops_their_accounts_at_other_hosts(shared_production, unique: str, mysql: Database) -> None:
+    mount = Mount(shared_production.at_standby(shared_production.admin), unique).connect(mysql).role(MY_USER)
+    names = [mount.user()[0] for _ in range(60)]
+    mysql.do(";".join(f"CREATE USER '{name}'@'10.%'" for name in names[0::3]))
+    mysql.do(";".join(f"RENAME USER '{name}' TO '{name}'@'11.%'" for name in names[1::3]))
+    mount.client.write(f"sys/leases/revoke-prefix/{mount.path}", sync=False).ok()
+    wait_for("the leases are gone", lambda: mount.client.list(f"sys/leases/lookup/{mount.path}/creds/app").status == 404)
+    assert not set(names) & set(mysql.users())
 
 
 def test_imported_users_with_sql_characters_in_their_names_are_dropped(nodes: Any, postgresql: Database, mysql: Database,
@@ -269,6 +280,34 @@ def test_the_command_line_says_that_a_user_stays(server: Node, mount: Mount, pos
     done = server.cli("lease", "revoke", *flags.split(), mount.path if "-prefix" in flags else lease, token=server.keys.root_token)
     assert done.returncode == 0 and postgresql.may(name, password)
     assert f"{name} still exists" in " ".join(done.stderr.split()), done.stdout
+
+
+# ---- Sessions ----
+
+@pytest.mark.parametrize("login", ["hosted", "admin"])
+def test_all_sessions_of_a_user_end_and_none_of_a_similar_name(shared_production, unique: str, mysql: Database, login: str) -> None:
+    mount = Mount(shared_production.at_standby(shared_production.admin), unique)
+    mount.connect(mysql, login, username_template="v-b@{{random 20}}", max_open_connections=1).role(MY_USER)
+    mount.revoke(mount.user()[2])  # from a connection's second revocation on, MariaDB gets KILL USER
+    name, password, lease = mount.user()
+    others = [name.swapcase(), name[:-1], "v-b"]
+    mysql.do(";".join(f"CREATE USER '{other}' IDENTIFIED BY '{password}'" for other in others))
+    with contextlib.ExitStack() as stack:
+        stack.callback(mysql.do, ";".join(f"DROP USER '{other}'" for other in others))
+        sessions = [stack.enter_context(mysql.session(user, password)) for user in (name, name, *others)]
+        assert [session.ask("SELECT 7") for session in sessions] == ["7"] * 5
+        mount.revoke(lease)
+        assert [session.ask("SELECT 8") for session in sessions] == [None, None, "8", "8", "8"]
+
+
+def test_a_connection_that_died_after_a_revocation_does_not_fail_the_next(mount: Mount, mysql: Database) -> None:
+    mount.connect(mysql, max_open_connections=1).role(MY_USER)
+    (_, _, first), (name, _, second) = mount.user(), mount.user()
+    mount.revoke(first)
+    [connection] = mysql.do("SELECT max(id) FROM information_schema.processlist WHERE user = 'hosted'")
+    mysql.do(f"KILL {connection}")
+    mount.revoke(second)
+    assert name not in mysql.users()
 
 
 # ---- Hosted databases ----
@@ -344,6 +383,15 @@ def test_a_name_collision_drops_nobody(request: pytest.FixtureRequest, mount: Mo
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         names = [answer.data["username"] for answer in pool.map(lambda _: mount.creds(), range(45)) if answer.status == 200]
     assert names and sorted(names) == sorted(name for name in database.users() if name.startswith(f"v-{login}-"))
+
+
+def test_default_names_keep_eight_random_characters_beside_long_names(mount: Mount, either: tuple[Database, str]) -> None:
+    """That is why nobody asks the database whether such a name is free."""
+    (database, creation), long = either, "x" * 40
+    mount.connect(database).client.write(f"{mount.path}/roles/{long}", db_name="db", creation_statements=creation).ok()
+    client = mount.client.within(None, mount.client.write("auth/token/create", display_name=long).ok(200).auth["client_token"])
+    names = [client.read(f"{mount.path}/creds/{long}").ok(200).data["username"] for _ in range(20)]
+    assert sum(len(set(column)) > 5 for column in zip(*names, strict=True)) >= 8
 
 
 def test_a_duplicate_of_something_else_leaves_no_user(mount: Mount, either: tuple[Database, str]) -> None:
