@@ -120,6 +120,15 @@ def test_passwords_follow_their_policy(root, text):
     root.list("sys/policies/password").refused(404)
 
 
+def test_the_longest_password_repeats_no_random_numbers(root) -> None:
+    """Of 100 characters out of 250, about 82 differ; if one draw of 64 numbers were reused, at most 64 would."""
+    charset = "".join(chr(0x100 + number) for number in range(250))
+    root.write("sys/policies/password/long", policy=f'length = 100\nrule "charset" {{ charset = "{charset}" }}').ok(204)
+    passwords = [root.read("sys/policies/password/long/generate").ok(200).data["password"] for _ in range(10)]
+    root.delete("sys/policies/password/long").ok(204)
+    assert sum(len(set(password)) for password in passwords) > 750
+
+
 def one(text):
     return f"1 error occurred:\n\t* {text}\n\n"
 

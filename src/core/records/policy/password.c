@@ -172,26 +172,41 @@ int password_policy_check(const char *text, struct err *err)
 
 /* ---- Generating ---- */
 
+/* Random numbers for one password, drawn in bulk because each draw is a system call. */
+struct entropy {
+    uint32_t values[64];
+    size_t left;
+};
+
+static uint32_t entropy_take(struct entropy *entropy)
+{
+    if (entropy->left == 0) {
+        random_bytes(entropy->values, sizeof entropy->values);
+        entropy->left = sizeof entropy->values / sizeof entropy->values[0];
+    }
+    return entropy->values[--entropy->left];
+}
+
 /* From 0 to n - 1, all alike. */
-static size_t random_below(size_t n)
+static size_t random_below(struct entropy *entropy, size_t n)
 {
     uint32_t value, limit = UINT32_MAX - UINT32_MAX % (uint32_t)n;
     do
-        random_bytes(&value, sizeof value);
+        value = entropy_take(entropy);
     while (value >= limit);
     return value % n;
 }
 
-static const char *random_char(const json_t *chars)
+static const char *random_char(struct entropy *entropy, const json_t *chars)
 {
-    return json_string_value(json_array_get(chars, random_below(json_array_size(chars))));
+    return json_string_value(json_array_get(chars, random_below(entropy, json_array_size(chars))));
 }
 
 /* Fisher and Yates's way. */
-static void shuffle(const char **chars, size_t n)
+static void shuffle(struct entropy *entropy, const char **chars, size_t n)
 {
     for (size_t i = n; i > 1; i--) {
-        size_t j = random_below(i);
+        size_t j = random_below(entropy, i);
         const char *last = chars[i - 1];
         chars[i - 1] = chars[j];
         chars[j] = last;
@@ -201,6 +216,7 @@ static void shuffle(const char **chars, size_t n)
 int password_generate(const char *text, struct buf *ret_password, struct err *err)
 {
     const char *chars[LENGTH_MAX];
+    struct entropy entropy = {0};
     struct policy policy;
     size_t n = 0;
     int rc = parse(text, &policy, err);
@@ -208,13 +224,14 @@ int password_generate(const char *text, struct buf *ret_password, struct err *er
         return rc;
     for (size_t i = 0; i < policy.n_rules; i++)
         for (int64_t j = 0; j < policy.rules[i].min; j++)
-            chars[n++] = random_char(policy.rules[i].chars);
+            chars[n++] = random_char(&entropy, policy.rules[i].chars);
     while (n < (size_t)policy.length)
-        chars[n++] = random_char(policy.chars);
-    shuffle(chars, n);
+        chars[n++] = random_char(&entropy, policy.chars);
+    shuffle(&entropy, chars, n);
     for (size_t i = 0; i < n; i++)
         buf_puts(ret_password, chars[i]);
     secret_wipe(chars, sizeof chars);
+    secret_wipe(&entropy, sizeof entropy);
     policy_close(&policy);
     return OK;
 }
