@@ -77,6 +77,12 @@ int mysql_reset_connection(MYSQL *mysql)
     return 0;
 }
 
+int mysql_ping(MYSQL *mysql)
+{
+    (void)mysql;
+    return 0;
+}
+
 int mysql_select_db(MYSQL *mysql, const char *name)
 {
     (void)mysql, (void)name;
