@@ -69,8 +69,6 @@ int lease_look_again(struct request *req, const struct lease_terms *terms, json_
 void lease_not_there(struct request *req);
 /* In revoke(): the credential no longer works, and the engine's clean_up() is to remove the rest. */
 void lease_needs_cleanup(struct request *req);
-/* After that: adds to the lease's data what clean_up() need not find out again. Takes over the reference. */
-void lease_add_cleanup_data(struct request *req, const char *name, json_t *value);
 /*
  * In revoke(), clean_up() and revoke_warnings(): tells the client and the log what could not be ended or verified. The
  * revocation still succeeds. " until <time>" is appended unless until_s is 0. Equal texts of many leases are shown

@@ -20,7 +20,6 @@ static int drop_accounts(struct database *database, const struct leased_user *us
     for (size_t i = 0; i < json_array_size(user->accounts); i++) {
         struct sql_user account = accounts_get(user->accounts, i);
         account.owner = user->owner;
-        account.is_only_host = user->has_no_other_hosts;
         int rc = database->sql->drop_user(database->connection, &account, err);
         if (rc == ERR_EXISTS)
             lease_warn(database->req, 0, "%s", err_text(err));
@@ -73,15 +72,13 @@ int builtin_drop_user(struct database *database, const struct leased_user *user,
 }
 
 /* One account's failure does not spare the others. ERR_NOTFOUND: none of them exists. */
-static int lock_accounts(struct database *database, const json_t *accounts, bool *ret_no_other_hosts, struct err *err)
+static int lock_accounts(struct database *database, const json_t *accounts, struct err *err)
 {
     int result = ERR_NOTFOUND;
-    *ret_no_other_hosts = true;
     for (size_t i = 0; i < json_array_size(accounts) && result != ERR_TIMEOUT; i++) {
-        struct sql_user account = accounts_get(accounts, i);
+        const struct sql_user account = accounts_get(accounts, i);
         struct err why = {0};
         int rc = database->sql->lock_out(database->connection, &account, &why);
-        *ret_no_other_hosts &= account.is_only_host;
         if (rc != OK && rc != ERR_NOTFOUND)
             result = err_set(err, rc, "%s", err_text(&why));
         else if (result == ERR_NOTFOUND)
@@ -100,21 +97,14 @@ static int drop_without_lock_out(struct database *database, const struct leased_
     return rc;
 }
 
-static void defer_drop(struct database *database, bool no_other_hosts)
-{
-    lease_needs_cleanup(database->req);
-    if (database->sql->has_hosts)
-        lease_add_cleanup_data(database->req, "no_other_hosts", json_boolean(no_other_hosts));
-}
-
 int builtin_lock_out(struct database *database, const struct leased_user *user, struct err *err)
 {
     if (!drops_user(database->req, user->statements))
         return builtin_drop_user(database, user, err);
-    bool has_statements = !statements_are_blank(user->statements), no_other_hosts;
-    int rc = lock_accounts(database, user->accounts, &no_other_hosts, err);
+    bool has_statements = !statements_are_blank(user->statements);
+    int rc = lock_accounts(database, user->accounts, err);
     if (rc == OK)
-        defer_drop(database, no_other_hosts);
+        lease_needs_cleanup(database->req);
     if (rc == OK || rc == ERR_TIMEOUT)
         return rc;
     if (rc != ERR_NOTFOUND)

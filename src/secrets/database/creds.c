@@ -29,16 +29,11 @@ struct order {
 
 /* ---- What is wanted ---- */
 
-/*
- * Before the lease is stored: whoever revokes that drops the user of this name. The default templates need no query,
- * because their names have at least 47 random bits.
- */
+/* Before the lease is stored: whoever revokes that drops the user of this name. */
 static int check_name_is_free(struct database *database, struct new_user *user, struct err *err)
 {
     enum sql_user_state state;
     user->accounts = accounts_find(database, json_list_at(user->role, "creation_statements"), user->name);
-    if (json_str(database->config, "username_template", "")[0] == '\0')
-        return OK;
     int rc = accounts_state(database, user->accounts, &state, err);
     if (rc == OK && state >= SQL_USER_LOCKED)
         return err_set(

@@ -49,7 +49,6 @@ struct leased_user {
     const json_t *statements; /* of revocation */
     const json_t *accounts;   /* built-in drivers: see accounts_find() */
     const char *owner;        /* built-in drivers: the role's object_owner, or "" */
-    bool has_no_other_hosts;  /* built-in drivers: as the lock-out found */
 };
 
 /* Statements are a role's, as they are stored; blank ones mean the driver's default. */

@@ -6,7 +6,7 @@
 
 #include "secrets/database/mysql_private.h"
 
-#define SERVER_LOST  2000 /* from here on the client's own errors: nobody knows what the server did */
+#define SERVER_LOST 2000 /* from here on the client's own errors: nobody knows what the server did */
 #define ROW_OVERHEAD 64   /* bytes that it takes to keep a value */
 
 /* ---- Statements ---- */
@@ -63,8 +63,9 @@ static int read_rows(struct sql_connection *connection, void (*visit)(void *arg,
     MYSQL_RES *result = my.mysql_use_result(connection->mysql);
     size_t bytes = 0;
     int rc = OK;
-    if (result == NULL)
-        return connection->mysql->field_count != 0 ? say(connection, err) : OK;
+    bool is_last = (connection->mysql->server_status & SERVER_MORE_RESULTS_EXIST) == 0;
+    if (result == NULL) /* a missing result must not pass for an empty one */
+        return visit != NULL && is_last ? say(connection, err) : OK;
     for (MYSQL_ROW row; rc == OK && (row = my.mysql_fetch_row(result)) != NULL;) {
         bytes += ROW_OVERHEAD + (row[0] != NULL ? strlen(row[0]) : 0);
         if (bytes > SQL_RESULT_BYTES_MAX)

@@ -62,15 +62,15 @@ int mysql_name_login(const struct sql_target *target, struct buf *ret, struct er
 
 /* Like sql_driver's run(), for the driver's own statements: no reset follows them. */
 int mysql_run(struct sql_connection *connection, const char *text, struct err *err);
-/* Likewise, and calls visit with the first value of each row of each statement. */
+/* Likewise, and calls visit with the first value of each row. The last statement must return a result set. */
 int mysql_each_row(struct sql_connection *connection, const char *text, void (*visit)(void *arg, const char *value),
                    void *arg, struct err *err);
 
 /* sql_driver's functions of these names, in mysql_users.c. */
 int mysql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                     struct err *err);
-int mysql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err);
-int mysql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err);
+int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 
 /* What a user that is locked out has defined. */
 int mysql_definers_find(struct sql_connection *connection, const char *username, enum mysql_defines *ret_kind,

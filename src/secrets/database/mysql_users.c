@@ -62,42 +62,30 @@ int mysql_find_user(struct sql_connection *connection, const char *username, enu
     return rc == ERR_DENIED ? OK : rc;
 }
 
-/* A new reference. */
-static json_t *account_of(const struct sql_user *user)
+static void add_account(json_t *accounts, const struct sql_user *user)
 {
     const struct sql_place places[] = {{"name", user->name}, {"host", user->host}, {0}};
-    struct buf text = BUF_INIT;
-    sql_fill("'{{name}}'@'{{host}}'", places, sql_put_escaped, &text);
-    json_t *account = json_string_nocheck(buf_str(&text));
-    buf_close(&text);
-    return account;
+    struct buf account = BUF_INIT;
+    sql_fill("'{{name}}'@'{{host}}'", places, sql_put_escaped, &account);
+    add_row(accounts, buf_str(&account));
+    buf_close(&account);
 }
 
-/* Sets is_only_host. ERR_NOTFOUND: there is no account. */
-static int run_for_accounts(struct sql_connection *connection, const char *text, struct sql_user *user, struct err *err)
+/* ERR_NOTFOUND: there is none. */
+static int run_for_accounts(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                            struct err *err)
 {
-    json_t *accounts = json_array(), *known = account_of(user);
+    json_t *accounts = json_array();
     int rc = list_accounts(connection, user->name, accounts, err);
-    user->is_only_host = rc == OK && json_array_size(accounts) == 1 && json_equal(json_array_get(accounts, 0), known);
     bool is_unlisted = rc == ERR_DENIED;
     if (is_unlisted)
-        json_array_append(accounts, known);
+        add_account(accounts, user);
     if (rc == OK || is_unlisted)
         rc = json_array_size(accounts) > 0 ? OK : ERR_NOTFOUND;
     for (size_t i = 0; rc == OK && i < json_array_size(accounts); i++)
         rc = run_with(connection, text, json_array_get(accounts, i), err);
     json_decref(accounts);
-    json_decref(known);
     return rc == ERR_UPSTREAM && is_unlisted && connection->failure == SQL_NO_SUCH_USER ? ERR_NOTFOUND : rc;
-}
-
-/* Listing the accounts costs half as much as a drop, so the lock-out's listing serves unless the drop is refused. */
-static int drop_accounts(struct sql_connection *connection, struct sql_user *user, struct err *err)
-{
-    json_t *known = account_of(user);
-    int rc = user->is_only_host ? run_with(connection, "DROP USER {{it}}", known, err) : ERR_UPSTREAM;
-    json_decref(known);
-    return rc == ERR_UPSTREAM ? run_for_accounts(connection, "DROP USER {{it}}", user, err) : rc;
 }
 
 /* ---- Sessions ---- */
@@ -168,7 +156,7 @@ static int end_sessions(struct sql_connection *connection, const char *username,
 /* ---- Revoking ---- */
 
 /* MySQL before 5.7 and MariaDB before 10.4 cannot lock. Sessions outlive their account. */
-static int lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
+static int lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int locked = run_for_accounts(connection, "ALTER USER {{it}} ACCOUNT LOCK", user, err);
     if (locked == ERR_UPSTREAM && my.mysql_errno(connection->mysql) == SYNTAX_ERROR)
@@ -179,7 +167,7 @@ static int lock_out(struct sql_connection *connection, struct sql_user *user, st
     return rc == OK ? locked : rc;
 }
 
-int mysql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
+int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int rc = lock_out(connection, user, err);
     mysql_definers_invalidate();
@@ -195,20 +183,20 @@ static int keep_definer(const struct sql_user *user, struct err *err)
 }
 
 /* Views and routines break without their definer. But its events would run on by themselves, and must not. */
-static int drop_locked(struct sql_connection *connection, struct sql_user *user, struct err *err)
+static int drop_locked(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     enum mysql_defines kind;
     int rc = mysql_definers_find(connection, user->name, &kind, err);
     if (rc != OK || kind == MYSQL_DEFINES_OBJECTS)
         return rc == OK ? keep_definer(user, err) : rc;
-    rc = drop_accounts(connection, user, err);
+    rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
     if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
         return rc;
     rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
     return rc == OK ? keep_definer(user, err) : rc;
 }
 
-static int drop_or_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
+static int drop_or_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     struct err why = {0};
     int dropped = drop_locked(connection, user, &why);
@@ -222,7 +210,7 @@ static int drop_or_lock_out(struct sql_connection *connection, struct sql_user *
  * A replica that missed the lock-out may have been promoted. So it is repeated before a listing of definers, which can
  * time out, and for a user that stays.
  */
-int mysql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err)
+int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int rc = mysql_definers_are_current(connection) ? OK : lock_out(connection, user, err);
     if (rc == OK)

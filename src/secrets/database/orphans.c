@@ -75,7 +75,7 @@ static int delete_user(struct request *req, void *arg, const char *name)
     int rc = database_lock(database, &err);
     if (rc != OK)
         return fail_with(req, &err);
-    struct sql_user user = {.name = name, .host = "%", .owner = ""};
+    const struct sql_user user = {name, "%", ""};
     rc = database->sql->lock_out(database->connection, &user, &err);
     if (rc == OK)
         rc = database->sql->drop_user(database->connection, &user, &err);

@@ -76,7 +76,7 @@ int postgresql_run(struct sql_connection *connection, const char *text, struct e
 /* sql_driver's functions of these names, in postgresql_users.c. */
 int postgresql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                          struct err *err);
-int postgresql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err);
-int postgresql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err);
+int postgresql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int postgresql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 
 #endif

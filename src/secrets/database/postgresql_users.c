@@ -136,7 +136,7 @@ static int refuse_logins(struct sql_connection *connection, const struct sql_use
     return run_for(connection, "ALTER ROLE \"{{name}}\" NOLOGIN", user, err);
 }
 
-int postgresql_lock_out(struct sql_connection *connection, struct sql_user *user, struct err *err)
+int postgresql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     enum sql_user_state state;
     int rc = postgresql_find_user(connection, user->name, &state, err);
@@ -160,7 +160,7 @@ static int check_owns_no_code(struct sql_connection *connection, const struct sq
                    user->name);
 }
 
-int postgresql_drop_user(struct sql_connection *connection, struct sql_user *user, struct err *err)
+int postgresql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int rc = postgresql_lock_out(connection, user, err);
     if (rc == ERR_NOTFOUND)

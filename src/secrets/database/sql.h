@@ -29,7 +29,6 @@ struct sql_user {
     const char *name;
     const char *host;  /* MySQL: used if the accounts cannot be listed */
     const char *owner; /* PostgreSQL: who gets its objects, or "" */
-    bool is_only_host; /* MySQL: lock_out() found no account at another host */
 };
 
 /* In ascending order of access. MySQL's locked users count as SQL_USER_EXISTS. */
@@ -98,16 +97,13 @@ struct sql_driver {
     const char *(*last_warning)(const struct sql_connection *connection);
     int (*find_user)(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                      struct err *err);
-    /*
-     * Refuses its logins, ends its sessions and waits until they are gone. May set is_only_host, for drop_user().
-     * ERR_NOTFOUND: no such user.
-     */
-    int (*lock_out)(struct sql_connection *connection, struct sql_user *user, struct err *err);
+    /* Refuses its logins, ends its sessions and waits until they are gone. ERR_NOTFOUND: no such user. */
+    int (*lock_out)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
     /*
      * Call lock_out() first if anybody may have logged in. OK if there is no such user. ERR_EXISTS: it stays, locked,
      * for the sake of its objects.
      */
-    int (*drop_user)(struct sql_connection *connection, struct sql_user *user, struct err *err);
+    int (*drop_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 };
 
 extern const struct sql_driver sql_postgresql, sql_mysql, sql_mysql_legacy;

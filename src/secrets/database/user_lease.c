@@ -8,7 +8,6 @@
  *   "revocation_statements"  as the role had them
  *   "object_owner"           likewise, if it had one
  *   "accounts"               see accounts_find(); missing with a plugin, and in leases of older versions
- *   "no_other_hosts"         MySQL, once locked out: the database has no accounts of these names but "accounts"
  *   "ttl"                    what the request asked for, or 0
  *   "expires", "longest"     see expiration.c
  */
@@ -39,8 +38,7 @@ static int describe_user(const struct database *database, const json_t *data, st
     *ret_user = (struct leased_user){.name = json_str(data, "username", ""),
                                      .statements = json_list_at(source, "revocation_statements"),
                                      .accounts = json_object_get(data, "accounts"),
-                                     .owner = json_str(source, "object_owner", ""),
-                                     .has_no_other_hosts = json_flag(data, "no_other_hosts", false)};
+                                     .owner = json_str(source, "object_owner", "")};
     if (ret_user->accounts == NULL && database->sql != NULL)
         ret_user->accounts = accounts_find(database, json_list_at(source, "creation_statements"), ret_user->name);
     return rc == ERR_NOTFOUND ? OK : rc;

@@ -219,7 +219,7 @@ def crowded_mysql(mysql: Database) -> Iterator[Database]:
 
 
 def test_a_credential_does_not_make_the_database_read_all_its_users(mount: Mount, crowded_mysql: Database) -> None:
-    mount.connect(crowded_mysql, username_template="v-{{random 20}}").role(MY_USER)
+    mount.connect(crowded_mysql).role(MY_USER)
     before = rows_read(crowded_mysql)
     mount.user()
     assert 0 < rows_read(crowded_mysql) - before < 1500
@@ -383,15 +383,6 @@ def test_a_name_collision_drops_nobody(request: pytest.FixtureRequest, mount: Mo
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         names = [answer.data["username"] for answer in pool.map(lambda _: mount.creds(), range(45)) if answer.status == 200]
     assert names and sorted(names) == sorted(name for name in database.users() if name.startswith(f"v-{login}-"))
-
-
-def test_default_names_keep_eight_random_characters_beside_long_names(mount: Mount, either: tuple[Database, str]) -> None:
-    """That is why nobody asks the database whether such a name is free."""
-    (database, creation), long = either, "x" * 40
-    mount.connect(database).client.write(f"{mount.path}/roles/{long}", db_name="db", creation_statements=creation).ok()
-    client = mount.client.within(None, mount.client.write("auth/token/create", display_name=long).ok(200).auth["client_token"])
-    names = [client.read(f"{mount.path}/creds/{long}").ok(200).data["username"] for _ in range(20)]
-    assert sum(len(set(column)) > 5 for column in zip(*names, strict=True)) >= 8
 
 
 def test_a_duplicate_of_something_else_leaves_no_user(mount: Mount, either: tuple[Database, str]) -> None:

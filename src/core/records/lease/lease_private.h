@@ -105,7 +105,6 @@ struct revocation {
     bool is_forecast;   /* in revoke_warnings() */
     bool is_preview;    /* and the lease is not being revoked */
     json_t *warnings;   /* collects them, as in lease_warnings.h; or NULL */
-    json_t *added_data; /* see lease_add_cleanup_data(); or NULL */
 };
 
 /* Collects the engine's revoke_warnings() for a lease that is being revoked. */

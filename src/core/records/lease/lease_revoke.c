@@ -197,7 +197,6 @@ static int clean_up(struct request *req, void *arg)
     struct attempt *attempt = arg;
     const struct engine *engine = req->mount->engine;
     request_caller(req)->priority = TARGET_CLEANUP;
-    json_object_update(attempt->data, attempt->revocation.added_data);
     int rc = begin_calls(req, attempt);
     if (rc == OK && engine->clean_up != NULL)
         rc = engine->clean_up(req, attempt->data);
@@ -234,12 +233,6 @@ void lease_needs_cleanup(struct request *req)
 {
     assert(req->mount->engine->clean_up != NULL);
     req->needs_cleanup = true;
-}
-
-void lease_add_cleanup_data(struct request *req, const char *name, json_t *value)
-{
-    assert(req->needs_cleanup && req->revocation->added_data != NULL);
-    json_object_set_new(req->revocation->added_data, name, value);
 }
 
 void lease_set_locked_out(struct request *req, bool is_locked_out)
@@ -376,7 +369,6 @@ static int settle(struct request *req, void *arg)
         return rc;
     if (attempt->force || attempt->mount_is_gone)
         return lease_remove(req, lease);
-    json_object_update(lease->data, attempt->revocation.added_data);
     lease->needs_cleanup = attempt->needs_cleanup;
     lease->is_locked_out = attempt->needs_cleanup ? !attempt->may_have_access : attempt->rc == OK;
     if (attempt->rc != OK)
@@ -451,14 +443,12 @@ static int attempt_one(struct core *core, uint64_t epoch, struct attempt *attemp
     struct busy busy = {.id = attempt->id};
     bool entered = busy_enter(&busy, !attempt->force);
     attempt->is_skipped = !entered;
-    attempt->revocation =
-        (struct revocation){.id = attempt->id, .warnings = json_object(), .added_data = json_object()};
+    attempt->revocation = (struct revocation){.id = attempt->id, .warnings = json_object()};
     int rc = attempt_in_turn(core, epoch, attempt, err);
     if (entered)
         busy_leave(&busy);
     json_decref(attempt->data);
     json_decref(attempt->revocation.warnings);
-    json_decref(attempt->revocation.added_data);
     return rc;
 }
 
