@@ -216,8 +216,10 @@ def test_wrong_keys_are_refused(old, new):
     send(new, snapshot, shares[:1]).refused(400, "takes 2 of its 3 unseal keys (given: 1)")
     send(new, snapshot, []).refused(400, "(given: 0)")
     send(new, snapshot, ["nonsense", shares[0]]).refused(400)
-    wrong = base64.b64encode(bytes(32) + b"\x07").decode()
+    # A share's last byte is its x coordinate, which OpenBao draws at random.
+    same_x, wrong = (base64.b64encode(bytes(range(32)) + base64.b64decode(share)[-1:]).decode() for share in shares[:2])
     send(new, snapshot, [shares[0], wrong]).refused(400, "these unseal keys cannot decrypt the snapshot")
+    send(new, snapshot, [shares[0], same_x]).refused(400, "failed to generate key from shares")
 
 
 def test_damaged_files_are_refused(old, new):
