@@ -57,7 +57,8 @@ struct pool {
     int n_threads, n_idle; /* a thread that is starting counts as idle */
     pthread_t last_ended;  /* each thread that ends joins the one before it */
     bool has_ended;
-    int niceness;
+    bool is_behind;
+    int niceness; /* absolute, because a thread inherits that of the one that starts it */
     bool stopping;
 };
 
@@ -83,7 +84,8 @@ struct pool *pool_new(const char *name, int threads)
 struct pool *pool_new_behind(const char *name, int threads)
 {
     struct pool *pool = pool_new(name, threads);
-    pool->niceness = NICENESS;
+    pool->is_behind = true;
+    pool->niceness = getpriority(PRIO_PROCESS, (id_t)gettid()) + NICENESS;
     return pool;
 }
 
@@ -264,8 +266,8 @@ static void *work(void *arg)
     struct pool *pool = arg;
     struct line *line;
     pthread_setname_np(pthread_self(), pool->name);
-    if (pool->niceness != 0)
-        (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, (id_t)gettid()) + pool->niceness);
+    if (pool->is_behind)
+        (void)setpriority(PRIO_PROCESS, (id_t)gettid(), pool->niceness);
     pthread_mutex_lock(&pool->mutex);
     pool->n_idle--;
     current.pool = pool;

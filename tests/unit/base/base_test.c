@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -505,6 +507,37 @@ static void nobody_takes_all_threads_of_a_pool(void **state)
     pool_free(pool);
 }
 
+struct nested_job {
+    struct pool *pool;
+    struct nested_job *next;
+    pthread_barrier_t *all_run;
+    int niceness;
+};
+
+static void note_niceness(void *arg)
+{
+    struct nested_job *job = arg;
+    job->niceness = getpriority(PRIO_PROCESS, (id_t)gettid());
+    if (job->next != NULL)
+        pool_run(job->pool, note_niceness, job->next);
+    pthread_barrier_wait(job->all_run);
+}
+
+static void niceness_does_not_add_up(void **state)
+{
+    (void)state;
+    pthread_barrier_t all_run;
+    struct nested_job second = {.all_run = &all_run};
+    struct nested_job first = {.pool = pool_new_behind("test", 2), .next = &second, .all_run = &all_run};
+    pthread_barrier_init(&all_run, NULL, 3);
+    pool_run(first.pool, note_niceness, &first);
+    pthread_barrier_wait(&all_run);
+    pool_free(first.pool);
+    pthread_barrier_destroy(&all_run);
+    assert_int_equal(first.niceness, MIN(19, getpriority(PRIO_PROCESS, 0) + 5));
+    assert_int_equal(second.niceness, first.niceness);
+}
+
 static void a_tenant_has_one_turn_however_many_clients_it_has(void **state)
 {
     (void)state;
@@ -620,6 +653,8 @@ static const struct CMUnitTest tests[] = {
      NULL, NULL},
     {"a pool runs everything it was given before it ends", a_pool_runs_everything_before_it_ends, NULL, NULL, NULL},
     {"a line of the log is whole JSON, whatever is in it", a_line_of_the_log_is_whole, NULL, NULL, NULL},
+    {"a low-priority thread has the same priority if another one started it", niceness_does_not_add_up, NULL, NULL,
+     NULL},
     {"nobody takes all threads of a pool", nobody_takes_all_threads_of_a_pool, NULL, NULL, NULL},
 };
 
