@@ -93,6 +93,20 @@ static const char *copy(struct names *names, const char *name)
     return text;
 }
 
+/* Frees the texts of the names that were dropped. */
+static void compact(struct names *names)
+{
+    struct arena former = names->arena;
+    arena_init(&names->arena);
+    names->room = 0;
+    names->block_size = BLOCK_MIN / 2;
+    for (size_t i = 0; i < names->count; i++)
+        names->items[i] = copy(names, names->items[i]);
+    if (names->bound != NULL)
+        names->bound = copy(names, names->bound);
+    arena_close(&former);
+}
+
 void names_add(struct names *names, const char *name)
 {
     if ((names->after != NULL && strcmp(name, names->after) <= 0) ||
@@ -103,8 +117,10 @@ void names_add(struct names *names, const char *name)
         names->items = must_have(reallocarray(names->items, names->cap, sizeof names->items[0]));
     }
     names->items[names->count++] = copy(names, name);
-    if (names->limit > 0 && names->count / 2 >= names->limit)
+    if (names->limit > 0 && names->count / 2 >= names->limit) {
         names_sort(names);
+        compact(names);
+    }
 }
 
 const char *names_after(const struct names *names)

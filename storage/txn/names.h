@@ -28,7 +28,7 @@ void names_keep(struct names *names, bool (*keep)(void *arg, const char *name), 
 const char *names_after(const struct names *names);
 size_t names_limit(const struct names *names);
 size_t names_count(const struct names *names);
-/* Valid until names_free(). */
+/* Valid until names_add() or names_free(). */
 const char *names_at(const struct names *names, size_t i);
 
 #endif

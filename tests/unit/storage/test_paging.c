@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "base/budget.h"
 #include "storage/state/dir_watch.h"
 #include "storage/txn/name_cache.h"
 #include "storage/txn/name_index.h"
@@ -195,6 +196,27 @@ static void test_range(void **state)
     txn_free(txn);
 }
 
+/* In descending order, each name displaces another. */
+static void test_page_memory(void **state)
+{
+    (void)state;
+    char name[16];
+    struct budget budget;
+    struct names *page = names_new(NULL, PAGE);
+    budget_begin(&budget, 0);
+    for (int i = 99999; i >= 0; i--) {
+        snprintf(name, sizeof name, "%05d", i);
+        names_add(page, name);
+    }
+    names_sort(page);
+    assert_int_equal(names_count(page), PAGE);
+    for (size_t i = 0; i < PAGE; i++)
+        assert_int_equal(strtol(names_at(page, i), NULL, 10), i);
+    assert_in_range(budget.used, 1, 16384);
+    names_free(page);
+    assert_int_equal(budget_end(&budget, NULL), OK);
+}
+
 #define TEST(name, function)                                                                                           \
     {                                                                                                                  \
         name, function, fixture_setup, fixture_teardown, NULL                                                          \
@@ -209,6 +231,7 @@ int main(void)
         TEST("pages are right while other threads write, page and drop the index", test_threads),
         TEST("an index that has missed writes is rebuilt", test_overflow),
         TEST("an index that is too small has the first names, and reports its end", test_range),
+        TEST("a page's memory does not grow with the names that were scanned", test_page_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
