@@ -99,9 +99,27 @@ int mysql_run(struct sql_connection *connection, const char *text, struct err *e
     return mysql_each_row(connection, text, NULL, NULL, err);
 }
 
+/*
+ * These statements take no expressions, so they cannot change a session. A semicolon in a string or a comment is taken
+ * for the start of a statement too, which at worst costs a reset.
+ */
+static bool only_manages_accounts(const char *text)
+{
+    static const char *const verbs[] = {"CREATE USER ", "DROP USER ", "GRANT ", "REVOKE ", NULL};
+    for (const char *at = text; at != NULL; at = strchr(at, ';')) {
+        const char *const *verb = verbs;
+        at += strspn(at, "; \t\r\n");
+        while (*verb != NULL && strncasecmp(at, *verb, strlen(*verb)) != 0)
+            verb++;
+        if (*verb == NULL)
+            return false;
+    }
+    return true;
+}
+
 static int run_given(struct sql_connection *connection, const char *text, struct err *err)
 {
-    connection->needs_reset = true;
+    connection->needs_reset |= !only_manages_accounts(text);
     return mysql_run(connection, text, err);
 }
 

@@ -261,6 +261,7 @@ static void set_variables(struct sql_connection *connection, json_t *settings)
 static int reset_session(struct sql_connection *connection, struct err *err)
 {
     connection->needs_reset = false;
+    connection->listing = LISTING_UNUSED;
     if (my.mysql_reset_connection(connection->mysql) != 0 ||
         (connection->database != NULL && my.mysql_select_db(connection->mysql, connection->database) != 0))
         return err_set(err, ERR_UPSTREAM, "%s", my.mysql_error(connection->mysql));

@@ -43,6 +43,9 @@ struct mysql_definers {
     int64_t expires_ms;
 };
 
+/* The state of a session's query for accounts. */
+enum mysql_listing { LISTING_UNUSED, LISTING_USED, LISTING_PREPARED, LISTING_UNPREPARABLE };
+
 struct sql_connection {
     MYSQL *mysql;
     json_t *settings;   /* of the session, from connection_url */
@@ -52,6 +55,7 @@ struct sql_connection {
     int64_t checked_ms; /* when it last answered a ping */
     bool has_failed;
     enum sql_failure failure;
+    enum mysql_listing listing;
     struct mysql_definers definers; /* the last listing */
 };
 

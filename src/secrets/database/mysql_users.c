@@ -10,6 +10,11 @@
 #define NO_SUCH_THREAD 1094
 #define IS_A_DEFINER   4006
 
+static bool is_mariadb(const struct sql_connection *connection)
+{
+    return strstr(connection->mysql->server_version, "MariaDB") != NULL;
+}
+
 static void add_row(void *rows, const char *value)
 {
     json_array_append_new(rows, json_string_nocheck(value != NULL ? value : ""));
@@ -39,15 +44,46 @@ static int run_with(struct sql_connection *connection, const char *text, const j
 /* ---- Accounts ---- */
 
 /* The only index begins with Host. GROUP BY gets a loose index scan, which reads a row per host and not all users. */
-#define ACCOUNTS_OF_USER                                                                                               \
-    "SELECT CONCAT(QUOTE(MIN(User)), '@', QUOTE(Host)) FROM mysql.user WHERE User = '{{name}}' GROUP BY Host"
+#define SELECT_ACCOUNTS(at, name)                                                                                      \
+    "SELECT CONCAT(QUOTE(MIN(User)), " at ", QUOTE(Host)) FROM mysql.user WHERE User = " name " GROUP BY Host"
+#define PREPARE_ACCOUNTS "PREPARE coffer_accounts FROM '" SELECT_ACCOUNTS("''@''", "?") "'; "
+#define EXECUTE_ACCOUNTS "EXECUTE coffer_accounts USING '{{name}}'"
+
+/*
+ * MariaDB's mysql.user is a view, and parsing it is most of the query's cost. So a session prepares the query when it
+ * runs it a second time. NULL: run it unprepared.
+ */
+static const char *prepared_listing(struct sql_connection *connection)
+{
+    enum mysql_listing state = connection->listing;
+    if (!is_mariadb(connection) || connection->needs_reset || state == LISTING_UNPREPARABLE)
+        return NULL;
+    connection->listing = state == LISTING_UNUSED ? LISTING_USED : LISTING_PREPARED;
+    if (state == LISTING_USED)
+        return PREPARE_ACCOUNTS EXECUTE_ACCOUNTS;
+    return state == LISTING_PREPARED ? EXECUTE_ACCOUNTS : NULL;
+}
+
+/* An old server, a proxy or max_prepared_stmt_count may refuse the prepared statement. */
+static int select_accounts(struct sql_connection *connection, const char *username, json_t *accounts, struct err *err)
+{
+    const char *prepared = prepared_listing(connection);
+    if (prepared != NULL) {
+        int rc = select_for(connection, prepared, username, accounts, err);
+        if (rc == OK || rc == ERR_TIMEOUT)
+            return rc;
+        connection->listing = LISTING_UNPREPARABLE;
+        json_array_clear(accounts);
+    }
+    return select_for(connection, SELECT_ACCOUNTS("'@'", "'{{name}}'"), username, accounts, err);
+}
 
 /* ERR_DENIED is expected of some logins, and no reason to close the connection. */
 static int list_accounts(struct sql_connection *connection, const char *username, json_t *accounts, struct err *err)
 {
     bool had_failed = connection->has_failed;
-    int rc = select_for(connection, ACCOUNTS_OF_USER, username, accounts, err);
-    if (rc == ERR_DENIED)
+    int rc = select_accounts(connection, username, accounts, err);
+    if (rc == OK || rc == ERR_DENIED)
         connection->has_failed = had_failed;
     return rc;
 }
@@ -125,7 +161,7 @@ static int kill_sessions(struct sql_connection *connection, const char *username
  */
 static bool kill_user_finds_none(struct sql_connection *connection, const char *username)
 {
-    if (strstr(connection->mysql->server_version, "MariaDB") == NULL)
+    if (!is_mariadb(connection))
         return false;
     json_t *rows = json_array();
     int rc = select_for(connection, "KILL USER '{{name}}'; SELECT ROW_COUNT()", username, rows, NULL);
