@@ -2,6 +2,7 @@
 #include "base/pool.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -24,8 +25,13 @@
 #define ELASTIC_SHARE       8 /* an elastic pool takes an eighth of the files and threads that the process may have */
 #define FILES_PER_THREAD    3 /* a connection, and libcurl's socket pair */
 
-/* A thread that has a job is BUSY. It is also ACTIVE, except between pool_wait_begin() and pool_wait_end(). */
-enum state { BUSY, ACTIVE, STATES };
+#define PENDING_PER_THREAD 2 /* a line's share and the jobs that it still runs then leave room for other lines */
+
+/*
+ * A job that has a thread is BUSY. It is also ACTIVE, except between pool_wait_begin() and pool_wait_end(). It is
+ * PENDING from pool_pending_begin() to pool_pending_end().
+ */
+enum state { BUSY, ACTIVE, PENDING, STATES };
 
 struct job {
     struct turn turn; /* first: a turn is its job */
@@ -62,6 +68,11 @@ struct pool {
     bool stopping;
 };
 
+struct pool_pending {
+    struct pool *pool;
+    struct line *line;
+};
+
 /* The job of this thread. */
 static _Thread_local struct {
     struct pool *pool;
@@ -78,6 +89,7 @@ struct pool *pool_new(const char *name, int threads)
     pthread_cond_init(&pool->ended, NULL);
     TAILQ_INIT(&pool->lines);
     pool->max[BUSY] = pool->max[ACTIVE] = threads;
+    pool->max[PENDING] = INT_MAX / TENANT_TIMES; /* no limit */
     return pool;
 }
 
@@ -113,6 +125,7 @@ struct pool *pool_new_elastic(const char *name, int threads)
     for (size_t i = 0; i < sizeof limits / sizeof *limits; i++)
         max = MIN(max, limits[i] / ELASTIC_SHARE);
     pool->max[BUSY] = MAX(threads, (int)max);
+    pool->max[PENDING] = PENDING_PER_THREAD * pool->max[BUSY];
     return pool;
 }
 
@@ -170,13 +183,19 @@ static void count(struct pool *pool, struct line *line, enum state state, int ch
     pool->n[state] += change;
 }
 
+static bool may_begin(const struct pool *pool, const struct line *line)
+{
+    return is_within_share(pool, line, BUSY) && is_within_share(pool, line, ACTIVE) &&
+           (pool->stopping || is_within_share(pool, line, PENDING));
+}
+
 /* The one whose turn it is; NULL when nothing waits that may have a thread. */
 static struct line *line_next(struct pool *pool)
 {
     struct line *line;
     TAILQ_FOREACH(line, &pool->lines, link)
     {
-        if (line->jobs.n > 0 && is_within_share(pool, line, BUSY) && is_within_share(pool, line, ACTIVE))
+        if (line->jobs.n > 0 && may_begin(pool, line))
             break;
     }
     return line;
@@ -191,17 +210,22 @@ static struct job *line_begin(struct pool *pool, struct line *line)
     return (struct job *)turns_take(&line->jobs);
 }
 
-static void line_end(struct pool *pool, struct line *line)
+static void line_free_if_unused(struct pool *pool, struct line *line)
 {
-    count(pool, line, BUSY, -1);
-    count(pool, line, ACTIVE, -1);
-    if (line->n[BUSY] > 0 || line->jobs.n > 0)
+    if (line->n[BUSY] > 0 || line->n[PENDING] > 0 || line->jobs.n > 0)
         return;
     TAILQ_REMOVE(&pool->lines, line, link);
     if (--line->tenant->n_lines == 0)
         free(line->tenant);
     free(line->whose);
     free(line);
+}
+
+static void line_end(struct pool *pool, struct line *line)
+{
+    count(pool, line, BUSY, -1);
+    count(pool, line, ACTIVE, -1);
+    line_free_if_unused(pool, line);
 }
 
 /* ---- Threads ---- */
@@ -285,19 +309,24 @@ static void *work(void *arg)
     return NULL;
 }
 
-static void set_waiting(bool is_waiting)
+/* Counts a change that may let a queued job begin. */
+static void recount(struct pool *pool, struct line *line, enum state state, int change)
 {
-    struct pool *pool = current.pool;
-    assert(current.is_waiting != is_waiting);
-    current.is_waiting = is_waiting;
-    if (pool == NULL)
-        return;
     pthread_mutex_lock(&pool->mutex);
     bool was_called = line_next(pool) != NULL; /* that thread calls the next one */
-    count(pool, current.line, ACTIVE, is_waiting ? -1 : 1);
+    count(pool, line, state, change);
+    line_free_if_unused(pool, line);
     if (!was_called)
         call_thread(pool);
     pthread_mutex_unlock(&pool->mutex);
+}
+
+static void set_waiting(bool is_waiting)
+{
+    assert(current.is_waiting != is_waiting);
+    current.is_waiting = is_waiting;
+    if (current.pool != NULL)
+        recount(current.pool, current.line, ACTIVE, is_waiting ? -1 : 1);
 }
 
 void pool_wait_begin(void)
@@ -308,6 +337,22 @@ void pool_wait_begin(void)
 void pool_wait_end(void)
 {
     set_waiting(false);
+}
+
+struct pool_pending *pool_pending_begin(void)
+{
+    assert(current.pool != NULL);
+    struct pool_pending *pending = must_have(malloc(sizeof *pending));
+    *pending = (struct pool_pending){current.pool, current.line};
+    recount(pending->pool, pending->line, PENDING, 1);
+    return pending;
+}
+
+void pool_pending_end(struct pool_pending *pending)
+{
+    if (pending != NULL)
+        recount(pending->pool, pending->line, PENDING, -1);
+    free(pending);
 }
 
 /* ---- For others ---- */

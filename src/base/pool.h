@@ -12,6 +12,7 @@
 #include "base/err.h"
 
 struct pool;
+struct pool_pending;
 
 /* At most `threads` run at once; they are started when first needed. Queued work waits its turn. */
 struct pool *pool_new(const char *name, int threads);
@@ -25,6 +26,13 @@ struct pool *pool_new_elastic(const char *name, int threads);
 /* Around such a wait; not nested. They do nothing on other threads than those of an elastic pool. */
 void pool_wait_begin(void);
 void pool_wait_end(void);
+/*
+ * Back-pressure, for a job that hands its result to another thread. An elastic pool allows two pending results per
+ * thread, shared out as described above; beyond that, jobs stay queued. So the receiver must not wait for this pool.
+ */
+struct pool_pending *pool_pending_begin(void);
+/* On any thread, but not after pool_free(). Accepts NULL. */
+void pool_pending_end(struct pool_pending *pending);
 /* Waits for what runs, drops nothing that was queued, joins the threads. */
 void pool_free(struct pool *pool);
 /* Runs fn(arg) on a thread of the pool: nobody's work. Any thread may call. */

@@ -73,6 +73,7 @@ void request_forget(struct request *req)
 static void begin_anew(struct request *req)
 {
     request_forget(req);
+    request_end_pending(req);
     req->pipeline->step = 0;
 }
 
@@ -82,13 +83,14 @@ static void run_steps(struct request *req)
         enum step_result result = steps[req->pipeline->step].run(req);
         if (result == WAIT || result == DONE)
             return;
-        if (result == AGAIN) {
+        if (result == AGAIN)
             req->reruns++;
-            begin_anew(req);
-        } else if (result == LONG) {
+        if (result == LONG || (result == AGAIN && request_has_left_pool(req))) {
             begin_anew(req);
             request_go_on_apart(req);
             return;
+        } else if (result == AGAIN) {
+            begin_anew(req);
         } else if (result == FAIL) {
             req->pipeline->step = STEP_settle;
         } else {
@@ -124,6 +126,7 @@ void request_free(struct request *req)
     json_t *used_token = pipeline->use_is_taken ? (json_t *)req->token->record : NULL;
     in_flight_remove(req);
     backlog_leave(req);
+    request_end_pending(req);
     request_close(req);
     json_decref(used_token);
     free(pipeline);

@@ -125,6 +125,8 @@ enum step_result step_commit(struct request *req)
     }
     txn_release(req->txn); /* more requests may wait for the committer than the store has snapshots */
     (void)failpoint("request.before_commit");
+    if (req->waits_at != NULL)
+        request_leave_pool_if_small(req); /* or its response would queue behind other calls to the service */
     req->pipeline->is_committing = req->may_be_durable = true;
     req->pipeline->step++;
     req->core->n_commits_begun++;

@@ -114,10 +114,12 @@ static void handle_blocking(void *arg)
     struct request *req = arg;
     handle_on_pool(req);
     txn_release(req->txn); /* it waits for its turn again */
-    if (req->pipeline->is_large && !req->is_long)
+    if (req->pipeline->is_large && !req->is_long) {
         request_stay_in_pool(req);
-    else
+    } else {
+        request_begin_pending(req);
         req->resume(req);
+    }
 }
 
 /*

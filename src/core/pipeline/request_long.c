@@ -3,6 +3,7 @@
  * request_long.c — requests that take longer than others may be made to wait. They begin anew on threads of their own,
  * where each client's are done in turn with the others', and none has all threads.
  */
+#include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -57,13 +58,36 @@ void request_stay_in_pool(struct request *req)
     run_long(req);
 }
 
+/*
+ * A handled request takes several times the memory of a queued one, and hundreds of threads outrun a few event loops.
+ * Long requests and inline logins are not counted: they go on in a pool, which might then wait for itself.
+ */
+void request_begin_pending(struct request *req)
+{
+    assert(req->pipeline->pending == NULL);
+    if (!req->is_long && req->logs_in_for == NULL)
+        req->pipeline->pending = pool_pending_begin();
+}
+
+void request_end_pending(struct request *req)
+{
+    pool_pending_end(req->pipeline->pending);
+    req->pipeline->pending = NULL;
+}
+
 void request_leave_pool_if_small(struct request *req)
 {
     const struct pipeline *pipeline = req->pipeline;
-    if (pipeline->resume_at_front == NULL || !pipeline->is_handled || pipeline->is_large || req->body_len > SHORT_BODY)
+    if (!req->is_long || !pipeline->is_handled || pipeline->is_large || req->body_len > SHORT_BODY)
         return;
     req->is_long = false;
     req->resume = pipeline->resume_at_front;
+    request_begin_pending(req);
+}
+
+bool request_has_left_pool(const struct request *req)
+{
+    return req->pipeline->resume_at_front != NULL && !req->is_long;
 }
 
 /*

@@ -12,6 +12,7 @@
 #include "core/records/request/request_run.h"
 
 struct backlog_entry;
+struct pool_pending;
 struct pool;
 struct wrapped;
 
@@ -39,6 +40,7 @@ struct pipeline {
     const char *long_for;          /* as the work of this mount or client, */
     const char *client;            /* in turn with other clients' */
     struct backlog_entry *backlog; /* request_backlog.c; or NULL */
+    struct pool_pending *pending;  /* see request_begin_pending(); or NULL */
     bool (*client_gave_up)(const struct request *req); /* or NULL */
     bool login_had_effect;                             /* its inline login, which may have spent a secret ID */
     bool awaits_audit;
@@ -129,6 +131,11 @@ void request_go_on_apart(struct request *req);
 void request_stay_in_pool(struct request *req);
 /* After its handler: unless its body or result is large, the request ends on the front's thread after its next wait. */
 void request_leave_pool_if_small(struct request *req);
+bool request_has_left_pool(const struct request *req);
+/* On a pool's thread, before the request returns to the front: it counts as a pending result (pool.h). */
+void request_begin_pending(struct request *req);
+/* Does nothing unless it is pending. */
+void request_end_pending(struct request *req);
 /* Before a body is read: NEXT, and read_body is NULL when it is not worth reading; LONG; or FAIL. */
 enum step_result request_weigh_body(struct request *req);
 /* ERR_TOO_LARGE for more values than a stranger may send. */

@@ -38,6 +38,7 @@ static enum step_result park(struct request *req)
     req->pipeline->is_handled = false; /* so a refusal does not say that the request may have been done */
     req->is_parked = true;
     txn_release(req->txn);
+    request_end_pending(req);
     int rc = target_park(req->caller, &parking, &req->err);
     return rc == OK ? WAIT : refuse(req, rc);
 }

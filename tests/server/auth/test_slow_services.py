@@ -192,6 +192,43 @@ def test_logins_beyond_the_memory_limit_are_refused_and_another_mount_is_served(
         slow().ok(200)
 
 
+@pytest.mark.quick
+@pytest.mark.parametrize("path", ["auth/pods/login", "auth/token/renew-self"])
+def test_requests_stay_queued_while_many_reviewed_ones_await_their_response(nodes: _Nodes, api: Cluster, tmp_path: pathlib.Path, path: str) -> None:
+    hold, n_pods = tmp_path / "hold", 2 * ACTIVE_THREADS
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"request.before_answer=hold:{hold}"}, launcher=["prlimit", "--nofile=1024"])
+    node.start()
+    with Gate(api.url) as gate:
+        login = kubernetes(node.ready().root, "pods", api, gate.url)
+        pods = [node.client(login().ok(200).auth["client_token"]) for _ in range(n_pods)]
+        api.reviews.clear()
+        with gate.closed_for(login if path.endswith("login") else lambda: pods.pop().write(path), n_pods) as results:
+            wait_for("all have arrived", lambda: node.root.read("sys/in-flight-req").raw.count(path.encode()) == n_pods)
+            hold.touch()
+            gate.is_open.set()
+            wait_for("half are reviewed", lambda: len(api.reviews) >= ACTIVE_THREADS)
+            time.sleep(1)
+            n_reviewed = len(api.reviews)
+            hold.unlink()
+    assert n_reviewed <= ACTIVE_THREADS + ACTIVE_THREADS // 2
+    assert statuses([result.result() for result in results]) == {200}
+
+
+@pytest.mark.quick
+def test_a_renewal_that_conflicts_runs_again_without_blocking_other_clients(server: Node, root: Client, unique: str, api: Cluster) -> None:
+    with Gate(api.url) as first, Gate(api.url) as second:
+        pod = server.client(kubernetes(root, unique, api, first.url)().ok(200).auth["client_token"])
+        second.is_open.clear()
+        with first.closed_for(lambda: pod.write("auth/token/renew-self"), MANY) as results:
+            wait_for("all wait at the first address", lambda: len(first.arrived) >= MANY)
+            root.write(f"auth/{unique}/config", kubernetes_host=second.url, token_reviewer_jwt="reviewer").ok(204)
+            first.is_open.set()
+            wait_for("all wait at the second address", lambda: len(second.arrived) >= MANY)
+            root.read("sys/mounts").ok(200)
+            second.is_open.set()
+    assert statuses([result.result() for result in results]) == {200}
+
+
 def test_renewals_that_hang_do_not_delay_those_of_another_mount(small: Node, unique: str, api: Cluster) -> None:
     with Gate(api.url) as gate:
         slow, quick = (small.client(kubernetes(small.root, f"{unique}-{n}", api, url)().ok(200).auth["client_token"])
