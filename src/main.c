@@ -25,10 +25,17 @@
  */
 #define GIVEN_BACK_AT_ONCE (2 << 20)
 
+/*
+ * Beyond 8 malloc arenas a core, threads share them. On a small machine, an event loop would then wait for a lock that
+ * a low-priority thread holds. Unlike M_ARENA_MAX, M_ARENA_TEST only raises the limit, and yields to MALLOC_ARENA_MAX.
+ */
+#define ARENA_LIMIT_MIN 32
+
 static int run_server(int argc, char **argv)
 {
     mallopt(M_MMAP_THRESHOLD, GIVEN_BACK_AT_ONCE);
     mallopt(M_TRIM_THRESHOLD, 2 * GIVEN_BACK_AT_ONCE);
+    mallopt(M_ARENA_TEST, ARENA_LIMIT_MIN);
     return server_main(argc, argv, builtin_engines, builtin_audit_devices);
 }
 
