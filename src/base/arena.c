@@ -12,7 +12,7 @@
 #include "base/budget.h"
 #include "base/secret.h"
 
-#define CHUNK_SIZE 8192u /* holds a whole ordinary request */
+#define CHUNK_SIZE 4096u /* small, because each queued request holds one or two */
 
 struct arena_chunk {
     struct arena_chunk *next;
@@ -24,7 +24,7 @@ struct arena_chunk {
 /* ---- Spares: a request needs a few chunks, and to get and give back so large ones costs more than to keep them ----
  */
 
-#define SPARES_MAX 8 /* a thread */
+#define SPARES_MAX 16 /* a thread */
 
 /* Without spares, AddressSanitizer sees what is used after its end. */
 #ifdef __SANITIZE_ADDRESS__
