@@ -72,6 +72,9 @@ def connections(ca_file, _window):
     time: a server ends what is idle for long, perhaps at the very moment when it is used again."""
     context = ssl.create_default_context(cafile=ca_file)
     context.set_ecdh_curve("prime256v1")  # a system may prefer one that takes ten times as long
+    # urllib3 sets ALPN for each connection. That frees the list while another thread copies it, and garbles a ClientHello.
+    context.set_alpn_protocols(["http/1.1"])
+    context.set_alpn_protocols = lambda _protocols: None
     return urllib3.PoolManager(num_pools=40, maxsize=64, ssl_context=context)
 
 
