@@ -357,13 +357,19 @@ class Sink(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
 
 
+NO_SCRUB = "bug.no_scrub=error,bug.no_log_scrub=error"  # its buffers would count as the upload's
+
+
 @pytest.mark.parametrize("failpoints, parts", [("", 1), ("s3.small_parts=error", 10)])
 def test_a_snapshot_goes_to_s3_from_the_disk_in_little_memory_with_its_checksums(nodes, failpoints, parts):
-    saving = nodes.node(env={"COFFER_FAILPOINTS": failpoints} if failpoints else {})
+    saving = nodes.node(env={"COFFER_FAILPOINTS": f"{NO_SCRUB},{failpoints}"})
     saving.start()
     saving.ready().root.write("sys/mounts/kv", type="kv").ok(204)
     for number in range(48):
         saving.root.write(f"kv/large/{number}", x=os.urandom(1 << 19).hex()).ok(204)
+    saving.restart()  # or the store flushes these writes during the upload, which takes as much memory again
+    saving.unseal()
+    saving.wait_active()
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink) as sink:
         sink.process, sink.memory, sink.fits, sink.length = saving.process, [saving.process.memory_kb("RssAnon")], [], 0
         thread = threading.Thread(target=sink.serve_forever)
