@@ -72,16 +72,13 @@ def wait_health(node: Node, wanted: dict[str, bool]) -> None:
 
 def reconfigure(node: Node, config: str) -> None:
     """Until the unseal key is stored as the new configuration says."""
-    node.stop()  # or a replacement under the former configuration would count
-    before = node.process.text().count(RENEWED)
     restart_with(node, config)
-    wait_for(RENEWED, lambda: node.process.text().count(RENEWED) > before)
+    says(node, RENEWED)
 
 
 def stays_sealed(node: Node, config: str) -> None:
-    before = node.process.text().count("cannot unseal yet")
     restart_with(node, config)
-    wait_for("it has tried", lambda: node.process.text().count("cannot unseal yet") > before)
+    says(node, "cannot unseal yet")
     assert node.status()["sealed"] is True
 
 

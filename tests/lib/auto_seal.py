@@ -26,7 +26,7 @@ def restart_with(node, stanza):
 
 
 def says(node, text):
-    wait_for(f"it says: {text}", lambda: text in node.process.text())
+    wait_for(f"it says: {text}", lambda: text in node.process.text_since_start())
 
 
 class AutoUnsealed(Cluster):

@@ -51,6 +51,7 @@ class Process:
         if "AWS_EC2_METADATA_SERVICE_ENDPOINT" not in env:  # what runs the tests may be an instance with a role
             env["AWS_EC2_METADATA_DISABLED"] = "true"
         with open(self.log, "ab") as log:
+            self.log_offset = log.tell()
             self.proc = subprocess.Popen(self.args, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                          env=env, cwd=self.cwd)
         self.was_killed = False
@@ -118,6 +119,10 @@ class Process:
 
     def text(self):
         return self.log.read_text(errors="replace") if self.log.exists() else ""
+
+    def text_since_start(self) -> str:
+        """Without what earlier processes wrote to the same log."""
+        return self.log.read_bytes()[self.log_offset:].decode(errors="replace")
 
     def tail(self, lines=40):
         return "\n".join(self.text().splitlines()[-lines:])

@@ -36,7 +36,7 @@ def alone_with_secret(nodes, **options) -> Node:
 
 
 def says(node: Node, text: str) -> None:
-    wait_for(f"{node.name} logs '{text}'", lambda: text in node.process.text(), timeout=20)
+    wait_for(f"{node.name} logs '{text}'", lambda: text in node.process.text_since_start(), timeout=20)
 
 
 def exits(node: Node) -> str:

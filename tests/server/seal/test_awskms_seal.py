@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from lib.auto_seal import initialise, wait_open
+from lib.auto_seal import initialise, says, wait_open
 from lib.ceremony import begin
 from lib.loose_kms import LooseKms
 from lib.moto import REGION
@@ -103,11 +103,10 @@ def test_another_key_behind_the_same_alias_takes_over_at_the_next_start(nodes, k
     node = nodes.node(config_extra=kms.stanza("alias/coffer"))
     node.start()
     initialise(node)
-    first = node.process  # it looks once, too, which may be after the change
+    node.stop()  # it may still be checking its key after the initialization
     kms.client.update_alias(AliasName="alias/coffer", TargetKeyId=newer)
-    node.restart()
-    wait_for("the unseal key is encrypted anew",
-             lambda: any("encrypted with the seal's new key" in process.text() for process in (first, node.process)))
+    node.start()
+    says(node, "encrypted with the seal's new key")
     kms.client.disable_key(KeyId=former)
     node.restart()
     wait_open(node)

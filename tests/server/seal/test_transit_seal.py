@@ -96,8 +96,9 @@ def test_while_the_other_server_hangs_it_says_that_it_is_sealed(nodes, tmp_path)
 # ---- Keys ----
 
 def test_a_rotated_key_takes_over_at_the_next_start_and_the_former_version_is_needed_no_more(node, keys):
+    node.stop()  # it may still be checking its key after the initialization
     keys.rotate()
-    node.restart()
+    node.start()
     says(node, "encrypted with the seal's new key")
     keys.forget_former()
     node.restart()
