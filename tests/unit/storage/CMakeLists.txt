@@ -2,7 +2,7 @@
 add_library(storage_fixture STATIC fixture.c)
 target_link_libraries(storage_fixture PUBLIC coffer_storage cmocka)
 
-foreach(test shamir batch txn realm kept basis snapshot restore disk integrity flips)
+foreach(test shamir batch txn realm kept basis snapshot restore disk integrity flips later)
     coffer_unit_test(storage_${test} ONE_THREAD SOURCES test_${test}.c LINK storage_fixture)
 endforeach()
 coffer_unit_test(storage_power ONE_THREAD SOURCES test_power.c ${CMAKE_SOURCE_DIR}/tests/unit/power/power.c LINK storage_fixture)
