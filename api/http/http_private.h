@@ -37,7 +37,7 @@
 #define HTTP_SLOW_REPLY_MS      3600000
 #define HTTP_MEMORY_MAX         (65u << 20) /* a request that needs more is a file, if it may be at all */
 #define HTTP_CONNS_MAX          16384
-#define HTTP_BACKLOG            1024 /* of a listener */
+#define HTTP_BACKLOG            HTTP_CONNS_MAX /* of a listener; the kernel caps it at net.core.somaxconn */
 #define HTTP_KNOWN_TOKENS       1024
 #define HTTP_SMALL              (16 << 10) /* a request: larger ones are read in pieces */
 

@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A load balancer gives up on a node that drops its connection attempts for a few seconds."""
+import contextlib
+import pathlib
+import resource
+import socket
+from typing import Any
+
+BURST = 3000
+
+
+def test_a_burst_of_connections_waits_for_a_node_that_accepts_none(nodes: Any) -> None:
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    burst = min(BURST, files_max // 2, int(pathlib.Path("/proc/sys/net/core/somaxconn").read_text()))
+    node = nodes.node()
+    node.start()
+    with contextlib.ExitStack() as stack:
+        node.process.pause()
+        stack.callback(node.process.resume)
+        for number in range(burst):
+            client = stack.enter_context(socket.socket())
+            client.settimeout(5)
+            assert client.connect_ex(("127.0.0.1", node.port)) == 0, f"connection {number} was dropped"
