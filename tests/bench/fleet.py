@@ -32,6 +32,7 @@ IDLE_SHARE = 0.08  # of a core, for all nodes
 # Real clients have CPUs of their own. At the servers' priority, these would stall in their handshakes until they are disconnected.
 BEHIND_CLIENTS = ["nice", "-n", "10"]
 FILES_MAX = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+HAPROXY_CLIENTS_MAX = min(FILES_MAX, 32_000) // 2 - 100  # of one process: two files each, within haproxy.cfg's fd-hard-limit
 
 
 class PatientBao(Bao):
@@ -85,12 +86,12 @@ class Fleet:
         root.write(f"{mount}/role/pod", bound_service_account_names="*", bound_service_account_namespaces="default", audience=AUDIENCE,
                    token_policies="pod", token_ttl="1h").ok()
 
-    def pods(self, n: int, port: int, mount: str, *then: dict[str, str]) -> Crowd:
+    def pods(self, n: int, ports: list[int], mount: str, *then: dict[str, str]) -> Crowd:
         logins = [request("POST", f"auth/{mount}/login", role="pod", jwt=self.jwts[i // PODS_PER_ACCOUNT]) for i in range(n)]
-        return Crowd(self.cluster.folder, [client(port, [login, *then]) for login in logins])
+        return Crowd(self.cluster.folder, [client(ports[i % len(ports)], [login, *then]) for i, login in enumerate(logins)])
 
     def logins(self, n: int, node: Node, mount: str) -> str:
-        result, cpu = self.run(self.pods(n, node.port, mount))
+        result, cpu = self.run(self.pods(n, [node.port], mount))
         return f"{result}; {cpu:.2f} s of CPU time"
 
     def write(self, node: Node, paths: list[str]) -> float:
@@ -124,7 +125,7 @@ class Fleet:
 
     def bystander(self, n: int) -> str:
         node, times = self.cluster.standbys()[0], []
-        crowd = self.pods(n, node.port, "bystander").start()
+        crowd = self.pods(n, [node.port], "bystander").start()
         time.sleep(1)
         for _ in range(10):
             began = time.monotonic()
@@ -133,15 +134,18 @@ class Fleet:
             time.sleep(0.1)
         return f"{statistics.median(times):.3f} s, at most {max(times):.3f} s; logins: {self.finish(crowd)}"
 
+    def start_haproxy(self, stack: contextlib.ExitStack) -> int:
+        haproxy = HAProxy(pathlib.Path(tempfile.mkdtemp(dir=self.cluster.folder)), "haproxy.cfg", self.cluster)
+        stack.callback(haproxy.stop)
+        wait_for("HAProxy uses all nodes", lambda: all(haproxy.states().values()))
+        return haproxy.port
+
     def balancer(self, n: int) -> str:
-        haproxy = HAProxy(self.cluster.folder, "haproxy.cfg", self.cluster)
-        try:
-            wait_for("HAProxy uses all nodes", lambda: all(haproxy.states().values()))
+        with contextlib.ExitStack() as stack:
+            ports = [self.start_haproxy(stack) for _ in range(0, n, HAPROXY_CLIENTS_MAX)]
             for node in self.cluster.nodes:
                 node.process.forget_peak()
-            result, _ = self.run(self.pods(n, haproxy.port, "balancer", *READS, request("POST", "auth/token/renew-self")))
-        finally:
-            haproxy.stop()
+            result, _ = self.run(self.pods(n, ports, "balancer", *READS, request("POST", "auth/token/renew-self")))
         peak_mb = max(node.process.memory_kb("VmHWM") for node in self.cluster.nodes) / 1024
         return f"{result}, with at most {result.slowest:.0f} s a response and {peak_mb:,.0f} MB a node"
 
