@@ -4,9 +4,16 @@ import contextlib
 import pathlib
 import resource
 import socket
+import subprocess
 from typing import Any
 
 BURST = 3000
+
+
+def backlogs(port: int) -> list[int]:
+    """The size of each event loop's accept queue."""
+    sockets = subprocess.check_output(["ss", "-Hltn", f"sport = :{port}"], text=True)
+    return [int(line.split()[2]) for line in sockets.splitlines()]
 
 
 def test_a_burst_of_connections_waits_for_a_node_that_accepts_none(nodes: Any) -> None:
@@ -15,6 +22,7 @@ def test_a_burst_of_connections_waits_for_a_node_that_accepts_none(nodes: Any) -
     burst = min(BURST, files_max // 2, int(pathlib.Path("/proc/sys/net/core/somaxconn").read_text()))
     node = nodes.node()
     node.start()
+    assert min(backlogs(node.port)) >= burst  # with many cores, short queues would hold the burst too
     with contextlib.ExitStack() as stack:
         node.process.pause()
         stack.callback(node.process.resume)
