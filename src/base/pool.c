@@ -29,7 +29,7 @@
 
 /*
  * A job that has a thread is BUSY. It is also ACTIVE, except between pool_wait_begin() and pool_wait_end(). It is
- * PENDING from pool_pending_begin() to pool_pending_end().
+ * PENDING from pool_pending_begin() to pool_pending_end() or pool_rerun().
  */
 enum state { BUSY, ACTIVE, PENDING, STATES };
 
@@ -51,6 +51,7 @@ struct line {
     char *whose; /* or NULL */
     struct tenant *tenant;
     struct turns jobs;
+    STAILQ_HEAD(, turn) reruns; /* they go before the jobs */
     int n[STATES];
 };
 
@@ -165,6 +166,7 @@ static struct line *line_new(struct pool *pool, const char *whose)
         abort();
     line->tenant = tenant_join(pool, TURNS_TENANT_OF(turns_client(whose)));
     turns_init(&line->jobs);
+    STAILQ_INIT(&line->reruns);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
     return line;
 }
@@ -189,13 +191,27 @@ static bool may_begin(const struct pool *pool, const struct line *line)
            (pool->stopping || is_within_share(pool, line, PENDING));
 }
 
+static bool has_queued(const struct line *line)
+{
+    return line->jobs.n > 0 || !STAILQ_EMPTY(&line->reruns);
+}
+
+static struct turn *take_queued(struct line *line)
+{
+    struct turn *rerun = STAILQ_FIRST(&line->reruns);
+    if (rerun == NULL)
+        return turns_take(&line->jobs);
+    STAILQ_REMOVE_HEAD(&line->reruns, link);
+    return rerun;
+}
+
 /* The one whose turn it is; NULL when nothing waits that may have a thread. */
 static struct line *line_next(struct pool *pool)
 {
     struct line *line;
     TAILQ_FOREACH(line, &pool->lines, link)
     {
-        if (line->jobs.n > 0 && may_begin(pool, line))
+        if (has_queued(line) && may_begin(pool, line))
             break;
     }
     return line;
@@ -207,12 +223,12 @@ static struct job *line_begin(struct pool *pool, struct line *line)
     count(pool, line, ACTIVE, 1);
     TAILQ_REMOVE(&pool->lines, line, link);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
-    return (struct job *)turns_take(&line->jobs);
+    return (struct job *)take_queued(line);
 }
 
 static void line_free_if_unused(struct pool *pool, struct line *line)
 {
-    if (line->n[BUSY] > 0 || line->n[PENDING] > 0 || line->jobs.n > 0)
+    if (line->n[BUSY] > 0 || line->n[PENDING] > 0 || has_queued(line))
         return;
     TAILQ_REMOVE(&pool->lines, line, link);
     if (--line->tenant->n_lines == 0)
@@ -357,10 +373,28 @@ void pool_pending_end(struct pool_pending *pending)
 
 /* ---- For others ---- */
 
-void pool_run_in_turn(struct pool *pool, const char *whose, const char *client, void (*fn)(void *arg), void *arg)
+static struct job *job_new(void (*fn)(void *arg), void *arg)
 {
     struct job *job = must_have(malloc(sizeof *job));
     *job = (struct job){.fn = fn, .arg = arg};
+    return job;
+}
+
+void pool_rerun(struct pool_pending *pending, void (*fn)(void *arg), void *arg)
+{
+    struct pool *pool = pending->pool;
+    struct job *job = job_new(fn, arg);
+    pthread_mutex_lock(&pool->mutex);
+    STAILQ_INSERT_TAIL(&pending->line->reruns, &job->turn, link);
+    count(pool, pending->line, PENDING, -1);
+    call_thread(pool);
+    pthread_mutex_unlock(&pool->mutex);
+    free(pending);
+}
+
+void pool_run_in_turn(struct pool *pool, const char *whose, const char *client, void (*fn)(void *arg), void *arg)
+{
+    struct job *job = job_new(fn, arg);
     pthread_mutex_lock(&pool->mutex);
     struct line *line = line_find(pool, whose);
     if (line == NULL)

@@ -33,6 +33,8 @@ void pool_wait_end(void);
 struct pool_pending *pool_pending_begin(void);
 /* On any thread, but not after pool_free(). Accepts NULL. */
 void pool_pending_end(struct pool_pending *pending);
+/* Instead of that, if the result was discarded: fn(arg) runs before the other queued work of the same owner. */
+void pool_rerun(struct pool_pending *pending, void (*fn)(void *arg), void *arg);
 /* Waits for what runs, drops nothing that was queued, joins the threads. */
 void pool_free(struct pool *pool);
 /* Runs fn(arg) on a thread of the pool: nobody's work. Any thread may call. */

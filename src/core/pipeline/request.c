@@ -15,6 +15,9 @@
 #include "core/pipeline/request_private.h"
 #include "core/records/token/token.h"
 
+/* Reruns that skip a pool's queue. Without a limit, requests that keep conflicting would starve the others. */
+#define PRIORITY_RERUNS_MAX 2
+
 #define REQUEST_STEPS(X)                                                                                               \
     X(local)          /* is it one that every node answers itself? */                                                  \
     X(standing)       /* sealed: 503; a standby: 307; the leader: does it lead now, for certain? */                    \
@@ -70,10 +73,11 @@ void request_forget(struct request *req)
         req->token = NULL;
 }
 
-static void begin_anew(struct request *req)
+static void begin_anew(struct request *req, enum step_result cause)
 {
     request_forget(req);
-    request_end_pending(req);
+    if (cause == LONG || req->reruns > PRIORITY_RERUNS_MAX)
+        request_end_pending(req);
     req->pipeline->step = 0;
 }
 
@@ -86,11 +90,11 @@ static void run_steps(struct request *req)
         if (result == AGAIN)
             req->reruns++;
         if (result == LONG || (result == AGAIN && request_has_left_pool(req))) {
-            begin_anew(req);
+            begin_anew(req, result);
             request_go_on_apart(req);
             return;
         } else if (result == AGAIN) {
-            begin_anew(req);
+            begin_anew(req, result);
         } else if (result == FAIL) {
             req->pipeline->step = STEP_settle;
         } else {

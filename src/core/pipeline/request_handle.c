@@ -12,7 +12,6 @@
 #include "raft/cluster.h"
 #include "base/json.h"
 #include "base/format.h"
-#include "base/pool.h"
 #include "core/context/core_private.h"
 #include "core/engine/field.h"
 #include "core/pipeline/help/help.h"
@@ -170,7 +169,7 @@ static enum step_result handle_elsewhere(struct request *req)
     }
     req->pipeline->step++;
     txn_release(req->txn); /* its turn may come late */
-    pool_run_in_turn(pool, whose, req->pipeline->client, handle_blocking, req);
+    request_enqueue(req, pool, whose, handle_blocking);
     return WAIT;
 }
 

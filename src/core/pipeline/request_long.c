@@ -22,6 +22,16 @@
 
 /* ---- Where it goes on ---- */
 
+void request_enqueue(struct request *req, struct pool *pool, const char *whose, void (*fn)(void *req))
+{
+    struct pool_pending *pending = req->pipeline->pending;
+    req->pipeline->pending = NULL;
+    if (pending != NULL)
+        pool_rerun(pending, fn, req);
+    else
+        pool_run_in_turn(pool, whose, req->pipeline->client, fn, req);
+}
+
 static void run_long(void *arg)
 {
     struct request *req = arg;
@@ -35,7 +45,7 @@ static void run_long(void *arg)
 /* It stays there: auditing and sending a long response takes long too. */
 static void resume_long(struct request *req)
 {
-    pool_run_in_turn(req->pipeline->long_pool, req->pipeline->long_for, req->pipeline->client, run_long, req);
+    request_enqueue(req, req->pipeline->long_pool, req->pipeline->long_for, run_long);
 }
 
 static void enter_pool(struct request *req)

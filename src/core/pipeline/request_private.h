@@ -136,6 +136,8 @@ bool request_has_left_pool(const struct request *req);
 void request_begin_pending(struct request *req);
 /* Does nothing unless it is pending. */
 void request_end_pending(struct request *req);
+/* Runs fn(req) in its client's turn. A request that is still pending returns to the head of the queue that it left. */
+void request_enqueue(struct request *req, struct pool *pool, const char *whose, void (*fn)(void *req));
 /* Before a body is read: NEXT, and read_body is NULL when it is not worth reading; LONG; or FAIL. */
 enum step_result request_weigh_body(struct request *req);
 /* ERR_TOO_LARGE for more values than a stranger may send. */

@@ -8,6 +8,7 @@ import resource
 import select
 import socket
 import socketserver
+import statistics
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -227,6 +228,23 @@ def test_a_renewal_that_conflicts_runs_again_without_blocking_other_clients(serv
             root.read("sys/mounts").ok(200)
             second.is_open.set()
     assert statuses([result.result() for result in results]) == {200}
+
+
+@pytest.mark.quick
+def test_logins_that_conflict_do_not_queue_again_behind_later_ones(nodes: _Nodes, api: Cluster) -> None:
+    node, n_early, n_late = nodes.node(launcher=["prlimit", "--nofile=1024"]), ACTIVE_THREADS // 2, 2 * ACTIVE_THREADS
+    node.start()
+    root, late_jwt = node.ready().root, api.token("web")
+    with Gate(api.url) as first, Gate(api.url) as second, first.closed_for(kubernetes(root, "pods", api, first.url), n_early) as early:
+        wait_for("the early ones have all threads", lambda: len(first.arrived) >= n_early)
+        root.write("auth/pods/config", kubernetes_host=second.url, token_reviewer_jwt="reviewer").ok(204)
+        with second.closed_for(lambda: node.client(None).write("auth/pods/login", role="r", jwt=late_jwt), n_late) as late:
+            wait_for("all have arrived", lambda: root.read("sys/in-flight-req").raw.count(b"auth/pods/login") == n_early + n_late)
+            first.is_open.set()
+            wait_for("the early ones have left their threads", lambda: len(second.arrived) >= n_early)
+    assert statuses([result.result() for result in early + late]) == {200}
+    places = [place for place, (_, spec) in enumerate(api.reviews[n_early:]) if spec["token"] != late_jwt]
+    assert statistics.median(places) < n_late - n_early
 
 
 def test_renewals_that_hang_do_not_delay_those_of_another_mount(small: Node, unique: str, api: Cluster) -> None:
