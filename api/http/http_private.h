@@ -183,7 +183,7 @@ struct worker {
     atomic_int n_senders;                 /* threads that are just sending a message: as long, the queue must stay */
     atomic_int n_posted;                  /* calls of loop_post() that have not run yet */
     LIST_HEAD(, loop_task) tasks;
-    int64_t swept_ms;
+    int64_t swept_ms, swept_cpu_ms;
     bool is_stopping; /* has begun to stop */
     bool is_clean;    /* ended with nothing left over */
 };
@@ -294,6 +294,8 @@ void linger_begin(struct worker *worker, int fd);
 void lingers_sweep(struct worker *worker, int64_t now_ms);
 
 /* ---- http_sweep.c ---- */
+#define HTTP_SWEEP_MS_MAX 1000 /* between two sweeps */
+bool worker_needs_sweep(const struct worker *worker, int64_t now_ms);
 /* Closes what takes too long or too much room; while stopping, also what is idle. */
 void worker_sweep(struct worker *worker, int64_t now_ms);
 

@@ -6,12 +6,18 @@
 #include <malloc.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
+#include <time.h>
 
 #include "api/http/http_private.h"
 
 #define VICTIMS_MAX 16 /* of one sweep, when memory is short */
 #define CROWD_MIN   64
 #define AT_REST_MS  1000 /* after the last large request */
+
+#define PAUSE_MS_MIN       20 /* between two sweeps */
+#define CONNS_PER_PAUSE_MS 32
+#define PAUSE_STRETCH_MAX  8
 
 struct http_limits http_limits = {
     .first_ms = 10000,
@@ -207,11 +213,33 @@ static void sweep_newcomers(struct worker *worker, int64_t now_ms)
     }
 }
 
+static int64_t thread_cpu_ms(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (int64_t)used.tv_sec * 1000 + used.tv_nsec / 1000000;
+}
+
+/*
+ * The pause grows with the connections, as the cost of a sweep does. It also bounds what is read unchecked. Reading
+ * takes CPU time, so a worker that gets little of that can pause longer, and keep it for requests.
+ */
+bool worker_needs_sweep(const struct worker *worker, int64_t now_ms)
+{
+    int64_t paused_ms = now_ms - worker->swept_ms, extra_ms = (int64_t)worker->n_conns / CONNS_PER_PAUSE_MS;
+    if (paused_ms < PAUSE_MS_MIN + extra_ms)
+        return false;
+    if (worker->is_stopping || paused_ms >= MIN(PAUSE_MS_MIN + PAUSE_STRETCH_MAX * extra_ms, HTTP_SWEEP_MS_MAX))
+        return true;
+    return thread_cpu_ms() - worker->swept_cpu_ms >= extra_ms;
+}
+
 void worker_sweep(struct worker *worker, int64_t now_ms)
 {
     struct sweep sweep = {.worker = worker, .now_ms = now_ms};
     size_t held_max = worker->server->limits.unread_max / worker->server->n_workers;
     worker->swept_ms = now_ms;
+    worker->swept_cpu_ms = thread_cpu_ms();
     lingers_sweep(worker, now_ms);
     sweep_newcomers(worker, now_ms);
     websockets_sweep(worker, now_ms);

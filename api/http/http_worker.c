@@ -12,11 +12,8 @@
 
 #define ACCEPTS_AT_ONCE 4
 #define DEFER_US        500 /* how long a busy worker postpones waking other threads */
-/* The least time between two sweeps: it bounds what comes in unseen, and what looking at all connections costs. */
-#define SWEEP_MS(n_conns) (20 + (int64_t)(n_conns) / 32)
-#define WAIT_MS           1000 /* the most time between them */
-#define STOP_WAIT_MS      20
-#define STOP_KILL_MS      500 /* after the deadline: for connections to notice that they were closed */
+#define STOP_WAIT_MS    20
+#define STOP_KILL_MS    500 /* after the deadline: for connections to notice that they were closed */
 
 static _Thread_local const struct worker *current;
 
@@ -318,14 +315,14 @@ void *worker_run(void *arg)
     sem_post(&worker->server->ready);
     while (!has_ended(worker, now_ms)) {
         sync_ports(worker);
-        int wait_ms = worker_take_turns(worker) ? 0 : worker->is_stopping ? STOP_WAIT_MS : WAIT_MS;
+        int wait_ms = worker_take_turns(worker) ? 0 : worker->is_stopping ? STOP_WAIT_MS : HTTP_SWEEP_MS_MAX;
         wait_ms = worker_run_tasks(worker, now_ms, wait_ms);
         defer_flush_after(wait_ms == 0 ? DEFER_US : 0);
         /* It returns -1 on any trouble of epoll; there is nothing to do but to go on. */
         (void)h2o_evloop_run(worker->ctx.loop, wait_ms);
         gate_read_nexts(worker);
         now_ms = clock_steady_ms();
-        if (now_ms - worker->swept_ms >= SWEEP_MS(worker->n_conns))
+        if (worker_needs_sweep(worker, now_ms))
             worker_sweep(worker, now_ms);
     }
     defer_flush();
