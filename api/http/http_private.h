@@ -183,7 +183,7 @@ struct worker {
     atomic_int n_senders;                 /* threads that are just sending a message: as long, the queue must stay */
     atomic_int n_posted;                  /* calls of loop_post() that have not run yet */
     LIST_HEAD(, loop_task) tasks;
-    int64_t swept_ms, swept_cpu_ms;
+    int64_t swept_ms, swept_cpu_us;
     bool is_stopping; /* has begun to stop */
     bool is_clean;    /* ended with nothing left over */
 };

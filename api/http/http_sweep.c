@@ -7,9 +7,9 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/param.h>
-#include <time.h>
 
 #include "api/http/http_private.h"
+#include "base/clock.h"
 
 #define VICTIMS_MAX 16 /* of one sweep, when memory is short */
 #define CROWD_MIN   64
@@ -213,13 +213,6 @@ static void sweep_newcomers(struct worker *worker, int64_t now_ms)
     }
 }
 
-static int64_t thread_cpu_ms(void)
-{
-    struct timespec used;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (int64_t)used.tv_sec * 1000 + used.tv_nsec / 1000000;
-}
-
 /*
  * The pause grows with the connections, as the cost of a sweep does. It also bounds what is read unchecked. Reading
  * takes CPU time, so a worker that gets little of that can pause longer, and keep it for requests.
@@ -231,7 +224,7 @@ bool worker_needs_sweep(const struct worker *worker, int64_t now_ms)
         return false;
     if (worker->is_stopping || paused_ms >= MIN(PAUSE_MS_MIN + PAUSE_STRETCH_MAX * extra_ms, HTTP_SWEEP_MS_MAX))
         return true;
-    return thread_cpu_ms() - worker->swept_cpu_ms >= extra_ms;
+    return clock_thread_cpu_us() - worker->swept_cpu_us >= extra_ms * 1000;
 }
 
 void worker_sweep(struct worker *worker, int64_t now_ms)
@@ -239,7 +232,7 @@ void worker_sweep(struct worker *worker, int64_t now_ms)
     struct sweep sweep = {.worker = worker, .now_ms = now_ms};
     size_t held_max = worker->server->limits.unread_max / worker->server->n_workers;
     worker->swept_ms = now_ms;
-    worker->swept_cpu_ms = thread_cpu_ms();
+    worker->swept_cpu_us = clock_thread_cpu_us();
     lingers_sweep(worker, now_ms);
     sweep_newcomers(worker, now_ms);
     websockets_sweep(worker, now_ms);

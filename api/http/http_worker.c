@@ -3,6 +3,7 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -305,6 +306,11 @@ static bool has_ended(struct worker *worker, int64_t now_ms)
     return worker->is_clean || now_ms >= stop_at_ms + STOP_KILL_MS;
 }
 
+static int idle_wait_ms(const struct worker *worker, int64_t now_ms)
+{
+    return worker->is_stopping ? STOP_WAIT_MS : (int)MAX(0, worker->swept_ms + HTTP_SWEEP_MS_MAX - now_ms);
+}
+
 void *worker_run(void *arg)
 {
     struct worker *worker = arg;
@@ -315,7 +321,7 @@ void *worker_run(void *arg)
     sem_post(&worker->server->ready);
     while (!has_ended(worker, now_ms)) {
         sync_ports(worker);
-        int wait_ms = worker_take_turns(worker) ? 0 : worker->is_stopping ? STOP_WAIT_MS : HTTP_SWEEP_MS_MAX;
+        int wait_ms = worker_take_turns(worker) ? 0 : idle_wait_ms(worker, now_ms);
         wait_ms = worker_run_tasks(worker, now_ms, wait_ms);
         defer_flush_after(wait_ms == 0 ? DEFER_US : 0);
         /* It returns -1 on any trouble of epoll; there is nothing to do but to go on. */

@@ -38,6 +38,11 @@ int64_t clock_steady_us(void)
     return read_ns(CLOCK_MONOTONIC) / 1000;
 }
 
+int64_t clock_thread_cpu_us(void)
+{
+    return read_ns(CLOCK_THREAD_CPUTIME_ID) / 1000;
+}
+
 int64_t clock_ns_of_s(int64_t seconds)
 {
     int64_t ns;

@@ -17,6 +17,8 @@ int64_t clock_steady_ms(void);
 int64_t clock_steady_us(void); /* microseconds of the same clock */
 /* In nanoseconds, of one that counts the time in which the machine sleeps, too. */
 int64_t clock_boot_ns(void);
+/* The CPU time that the calling thread has used. */
+int64_t clock_thread_cpu_us(void);
 
 /*
  * Seconds as nanoseconds, and a time so many seconds later. People write durations of hundreds of years to say "never":

@@ -5,7 +5,6 @@
  * Rounds follow each other without a pause while there is work, so a tenant that is alone gets all of the time.
  */
 #include <search.h>
-#include <time.h>
 
 #include "base/clock.h"
 #include "base/failpoint.h"
@@ -59,26 +58,19 @@ void tenants_refill(struct events *events)
         tenant->credit_us = slice_us + (tenant->credit_us < 0 ? tenant->credit_us : 0);
 }
 
-static int64_t thread_cpu_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 /*
  * A turn ends by elapsed time, since others also wait while it reads from the disk. Only CPU time is charged, so a
  * tenant owes nothing for a turn in which the thread was preempted.
  */
 void tenant_begin_turn(struct tenant *tenant)
 {
-    tenant->began_cpu_us = thread_cpu_us();
+    tenant->began_cpu_us = clock_thread_cpu_us();
     tenant->deadline_us = clock_steady_us() + tenant->credit_us;
 }
 
 void tenant_end_turn(struct tenant *tenant)
 {
-    tenant->credit_us -= thread_cpu_us() - tenant->began_cpu_us;
+    tenant->credit_us -= clock_thread_cpu_us() - tenant->began_cpu_us;
 }
 
 bool tenant_has_time(const struct tenant *tenant)
