@@ -7,7 +7,3 @@ coffer_unit_test(raft_net_silent SOURCES test_silent.c fixture.c LINK coffer_raf
 coffer_unit_test(raft_net_snapshot SOURCES test_snapshot.c fixture.c proxy.c LINK coffer_raft_net)
 # They listen on the same ports.
 set_tests_properties(raft_net raft_net_hostile raft_net_silent raft_net_snapshot PROPERTIES RESOURCE_LOCK raft_net_ports COST 50)
-# 128 MB in three seconds: where each byte is watched that takes all that a machine has.
-if(COFFER_SANITIZE STREQUAL "thread")
-    set_tests_properties(raft_net_silent PROPERTIES RUN_SERIAL ON)
-endif()

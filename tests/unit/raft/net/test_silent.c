@@ -77,8 +77,9 @@ static void test_not_reading(void **state)
     while (net_send(a.net, "s", 2, payload, len)) {
         sent += len;
         assert_true(sent < NET_BACKLOG_MAX + (32u << 20));
-        if (sent % (16u << 20) == 0)
-            run_for(*state, 5);
+        /* Fill the socket only now: NET_DEAD_MS after that, TCP would drop the link, even below the bound. */
+        if (sent == NET_BACKLOG_MAX - len)
+            run_for(*state, 40);
     }
     assert_true(sent >= NET_BACKLOG_MAX - len);
     assert_int_equal(a.links_down, 0); /* not from inside net_send */
