@@ -129,8 +129,10 @@ def test_events_begin_when_the_last_node_is_upgraded_and_the_old_data_stays(node
         cluster.hand_over(node)
     upgrade(new)
     put(cluster, "mixed")
-    assert [refusal(node.root) for node in (new, old)] == \
-        [(503, "events need the upgrade to be finished: a node of the cluster runs an older version")] * 2
+    # The old node sends TLS 1.3 session tickets. `websockets` can lose its request while its reader thread handles them.
+    with RawSubscriber(old.root) as at_old:
+        assert [refusal(new.root), at_old.refusal()] == \
+            [(503, "events need the upgrade to be finished: a node of the cluster runs an older version")] * 2
     cluster.hand_over(old)
     assert old.root.read("kv/data/mixed").ok(200).data["data"] == {"x": "1"}
     upgrade(old)

@@ -116,6 +116,10 @@ class RawSubscriber:
         self.input.close()
         self.socket.close()
 
+    def refusal(self) -> tuple[int, str]:
+        """The status and the error of a refused upgrade."""
+        return self.status, json.loads(self.input.read(int(self.headers["Content-Length"])))["errors"][0]
+
     def next_frame(self) -> tuple[int, bytes]:
         first, length = self.input.read(2)
         if length == 126:
