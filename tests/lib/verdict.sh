@@ -80,6 +80,7 @@ show_failures() {
         tail -n 60 "$LOGS/$part.log"
         echo "---- all that failed in $part:"
         grep -E '^(FAILED|ERROR) |^[[:space:]]+[0-9]+ - ' "$LOGS/$part.log" | sort -u
+        grep -E -m 20 '^\[ +(ERROR|LINE) +\] ' "$LOGS/$part.log" # cmocka's failed assertions
         grep -E -m 1 -A 30 "$CRASHED" "$LOGS/$part.log"
     done
 }

@@ -77,3 +77,9 @@ def test_a_unit_test_that_aborts_once_or_skips_fails_the_run_in_ci(tmp_path: pat
     (tmp_path / "CTestTestfile.cmake").write_text(f'add_test(planted sh -c "{program}")')
     done = run(tmp_path, "judge_ctest . ctest")
     assert ending in done.stdout and (done.returncode == 0) == (program == "true")
+
+
+def test_the_summary_repeats_a_failed_unit_assertion_that_scrolled_away(tmp_path: pathlib.Path) -> None:
+    assertion = "[  ERROR   ] --- sent >= bound\n[   LINE   ] --- test_planted.c:83: error: Failure!"
+    done = run(tmp_path, f"echo '{assertion}'; seq 100; false")
+    assert done.returncode == 1 and assertion in done.stdout.partition("all that failed in planted:")[2]
