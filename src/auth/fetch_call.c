@@ -9,7 +9,6 @@
 #include "http/curl.h"
 #include "base/json.h"
 #include "http/keep_alive.h"
-#include "http/trust_store.h"
 
 #define CONNECT_MS    5000L
 #define CALL_MS       10000L
@@ -33,11 +32,10 @@ static CURL *call_new(struct host_access host, const struct fetch *fetch, const 
                       struct answer *answer)
 {
     const char *const settings[] = {cas->pem, cas->with_machine ? "+" : "", NULL};
-    CURL *curl = curl_call_new_bare(host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
+    CURL *curl = curl_call_new_trusting(cas, host, fetch->url, CONNECT_MS, CALL_MS, answer->text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
     curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, UPLOAD_BUFFER);
-    trust_store_attach(curl, cas);
     if (!fetch->is_once)
         keep_alive_attach(curl, host, fetch->url, settings);
     return curl;

@@ -7,7 +7,6 @@
 
 #include "crypto/pem.h"
 #include "http/keep_alive.h"
-#include "http/trust.h"
 
 /* Of the last address that this thread's call tried; its code is OK if that was allowed. */
 static _Thread_local struct err refusal;
@@ -30,7 +29,8 @@ static void restrict_addresses(CURL *handle, struct host_access host)
     curl_easy_setopt(handle, CURLOPT_OPENSOCKETDATA, host.rules);
 }
 
-CURL *curl_call_new_bare(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
+CURL *curl_call_new_trusting(const struct trusted_cas *cas, struct host_access host, const char *url, long connect_ms,
+                             long total_ms, struct buf *answer)
 {
     CURL *handle = must_have(curl_easy_init());
     curl_easy_setopt(handle, CURLOPT_URL, url);
@@ -43,14 +43,14 @@ CURL *curl_call_new_bare(struct host_access host, const char *url, long connect_
     curl_easy_setopt(handle, CURLOPT_WRITEFUNCTION, buf_take);
     curl_easy_setopt(handle, CURLOPT_WRITEDATA, answer);
     restrict_addresses(handle, host);
+    trust_store_attach(handle, cas);
     return handle;
 }
 
 CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer)
 {
-    CURL *handle = curl_call_new_bare(host, url, connect_ms, total_ms, answer);
-    trust_machine(handle, NULL);
-    return handle;
+    static const struct trusted_cas machine = {.pem = "", .with_machine = true};
+    return curl_call_new_trusting(&machine, host, url, connect_ms, total_ms, answer);
 }
 
 void curl_call_free(CURL *handle)

@@ -9,6 +9,7 @@
 
 #include "base/buf.h"
 #include "base/host_access.h"
+#include "http/trust_store.h"
 
 /*
  * A handle for one call, or several: http and https alone, no redirects, certificates are checked, and the answer's
@@ -17,8 +18,9 @@
  * that `host` may reach.
  */
 CURL *curl_call_new(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
-/* The same without reading the machine's CA files, for trust_store_attach(). */
-CURL *curl_call_new_bare(struct host_access host, const char *url, long connect_ms, long total_ms, struct buf *answer);
+/* The same with these CAs instead of the machine's. They must outlive the handle. */
+CURL *curl_call_new_trusting(const struct trusted_cas *cas, struct host_access host, const char *url, long connect_ms,
+                             long total_ms, struct buf *answer);
 void curl_call_free(CURL *handle);
 /* Why this thread's last call failed: as curl_easy_strerror(), but it tells of a refused address. */
 const char *curl_call_strerror(CURLcode code);

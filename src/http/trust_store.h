@@ -16,7 +16,7 @@ struct trusted_cas {
     bool with_machine; /* see trust.h */
 };
 
-/* Has a handle from curl_call_new_bare() trust these and no others. They must outlive its call. */
+/* Has a new handle trust these and no others. They must outlive it. */
 void trust_store_attach(CURL *curl, const struct trusted_cas *cas);
 
 #endif

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+import requests.certs
 from server.secrets.test_aws import Mount
 
 from lib.aws_faults import FaultyAws
@@ -24,6 +25,8 @@ from lib.tenants import account_jwt
 pytestmark = pytest.mark.coffer_only
 
 IDLE_CACHES_MAX = 32
+BURST = 8  # the calls that a new target may have in flight
+CONNECTION_KB_MAX = 700  # about 400 with its request and thread, and 1,000 with a parsed bundle too
 SESSION = (b"<GetFederationTokenResponse><GetFederationTokenResult><Credentials><AccessKeyId>ASIA1</AccessKeyId>"
            b"<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2100-01-01T00:00:00Z</Expiration>"
            b"</Credentials></GetFederationTokenResult></GetFederationTokenResponse>")
@@ -38,6 +41,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.server.calls.append((self.path, self.headers["Authorization"]))
+        self.server.together.wait()
         body = self.server.bodies.get(self.path)
         if body is None:
             self.close_connection = True
@@ -65,6 +69,7 @@ class Target(http.server.ThreadingHTTPServer):
         self.url = f"https://127.0.0.1:{self.server_port}"
         self.calls: list[tuple[str, str | None]] = []
         self.accepted: list[socket.socket] = []
+        self.together = threading.Barrier(1)  # so many calls are answered at once
         discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys", "authorization_endpoint": f"{self.url}/auth",
                      "token_endpoint": f"{self.url}/token"}
         self.bodies = {"/": SESSION, "/.well-known/openid-configuration": json.dumps(discovery).encode(),
@@ -185,13 +190,50 @@ def test_idle_connections_are_closed(node: Node, target: Target, ca_pem: str) ->
     wait_for("it is closed", lambda: target.n_open() == 0, timeout=5)
 
 
-def test_calls_to_aws_share_a_connection_until_the_node_is_sealed(node: Node, target: Target, authority: Authority) -> None:
-    node.env["SSL_CERT_FILE"] = str(authority.ca_file)
+def mount_aws(node: Node, target: Target, **env: str) -> Client:
+    """Restarts the node with these variables. Reading aws/creds/r makes one call to the target."""
+    node.env.update(env)
     node.restart()
     root = node.ready().root
     root.write("sys/mounts/aws", type="aws").ok(204)
     root.write("aws/config/root", access_key="AKIA1", secret_key="s", iam_endpoint=target.url, sts_endpoint=target.url).ok(204)
     root.write("aws/roles/r", credential_type="federation_token", policy_document=json.dumps(POLICY)).ok()
+    return root
+
+
+def test_connections_to_aws_do_not_each_hold_a_copy_of_the_machines_cas(node: Node, target: Target, ca_pem: str,
+                                                                       tmp_path: pathlib.Path) -> None:
+    """They are opened in turn and with one malloc arena, so that each reuses what the last one has freed."""
+    bundle = tmp_path / "bundle.pem"
+    bundle.write_text(pathlib.Path(requests.certs.where()).read_text() + ca_pem)
+    root = mount_aws(node, target, SSL_CERT_FILE=str(bundle), MALLOC_ARENA_MAX="1")
+    root.read("aws/creds/r").ok(200)
+    before_kb = node.process.memory_kb("RssAnon")
+    target.together = threading.Barrier(BURST, timeout=60)
+    with concurrent.futures.ThreadPoolExecutor(BURST) as clients:
+        reads = []
+        while len(reads) < BURST:
+            reads.append(clients.submit(root.read, "aws/creds/r"))
+            wait_for("its call has arrived", lambda: len(target.calls) == 1 + len(reads))
+    assert {read.result().status for read in reads} == {200}
+    assert target.n_open() == BURST
+    assert (node.process.memory_kb("RssAnon") - before_kb) / BURST < CONNECTION_KB_MAX
+
+
+@pytest.mark.parametrize("proxy", [{}, {"https_proxy": "https://127.0.0.1:1", "no_proxy": "*"}], ids=["shared CAs", "CAs per call"])
+def test_aws_is_called_only_while_the_machine_trusts_its_ca(node: Node, target: Target, ca_pem: str, tmp_path: pathlib.Path,
+                                                           proxy: dict[str, str]) -> None:
+    bundle = tmp_path / "bundle.pem"
+    bundle.write_text(ca_pem)
+    root = mount_aws(node, target, SSL_CERT_FILE=str(bundle), **proxy)
+    root.read("aws/creds/r").ok(200)
+    bundle.write_text(Authority(tmp_path).ca_file.read_text())
+    root.read("aws/creds/r").refused(502, "cannot reach the AWS endpoint")
+    assert len(target.calls) == 1
+
+
+def test_calls_to_aws_share_a_connection_until_the_node_is_sealed(node: Node, target: Target, authority: Authority) -> None:
+    root = mount_aws(node, target, SSL_CERT_FILE=str(authority.ca_file))
     for _ in range(5):
         root.read("aws/creds/r").ok(200)
     assert (len(target.accepted), target.n_open()) == (1, 1)
