@@ -147,7 +147,8 @@ class Fleet:
                 node.process.forget_peak()
             result, _ = self.run(self.pods(n, ports, "balancer", *READS, request("POST", "auth/token/renew-self")))
         peak_mb = max(node.process.memory_kb("VmHWM") for node in self.cluster.nodes) / 1024
-        return f"{result}, with at most {result.slowest:.0f} s a response and {peak_mb:,.0f} MB a node"
+        slowest = f"{result.slowest:.0f} s a response and " if result.slowest else ""  # only successful requests are timed
+        return f"{result}, with at most {slowest}{peak_mb:,.0f} MB a node"
 
     def silence(self, n: int) -> str:
         leader, standbys = self.cluster.wait_leader(), self.cluster.standbys()
