@@ -99,6 +99,7 @@ int target_wait(struct target_slot *slot, struct target_queue *queue, int64_t de
 {
     int rc = OK;
     enqueue(slot, queue);
+    slot->caller->has_queued |= !slot->is_granted;
     while (rc == OK && !slot->is_granted) {
         sleep_in(slot);
         rc = may_go(slot->caller);

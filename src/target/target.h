@@ -50,6 +50,7 @@ struct target_caller {
     bool (*may_park)(void *arg); /* whether the request can still be run again from its start; NULL: never */
     void *arg;
     bool has_entered;           /* it has had a slot, so it may have changed something at a target */
+    bool has_queued;            /* its thread has waited for a slot or a call */
     struct target_slot *parked; /* the slot that it waits for, or was given while parked; or NULL */
     int64_t retry_after_s;      /* after a refusal: when the queue is expected to be gone */
 };

@@ -253,17 +253,25 @@ void commit_stop(struct commit *commit)
     free(commit);
 }
 
-void commit_submit(struct commit *commit, uint64_t epoch, const char *client, struct batch *batch, commit_cb *cb,
-                   void *arg)
+static void submit(struct commit *commit, const char *client, struct waiting given)
 {
     struct waiting *waiting = must_have(calloc(1, sizeof *waiting));
-    *waiting = (struct waiting){.epoch = epoch, .batch = batch, .cb = cb, .arg = arg, .since_us = clock_steady_us()};
+    *waiting = given;
+    waiting->since_us = clock_steady_us();
     pthread_mutex_lock(&commit->mutex);
+    int64_t was_due_us = commit_queue_due(&commit->queue);
     commit_queue_add(commit, client, waiting);
-    bool is_wanted = send_if_alone(commit);
+    bool is_wanted = waiting->is_deferred ? commit->wants_batches && commit_queue_due(&commit->queue) < was_due_us
+                                          : send_if_alone(commit);
     pthread_mutex_unlock(&commit->mutex);
     if (is_wanted)
         pthread_cond_broadcast(&commit->wake);
+}
+
+void commit_submit(struct commit *commit, uint64_t epoch, const char *client, struct batch *batch, commit_cb *cb,
+                   void *arg)
+{
+    submit(commit, client, (struct waiting){.epoch = epoch, .batch = batch, .cb = cb, .arg = arg});
 }
 
 struct waiter {
@@ -283,12 +291,14 @@ static void waiter_done(void *arg, int rc)
     pthread_mutex_unlock(&waiter->mutex);
 }
 
-int commit_wait(struct commit *commit, uint64_t epoch, struct batch *batch)
+static int submit_and_wait(struct commit *commit, struct waiting given)
 {
     struct waiter waiter = {.is_done = false};
     pthread_mutex_init(&waiter.mutex, NULL);
     pthread_cond_init(&waiter.done, NULL);
-    commit_submit(commit, epoch, NULL, batch, waiter_done, &waiter);
+    given.cb = waiter_done;
+    given.arg = &waiter;
+    submit(commit, NULL, given);
     pthread_mutex_lock(&waiter.mutex);
     while (!waiter.is_done)
         pthread_cond_wait(&waiter.done, &waiter.mutex);
@@ -296,4 +306,14 @@ int commit_wait(struct commit *commit, uint64_t epoch, struct batch *batch)
     pthread_mutex_destroy(&waiter.mutex);
     pthread_cond_destroy(&waiter.done);
     return waiter.rc;
+}
+
+int commit_wait(struct commit *commit, uint64_t epoch, struct batch *batch)
+{
+    return submit_and_wait(commit, (struct waiting){.epoch = epoch, .batch = batch});
+}
+
+int commit_wait_deferred(struct commit *commit, uint64_t epoch, struct batch *batch)
+{
+    return submit_and_wait(commit, (struct waiting){.epoch = epoch, .batch = batch, .is_deferred = true});
 }

@@ -59,5 +59,10 @@ void commit_submit(struct commit *commit, uint64_t epoch, const char *client, st
                    void *arg);
 /* The same of the node's own, waiting. */
 int commit_wait(struct commit *commit, uint64_t epoch, struct batch *batch) MUST_CHECK;
+/*
+ * Likewise, for a write that no client waits for. Each entry costs every node a flush, so the batch is held for a few
+ * milliseconds to share one: with the next batch that is not deferred, or with several that are.
+ */
+int commit_wait_deferred(struct commit *commit, uint64_t epoch, struct batch *batch) MUST_CHECK;
 
 #endif

@@ -22,10 +22,12 @@ struct waiting {
     void *arg;
     int64_t since_us; /* 0 once it was counted */
     int rc;           /* OK while it is part of an entry */
+    bool is_deferred; /* see commit_wait_deferred() */
 };
 
 struct commit_queue {
     struct turns small, large;
+    int64_t small_from_us;  /* when the small ones are due; 0 unless all of them are deferred */
     int64_t large_since_us; /* when a large one was taken that is not done with; 0: none */
     int64_t large_from_us;  /* when the next one may be */
     bool has_small;         /* others came since a large one was taken */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* commit_queue.c — the batches that wait, and which of them make the next entry: each client in turn. */
 #include <limits.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "core/commit/commit_private.h"
@@ -11,6 +12,8 @@
 #define GROUP_SIZE_MAX    (1u << 20)  /* others wait for it */
 #define LARGE             (64u << 10) /* a batch that others would wait for by itself */
 #define LARGE_WAITS_US    100000      /* at most: an entry may also take long because it hangs */
+#define DEFERRED_MAX      8           /* this many are sent without further waiting: each blocks a thread */
+#define DEFERRED_WAITS_US 10000       /* at most */
 
 void commit_queue_init(struct commit_queue *queue)
 {
@@ -18,11 +21,21 @@ void commit_queue_init(struct commit_queue *queue)
     turns_init(&queue->large);
 }
 
+static void note_small(struct commit_queue *queue, const struct waiting *waiting)
+{
+    queue->has_small = true;
+    if (!waiting->is_deferred || queue->small.n + 1 >= DEFERRED_MAX)
+        queue->small_from_us = 0;
+    else if (queue->small.n == 0)
+        queue->small_from_us = waiting->since_us + DEFERRED_WAITS_US;
+}
+
 void commit_queue_add(struct commit *commit, const char *client, struct waiting *waiting)
 {
     struct commit_queue *queue = &commit->queue;
     bool is_large = batch_size(waiting->batch) > LARGE;
-    queue->has_small |= !is_large;
+    if (!is_large)
+        note_small(queue, waiting);
     turns_add(is_large ? &queue->large : &queue->small, turns_client(client), &waiting->turn);
     atomic_fetch_add(&commit->metrics->commit_waiting, 1);
 }
@@ -42,6 +55,8 @@ static struct waiting **take_some(struct commit *commit, struct turns *turns, in
         if (n > 0 && size > size_max)
             break;
         (void)turns_take(turns);
+        if ((*last)->is_deferred) /* the metric is to show a slow log, not a deliberate wait */
+            (*last)->since_us = clock_steady_us();
         atomic_fetch_sub(&commit->metrics->commit_waiting, 1);
         last = &(*last)->next;
     }
@@ -69,7 +84,7 @@ static int64_t large_due(const struct commit_queue *queue)
 
 int64_t commit_queue_due(const struct commit_queue *queue)
 {
-    return queue->small.n > 0 ? 0 : large_due(queue);
+    return MIN(queue->small.n > 0 ? queue->small_from_us : COMMIT_NEVER, large_due(queue));
 }
 
 /* Large ones, if it is their time, and what else there is: to wait for the next entry would take longer. */

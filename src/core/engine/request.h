@@ -124,6 +124,7 @@ struct request {
     bool has_committed;   /* the handler has committed something in its middle */
     bool may_be_durable;  /* what it writes may be in the log */
     bool expiry_changed;  /* something ends sooner than the worker may know */
+    bool defers_commit;   /* no client waits for it: see commit_wait_deferred() */
     json_t **owned;       /* references that go when the transaction goes */
     size_t n_owned;
     struct request *logs_in_for;  /* of an inline login: who waits for it */

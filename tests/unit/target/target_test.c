@@ -141,6 +141,25 @@ static void test_a_parked_request_is_refused_at_its_deadline_and_runs_again_when
 
 /* ---- Connections ---- */
 
+static int free_the_slot(void *slot)
+{
+    target_leave(slot);
+    return OK;
+}
+
+static void test_a_caller_has_queued_only_if_no_slot_was_free(void **state)
+{
+    (void)state;
+    struct request first = {0};
+    struct target_slot *slot;
+    assert_int_equal(enter(&first, &slot), OK);
+    assert_false(first.caller.has_queued);
+    struct target_caller second = {.priority = TARGET_REVOKE, .may_go = free_the_slot, .arg = slot};
+    assert_int_equal(target_enter(&second, &one_slot, &slot, NULL), OK);
+    assert_true(second.has_queued);
+    target_leave(slot);
+}
+
 static void count_close(void *handle)
 {
     (*(atomic_int *)handle)++;
@@ -174,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_tenants_take_turns_and_so_do_their_clients),
         cmocka_unit_test(test_a_freed_slot_is_reserved_for_the_first_that_waits_and_passed_on_if_unclaimed),
         cmocka_unit_test(test_a_parked_request_is_refused_at_its_deadline_and_runs_again_when_cancelled),
+        cmocka_unit_test(test_a_caller_has_queued_only_if_no_slot_was_free),
         cmocka_unit_test(test_a_connection_is_reused_only_with_its_settings_and_not_after_a_disconnect),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

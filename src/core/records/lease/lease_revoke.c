@@ -99,12 +99,13 @@ struct attempt {
     const char *id, *entry;
     bool force;
     bool defers_cleanup, defers_rotation;
+    bool is_background; /* no client waits for it */
 
     bool needs_cleanup, may_have_access;
     bool is_there, mount_is_gone, comes_round, is_in_grace;
     bool is_skipped; /* by force: it is known not to work */
     int64_t again_s; /* it comes round: after so long */
-    bool found_nothing;
+    bool found_nothing, has_queued;
     enum lease_outcome outcome;
     char mount_uuid[64];
     json_t *data;
@@ -188,6 +189,7 @@ static int take_back(struct request *req, void *arg)
     rc = req->mount->engine->revoke != NULL ? req->mount->engine->revoke(req, attempt->data) : OK;
     attempt->again_s = req->comes_again_s;
     attempt->found_nothing = req->found_nothing;
+    attempt->has_queued = request_caller(req)->has_queued;
     attempt->needs_cleanup = rc == OK && req->needs_cleanup;
     return rc;
 }
@@ -201,6 +203,7 @@ static int clean_up(struct request *req, void *arg)
     if (rc == OK && engine->clean_up != NULL)
         rc = engine->clean_up(req, attempt->data);
     attempt->found_nothing = req->found_nothing;
+    attempt->has_queued = request_caller(req)->has_queued;
     attempt->needs_cleanup = rc != OK;
     return rc;
 }
@@ -360,6 +363,8 @@ static int settle(struct request *req, void *arg)
     struct attempt *attempt = arg;
     struct lease *lease;
     attempt->outcome = LEASE_GONE;
+    /* A thread that had to queue at the target would only queue again, so it loses nothing by sharing a log entry. */
+    req->defers_commit = attempt->is_background && attempt->has_queued;
     int rc = lease_get(req, attempt->id, &lease);
     if (rc == ERR_INVALID)
         return OK;
@@ -457,7 +462,8 @@ int lease_attempt(struct core *core, uint64_t epoch, const struct due *due, stru
     struct attempt attempt = {.id = due->target,
                               .entry = due->entry,
                               .defers_cleanup = due->stage < STAGE_CLEANUP,
-                              .defers_rotation = due->stage < STAGE_ROTATE};
+                              .defers_rotation = due->stage < STAGE_ROTATE,
+                              .is_background = true};
     int rc = attempt_one(core, epoch, &attempt, NULL);
     *ret = (struct lease_progress){.next = due->stage, .due_s = attempt.due_s};
     if (rc == OK && attempt.needs_cleanup && !attempt.mount_is_gone)

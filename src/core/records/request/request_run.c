@@ -46,7 +46,7 @@ static int commit_and_wait(struct request *req)
     if (rc == OK)
         rc = txn_seal(req->txn, &batch, &req->err);
     if (rc == OK)
-        rc = commit_wait(req->core->commit, req->epoch, batch);
+        rc = (req->defers_commit ? commit_wait_deferred : commit_wait)(req->core->commit, req->epoch, batch);
     budget_resume(budget);
     return rc;
 }

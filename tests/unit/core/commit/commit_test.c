@@ -285,6 +285,110 @@ static void test_large(void **state)
     commit_stop(commit);
 }
 
+/* ---- Deferred batches, while the clock stands ---- */
+
+#define DEFERRED_MAX      8
+#define DEFERRED_WAITS_US 10000
+
+struct deferred {
+    struct commit *commit;
+    struct batch *batch;
+    pthread_t thread;
+    int rc;
+};
+
+static void *wait_deferred(void *arg)
+{
+    struct deferred *deferred = arg;
+    deferred->rc = commit_wait_deferred(deferred->commit, EPOCH, deferred->batch);
+    return NULL;
+}
+
+static struct commit *start_with_stopped_clock(void)
+{
+    stopped_us = __real_clock_steady_us();
+    metrics = (struct metrics){0};
+    return start();
+}
+
+static void defer(struct commit *commit, int number, struct deferred *ret)
+{
+    char path[32];
+    snprintf(path, sizeof path, "deferred%d/a", number);
+    *ret = (struct deferred){.commit = commit, .batch = change(path, "1")};
+    assert_int_equal(pthread_create(&ret->thread, NULL, wait_deferred, ret), 0);
+}
+
+static void assert_held(int n)
+{
+    while (metrics.commit_waiting < n && metrics.commit_entries == 0)
+        usleep(100);
+    usleep(2 * DEFERRED_WAITS_US);
+    assert_int_equal(metrics.commit_entries, 0);
+}
+
+static int outcome_of(struct deferred *deferred)
+{
+    assert_int_equal(pthread_join(deferred->thread, NULL), 0);
+    return deferred->rc;
+}
+
+static void test_deferred_alone(void **state)
+{
+    (void)state;
+    struct commit *commit = start_with_stopped_clock();
+    struct deferred first, second;
+    defer(commit, 0, &first);
+    assert_held(1);
+    stopped_us += DEFERRED_WAITS_US - 1;
+    defer(commit, 1, &second);
+    assert_held(2);
+    stopped_us += 1;
+    assert_int_equal(outcome_of(&first), OK);
+    assert_int_equal(outcome_of(&second), OK);
+    commit_stop(commit);
+}
+
+static void test_deferred_with_other(void **state)
+{
+    (void)state;
+    struct commit *commit = start_with_stopped_clock();
+    struct deferred deferred;
+    defer(commit, 0, &deferred);
+    assert_held(1);
+    assert_int_equal(commit_wait(commit, EPOCH, change("a/b", "1")), OK);
+    assert_int_equal(outcome_of(&deferred), OK);
+    assert_int_equal(metrics.commit_entries, 1);
+    commit_stop(commit);
+}
+
+static void test_deferred_many(void **state)
+{
+    (void)state;
+    struct commit *commit = start_with_stopped_clock();
+    struct deferred all[DEFERRED_MAX];
+    for (int i = 0; i < DEFERRED_MAX; i++) {
+        assert_held(i);
+        defer(commit, i, &all[i]);
+    }
+    for (int i = 0; i < DEFERRED_MAX; i++)
+        assert_int_equal(outcome_of(&all[i]), OK);
+    assert_int_equal(metrics.commit_entries, 1);
+    commit_stop(commit);
+}
+
+static void test_deferred_halted(void **state)
+{
+    (void)state;
+    struct commit *commit = start_with_stopped_clock();
+    struct deferred deferred;
+    defer(commit, 0, &deferred);
+    assert_held(1);
+    commit_halt(commit);
+    assert_int_equal(outcome_of(&deferred), ERR_NOTLEADER);
+    commit_stop(commit);
+}
+
 /* ---- With the others far away ---- */
 
 #define WAY_US 20000
@@ -424,6 +528,10 @@ int main(void)
         TEST("after a large write others have the log to themselves for a while", test_large),
         TEST("who comes when nothing is committed any more has an answer", test_halted),
         TEST("after an entry of which nobody knows what became, leases are counted anew", test_uncertain),
+        TEST("deferred batches are committed when the first has waited its time, and not before", test_deferred_alone),
+        TEST("another write does not wait for a deferred batch, and shares its entry", test_deferred_with_other),
+        TEST("eight deferred batches make one entry without further waiting", test_deferred_many),
+        TEST("when the node stops, a deferred batch has an answer", test_deferred_halted),
         TEST("where the others are far away, an entry is sent while the one before is in flight",
              test_second_in_flight),
         TEST("who has read what an entry in flight changes begins anew, as soon as that one is applied", test_outrun),
