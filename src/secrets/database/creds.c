@@ -29,22 +29,11 @@ struct order {
 
 /* ---- What is wanted ---- */
 
-/*
- * The default templates have at least 8 random characters, so their names are not worth a query. An account that only
- * contains the name may lose them, if the database truncates it.
- */
-static bool may_be_taken(const struct database *database, const struct new_user *user)
-{
-    return json_str(database->config, "username_template", "")[0] != '\0' || json_array_size(user->accounts) > 1;
-}
-
 /* Before the lease is stored: whoever revokes that drops the user of this name. */
 static int check_name_is_free(struct database *database, struct new_user *user, struct err *err)
 {
     enum sql_user_state state;
     user->accounts = accounts_find(database, json_list_at(user->role, "creation_statements"), user->name);
-    if (!may_be_taken(database, user))
-        return OK;
     int rc = accounts_state(database, user->accounts, &state, err);
     if (rc == OK && state >= SQL_USER_LOCKED)
         return err_set(

@@ -83,10 +83,10 @@ def seconds_after_lease(root: Client, database: Database, answer: Answer) -> flo
 @pytest.mark.parametrize("database", [KINDS[1]], indirect=True, ids=["mysql"])
 def test_requests_that_queue_for_a_connection_do_not_restart_each_other(shared_production, unique: str, database: Database, connections: int) -> None:
     def uses_of_connection() -> int:
-        """With a template of the mount's own, each begins by asking whether the name is free."""
+        """Each begins by asking whether the name is free."""
         return int(database.do("SHOW GLOBAL STATUS LIKE 'Com_select'")[1])
     admin = shared_production.at_standby(shared_production.admin)
-    configure(admin, unique, database, max_open_connections=connections, username_template="v-{{random 20}}")
+    configure(admin, unique, database, max_open_connections=connections)
     before = uses_of_connection()
     users = names(create(admin, unique, n=100))
     assert 100 <= uses_of_connection() - before < 120

@@ -411,16 +411,6 @@ def test_a_name_collision_drops_nobody(request: pytest.FixtureRequest, mount: Mo
     assert names and sorted(names) == sorted(name for name in database.users() if name.startswith(f"v-{login}-"))
 
 
-@pytest.mark.parametrize("plugin", ["mysql-database-plugin", "mysql-legacy-database-plugin"])
-def test_the_shortest_default_names_keep_eight_random_characters(mount: Mount, mysql: Database, plugin: str) -> None:
-    root, long = mount.client, "x" * 40
-    root.write(f"{mount.connect(mysql).path}/config/db", plugin_name=plugin).ok()
-    root.write(f"{mount.path}/roles/{long}", db_name="db", creation_statements=MY_USER).ok()
-    client = root.within(root.namespace, root.write("auth/token/create", display_name=long).ok(200).auth["client_token"])
-    names = [client.read(f"{mount.path}/creds/{long}").ok(200).data["username"] for _ in range(8)]
-    assert sum(len(set(column)) > 1 for column in zip(*names, strict=True)) >= 8
-
-
 def test_a_default_name_that_the_database_truncates_drops_nobody(mount: Mount, postgresql: Database) -> None:
     prefix = "p" * 63
     _, password, _ = mount.connect(postgresql).role(PG_USER.replace("{{name}}", prefix + "{{name}}")).user()
