@@ -198,11 +198,16 @@ static bool is_deleted(const struct txn *txn, const unsigned char *key)
     return write != NULL && write->kind == WRITE_DELETE;
 }
 
-/* Behind all that was made at the same time as a record, and may well go at the same time. */
-static void behind_time(const unsigned char *key, unsigned char ret_key[STORE_KEY_SIZE])
+/*
+ * Past the records that may well be deleted together with this one: those that were made at the same time, or else its
+ * neighbours, because a directory is worked off in the order of its keys. Halfway to the end is past those.
+ */
+static void skip_neighbours(struct path path, const unsigned char *key, unsigned char ret_key[STORE_KEY_SIZE])
 {
     memset(ret_key, 0xff, STORE_KEY_SIZE);
     memcpy(ret_key, key, STORE_DIR_SIZE + PATH_TIME_SIZE);
+    if (path_time(path.text, path.dir_len, path.text + path.dir_len, path.name_len) == NULL)
+        ret_key[STORE_DIR_SIZE] = (unsigned char)((key[STORE_DIR_SIZE] + 0x100) / 2);
 }
 
 /* The first record of the snapshot after `from` in its directory that this transaction has not deleted. */
@@ -226,15 +231,15 @@ static int next_kept(struct txn *txn, const unsigned char *dir, const unsigned c
  * the whole directory: then transactions that delete from the same directory seldom disturb each other. To take
  * one that comes after `key` keeps them from all taking the same one.
  */
-static int has_sibling(struct txn *txn, const unsigned char *key, bool *ret_found)
+static int has_sibling(struct txn *txn, struct path path, const unsigned char *key, bool *ret_found)
 {
     bool is_seen = txn->has_witness && memcmp(txn->witness, key, STORE_DIR_SIZE) == 0 && !is_deleted(txn, txn->witness);
     *ret_found = is_seen || has_own_put(txn, key); /* the latter looks through all writes */
     if (*ret_found)
         return OK;
-    unsigned char behind[STORE_KEY_SIZE];
-    behind_time(key, behind);
-    int rc = next_kept(txn, key, behind, txn->witness);
+    unsigned char from[STORE_KEY_SIZE];
+    skip_neighbours(path, key, from);
+    int rc = next_kept(txn, key, from, txn->witness);
     if (rc == ERR_NOTFOUND)
         rc = next_kept(txn, key, NULL, txn->witness);
     txn->has_witness = rc == OK;
@@ -255,7 +260,7 @@ int txn_prune(struct txn *txn, struct path path)
         bool found = false, removed = false;
         int rc = txn_key(txn, path, key);
         if (rc == OK)
-            rc = has_sibling(txn, key, &found);
+            rc = has_sibling(txn, path, key, &found);
         if (rc != OK || found)
             return rc;
         path = path_marker(path);

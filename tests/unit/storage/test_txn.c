@@ -558,6 +558,31 @@ static void test_witnesses(void **state)
     assert_in_range(conflicts, 0, COUNT / 4); /* about a tenth: who relied on one that went before */
 }
 
+static void test_neighbours_deleted(void **state)
+{
+    struct fixture *f = *state;
+    enum { COUNT = 16 };
+    struct txn *txn = begin(f), *txns[COUNT];
+    char path[32];
+    json_t *names;
+    for (int i = 0; i < 1000; i++) {
+        snprintf(path, sizeof path, "due/%d", i);
+        put(txn, path, "x");
+    }
+    assert_int_equal(commit(f, txn), OK);
+    txn = begin(f);
+    assert_int_equal(txn_list_next(txn, "due/", NULL, COUNT, &names), OK);
+    txn_free(txn);
+    for (size_t i = 0; i < COUNT; i++) {
+        txns[i] = begin(f);
+        snprintf(path, sizeof path, "due/%s", json_string_value(json_array_get(names, i)));
+        assert_int_equal(txn_delete(txns[i], path), OK);
+    }
+    json_decref(names);
+    for (int i = COUNT - 1; i >= 0; i--)
+        assert_int_equal(commit(f, txns[i]), OK);
+}
+
 static void test_many_deleted(void **state)
 {
     enum { MANY = 100000 };
@@ -876,6 +901,7 @@ int main(void)
         TEST("everything can be deleted, and nothing, too", test_delete_everything),
         TEST("a transaction runs again exactly when what it relied on has changed", test_conflicts),
         TEST("deletions in one directory seldom disturb each other", test_witnesses),
+        TEST("neighbours in a large directory can be deleted at once without a conflict", test_neighbours_deleted),
         TEST("each deletion of very many in one transaction is as quick as the first", test_many_deleted),
         TEST("two that delete the last two names of a directory do disturb each other", test_last_two),
         TEST("records in clear need no barrier", test_clear),
