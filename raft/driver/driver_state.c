@@ -206,12 +206,11 @@ void driver_compact(struct driver *driver)
     if (keep_from == 0)
         return;
     bool needs_sync = driver->durable < keep_from || (has_damage && !can_snapshot_at(driver, driver->durable));
-    if (needs_sync && driver->durable < driver->applied) {
+    trim(driver, keep_from); /* as far as it is durable: under load, every sync may end behind keep_from */
+    if (needs_sync && driver->durable < driver->applied && !driver->broken) {
         driver->sync_running = true;
         driver->ops->sync(driver->ctx);
-        return;
     }
-    trim(driver, keep_from);
 }
 
 void driver_synced(struct driver *driver, uint64_t index)
