@@ -23,7 +23,7 @@
  *   R10  a candidate whose election timed out begins with a pre-vote again                     driver_ballot.c
  *   R11  the time that votes take to be written does not count against an election             driver_ballot.c
  *   R12  the answer to a leader of an earlier term says nothing about the log                  driver_step.c
- *   N2   never two snapshots at once to one peer, or within a second                           driver_send.c
+ *   N2   never two snapshots at once to one peer                                               driver_send.c
  *   N3   what is written after a pause is sent at once, not with the next heartbeat            driver_lead.c
  *
  * Threads: one, whichever; ops are called on it.

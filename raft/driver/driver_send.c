@@ -6,7 +6,6 @@
 #define APPEND_ENTRIES_MAX 64
 #define APPEND_BYTES_MAX   (1u << 20) /* more would hold up what others wait for; one entry goes alone, however big */
 #define SLOW_BYTES_PER_MS  (1u << 10) /* what the slowest link does: 8 Mbit/s */
-#define SNAPSHOT_ANSWER_MS 1000
 
 /* The newest form that a peer reads, as far as it said, and this node writes. */
 static uint8_t form_for(struct driver *driver, uint64_t id)
@@ -106,12 +105,11 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
     send_encoded(driver, &copy, NULL);
 }
 
-/* N2: the core asks for a snapshot again while one is under way, or the peer's answer to it is. */
+/* N2: the core asks for a snapshot again while one is under way. */
 static void send_snapshot(struct driver *driver, const struct raft_message *message)
 {
     struct peer *peer = driver_peer(driver, message->server_id);
-    bool is_just_sent = peer->snapshot_end != 0 && driver_now(driver) < peer->snapshot_end + SNAPSHOT_ANSWER_MS;
-    if (peer->snapshot_running || is_just_sent)
+    if (peer->snapshot_running)
         return;
     peer->snapshot_running = true;
     driver->ops->send_snapshot(driver->ctx, peer->id, driver->raft.current_term);
