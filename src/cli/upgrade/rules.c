@@ -9,6 +9,7 @@ const struct upgrade_release upgrade_releases[] = {
     {"58f3790", "2.0.0", FROM_58F3790, NULL},
     {"a75b8110", "2.1.0", FROM_A75B8110, NULL},
     {"a63f8f64", "2.1.0", FROM_A63F8F64, "sys/kv/move"},
+    {"a40ff679", "2.2.0", FROM_A40FF679, NULL},
     {0},
 };
 
