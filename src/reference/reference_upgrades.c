@@ -29,7 +29,7 @@ static void put_rule(struct buf *page, const struct upgrade_rule *rule)
 static void put_rules(struct buf *page, const char *title, bool needs_action)
 {
     buf_printf(page, "\n## %s\n\n| rule | upgrading from | change | what to do |\n|---|---|---|---|\n", title);
-    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++)
+    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++)
         if (rule->needs_action == needs_action)
             put_rule(page, rule);
 }

@@ -77,7 +77,7 @@ static int find_release(const char *commit, const struct upgrade_release **ret_r
 static json_t *build_report(const struct upgrade_scan *scan, const struct upgrade_release *release)
 {
     json_t *actions = json_array(), *notices = json_array(), *undetectable = json_array();
-    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++) {
+    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
         json_t *affected = json_object_get(scan->affected, rule->id);
         if ((rule->from & release->bit) == 0 || (rule->mount != NULL && affected == NULL))
             continue;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* detect.h — whether a change affects a record. The rows in rules.c say which records each detector gets. */
+/* detect.h — whether a change affects a record. The rows in rules/ say which records each detector gets. */
 #ifndef COFFER_CLI_UPGRADE_DETECT_H
 #define COFFER_CLI_UPGRADE_DETECT_H
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rules.h — what an upgrade changes. One table drives `coffer operator upgrade-check` and docs/reference/upgrades.md.
+ * rules.h — what an upgrade changes. The rules drive `coffer operator upgrade-check` and docs/reference/upgrades.md.
  *
- * To add a change, add a row to rules.c. If stored records show who is affected, give the row a mount type, a path and
- * a detector from detect.h, and add a case to tests/server/upgrade/test_check.py.
+ * To add a change, add a row to its area's table in rules/. If stored records show who is affected, give the row a
+ * mount type, a path and a detector from detect.h, and add a case to tests/server/upgrade/test_check.py.
  */
 #ifndef COFFER_CLI_UPGRADE_RULES_H
 #define COFFER_CLI_UPGRADE_RULES_H
@@ -60,6 +60,16 @@ struct upgrade_rule {
     upgrade_detector *affects_mount; /* optional; gets the mount's entry, to save reading its records */
 };
 
-extern const struct upgrade_rule upgrade_rules[];
+/* The tables in rules/. */
+extern const struct upgrade_rule upgrade_namespace_rules[];
+extern const struct upgrade_rule upgrade_access_rules[];
+extern const struct upgrade_rule upgrade_database_rules[];
+extern const struct upgrade_rule upgrade_aws_rules[];
+extern const struct upgrade_rule upgrade_engine_rules[];
+extern const struct upgrade_rule upgrade_command_rules[];
+extern const struct upgrade_rule upgrade_server_rules[];
+
+/* All of them as one table. Not thread-safe. */
+const struct upgrade_rule *upgrade_rules(void);
 
 #endif

@@ -89,7 +89,7 @@ static void apply_rules(const struct visit *visit, const json_t *data)
     json_t *affected = visit->mount->scan->affected;
     struct upgrade_record record = visit->mount->entry;
     record.data = data;
-    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++) {
+    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
         if (!applies(rule, visit->mount) || strcmp(rule->path, visit->rule_path) != 0 ||
             (rule->affects != NULL && !rule->affects(&record)))
             continue;
@@ -126,7 +126,7 @@ static int scan_mount(void *arg)
     mount->related = cli_keep(cli, json_object());
     mount->entry.mount = mount;
     apply_rules(&(struct visit){mount, "", mount->path}, mount->entry.data);
-    for (const struct upgrade_rule *rule = upgrade_rules; rule->id != NULL; rule++) {
+    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
         if (!applies(rule, mount) || json_list_has(visited, rule->path))
             continue;
         json_array_append_new(visited, json_string(rule->path));

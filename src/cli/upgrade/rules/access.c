@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* access.c — upgrade rules for policies, identity and auth methods. */
+#include "cli/upgrade/detect.h"
+
+const struct upgrade_rule upgrade_access_rules[] = {
+    {.id = "policy-templated-deny",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "A `deny` rule whose template cannot be filled was left out. Now it denies every path that it could "
+               "match, also for tokens without an entity.",
+     .advice = "Before the upgrade, give each entity with this policy a value, or take the policy away from it.",
+     .page = "using/identity.md#one-policy-for-everybody",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_templated_deny},
+    {.id = "policy-templated-grant",
+     .from = UP_TO_A63F8F64,
+     .change = "If a template's value contains `/`, `*` or `+`, a request must be allowed both without the rule and "
+               "with it. a63f8f64 denied the rule's paths; earlier releases left the rule out.",
+     .advice = "If entities have such values, check that the rule grants all that they need on its paths.",
+     .page = "using/identity.md#one-policy-for-everybody",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_templated_grant},
+    {.id = "policy-parameters",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change =
+         "`allowed_parameters` and `denied_parameters` compare values as the path reads them. Each member of a list "
+         "and each pair of a map must be allowed: `team-*` refuses `team-a,admin`, and `*prod*` refuses the `metadata` "
+         "`{\"env\":\"prod\",\"host\":\"a\"}`. A denied object also denies objects that contain it. An entry also "
+         "covers a parameter's other name, such as `policies` for `token_policies`, unless that has its own.",
+     .advice = "If clients send a value that is now refused, add it to the policy.",
+     .page = "using/policies.md#how-values-are-compared",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_parameter_limits},
+    {.id = "policy-parameter-names",
+     .from = FROM_A63F8F64,
+     .change = "If a rule lists both names of a parameter, such as `token_policies` and `policies`, each follows its "
+               "own entry. Denied values still hold for both.",
+     .page = "using/policies.md#how-values-are-compared",
+     .mount = "sys",
+     .path = "policies/acl/",
+     .affects = detect_parameter_limits},
+    {.id = "rate-limit-case",
+     .from = UP_TO_A75B8110,
+     .change = "A rate limit whose path names a user, a policy or an auth method's role counts requests in upper and "
+               "lower case alike."},
+    {.id = "kubernetes-renewal",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "Each renewal calls the cluster's API. Tokens from before the upgrade, and all tokens whose login JWT "
+               "has expired, are renewed only if Coffer may read the service account and pod. Otherwise even a "
+               "periodic token ends, and its leases with it.",
+     .advice = "Before the upgrade, grant the reviewer `get` on `serviceaccounts` and `pods`; `system:auth-delegator` "
+               "is not enough. Set `token_reviewer_jwt` unless Coffer uses its own pod's token.",
+     .page = "using/auth/kubernetes.md#renewal",
+     .mount = "auth/kubernetes",
+     .path = "config"},
+    {.id = "login-renewal",
+     .from = UP_TO_A75B8110,
+     .change = "A token is not renewed if its login would now be refused, as after a change of the password, the "
+               "`role_id` or the role's bounds. This cannot be turned off. Older and imported tokens of `jwt` and "
+               "`oidc` are renewed until the role's `bound_…` parameters are narrowed; imported ones of `cert` never; "
+               "those of other methods but `kubernetes` as before.",
+     .advice = "To end an older token, revoke it.",
+     .page = "using/auth/token.md#renewing-the-token-of-a-login",
+     .mount = "auth/userpass auth/approle auth/jwt auth/oidc auth/cert",
+     .path = ""},
+    {.id = "login-unchanged",
+     .from = FROM_A63F8F64,
+     .change = "Writing a user's password again, or widening the bounds of a `jwt` role, no longer stops renewals.",
+     .advice = "To end a user's tokens, revoke them or set another password."},
+    {.id = "alias-case",
+     .from = UP_TO_A75B8110,
+     .change = "Aliases are case-sensitive on new mounts. Existing mounts still give names that differ only in case "
+               "the same entity and external groups.",
+     .advice = "Check that aliases are spelled as the provider sends them: another spelling gets a new entity and does "
+               "not join the group. After the upgrade, run `coffer auth tune -case-sensitive-alias=true PATH`. For the "
+               "old rule on a new mount, enable it with `-case-sensitive-alias=false`.",
+     .page = "using/identity.md#upper-and-lower-case",
+     .mount = "auth/jwt auth/oidc auth/cert auth/kubernetes auth/aws auth/approle",
+     .path = ""},
+    {.id = "alias-move",
+     .from = UP_TO_A63F8F64,
+     .change = "In a namespace, moving an alias to another entity needs `update` on that namespace's "
+               "`identity/entity/merge`, and no longer on the root namespace's.",
+     .page = "using/identity.md"},
+    {.id = "ldap-userfilter",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "`userfilter` also applies without `binddn`, and with `enable_samaccountname_login`. Users whom it does "
+               "not find cannot log in or renew.",
+     .advice = "Without `binddn`, let users read their own entry. For logins by account name, use `{{.UserAttr}}` in "
+               "the filter. To admit everybody, write `userfilter=\"\"`.",
+     .page = "using/auth/ldap.md",
+     .mount = "auth/ldap",
+     .path = "config",
+     .affects = detect_ignored_userfilter},
+    {.id = "ldap-tls-max-version",
+     .from = UP_TO_A75B8110,
+     .change = "`tls_max_version` had no effect. It applies from the next write that contains it, such as one by "
+               "Terraform or of a configuration that you have read. With the default, `tls12`, a directory that "
+               "requires TLS 1.3 is then unreachable.",
+     .advice = "Write `tls_max_version=tls13`.",
+     .page = "using/auth/ldap.md",
+     .mount = "auth/ldap",
+     .path = "config"},
+    {.id = "lockout-counter",
+     .from = UP_TO_A75B8110,
+     .change = "`lockout_counter_reset` in a mount's `user_lockout_config` was ignored, and now takes effect."},
+    {.id = "oidc-provider-codes",
+     .from = UP_TO_A75B8110,
+     .change = "An older node refuses this version's authorization codes. If it becomes active during the upgrade, "
+               "logins in progress must start again. Older codes stay valid."},
+    {.id = "settings-jwt",
+     .from = UP_TO_A75B8110,
+     .change = "A write of the configuration keeps what it leaves out, such as `bound_issuer`, except another source "
+               "of keys. A write of a role keeps `role_type` and `bound_claims_type`.",
+     .advice = "To reset a setting, send it empty. With a new `oidc_discovery_url`, send `oidc_client_secret` again, "
+               "or `oidc_client_id=\"\"`.",
+     .page = "using/settings.md",
+     .mount = "auth/jwt auth/oidc",
+     .path = ""},
+    {.id = "throttled-logins",
+     .from = UP_TO_A63F8F64,
+     .change = "A login that its service throttles waits and tries again, for up to 55 s. If Kubernetes keeps "
+               "answering 429, the login gets 502; it got 403, like a wrong token.",
+     .page = "using/credentials-under-load.md#logins"},
+    {0},
+};

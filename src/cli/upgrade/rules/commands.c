@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* commands.c — upgrade rules for the command line. */
+#include "cli/upgrade/rules.h"
+
+const struct upgrade_rule upgrade_command_rules[] = {
+    {.id = "cli-confirmation",
+     .from = UP_TO_A75B8110,
+     .change = "Commands that destroy data ask first if they are typed on a terminal, or are its only command, as with "
+               "`ssh -t HOST coffer …`.",
+     .advice = "Add `-yes`, or set `COFFER_YES=true`.",
+     .page = "using/command-line.md#questions-and-warnings"},
+    {.id = "cli-scripts",
+     .from = FROM_A63F8F64,
+     .change = "Commands within a script no longer ask for confirmation, even on a terminal."},
+    {.id = "cli-hidden-input",
+     .from = UP_TO_A75B8110,
+     .change = "On a terminal, `name=-` asks for one hidden line. It used to read until Ctrl-D, with echo and the last "
+               "newline.",
+     .advice = "For the old behaviour, use `-non-interactive` or a pipe."},
+    {.id = "cli-mistakes",
+     .from = UP_TO_A75B8110,
+     .change = "An option after the arguments exits with 1 instead of being sent as data. `lease revoke PREFIX` "
+               "without `-prefix` exits with 2 if there are leases below it. `kv put -cas=0` exits with 2 instead of "
+               "replacing a secret of kv version 1.",
+     .advice = "Put `--` before arguments that look like options. To replace such a secret, leave `-cas` out."},
+    {.id = "run-inputs",
+     .from = FROM_A63F8F64,
+     .change = "`coffer run` passes on the region of `AWS_PROFILE`, and with `-pass-token` the namespace. `| file` "
+               "after text with references makes a file; it was passed as text.",
+     .advice = "If a program writes the namespace into its paths, add `-env=VAULT_NAMESPACE=`.",
+     .page = "using/run.md"},
+    {.id = "run-supervision",
+     .from = FROM_A63F8F64,
+     .change = "`coffer run` waits 15 s for the server at its start, and stops what a program leaves behind after "
+               "SIGTERM or SIGINT. Every 5 s, it looks up leases that it would replace, and with `-on-change` reads "
+               "static roles of plugins.",
+     .advice = "For fewer requests and audit entries, raise `-poll`. To fail at once, add `-wait=0`.",
+     .page = "using/run.md"},
+    {.id = "kv-trailing-slash",
+     .from = UP_TO_A63F8F64,
+     .change = "`kv metadata delete`, `kv destroy` and version 1's `kv delete` refuse `app/` if there is both a folder "
+               "and a secret of that name. They destroyed the secret and left the folder.",
+     .advice = "Leave out the slash for the secret, or delete the folder with `-recursive`."},
+    {.id = "import-restrictions",
+     .from = UP_TO_A75B8110,
+     .change = "`operator import` takes over namespaces with their own seal, given their keys. It refuses to drop such "
+               "a namespace, a policy, a second factor or an unknown setting. In its report, the last three have moved "
+               "from `left_out` to `lost_restrictions`.",
+     .advice = "Accept each loss by name.",
+     .page = "operating/migrating.md#restrictions-that-cannot-be-imported"},
+    {.id = "import-mistakes",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "Earlier imports applied a namespace's rate limit to the root, lost the `deny` rules of policies that "
+               "they left out, revived soft-deleted transit keys, put off overdue rotations of static database roles "
+               "for 32 days, and did not apply `max_lease_ttl` of `auth/token` in namespaces.",
+     .advice = "If you imported: write those quotas again with their whole `path`, write the policies again, "
+               "soft-delete the keys, write to `database/rotate-role/NAME`, and tune `auth/token` in each namespace."},
+    {0},
+};

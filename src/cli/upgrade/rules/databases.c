@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* databases.c — upgrade rules for the database engine. */
+#include "cli/upgrade/detect.h"
+
+const struct upgrade_rule upgrade_database_rules[] = {
+    {.id = "database-expiration",
+     .from = UP_TO_A75B8110,
+     .change = "`{{expiration}}` was the latest time to which a lease could be renewed. Where Coffer can move it, it "
+               "is now the lease's end: each renewal moves it, and fails if the database is unreachable.",
+     .advice = "To renew without the database, leave `VALID UNTIL` out of the role.",
+     .page = "using/secrets/database.md",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_expiration},
+    {.id = "database-connections",
+     .from = UP_TO_A75B8110,
+     .change = "`max_open_connections` takes effect, and is 4 by default. Idle connections stay open for a minute, "
+               "during which PostgreSQL refuses `DROP DATABASE`.",
+     .advice = "For the old behaviour, set `max_open_connections=-1 max_idle_connections=-1`.",
+     .page = "using/credentials-under-load.md",
+     .mount = "database",
+     .path = "config/"},
+    {.id = "database-url",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "A `connection_url` is refused if `sslkey` contains a colon, if it has `sslkeylogfile`, `oauth_…` or "
+               "`scram_…` parameters, or if a MySQL host contains `;`, `=` or `/`.",
+     .advice = "Change the URL before the upgrade.",
+     .mount = "database",
+     .path = "config/",
+     .affects = detect_refused_connection},
+    {.id = "database-lockout",
+     .from = UP_TO_A75B8110,
+     .change =
+         "A PostgreSQL user is locked out before `revocation_statements` drop it, so it cannot log in if they fail."},
+    {.id = "database-owned-objects",
+     .from = UP_TO_A63F8F64,
+     .needs_action = true,
+     .change = "A revoked database user who owns functions, views or other code now stays, locked. PostgreSQL ran them "
+               "with the privileges of Coffer's login afterwards; in MySQL they broke, or the user kept working.",
+     .advice = "In PostgreSQL, review the functions and views that Coffer's login owns, and set `object_owner` in "
+               "roles that run migrations.",
+     .page = "using/secrets/database.md#what-the-user-has-created"},
+    {.id = "database-revocation",
+     .from = UP_TO_A63F8F64,
+     .change = "`revocation_statements` run even if no user has the generated name, and accounts such as `{{name}}_ro` "
+               "are revoked too. A MySQL user is locked out before statements drop it. A PostgreSQL drop fails and is "
+               "retried if a lock takes over 0.5 s.",
+     .advice = "If a role creates logins of other names, remove those that earlier revocations have left.",
+     .page = "using/secrets/database.md#what-happens-when-a-lease-ends"},
+    {.id = "database-requests",
+     .from = UP_TO_A63F8F64,
+     .change = "`ttl` in a request for a database user, and a PostgreSQL `connect_timeout` below 15 s, were ignored "
+               "and now take effect. A read-only database gives 502 instead of 400. A name collision no longer drops "
+               "the existing user."},
+    {.id = "database-fixed-expiration",
+     .from = FROM_A63F8F64,
+     .change = "Where renewals cannot move `{{expiration}}`, it covers all of them again. Such logins ended before "
+               "their lease. Users that exist already keep their end, and their renewals still fail.",
+     .advice = "Request new credentials, or give the role `renew_statements` that set `{{expiration}}`."},
+    {.id = "rotation-verified",
+     .from = UP_TO_A63F8F64,
+     .change =
+         "A rotation logs in with the new password or key, and fails if only the old one works. A static database user "
+         "that may not log in from Coffer's hosts is still rotated, with up to three failed logins and a warning in "
+         "`static-creds`. In MariaDB and MySQL, `rotate-root` changes `CURRENT_USER()` instead of the account at `%`.",
+     .advice = "Set `verify_password=false` for such users, and check that their lockout policy allows these logins.",
+     .page = "using/secrets/database.md#verifying-passwords"},
+    {.id = "rotation-retries",
+     .from = UP_TO_A63F8F64,
+     .change = "A static database role that misses its `rotation_window` waits for the next one. A `rotate-role` that "
+               "fails without changing the password is no longer carried out later. Overlapping rotations of one login "
+               "wait for each other.",
+     .page = "using/root-rotation.md#how-a-rotation-works"},
+    {0},
+};

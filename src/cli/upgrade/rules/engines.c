@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* engines.c — upgrade rules for other secrets engines, and for leases, settings, plugins and events. */
+#include "cli/upgrade/detect.h"
+
+const struct upgrade_rule upgrade_engine_rules[] = {
+    {.id = "lease-revoke-prefix",
+     .from = UP_TO_A75B8110,
+     .change = "Revoking a prefix or disabling a mount continues after a lease that fails, and still reports the "
+               "error. A queued `revoke-prefix` with a whole lease ID revokes that lease; it used to revoke nothing."},
+    {.id = "lease-warnings",
+     .from = UP_TO_A63F8F64,
+     .change = "A lease that outlasts its token comes with a warning, and so does the revocation of an AWS session. "
+               "The error for revoking a static role's lease no longer claims a rotation. The statuses stay.",
+     .page = "using/leases.md#what-a-revocation-cannot-end"},
+    {.id = "lease-holder",
+     .from = FROM_A75B8110 | FROM_A63F8F64,
+     .change =
+         "`sys/leases/lookup` returns `display_name`, `entity_id` and `meta` only to the lease's holder, and to tokens "
+         "that may list the lease. Any token that knew the lease ID got them.",
+     .advice = "Give programs that need them `list` and `sudo` on `sys/leases/lookup/*`.",
+     .page = "using/leases.md#permissions"},
+    {.id = "root-rotation",
+     .from = UP_TO_A75B8110,
+     .change = "`rotation_period` and `rotation_schedule` were ignored in the configuration of AWS, databases and "
+               "LDAP, and now take effect.",
+     .advice = "For the old behaviour, leave them out.",
+     .page = "using/root-rotation.md"},
+    {.id = "kv-max-versions",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "A secret's own `max_versions` applies even if the mount's is larger. A secret that already has more "
+               "versions keeps the larger limit until its own is written again.",
+     .advice = "To keep as many versions as the mount allows, set the secret's `max_versions` to 0.",
+     .page = "using/secrets/kv.md",
+     .mount = "kv-v2",
+     .path = "metadata/",
+     .affects = detect_kv_smaller_limit,
+     .affects_mount = detect_kv_mount_limit},
+    {.id = "kv-scan",
+     .from = UP_TO_A75B8110,
+     .change = "A `scan` of `kv` ignored `limit` and `after`, and now follows them.",
+     .advice = "For the old behaviour, leave them out."},
+    {.id = "transit-batch-version",
+     .from = UP_TO_A75B8110,
+     .change = "In `encrypt` and `rewrap`, a `key_version` beside `batch_input` was ignored. It now applies to the "
+               "items that have none.",
+     .advice = "For the old behaviour, leave it out."},
+    {.id = "pki-subject-order",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change = "Subjects have the order of Vault and OpenBao: C, ST, L, street, postalCode, O, OU, CN. It was C, O, "
+               "OU, L, ST, street, postalCode, CN. A renewed certificate therefore has another distinguished name. "
+               "Existing issuers keep theirs.",
+     .advice = "If anything authorizes by that name, run `coffer patch PATH subject_order=legacy` once the last node "
+               "is upgraded, before certificates are renewed.",
+     .page = "using/secrets/pki.md",
+     .mount = "pki",
+     .path = "roles/",
+     .affects = detect_reordered_subject},
+    {.id = "pki-csr-key-usage",
+     .from = UP_TO_A75B8110,
+     .change = "`key_usage` was ignored when generating an intermediate's CSR, and is now requested in it."},
+    {.id = "pki-issuer-ref",
+     .from = UP_TO_A75B8110,
+     .change = "`root/sign-intermediate`, `root/sign-self-issued` and `sign-verbatim` answer 400 if `issuer_ref` names "
+               "another issuer than the default. They used to sign with the default.",
+     .advice = "Leave it out, or use `pki/issuer/NAME/…`."},
+    {.id = "pki-acme",
+     .from = UP_TO_A75B8110,
+     .change = "ACME answers `badCSR` for names that the issuer's name constraints forbid. With "
+               "`VAULT_DISABLE_PUBLIC_ACME` or `BAO_DISABLE_PUBLIC_ACME` in the server's environment, it refuses "
+               "accounts without an external account binding.",
+     .advice = "To admit such accounts, unset the variable."},
+    {.id = "pki-malformed",
+     .from = UP_TO_A63F8F64,
+     .change = "`pki` refuses to sign a URI, name constraint, subject, key or extension that Go or Python cannot "
+               "parse. It drops repeated policies, and repeated or empty values in a subject. A new role with such "
+               "usages or policies is refused; a stored one issues with a warning.",
+     .advice = "To reissue a CA whose subject has such values, rotate it instead: the new subject differs.",
+     .page = "using/secrets/pki.md#storage-long-crls-and-limits"},
+    {.id = "pki-revocation",
+     .from = UP_TO_A63F8F64,
+     .change =
+         "OCSP responses use the issuer's hash and omit the reason `unspecified`. A full CRL names its delta CRLs. A "
+         "retired issuer has the CRL of its reissue. Mounts that pass `If-Modified-Since` may return 304.",
+     .page = "using/secrets/pki.md"},
+    {.id = "settings-kept",
+     .from = UP_TO_A75B8110,
+     .change = "Writes to `sys/config/cors`, `sys/quotas/config` and `identity/mfa/method/totp/…` keep what they leave "
+               "out. So do writes of rate limit and lease count quotas, unless they have both `path` and the limit. "
+               "`auth/aws/config/sts/…` keeps `external_id`. A `kubernetes` role keeps its namespace selector, unless "
+               "the write has `bound_service_account_namespaces`.",
+     .advice = "To reset a setting, send it empty or with its default.",
+     .page = "using/settings.md"},
+    {.id = "settings-accepted",
+     .from = FROM_A63F8F64,
+     .change = "These no longer get 400: `key_usage` for an intermediate's CSR, `padding_scheme=OAEP`, `pkcs1v15` with "
+               "a key other than RSA, the request's own `namespace` in `sys/capabilities-self`, and a key written to "
+               "`auth/aws/config/client` in two requests. A single seal's invalid `name` or `priority`, and a `plugin` "
+               "block without a checksum, are ignored with a warning."},
+    {.id = "settings-refused",
+     .from = UP_TO_A75B8110,
+     .change = "Parameters that restrict or redirect, and that Coffer does not implement, get 400. They were ignored "
+               "with a warning.",
+     .advice = "Leave them out. Check the roles that were written with them: they were stored without the restriction.",
+     .page = "using/settings.md#parameters-that-are-refused"},
+    {.id = "plugin-blocks",
+     .from = UP_TO_A75B8110,
+     .needs_action = true,
+     .change =
+         "A `plugin` block in the configuration was ignored, and now declares a plugin. One with `image` or without a "
+         "checksum is still ignored with a warning; any other invalid block keeps the server from starting.",
+     .advice = "Run the new program's `operator validate-config` on each node first.",
+     .page = "operating/plugins.md"},
+    {.id = "plugin-trials",
+     .from = FROM_A63F8F64,
+     .change = "A tune or reload is refused if the plugin would not start, and `operator import -check` exits with 2. "
+               "Mounts keep running a deregistered plugin, and follow a stanza whose version was raised. All of these "
+               "left mounts at 503.",
+     .advice = "To stop a plugin, disable its mounts.",
+     .page = "operating/plugin-mounts.md#versions"},
+    {.id = "plugin-files",
+     .from = FROM_A63F8F64,
+     .change = "A node that lacks the file of a plugin in use is unhealthy in autopilot, and hands leadership over.",
+     .advice = "Install a new version beside the old file, not over it.",
+     .page = "operating/plugin-mounts.md#a-node-that-lacks-a-plugin"},
+    {.id = "plugin-replies",
+     .from = FROM_A63F8F64,
+     .change = "`HEAD` on a plugin's mount gets 405 where it left a lease or a token that nobody received. "
+               "A plugin's `invalid credentials` is 400, not 500.",
+     .advice = "Use `GET`."},
+    {.id = "plugin-error",
+     .from = UP_TO_A75B8110,
+     .change = "For a well-known type such as `azure`, the error `plugin not found in the catalog` continues with "
+               "where to get the plugin."},
+    {.id = "events-for-readers",
+     .from = FROM_A63F8F64,
+     .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
+               "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
+               "with 4410; they stayed silent. `delete_version_after` sends `kv-v2/data-delete` for deletions after "
+               "the upgrade.",
+     .page = "using/events.md#who-gets-which-event"},
+    {0},
+};

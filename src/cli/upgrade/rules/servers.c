@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* servers.c — upgrade rules for servers and clusters. */
+#include "cli/upgrade/rules.h"
+
+const struct upgrade_rule upgrade_server_rules[] = {
+    {.id = "mixed-cluster",
+     .from = UP_TO_A75B8110,
+     .change = "Until the last node is upgraded, these get 400: `iam_groups` for AWS sessions, `expires_in_aws`, "
+               "`identity_token_audience`, automatic root rotation, `case_sensitive_alias=true`, "
+               "`sys/rotate/batch-tokens`, plugins, and policy rules with `expiration`, `pagination_limit`, "
+               "`subscribe`, `subscribe_event_types` or `recover`. Event subscriptions get 503. An older active node "
+               "ignores the case of aliases on new mounts too.",
+     .advice = "Use them after the upgrade."},
+    {.id = "redirects",
+     .from = UP_TO_A75B8110,
+     .change = "A standby forwards a request instead of answering with a second 307, for example for 90 seconds after "
+               "it has led or restarted. With `X-Vault-No-Request-Forwarding` it answers 503. Older nodes can still "
+               "send a second 307, which Go clients report as success.",
+     .advice = "If Go clients write during the upgrade, first set `request_forwarding = true`, or send them to the "
+               "active node, which `sys/leader` names.",
+     .page = "operating/load-balancers.md#when-a-standby-does-not-redirect"},
+    {.id = "initialize",
+     .from = UP_TO_A75B8110,
+     .change = "A node with `initialize` stanzas waits for every node in `retry_join` before it creates a cluster. "
+               "Existing clusters are not affected.",
+     .advice = "To begin with one node, leave `retry_join` out for its first start.",
+     .page = "operating/configuration.md#initialising-a-cluster-from-its-configuration"},
+    {.id = "promotion",
+     .from = UP_TO_A63F8F64,
+     .change = "A new node becomes a voter even while another voter is down. With `cleanup_dead_servers`, the dead one "
+               "is then removed.",
+     .page = "operating/cluster.md#replacing-and-removing"},
+    {.id = "node-id-taken",
+     .from = UP_TO_A63F8F64,
+     .change = "A node that joins with the `node_id` of a running member is refused. It used to replace that member.",
+     .advice = "Stop the old node before its replacement joins.",
+     .page = "operating/cluster.md#replacing-and-removing"},
+    {.id = "recovery-quarantine",
+     .from = UP_TO_A75B8110,
+     .change = "A recovery with `peers.json` puts expired leases in quarantine instead of revoking them.",
+     .advice = "For the old behaviour, add `coffer operator raft quarantine revoke` to your procedure.",
+     .page = "operating/recovery.md"},
+    {.id = "listener-restrictions",
+     .from = UP_TO_A63F8F64,
+     .change = "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, "
+               "`tls_key_exchange_preferences`, `chroot_namespace`, `redact_*`, `disable_replication_status_endpoints` "
+               "and `x_forwarded_for_client_cert_*`. They were ignored with a warning.",
+     .advice = "If the log warns of one of these at the start, check that you want it.",
+     .page = "operating/listeners.md"},
+    {.id = "server-restrictions",
+     .from = UP_TO_A63F8F64,
+     .change = "`unsafe_allow_api_audit_creation = false` is enforced, and so are `plugin_file_uid` and "
+               "`plugin_file_permissions` with `VAULT_ENABLE_FILE_PERMISSIONS_CHECK`. They were ignored.",
+     .advice = "If your configuration has one of these, check that you want it.",
+     .page = "operating/configuration.md"},
+    {.id = "health-codes",
+     .from = UP_TO_A63F8F64,
+     .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "
+               "progress. It returned 200 or 429. `coffer status` exits with 1 on a removed node.",
+     .advice = "Give liveness probes `sealedcode=204`: they then get none of these codes.",
+     .page = "operating/load-balancers.md"},
+    {.id = "audit-file-timeout",
+     .from = UP_TO_A63F8F64,
+     .change = "A `file` audit device fails an entry that is not written within 5 s. Requests waited for ever.",
+     .advice = "For a slower disk, set the device's `write_timeout`.",
+     .page = "operating/audit.md#when-a-device-fails"},
+    {.id = "damaged-data",
+     .from = UP_TO_A75B8110,
+     .change = "A running node checks its state, and reads about 512 KiB a second for that. A damaged record gets 500, "
+               "where it could get 404. A member of a cluster then repairs itself; a single node exits.",
+     .page = "operating/damage.md"},
+    {.id = "seal-removal",
+     .from = UP_TO_A63F8F64,
+     .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "
+               "reloads the `seal` stanzas.",
+     .advice = "Change seals on all nodes, and after the upgrade.",
+     .page = "operating/unsealing.md#surviving-the-loss-of-a-seal"},
+    {.id = "restore-former-seal",
+     .from = UP_TO_A63F8F64,
+     .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "
+               "configured seals. With key shares, the nodes seal themselves.",
+     .page = "operating/unsealing.md#a-new-seal-for-an-unsealed-cluster"},
+    {.id = "monitor-token",
+     .from = UP_TO_A63F8F64,
+     .change = "A `sys/monitor` stream ends when its token ends or loses the right to it.",
+     .advice = "Renew the token of a long-running `coffer monitor`.",
+     .page = "operating/troubleshooting.md#inspecting-a-node"},
+    {.id = "quarantine-extend",
+     .from = UP_TO_A63F8F64,
+     .change = "`quarantine extend` also extends the credentials of renewable leases, as a renewal does. A database "
+               "login could expire while its lease lived.",
+     .page = "operating/snapshots.md#quarantine"},
+    {.id = "replaced-files",
+     .from = UP_TO_A63F8F64,
+     .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
+               "and lost.",
+     .page = "operating/recovery.md#files-replaced-under-a-running-node"},
+    {0},
+};
