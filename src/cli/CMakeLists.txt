@@ -19,7 +19,7 @@ coffer_layer(coffer_cli
             run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c
             client/event_stream.c command/events.c run/watch.c
             site/commands.c site/endpoint.c site/follow.c site/join.c site/promote.c site/status.c site/switch.c
-            upgrade/check.c upgrade/detect.c upgrade/rules.c upgrade/scan.c
+            upgrade/check.c upgrade/detect.c upgrade/release.c upgrade/rules.c upgrade/scan.c
             upgrade/rules/access.c upgrade/rules/aws.c upgrade/rules/commands.c upgrade/rules/databases.c
             upgrade/rules/engines.c upgrade/rules/namespaces.c upgrade/rules/servers.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML PkgConfig::ZLIB)

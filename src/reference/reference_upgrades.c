@@ -5,18 +5,31 @@
 
 static const char introduction[] =
     "# What an upgrade changes\n\n"
-    "Where this version behaves differently from earlier releases. Two of them report the same version, so releases "
-    "are named by their commits. `coffer operator upgrade-check` tells which one you run. For the rules marked "
+    "Where this version behaves differently from earlier releases. Two of them report version 2.1.0, so a commit "
+    "follows it where only one is meant. `coffer operator upgrade-check` tells which one you run. For the rules marked "
     "*checked*, it also names what is affected; check the others yourself. "
     "The steps are in [the how-to](../operating/how-to/upgrading.md).\n\n"
-    "| release | version |\n|---|---|\n";
+    "| version | commit |\n|---|---|\n";
+
+static void put_releases(struct buf *page, unsigned releases)
+{
+    for (const struct upgrade_release *release = upgrade_releases; release->commit != NULL; release++) {
+        if ((releases & release->bit) == 0)
+            continue;
+        unsigned same_version = upgrade_releases_of(release->version);
+        bool has_all = (releases & same_version) == same_version;
+        buf_printf(page, " %s", release->version);
+        if (!has_all)
+            buf_printf(page, " (%s)", release->commit);
+        releases &= ~(has_all ? same_version : release->bit);
+        buf_puts(page, releases != 0 ? "," : "");
+    }
+}
 
 static void put_rule(struct buf *page, const struct upgrade_rule *rule)
 {
     buf_printf(page, "| `%s`%s |", rule->id, rule->mount != NULL ? " *checked*" : "");
-    for (const struct upgrade_release *release = upgrade_releases; release->commit != NULL; release++)
-        if ((rule->from & release->bit) != 0)
-            buf_printf(page, " %s", release->commit);
+    put_releases(page, rule->from);
     buf_puts(page, " | ");
     page_put_cell(page, rule->change);
     if (rule->page != NULL)
@@ -38,7 +51,7 @@ void reference_upgrades(struct buf *page)
 {
     buf_puts(page, introduction);
     for (const struct upgrade_release *release = upgrade_releases; release->commit != NULL; release++)
-        buf_printf(page, "| %s | %s |\n", release->commit, release->version);
+        buf_printf(page, "| %s | %s |\n", release->version, release->commit);
     put_rules(page, "Changes that can need action", true);
     put_rules(page, "Other changes", false);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/buf.h"
 #include "config/hcl.h"
 
 #define ANY_OF(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -18,6 +19,16 @@ static bool contains_any(const char *text, const char *const *parts)
     while (*parts != NULL && strcasestr(text, *parts) == NULL)
         parts++;
     return *parts != NULL;
+}
+
+static bool list_contains_any(const json_t *texts, const char *const *parts)
+{
+    for (size_t i = 0; i < json_array_size(texts); i++) {
+        const char *text = json_string_value(json_array_get(texts, i));
+        if (text != NULL && contains_any(text, parts))
+            return true;
+    }
+    return false;
 }
 
 bool detect_namespaced(const struct upgrade_record *record)
@@ -130,6 +141,17 @@ bool detect_reordered_subject(const struct upgrade_record *record)
            ((has_locality && has_province) || (has_address && (is_set(role, "organization") || is_set(role, "ou"))));
 }
 
+static bool has_key_usage(const struct upgrade_record *record, const char *const *names)
+{
+    return list_contains_any(json_list_at(record->data, "key_usage"), names);
+}
+
+bool detect_dropped_key_usage(const struct upgrade_record *record)
+{
+    return has_key_usage(record, ANY_OF("EncipherOnly", "DecipherOnly")) &&
+           !has_key_usage(record, ANY_OF("KeyAgreement"));
+}
+
 /* ---- AWS ---- */
 
 bool detect_aws_engine_without_key(const struct upgrade_record *record)
@@ -155,17 +177,88 @@ bool detect_iam_endpoint(const struct upgrade_record *record)
     return is_set(record->data, "iam_endpoint");
 }
 
+bool detect_default_region(const struct upgrade_record *record)
+{
+    return !is_set(upgrade_related(record, "config/root"), "region");
+}
+
+bool detect_iam_user(const struct upgrade_record *record)
+{
+    return strstr(json_str(record->data, "credential_type", ""), "iam_user") != NULL;
+}
+
+bool detect_iam_user_with_several_policies(const struct upgrade_record *record)
+{
+    const json_t *role = record->data;
+    size_t n_attached =
+        json_array_size(json_list_at(role, "policy_arns")) + json_array_size(json_list_at(role, "iam_groups"));
+    return detect_iam_user(record) && n_attached + is_set(role, "policy_document") > 1;
+}
+
 /* ---- Databases ---- */
+
+/* The record itself, or a role's connection. NULL if that is missing. */
+static const json_t *connection_of(const struct upgrade_record *record)
+{
+    if (!is_set(record->data, "db_name"))
+        return record->data;
+    struct buf path = BUF_INIT;
+    buf_printf(&path, "config/%s", json_str(record->data, "db_name", ""));
+    const json_t *connection = upgrade_related(record, buf_str(&path));
+    buf_close(&path);
+    return connection;
+}
+
+/* An installed plugin with such a name and no version looks like the built-in driver, and is reported too. */
+static bool has_builtin_driver(const struct upgrade_record *record, const char *const *names)
+{
+    const json_t *connection = connection_of(record);
+    return !is_set(connection, "plugin_version") && contains_any(json_str(connection, "plugin_name", ""), names);
+}
+
+bool detect_postgresql(const struct upgrade_record *record)
+{
+    return has_builtin_driver(record, ANY_OF("postgresql-"));
+}
+
+bool detect_mysql(const struct upgrade_record *record)
+{
+    return has_builtin_driver(record, ANY_OF("mysql-", "mariadb-"));
+}
+
+bool detect_builtin_database(const struct upgrade_record *record)
+{
+    return detect_postgresql(record) || detect_mysql(record);
+}
+
+bool detect_no_object_owner(const struct upgrade_record *record)
+{
+    return !is_set(record->data, "object_owner") && detect_builtin_database(record);
+}
+
+bool detect_custom_revocation(const struct upgrade_record *record)
+{
+    return is_set(record->data, "revocation_statements") && detect_builtin_database(record);
+}
+
+bool detect_custom_postgresql_revocation(const struct upgrade_record *record)
+{
+    return detect_custom_revocation(record) && detect_postgresql(record);
+}
+
+static bool has_expiration(const struct upgrade_record *record, const char *statements)
+{
+    return list_contains_any(json_list_at(record->data, statements), ANY_OF("{{expiration}}"));
+}
 
 bool detect_expiration(const struct upgrade_record *record)
 {
-    const json_t *statements = json_list_at(record->data, "creation_statements");
-    for (size_t i = 0; i < json_array_size(statements); i++) {
-        const char *statement = json_string_value(json_array_get(statements, i));
-        if (statement != NULL && strstr(statement, "{{expiration}}") != NULL)
-            return true;
-    }
-    return false;
+    return has_expiration(record, "creation_statements");
+}
+
+bool detect_expiration_without_renewal(const struct upgrade_record *record)
+{
+    return detect_expiration(record) && !has_expiration(record, "renew_statements") && detect_builtin_database(record);
 }
 
 static const char *connection_url(const struct upgrade_record *record)

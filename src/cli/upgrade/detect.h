@@ -15,14 +15,27 @@ upgrade_detector detect_ignored_userfilter;
 upgrade_detector detect_kv_mount_limit;
 upgrade_detector detect_kv_smaller_limit;
 upgrade_detector detect_reordered_subject;
+upgrade_detector detect_dropped_key_usage;
 upgrade_detector detect_aws_engine_without_key;
 upgrade_detector detect_aws_auth_without_key;
 upgrade_detector detect_renamed_session;
 upgrade_detector detect_iam_endpoint;
+upgrade_detector detect_default_region;
+upgrade_detector detect_iam_user;
+upgrade_detector detect_iam_user_with_several_policies;
 upgrade_detector detect_expiration;
 upgrade_detector detect_connection_files;
 upgrade_detector detect_connection_socket;
 upgrade_detector detect_connection_environment;
 upgrade_detector detect_refused_connection;
+
+/* For connections, roles and static roles. None of them reports what uses an installed plugin. */
+upgrade_detector detect_postgresql;
+upgrade_detector detect_mysql;
+upgrade_detector detect_builtin_database;
+upgrade_detector detect_no_object_owner;
+upgrade_detector detect_custom_revocation;
+upgrade_detector detect_custom_postgresql_revocation;
+upgrade_detector detect_expiration_without_renewal;
 
 #endif

@@ -3,14 +3,6 @@
 
 #include "base/buf.h"
 
-const struct upgrade_release upgrade_releases[] = {
-    {"58f3790", "2.0.0", FROM_58F3790, NULL},
-    {"a75b8110", "2.1.0", FROM_A75B8110, NULL},
-    {"a63f8f64", "2.1.0", FROM_A63F8F64, "sys/kv/move"},
-    {"a40ff679", "2.2.0", FROM_A40FF679, NULL},
-    {0},
-};
-
 static const struct upgrade_rule *const areas[] = {
     upgrade_namespace_rules, upgrade_access_rules,  upgrade_database_rules, upgrade_aws_rules,
     upgrade_engine_rules,    upgrade_command_rules, upgrade_server_rules,

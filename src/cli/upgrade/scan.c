@@ -72,6 +72,11 @@ static bool has_word(const char *words, const char *word)
     return false;
 }
 
+static bool has_path(const struct upgrade_rule *rule, const char *path)
+{
+    return *path == '\0' ? *rule->path == '\0' : has_word(rule->path, path);
+}
+
 static bool applies(const struct upgrade_rule *rule, const struct upgrade_mount *mount)
 {
     return (rule->from & mount->scan->release) != 0 && rule->mount != NULL && has_word(rule->mount, mount->type) &&
@@ -90,7 +95,7 @@ static void apply_rules(const struct visit *visit, const json_t *data)
     struct upgrade_record record = visit->mount->entry;
     record.data = data;
     for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
-        if (!applies(rule, visit->mount) || strcmp(rule->path, visit->rule_path) != 0 ||
+        if (!applies(rule, visit->mount) || !has_path(rule, visit->rule_path) ||
             (rule->affects != NULL && !rule->affects(&record)))
             continue;
         if (json_object_get(affected, rule->id) == NULL)
@@ -118,6 +123,18 @@ static int visit_path(void *arg)
     return OK;
 }
 
+static void visit_new_paths(struct upgrade_mount *mount, const struct upgrade_rule *rule, json_t *visited)
+{
+    struct cli *cli = mount->scan->cli;
+    char *rest = cli_printf(cli, "%s", rule->path);
+    for (const char *path; (path = strsep(&rest, " ")) != NULL;) {
+        if (json_list_has(visited, path))
+            continue;
+        json_array_append_new(visited, json_string(path));
+        visit_path(&(struct visit){mount, path, cli_printf(cli, "%s%s", mount->path, path)});
+    }
+}
+
 static int scan_mount(void *arg)
 {
     struct upgrade_mount *mount = arg;
@@ -126,12 +143,9 @@ static int scan_mount(void *arg)
     mount->related = cli_keep(cli, json_object());
     mount->entry.mount = mount;
     apply_rules(&(struct visit){mount, "", mount->path}, mount->entry.data);
-    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++) {
-        if (!applies(rule, mount) || json_list_has(visited, rule->path))
-            continue;
-        json_array_append_new(visited, json_string(rule->path));
-        visit_path(&(struct visit){mount, rule->path, cli_printf(cli, "%s%s", mount->path, rule->path)});
-    }
+    for (const struct upgrade_rule *rule = upgrade_rules(); rule->id != NULL; rule++)
+        if (applies(rule, mount))
+            visit_new_paths(mount, rule, visited);
     return OK;
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`coffer operator upgrade-check` against the released programs."""
 import json
+import re
 from typing import Any
 
 import pytest
@@ -8,6 +9,7 @@ import pytest
 from lib import released, settings
 from lib.client import Client
 from lib.databases import PASSWORD, PostgreSQL
+from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import ONE_SHARE
@@ -35,6 +37,8 @@ RECORDS = [
     ("sys/policies/acl/limits", {"policy": 'path "a" { capabilities = ["update"]\n denied_parameters { policies = [] } }'}, "policy-parameters"),
     ("pki/roles/moved", {"organization": "Shop", "locality": "Berlin"}, "pki-subject-order"),
     ("pki/roles/same", {"organization": "Shop", "country": "DE", "ou": "IT"}, ""),
+    ("pki/roles/signs", {"key_usage": "DigitalSignature,EncipherOnly"}, "pki-key-usage"),
+    ("pki/roles/agrees", {"key_usage": "KeyAgreement,EncipherOnly"}, ""),
     ("database/config/plain", connection(URL), ""),
     ("database/config/words", connection("host=127.0.0.1 dbname=shop sslrootcert=system"), ""),
     ("database/config/file", connection(URL + "?sslrootcert=ca.pem"), "namespace-files"),
@@ -45,9 +49,12 @@ RECORDS = [
     ("database/config/service", connection(URL + "?service=shop"), "namespace-environment"),
     ("database/roles/ends", {"db_name": "plain", "creation_statements": PostgreSQL.creation}, "database-expiration"),
     ("database/roles/stays", {"db_name": "plain", "creation_statements": 'CREATE ROLE "{{name}}"'}, ""),
+    ("database/roles/drops", {"db_name": "plain", "revocation_statements": 'DROP ROLE "{{name}}"'}, "database-lockout"),
+    ("database/roles/mysql", {"db_name": "tcp", "revocation_statements": "DROP USER '{{name}}'"}, ""),
     ("aws/config/root", {"access_key": "AKIAX", "secret_key": "s", "iam_endpoint": NOWHERE, "sts_endpoint": NOWHERE}, "aws-iam-region settings-aws"),
     ("aws/roles/session", {"credential_type": "assumed_role", "role_arns": "arn:aws:iam::123456789012:role/a"}, "aws-session-name"),
-    ("aws/roles/user", {"credential_type": "iam_user", "iam_groups": "a"}, ""),
+    ("aws/roles/user", {"credential_type": "iam_user", "iam_groups": "a"}, "aws-user-ttl aws-locked-out"),
+    ("aws/roles/several", {"credential_type": "iam_user", "iam_groups": "a,b"}, "aws-user-ttl aws-locked-out aws-deny-policy"),
     ("auth/kubernetes/config", {"kubernetes_host": NOWHERE}, "kubernetes-renewal namespace-pod-token"),
     ("auth/ldap/config", {"url": "ldap://127.0.0.1:1", "userdn": "dc=a", "userfilter": "(&(uid={{.Username}})(ou=it))"}, "ldap-userfilter"),
 ]
@@ -74,6 +81,10 @@ def findings(report: dict[str, Any]) -> set[tuple[str, str]]:
     return {(rule["id"], place["namespace"] + place["path"]) for rule in report["actions"] + report["notices"] for place in rule["affected"]}
 
 
+def named_by(report: dict[str, Any], rule: str) -> set[str]:
+    return {path for found, path in findings(report) if found == rule}
+
+
 def assert_names_records(report: dict[str, Any], *namespaces: str) -> None:
     known = {rule for _, _, rules in RECORDS for rule in rules.split()}
     assert report["unread"] == []
@@ -93,6 +104,45 @@ def test_each_release_is_recognised_with_any_token(nodes, release: str) -> None:
     assert "already runs" in run(node)[1]
     assert check(node, f"-from={release}")[1]["from_release"] == release
     assert run(node, "-from=2.1.0")[0] == 1
+    assert check(node, "-from=2.2.0")[1]["from_release"] == "a40ff679"
+
+
+@pytest.mark.parametrize("release", ["a75b8110", "a63f8f64"])
+def test_releases_with_the_same_version_are_told_apart_during_an_upgrade(nodes, release: str) -> None:
+    cluster = nodes.cluster(1, binary=released.binary(release))
+    new = cluster.add_node("new", binary=settings.coffer_bin())
+    cluster.ready().root.write("sys/namespaces/team").ok()
+    for leader in cluster.nodes:
+        cluster.hand_over(leader)
+        for node in cluster.nodes:
+            assert check(node, token=cluster.root_token)[1]["from_release"] == release
+        assert check(new, "-namespace=team", token=cluster.root_token)[1]["from_release"] == release
+
+
+@pytest.mark.quick
+def test_undetectable_changes_that_need_action_are_shown_but_leave_the_exit_code(server: Node, unique: str) -> None:
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    options = "-from=a63f8f64", f"-namespace={unique}"
+    code, text = run(server, *options)
+    shown = set(re.findall(r"^Check yourself: (.*)", text, re.MULTILINE))
+    assert shown >= {"run-inputs", "listener-restrictions", "plugin-deregistration", "events-mount-changes"}
+    report = check(server, *options)[1]
+    assert shown == {rule["id"] for rule in report["undetectable"] if rule["needs_action"]}
+    assert (code, report["actions"]) == (0, [])
+
+
+@pytest.mark.parametrize("release", released.RELEASES)
+def test_every_rule_on_databases_rotation_or_aws_says_what_it_concerns(server: Node, release: str) -> None:
+    undetectable = [rule["id"] for rule in check(server, f"-from={release}")[1]["undetectable"]]
+    assert [rule for rule in undetectable if re.search("database|rotation|aws", rule)] == []
+
+
+def test_the_reference_gives_a_commit_only_where_a_version_is_ambiguous(server: Node, tmp_path) -> None:
+    assert server.cli(f"-write-reference={tmp_path}").returncode == 0
+    rules = re.findall(r"^\| `(.*?)`.*?\| (.*?) \|", (tmp_path / "upgrades.md").read_text(), re.MULTILINE)
+    releases = dict(rules)
+    assert len(releases) == len(rules), "two rules have the same ID"
+    assert [releases[rule] for rule in ("promotion", "redirects", "run-inputs")] == ["2.0.0, 2.1.0", "2.0.0, 2.1.0 (a75b8110)", "2.1.0 (a63f8f64)"]
 
 
 @pytest.mark.quick
@@ -182,3 +232,51 @@ def test_the_advice_on_a_connection_keeps_revocations_working_and_leaves_no_sess
     team.write("sys/leases/revoke", lease_id=user.lease_id, sync=True).ok()
     assert not database.may(user.data["username"], user.data["password"])
     wait_for("no session stays", lambda: database.do("SELECT count(*) FROM pg_stat_activity WHERE client_addr IS NOT NULL") == ["1"])
+
+
+def test_the_connections_and_roles_that_a_database_rule_concerns_are_named(nodes, authority, request) -> None:
+    database = PostgreSQL(authority)
+    request.addfinalizer(database.close)
+    node = nodes.released("a63f8f64")
+    root = node.root
+    root.write("sys/mounts/db", type="database").ok()
+    root.write("db/config/a", plugin_name=database.plugin, username="admin", password=PASSWORD, allowed_roles="*", connection_url=database.url).ok()
+    root.write("db/config/b", **connection("u:p@tcp(127.0.0.1:1)/shop", "mysql")).ok()
+    root.write("db/roles/a", db_name="a", creation_statements=database.creation).ok()
+    root.write("db/roles/b", db_name="b").ok()
+    root.write("db/roles/unconnected", db_name="none", creation_statements=database.creation).ok()
+    static = {"db_name": "a", "username": root.read("db/creds/a").ok().data["username"], "rotation_period": "1h", "disable_automated_rotation": True}
+    root.write("db/static-roles/s", **static).ok()
+    code, report = check(node)
+    assert (code, report["unread"]) == (3, [])
+    assert named_by(report, "database-owned-objects") == {"db/config/a", "db/config/b", "db/roles/a", "db/roles/b"}
+    assert named_by(report, "database-revocation") == {"db/roles/a", "db/roles/b"}
+    assert named_by(report, "database-fixed-expiration") == {"db/roles/a"}
+    assert named_by(report, "rotation-verified") == {"db/config/a", "db/config/b", "db/static-roles/s"}
+    assert named_by(report, "database-static-roles") == {"db/static-roles/s"}
+    node.upgrade()
+    assert "ttl" in root.read("db/static-creds/s").ok().data
+    root.write("db/static-roles/s", **static).ok()
+    assert "ttl" not in root.read("db/static-creds/s").ok().data
+    root.write("db/roles/a", object_owner="app").ok()
+    assert "db/roles/a" not in named_by(check(node, "-from=a63f8f64")[1], "database-owned-objects")
+
+
+def test_static_aws_roles_and_mounts_without_a_region_are_named(nodes, moto: Moto) -> None:
+    node = nodes.released("a63f8f64")
+    for mount, region in ("named", "us-east-1"), ("unnamed", ""):
+        node.root.write(f"sys/mounts/{mount}", type="aws").ok()
+        node.root.write(f"{mount}/config/root", **moto.root_config(region=region)).ok()
+    moto.iam.create_user(UserName="app")
+    node.root.write("named/static-roles/app", username="app", rotation_period="1h").ok()
+    code, report = check(node)
+    assert (code, named_by(report, "aws-static-roles"), named_by(report, "aws-default-region")) == (0, {"named/static-roles/app"}, {"unnamed/"})
+
+
+def test_the_advice_on_a_passed_namespace_keeps_whole_paths_working(server: Node, unique: str) -> None:
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    server.root.write(f"{unique}/sys/mounts/kv", type="kv").ok()
+    server.root.write(f"{unique}/kv/a", x="1").ok()
+    command = "run", f"-namespace={unique}", "-pass-token", "-env=VAULT_NAMESPACE=", "--", server.binary, "read", "-field=x", f"{unique}/kv/a"
+    for binary in released.binary("a63f8f64"), server.binary:
+        assert server.cli(*command, token=server.keys.root_token, binary=binary).stdout == "1"

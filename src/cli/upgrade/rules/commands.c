@@ -23,11 +23,19 @@ const struct upgrade_rule upgrade_command_rules[] = {
                "without `-prefix` exits with 2 if there are leases below it. `kv put -cas=0` exits with 2 instead of "
                "replacing a secret of kv version 1.",
      .advice = "Put `--` before arguments that look like options. To replace such a secret, leave `-cas` out."},
+    {.id = "cli-upgrade-check",
+     .from = FROM_A40FF679,
+     .change = "`operator upgrade-check` also reads static roles, and exits with 3 for database connections and roles "
+               "that need action. It overlooked them.",
+     .advice = "Give its token `read` and `list` on `static-roles/` of database and AWS mounts.",
+     .page = "operating/how-to/upgrading.md"},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
+     .needs_action = true,
      .change = "`coffer run` passes on the region of `AWS_PROFILE`, and with `-pass-token` the namespace. `| file` "
                "after text with references makes a file; it was passed as text.",
-     .advice = "If a program writes the namespace into its paths, add `-env=VAULT_NAMESPACE=`.",
+     .advice = "If a program that gets `-pass-token` writes the namespace into its paths, its requests now fail: add "
+               "`-env=VAULT_NAMESPACE=`.",
      .page = "using/run.md"},
     {.id = "run-supervision",
      .from = FROM_A63F8F64,

@@ -32,7 +32,10 @@ const struct upgrade_rule upgrade_database_rules[] = {
     {.id = "database-lockout",
      .from = UP_TO_A75B8110,
      .change =
-         "A PostgreSQL user is locked out before `revocation_statements` drop it, so it cannot log in if they fail."},
+         "A PostgreSQL user is locked out before `revocation_statements` drop it, so it cannot log in if they fail.",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_custom_postgresql_revocation},
     {.id = "database-owned-objects",
      .from = UP_TO_A63F8F64,
      .needs_action = true,
@@ -40,24 +43,45 @@ const struct upgrade_rule upgrade_database_rules[] = {
                "with the privileges of Coffer's login afterwards; in MySQL they broke, or the user kept working.",
      .advice = "In PostgreSQL, review the functions and views that Coffer's login owns, and set `object_owner` in "
                "roles that run migrations.",
-     .page = "using/secrets/database.md#what-the-user-has-created"},
+     .page = "using/secrets/database.md#what-the-user-has-created",
+     .mount = "database",
+     .path = "config/ roles/",
+     .affects = detect_no_object_owner},
     {.id = "database-revocation",
      .from = UP_TO_A63F8F64,
      .change = "`revocation_statements` run even if no user has the generated name, and accounts such as `{{name}}_ro` "
                "are revoked too. A MySQL user is locked out before statements drop it. A PostgreSQL drop fails and is "
                "retried if a lock takes over 0.5 s.",
-     .advice = "If a role creates logins of other names, remove those that earlier revocations have left.",
-     .page = "using/secrets/database.md#what-happens-when-a-lease-ends"},
+     .advice = "If a role creates logins of other names, remove those that earlier revocations have left. If a "
+               "synchronous revocation gets 400 because of a lock, repeat it; the user is locked out already.",
+     .page = "using/secrets/database.md#what-happens-when-a-lease-ends",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_builtin_database},
     {.id = "database-requests",
      .from = UP_TO_A63F8F64,
      .change = "`ttl` in a request for a database user, and a PostgreSQL `connect_timeout` below 15 s, were ignored "
                "and now take effect. A read-only database gives 502 instead of 400. A name collision no longer drops "
-               "the existing user."},
+               "the existing user.",
+     .mount = "database",
+     .path = "config/"},
     {.id = "database-fixed-expiration",
      .from = FROM_A63F8F64,
      .change = "Where renewals cannot move `{{expiration}}`, it covers all of them again. Such logins ended before "
                "their lease. Users that exist already keep their end, and their renewals still fail.",
-     .advice = "Request new credentials, or give the role `renew_statements` that set `{{expiration}}`."},
+     .advice = "Request new credentials, or give the role `renew_statements` that set `{{expiration}}`.",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_expiration_without_renewal},
+    {.id = "database-static-roles",
+     .from = UP_TO_A63F8F64,
+     .change = "`disable_automated_rotation` of a static role was ignored, and takes effect from the next write that "
+               "contains it: rotations stop, and `static-creds` has no `ttl` or `rotation_period`. Moving a static "
+               "role gets 400 if its user is already managed on the other connection.",
+     .advice = "To keep rotating, leave `disable_automated_rotation` out.",
+     .page = "using/secrets/database.md",
+     .mount = "database",
+     .path = "static-roles/"},
     {.id = "rotation-verified",
      .from = UP_TO_A63F8F64,
      .change =
@@ -65,12 +89,16 @@ const struct upgrade_rule upgrade_database_rules[] = {
          "that may not log in from Coffer's hosts is still rotated, with up to three failed logins and a warning in "
          "`static-creds`. In MariaDB and MySQL, `rotate-root` changes `CURRENT_USER()` instead of the account at `%`.",
      .advice = "Set `verify_password=false` for such users, and check that their lockout policy allows these logins.",
-     .page = "using/secrets/database.md#verifying-passwords"},
+     .page = "using/secrets/database.md#verifying-passwords",
+     .mount = "database",
+     .path = "config/ static-roles/"},
     {.id = "rotation-retries",
      .from = UP_TO_A63F8F64,
      .change = "A static database role that misses its `rotation_window` waits for the next one. A `rotate-role` that "
                "fails without changing the password is no longer carried out later. Overlapping rotations of one login "
                "wait for each other.",
-     .page = "using/root-rotation.md#how-a-rotation-works"},
+     .page = "using/root-rotation.md#how-a-rotation-works",
+     .mount = "database",
+     .path = "static-roles/"},
     {0},
 };

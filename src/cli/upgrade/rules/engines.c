@@ -24,7 +24,9 @@ const struct upgrade_rule upgrade_engine_rules[] = {
      .change = "`rotation_period` and `rotation_schedule` were ignored in the configuration of AWS, databases and "
                "LDAP, and now take effect.",
      .advice = "For the old behaviour, leave them out.",
-     .page = "using/root-rotation.md"},
+     .page = "using/root-rotation.md",
+     .mount = "aws auth/aws database auth/ldap",
+     .path = ""},
     {.id = "kv-max-versions",
      .from = UP_TO_A75B8110,
      .needs_action = true,
@@ -78,6 +80,14 @@ const struct upgrade_rule upgrade_engine_rules[] = {
                "usages or policies is refused; a stored one issues with a warning.",
      .advice = "To reissue a CA whose subject has such values, rotate it instead: the new subject differs.",
      .page = "using/secrets/pki.md#storage-long-crls-and-limits"},
+    {.id = "pki-key-usage",
+     .from = UP_TO_A63F8F64,
+     .change = "Beside other key usages, `EncipherOnly` and `DecipherOnly` are left out of a certificate unless it has "
+               "`KeyAgreement`.",
+     .advice = "To keep them, add `KeyAgreement` to the role's `key_usage`.",
+     .mount = "pki",
+     .path = "roles/",
+     .affects = detect_dropped_key_usage},
     {.id = "pki-revocation",
      .from = UP_TO_A63F8F64,
      .change =
@@ -115,9 +125,15 @@ const struct upgrade_rule upgrade_engine_rules[] = {
     {.id = "plugin-trials",
      .from = FROM_A63F8F64,
      .change = "A tune or reload is refused if the plugin would not start, and `operator import -check` exits with 2. "
-               "Mounts keep running a deregistered plugin, and follow a stanza whose version was raised. All of these "
-               "left mounts at 503.",
-     .advice = "To stop a plugin, disable its mounts.",
+               "Mounts follow a stanza whose version was raised. All of these left mounts at 503.",
+     .page = "operating/plugin-mounts.md#versions"},
+    {.id = "plugin-deregistration",
+     .from = FROM_A63F8F64,
+     .needs_action = true,
+     .change = "Deregistering a plugin no longer stops it. Its mounts and connections keep running it, and a warning "
+               "names them. They used to fail until it was registered again.",
+     .advice = "If a procedure deregisters a plugin to stop it, have it switch them to another version, or disable "
+               "them. Disabling a mount deletes its data.",
      .page = "operating/plugin-mounts.md#versions"},
     {.id = "plugin-files",
      .from = FROM_A63F8F64,
@@ -136,9 +152,15 @@ const struct upgrade_rule upgrade_engine_rules[] = {
     {.id = "events-for-readers",
      .from = FROM_A63F8F64,
      .change = "Who may subscribe to `data/K` of kv also gets that secret's other events, such as `kv-v2/destroy`. "
-               "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
-               "with 4410; they stayed silent. `delete_version_after` sends `kv-v2/data-delete` for deletions after "
-               "the upgrade.",
+               "`delete_version_after` sends `kv-v2/data-delete` for deletions after the upgrade.",
+     .page = "using/events.md#who-gets-which-event"},
+    {.id = "events-mount-changes",
+     .from = FROM_A63F8F64,
+     .needs_action = true,
+     .change = "Moving, disabling or upgrading a mount, or deleting its namespace, closes its subscribers' sockets "
+               "with 4410, also in a replay. They stayed silent although the secrets had changed. No event is lost.",
+     .advice = "If a client of your own gives up at 4410, have it resume with the `after=ID` that ends the close "
+               "reason. The command line of every release resumes by itself.",
      .page = "using/events.md#who-gets-which-event"},
     {0},
 };

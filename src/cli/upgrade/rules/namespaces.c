@@ -134,7 +134,8 @@ const struct upgrade_rule upgrade_namespace_rules[] = {
     {.id = "memory-budgets",
      .from = UP_TO_A63F8F64,
      .change = "A request that takes more than 256 MiB of memory, or 1 GiB in the root namespace, gets 413. A tenant "
-               "beyond its memory budget gets 429. Revoking certificates works at a storage quota.",
+               "beyond its memory budget gets 429. Revoking a certificate, reading a CRL, disabling an entity and "
+               "locking a namespace work at a storage quota; they got 429.",
      .page = "using/namespaces.md#memory-and-time"},
     {.id = "orphans-of-tenants",
      .from = FROM_A63F8F64,

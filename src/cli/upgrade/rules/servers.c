@@ -11,6 +11,12 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "`subscribe`, `subscribe_event_types` or `recover`. Event subscriptions get 503. An older active node "
                "ignores the case of aliases on new mounts too.",
      .advice = "Use them after the upgrade."},
+    {.id = "mixed-cluster-fields",
+     .from = UP_TO_A63F8F64,
+     .change = "While a node runs a version before 2.2.0, fields that are harmful to ignore get 400, such as "
+               "`disable_automated_rotation`, `object_owner`, `source_identity` and `revoke_sessions`. That version "
+               "ignored them with a warning.",
+     .advice = "Leave them out until the last node is upgraded."},
     {.id = "redirects",
      .from = UP_TO_A75B8110,
      .change = "A standby forwards a request instead of answering with a second 307, for example for 90 seconds after "
@@ -42,11 +48,15 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .page = "operating/recovery.md"},
     {.id = "listener-restrictions",
      .from = UP_TO_A63F8F64,
-     .change = "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, "
-               "`tls_key_exchange_preferences`, `chroot_namespace`, `redact_*`, `disable_replication_status_endpoints` "
-               "and `x_forwarded_for_client_cert_*`. They were ignored with a warning.",
-     .advice = "If the log warns of one of these at the start, check that you want it.",
+     .needs_action = true,
+     .change =
+         "A listener enforces `metrics_only`, `metrics_path`, `disallow_metrics`, `tls_key_exchange_preferences`, "
+         "`chroot_namespace`, `redact_*`, `disable_replication_status_endpoints` and `x_forwarded_for_client_cert_*`. "
+         "They were ignored with a warning. A server does not start if its OpenSSL has none of the key exchanges.",
+     .advice = "If the log warns of one of these at the start, check that you want it. Run the new program's `operator "
+               "validate-config` on each node.",
      .page = "operating/listeners.md"},
+    {.id = "cors-head", .from = UP_TO_A63F8F64, .change = "A CORS preflight for `HEAD` is accepted. It got 405."},
     {.id = "server-restrictions",
      .from = UP_TO_A63F8F64,
      .change = "`unsafe_allow_api_audit_creation = false` is enforced, and so are `plugin_file_uid` and "
@@ -71,8 +81,8 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .page = "operating/damage.md"},
     {.id = "seal-removal",
      .from = UP_TO_A63F8F64,
-     .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it. SIGHUP "
-               "reloads the `seal` stanzas.",
+     .change = "A seal, or `unseal_with_recovery_keys`, is removed only when no member is configured for it, and a "
+               "rekey that would remove it earlier is refused. SIGHUP reloads the `seal` stanzas.",
      .advice = "Change seals on all nodes, and after the upgrade.",
      .page = "operating/unsealing.md#surviving-the-loss-of-a-seal"},
     {.id = "restore-former-seal",

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* release.h — the earlier releases, and which of them a cluster runs. */
+#ifndef COFFER_CLI_UPGRADE_RELEASE_H
+#define COFFER_CLI_UPGRADE_RELEASE_H
+
+enum {
+    FROM_58F3790 = 1 << 0,
+    FROM_A75B8110 = 1 << 1,
+    FROM_A63F8F64 = 1 << 2,
+    FROM_A40FF679 = 1 << 3,
+    UP_TO_A75B8110 = FROM_58F3790 | FROM_A75B8110,
+    UP_TO_A63F8F64 = UP_TO_A75B8110 | FROM_A63F8F64,
+    UP_TO_A40FF679 = UP_TO_A63F8F64 | FROM_A40FF679,
+};
+
+struct upgrade_release {
+    const char *commit; /* NULL ends the table */
+    const char *version;
+    unsigned bit;
+};
+
+/* Oldest first. */
+extern const struct upgrade_release upgrade_releases[];
+
+/* The bits of all releases that report this version. */
+unsigned upgrade_releases_of(const char *version);
+
+/* By its commit, or by a version that no other release has. NULL if there is none. */
+const struct upgrade_release *upgrade_release_find(const char *name);
+
+struct cli;
+
+/* The oldest release among the members; one without a commit if all run this version. Returns an exit code. */
+int upgrade_release_detect(struct cli *cli, const struct upgrade_release **ret_release);
+
+#endif
