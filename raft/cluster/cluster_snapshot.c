@@ -62,10 +62,10 @@ static void note_outcome(struct cluster_peer *peer, int rc)
 
 /* ---- Sending ---- */
 
-static void end_capture(struct cluster *cluster, struct cluster_capture *capture)
+static void end_capture(struct cluster *cluster, struct cluster_capture *capture, bool is_delivered)
 {
     if (cluster->driver != NULL && capture->term != CAPTURE_FOR_REPAIR)
-        driver_snapshot_sent(cluster->driver, capture->to);
+        driver_snapshot_sent(cluster->driver, capture->to, is_delivered);
     if (capture->view != NULL)
         store_view_end(capture->view);
     buf_close(&capture->header);
@@ -92,7 +92,7 @@ void cluster_snapshot_captured(struct cluster *cluster, struct task *task)
         log_info("raft", "sending the state to %s", node_id);
         return;
     }
-    end_capture(cluster, capture);
+    end_capture(cluster, capture, false);
 }
 
 int cluster_snapshot_write(void *ctx, void *snapshot, int (*emit)(void *arg, const void *chunk, size_t len), void *arg,
@@ -110,7 +110,7 @@ void cluster_snapshot_sent(void *ctx, const char *node_id, void *snapshot, int r
     log_info("raft", "the state %s to %s", rc == OK ? "was sent" : "was not sent", node_id);
     if (peer != NULL)
         note_outcome(peer, rc);
-    end_capture(cluster, capture);
+    end_capture(cluster, capture, rc == OK);
 }
 
 /* ---- Receiving ---- */

@@ -23,7 +23,7 @@
  *   R10  a candidate whose election timed out begins with a pre-vote again                     driver_ballot.c
  *   R11  the time that votes take to be written does not count against an election             driver_ballot.c
  *   R12  the answer to a leader of an earlier term says nothing about the log                  driver_step.c
- *   N2   never two snapshots at once to one peer                                               driver_send.c
+ *   N2   one snapshot at a time, and only to a peer that refuses entries                       driver_send.c
  *   N3   what is written after a pause is sent at once, not with the next heartbeat            driver_lead.c
  *
  * Threads: one, whichever; ops are called on it.
@@ -185,8 +185,8 @@ void driver_synced(struct driver *driver, uint64_t index);
 /* A whole snapshot came; header is what message_encode() wrote of it. Ends in ops.install or ops.discard. */
 void driver_snapshot_received(struct driver *driver, uint64_t from, const void *header, size_t len, void *snapshot);
 void driver_installed(struct driver *driver);
-/* The snapshot to this peer ended, well or not. */
-void driver_snapshot_sent(struct driver *driver, uint64_t to);
+/* The snapshot to this peer ended. is_delivered: the peer has all of it, but may not have installed it yet. */
+void driver_snapshot_sent(struct driver *driver, uint64_t to, bool is_delivered);
 /* What a peer said of itself. */
 struct driver_traits {
     bool sealed;

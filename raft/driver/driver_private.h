@@ -35,21 +35,22 @@
 #define RULE_MEMBERS         64u /* who is no member is not heard */
 #define RULE_R10             128u
 #define RULE_R11             256u
-#define RULE_SLOW            512u     /* a slow disk is noticed */
-#define RULE_LOST            1024u    /* a member that has lost entries is found out, */
-#define RULE_LOST_VOTE       2048u    /* and votes as if it had them */
-#define RULE_HISTORY_TERMS   4096u    /* two histories are found out by their terms, */
-#define RULE_HISTORY_CONTENT 8192u    /* and by their entries */
-#define RULE_TOLD            16384u   /* a peer's list of members does not outrank the log */
-#define RULE_CATCH_UP        32768u   /* the log is kept after a snapshot is confirmed */
-#define RULE_DAMAGED         65536u   /* a node whose state is damaged serves nothing, */
-#define RULE_DAMAGED_VOTE    131072u  /* and does not vote */
-#define RULE_DURABLE         262144u  /* the log is trimmed only as far as it was applied */
-#define RULE_BAD_ENTRY       524288u  /* the log is trimmed past a damaged entry */
-#define RULE_COMMITTED       1048576u /* a damaged node tells candidates what is committed */
-#define RULE_REPLACE         2097152u /* a voter that is down does not hold up a promotion */
-#define RULE_WITNESS         4194304u /* no candidate is elected that lacks what a voter reports as committed */
-#define RULE_LAST_CALL       8388608u /* a member that seems dead gets time to answer before it is removed */
+#define RULE_SLOW            512u       /* a slow disk is noticed */
+#define RULE_LOST            1024u      /* a member that has lost entries is found out, */
+#define RULE_LOST_VOTE       2048u      /* and votes as if it had them */
+#define RULE_HISTORY_TERMS   4096u      /* two histories are found out by their terms, */
+#define RULE_HISTORY_CONTENT 8192u      /* and by their entries */
+#define RULE_TOLD            16384u     /* a peer's list of members does not outrank the log */
+#define RULE_CATCH_UP        32768u     /* the log is kept after a snapshot is confirmed */
+#define RULE_DAMAGED         65536u     /* a node whose state is damaged serves nothing, */
+#define RULE_DAMAGED_VOTE    131072u    /* and does not vote */
+#define RULE_DURABLE         262144u    /* the log is trimmed only as far as it was applied */
+#define RULE_BAD_ENTRY       524288u    /* the log is trimmed past a damaged entry */
+#define RULE_COMMITTED       1048576u   /* a damaged node tells candidates what is committed */
+#define RULE_REPLACE         2097152u   /* a voter that is down does not hold up a promotion */
+#define RULE_WITNESS         4194304u   /* no candidate is elected that lacks what a voter reports as committed */
+#define RULE_LAST_CALL       8388608u   /* a member that seems dead gets time to answer before it is removed */
+#define RULE_SEND_ONCE       (1u << 24) /* a peer that is installing a snapshot gets no second one */
 
 struct peer {
     uint64_t id;
@@ -61,6 +62,8 @@ struct peer {
     uint64_t read_round;   /* the last round of reads that it confirmed */
     uint64_t snapshot_end; /* when the last snapshot to it ended */
     bool snapshot_running;
+    bool has_refused;     /* leader: its latest answer since then is a refusal */
+    uint64_t stale_until; /* leader: its refusals until then may be older than the snapshot that it got */
     struct driver_traits traits;
     uint64_t stable_since;     /* leader: it has been well since then; 0 when it is not */
     uint64_t answered_for;     /* leader: the time of the last question that it answered in this term */

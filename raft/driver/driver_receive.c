@@ -203,6 +203,13 @@ static bool is_acceptable(struct driver *driver, uint64_t from, const struct raf
     }
 }
 
+/* For N2. */
+static void note_refusal(struct driver *driver, uint64_t from, const struct raft_append_entries_result *result)
+{
+    struct peer *peer = driver_peer(driver, from);
+    peer->has_refused = result->rejected != 0 && driver_now(driver) >= peer->stale_until;
+}
+
 /* What has no entries in it. */
 void driver_receive_raft(struct driver *driver, uint64_t from, struct raft_message *message)
 {
@@ -216,6 +223,8 @@ void driver_receive_raft(struct driver *driver, uint64_t from, struct raft_messa
     event.receive.message = message;
     if (message->type == RAFT_TIMEOUT_NOW)
         driver_lead_offered(driver, from);
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+        note_refusal(driver, from, &message->append_entries_result);
     driver_step(driver, &event, NULL);
     if (message->type == RAFT_APPEND_ENTRIES_RESULT)
         driver_lost_note_match(driver, from);

@@ -105,11 +105,14 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
     send_encoded(driver, &copy, NULL);
 }
 
-/* N2: the core asks for a snapshot again while one is under way. */
+/*
+ * N2: the core asks for a snapshot again after each heartbeat that is refused or answered late, until the peer has
+ * installed one. A peer that is installing refuses nothing, however long that takes.
+ */
 static void send_snapshot(struct driver *driver, const struct raft_message *message)
 {
     struct peer *peer = driver_peer(driver, message->server_id);
-    if (peer->snapshot_running)
+    if (peer->snapshot_running || (!peer->has_refused && KEEPS_RULE(driver, RULE_SEND_ONCE)))
         return;
     peer->snapshot_running = true;
     driver->ops->send_snapshot(driver->ctx, peer->id, driver->raft.current_term);

@@ -9,7 +9,8 @@
 #define BATCH_BYTES      (16u << 20)
 #define CACHE_BYTES      (4u << 20)
 #define SNAPSHOT_REST_MS 30000
-#define LONE_PART        8 /* of the bytes that are kept for peers: without any */
+#define STALE_REFUSAL_MS 2000 /* refusals travel on another connection than the snapshot's confirmation */
+#define LONE_PART        8    /* of the bytes that are kept for peers: without any */
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
 {
@@ -290,9 +291,11 @@ void driver_installed(struct driver *driver)
     driver->ops->changed(driver->ctx);
 }
 
-void driver_snapshot_sent(struct driver *driver, uint64_t to)
+void driver_snapshot_sent(struct driver *driver, uint64_t to, bool is_delivered)
 {
     struct peer *peer = driver_peer(driver, to);
-    peer->snapshot_running = false;
+    peer->snapshot_running = peer->has_refused = false;
     peer->snapshot_end = driver_now(driver);
+    if (is_delivered)
+        peer->stale_until = peer->snapshot_end + STALE_REFUSAL_MS;
 }

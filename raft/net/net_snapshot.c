@@ -15,7 +15,7 @@
 #include "raft/net/net_stream.h"
 
 #define PROGRESS_MS 60000  /* a disk may be slow, but not this slow */
-#define TAKEN_MS    300000 /* after the last chunk the receiver syncs all of it and swaps it in */
+#define TAKEN_MS    300000 /* for the receiver to write the chunks that are still in buffers */
 #define NICE        10     /* who sends a request waits for its answer; nobody waits for a snapshot like that */
 #define STALLED_MS  30000  /* as NET_DEAD_MS, with room for a receiver whose disk lags */
 

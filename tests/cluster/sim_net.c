@@ -97,6 +97,7 @@ void sim_send_snapshot(struct node *from, uint64_t to, uint64_t term)
                               .state = from->state};
     buf_close(&header);
     sim_post(world, event);
+    sent.index = world->cut[from->number][node->number] ? 0 : from->state.index; /* it may still be lost */
     sent.due = event.due + 1 + sim_random(world, 50);
     sim_post(world, sent);
 }
@@ -127,7 +128,7 @@ void sim_deliver(struct world *world, struct sim_event *event)
         else if (event->kind == EVENT_REPAIR)
             sim_damage_offered(from, &event->state);
         else
-            driver_snapshot_sent(from->driver, event->id);
+            driver_snapshot_sent(from->driver, event->id, event->index != 0);
         return;
     }
     /* Links break with a node: what was under way is gone. */

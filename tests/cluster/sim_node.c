@@ -270,7 +270,8 @@ static unsigned rules_left_out(enum sim_bug bug)
     }
 }
 
-#define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL)
+#define RULES_SINCE_2_3 (RULE_SEND_ONCE)
+#define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL | RULES_SINCE_2_3)
 
 /* The seeds are those of CMakeLists.txt. */
 bool sim_is_pinned(const struct world *world)

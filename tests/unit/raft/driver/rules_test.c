@@ -356,9 +356,23 @@ static void r8_a_successor_is_told_when_it_has_the_whole_log(void **state)
     assert_non_null(rig_last(&rig, 2, RAFT_TIMEOUT_NOW));
 }
 
-static void n2_one_snapshot_to_a_peer_at_a_time(void **state)
+static void refuse_heartbeats(int n)
 {
-    (void)state;
+    struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
+    for (int i = 0; i < n; i++) {
+        rig_pass(&rig, 50);
+        rig_confirm(&rig, 2, rig.last);
+        const struct raft_message *sent = rig_last(&rig, 3, RAFT_APPEND_ENTRIES);
+        message.append_entries_result.term = rig.term;
+        message.append_entries_result.rejected = sent->append_entries.prev_log_index;
+        message.append_entries_result.last_log_index = 2;
+        rig_deliver(&rig, 3, &message, NULL);
+        rig_forget_sent(&rig);
+    }
+}
+
+static void begin_snapshot(void)
+{
     rig_voters(&rig, 3);
     rig_lead(&rig);
     for (int i = 0; i < 40; i++) { /* 3 gets nothing, until the log is trimmed beyond what it has */
@@ -369,25 +383,34 @@ static void n2_one_snapshot_to_a_peer_at_a_time(void **state)
         driver_synced(rig.driver, rig.last);
     }
     assert_true(rig.first > 3);
-    struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
-    for (int i = 0; i < 30; i++) {
+    refuse_heartbeats(30);
+    assert_int_equal(rig.snapshots, 1);
+}
+
+static void n2_one_snapshot_to_a_peer_at_a_time(void **state)
+{
+    (void)state;
+    begin_snapshot();
+    driver_snapshot_sent(rig.driver, 3, false);
+    refuse_heartbeats(4);
+    assert_int_equal(rig.snapshots, 2);
+}
+
+static void n2_a_delivered_snapshot_is_not_repeated(void **state)
+{
+    (void)state;
+    begin_snapshot();
+    driver_snapshot_sent(rig.driver, 3, true);
+    refuse_heartbeats(4);
+    for (int i = 0; i < 1200; i++) { /* it installs for a minute, and answers some heartbeats late */
         rig_pass(&rig, 50);
         rig_confirm(&rig, 2, rig.last);
-        const struct raft_message *sent = rig_last(&rig, 3, RAFT_APPEND_ENTRIES);
-        message.append_entries_result.term = rig.term;
-        message.append_entries_result.rejected = sent->append_entries.prev_log_index;
-        message.append_entries_result.last_log_index = 2;
-        rig_deliver(&rig, 3, &message, NULL);
+        if (i % 3 != 0)
+            rig_confirm(&rig, 3, 0);
         rig_forget_sent(&rig);
     }
     assert_int_equal(rig.snapshots, 1);
-    driver_snapshot_sent(rig.driver, 3);
-    for (int i = 0; i < 4; i++) {
-        rig_pass(&rig, 50);
-        rig_confirm(&rig, 2, rig.last);
-        message.append_entries_result.rejected = rig_last(&rig, 3, RAFT_APPEND_ENTRIES)->append_entries.prev_log_index;
-        rig_deliver(&rig, 3, &message, NULL);
-    }
+    refuse_heartbeats(4);
     assert_int_equal(rig.snapshots, 2);
 }
 
@@ -481,6 +504,8 @@ int main(void)
         TEST("R12: a former leader is told the term, and nothing of the log",
              r12_a_former_leader_is_told_the_term_and_nothing_of_the_log),
         TEST("N2: a peer is sent one snapshot at a time", n2_one_snapshot_to_a_peer_at_a_time),
+        TEST("N2: a delivered snapshot is sent again only if the peer goes on refusing",
+             n2_a_delivered_snapshot_is_not_repeated),
         TEST("a large entry is sent once while a slow link carries it",
              a_large_entry_is_sent_once_while_a_slow_link_carries_it),
         TEST("N3: the first write after a pause is sent at once", n3_the_first_write_after_a_pause_is_sent_at_once),
