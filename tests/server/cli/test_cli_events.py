@@ -10,13 +10,14 @@ from collections.abc import Iterator
 import pytest
 from server.events.test_readers_are_told import move_mount
 
-from lib import settings
+from lib import released, settings
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.databases import PASSWORD, PostgreSQL
-from lib.events import last_event_id
+from lib.events import last_event_id, subscribe_rule
 from lib.node import Node
 from lib.process import BUG, wait_for
+from lib.production import Production
 from lib.running import Run, client_env
 
 pytestmark = pytest.mark.coffer_only
@@ -79,8 +80,8 @@ class Follower:
 
 
 @contextlib.contextmanager
-def following(env: Env, after: str) -> Iterator[Follower]:
-    with subprocess.Popen([settings.coffer_bin(), "events", "subscribe", f"-after={after}", "kv-v2/data-write"], env=env, text=True,
+def following(env: Env, after: str, binary: pathlib.Path | None = None) -> Iterator[Follower]:
+    with subprocess.Popen([binary or settings.coffer_bin(), "events", "subscribe", f"-after={after}", "kv-v2/data-write"], env=env, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
             yield Follower(process)
@@ -120,6 +121,26 @@ def test_it_warns_of_a_disabled_mount_and_goes_on(server: Node, app: App, env: E
         assert follower.version() == 1
         follower.process.terminate()
         assert "changed without events" in follower.end()[1]
+
+
+@pytest.mark.parametrize(("release", "warnings"), [("a63f8f64", 0), ("a40ff679", 2)])
+def test_a_released_command_goes_on_past_a_disabled_or_moved_mount(
+        shared_production: Production, unique: str, tmp_path: pathlib.Path, release: str, warnings: int) -> None:
+    admin = shared_production.admin
+    app, start = App(admin, unique), last_event_id(admin)
+    app.allow(SUBSCRIBE + subscribe_rule(f"{unique}*"))
+    for name in "disabled", "moved":
+        admin.write(f"sys/mounts/{unique}-{name}", type="kv-v2").ok()
+    admin.delete(f"sys/mounts/{unique}-disabled").ok()
+    app.put(KEY="replayed")
+    env = client_env(shared_production.cluster.standbys()[0], tmp_path, app.token()) | {"VAULT_NAMESPACE": "company/team"}
+    with following(env, start, released.binary(release)) as follower:
+        assert follower.version() == 2
+        move_mount(admin, f"{unique}-moved", f"away-{unique}")
+        app.put(KEY="live")
+        assert follower.version() == 3
+        follower.process.terminate()
+        assert follower.end()[1].count("changed without events") == warnings
 
 
 def test_when_its_token_ends_it_says_where_to_resume(server: Node, app: App, env: Env) -> None:

@@ -42,9 +42,10 @@ int events_grant(struct request *req, const struct events_query *query) MUST_CHE
 /*
  * client_token: as the client sent it. ERR_NOTFOUND stands for EVENTS_GONE; ERR_BUSY for a limit on sockets or their
  * memory; ERR_SEALED; ERR_INVALID for a malformed grant.
+ * quits_on_loss: the client gives up at END_EVENTS_LOST, even if the reason says where to resume.
  */
 int subscription_open(struct core *core, const char *grant, size_t grant_len, const char *client_token,
-                      struct subscription **ret_subscription, struct err *err) MUST_CHECK;
+                      bool quits_on_loss, struct subscription **ret_subscription, struct err *err) MUST_CHECK;
 /* The id of the position at which it starts. */
 const char *subscription_start_id(const struct subscription *subscription);
 bool subscription_is_json(const struct subscription *subscription);
