@@ -167,20 +167,36 @@ static int check_members_know(struct request *req, const json_t *role)
     return json_flag(role, "expires_in_aws", false) ? request_require_format(req, FORMAT_EVENTS, "expires_in_aws") : OK;
 }
 
+/* Where they cannot apply, they are ignored and not refused: versions before 2.2 accepted such a write. */
+static void take_user_lifetimes(struct request *req, json_t *role)
+{
+    static const char *const names[] = {"ttl", "max_ttl", NULL};
+    const char *obstacle = NULL;
+    if (!aws_role_makes(role, "iam_user"))
+        obstacle = "sessions have default_sts_ttl and max_sts_ttl";
+    else if (request_format(req) < FORMAT_2_2)
+        obstacle = "write it again once no node of the cluster runs an older version";
+    optional_fields_into(req, names, role);
+    for (const char *const *name = names; *name != NULL; name++) {
+        if (obstacle != NULL && aws_role_has(role, *name))
+            reply_warn(req, "%s is ignored: %s", *name, obstacle);
+        if (obstacle != NULL || !aws_role_has(role, *name))
+            json_object_del(role, *name);
+    }
+}
+
 /* Fields that a member before version 2.2 would ignore. They are stored only while they are set. */
 static int take_newer_fields(struct request *req, json_t *role)
 {
-    static const char *const names[] = {"ttl", "max_ttl", "source_identity", "revoke_sessions", NULL};
+    static const char *const names[] = {"source_identity", "revoke_sessions", NULL};
     int rc = aws_session_check_templates(req);
+    take_user_lifetimes(req, role);
     optional_fields_into(req, names, role);
     for (const char *const *name = names; rc == OK && *name != NULL; name++) {
-        bool is_ignored = json_int(role, *name, 0) != 0 && !aws_role_makes(role, "iam_user");
-        if (is_ignored) /* not refused, as it never was */
-            reply_warn(req, "%s is ignored: sessions have default_sts_ttl and max_sts_ttl", *name);
-        if (is_ignored || !aws_role_has(role, *name))
-            json_object_del(role, *name);
-        else
+        if (aws_role_has(role, *name))
             rc = request_require_format(req, FORMAT_2_2, *name);
+        else
+            json_object_del(role, *name);
     }
     return rc;
 }

@@ -29,7 +29,6 @@ USER = {"credential_type": "iam_user", "iam_groups": "a"}
 SESSION = {"credential_type": "assumed_role", "role_arns": ARN}
 STATIC = {"db_name": "d", "username": "a", "rotation_period": "1h"}
 CREDENTIAL_FIELDS = [
-    ("aws/roles/r", USER, {"ttl": "1h", "max_ttl": "1h"}),
     ("aws/roles/r", SESSION, {"source_identity": "ann", "revoke_sessions": True, "session_tags": {"a": "{{identity.entity.id}}"}}),
     ("aws/config/root", {"access_key": "", **ENDPOINTS}, {"session_name_type": "STS", "role_arn": ARN}),
     ("auth/aws/config/client", ENDPOINTS, {"role_arn": ARN}),
@@ -77,3 +76,18 @@ def test_new_aws_and_database_fields_are_refused_beside_an_a63f8f64_member(nodes
     cluster.root.write("database/roles/r", db_name="d", credential_type="rsa_private_key").refused(400, "runs an older version")
     cluster.root.write("sys/plugins/pins/secret/a", version="v1.0.0").refused(400, "runs an older version")
     cluster.root.write("aws/roles/r", **SESSION, revoke_sessions=False, source_identity="").ok(204)
+
+
+def test_the_lifetimes_of_an_aws_role_are_ignored_with_a_warning_until_the_last_member_is_upgraded(nodes) -> None:
+    cluster = nodes.cluster(1, binary=released.binary("a63f8f64"))
+    cluster.add_node("new", binary=cluster.nodes[0].default_binary())
+    cluster.ready().root.write("sys/mounts/aws", type="aws").ok()
+    role = USER | {"ttl": "1h", "max_ttl": "2h"}
+    for leader in cluster.nodes:
+        cluster.hand_over(leader)
+        warnings = " ".join(cluster.root.write("aws/roles/r", **role).ok(200).json["warnings"])
+        assert "ignored" in warnings and "max_ttl" in warnings
+        assert not cluster.root.read("aws/roles/r").ok(200).data.keys() & {"ttl", "max_ttl"}
+    upgrade(cluster.nodes[0])
+    wait_for("the leader knows of the upgrade", lambda: cluster.root.write("aws/roles/r", **role).status == 204)
+    assert cluster.read_after_election("aws/roles/r").data["ttl"] == 3600
