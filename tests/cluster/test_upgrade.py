@@ -115,7 +115,7 @@ def test_a_sealed_node_on_a_slow_disk_leaves_its_log_for_the_old_version(old, re
     run(old, node, released.binary(release))
 
 
-def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_the_data(old, release):
+def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_only_a_newer_format(old, release):
     for node in old.nodes:
         upgrade(old, node)
     wait_for("members are listed with their keys", lambda: old.root.write("kv/exact", value=1.5).status == 204)
@@ -124,8 +124,14 @@ def test_after_the_upgrade_a_removed_node_is_out_and_the_old_program_refuses_the
     peers = old.root.read("sys/storage/raft/configuration").ok(200).data["config"]["servers"]
     assert removed.name not in [peer["node_id"] for peer in peers]
     stays = next(node for node in old.standbys() if node is not removed)
+    written, readable = max(peer["format"] for peer in peers), released.FORMATS[release]
+    if written == readable:
+        run(old, stays, released.binary(release))
+        old.hand_over(stays)
+        assert old.read_after_election("kv/exact").data == {"value": 1.5}
+        return
     stays.stop()
     stays.binary = released.binary(release)
     stays.launch()
     wait_for("it ends", lambda: not stays.process.is_running())
-    assert re.search(r"form(at)? 6.*reads form(at)?s up to [1-5]", stays.log_file.read_text())
+    assert re.search(rf"form(at)? {written}.*reads form(at)?s up to {readable}", stays.log_file.read_text())
