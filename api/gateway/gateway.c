@@ -359,6 +359,12 @@ static struct http_listener to_listener(const struct config_listener *from, cons
     };
 }
 
+int gateway_check_listener(const struct config_listener *listener, struct err *err)
+{
+    const struct http_listener settings = to_listener(listener, NULL);
+    return http_listener_check(&settings, err);
+}
+
 static void end_tls_watches(struct gateway *gateway)
 {
     for (size_t i = 0; i < gateway->config->n_listeners; i++) {

@@ -8,6 +8,7 @@
 #include "base/err.h"
 
 struct config;
+struct config_listener;
 struct core;
 struct gateway;
 
@@ -15,6 +16,8 @@ struct gateway;
  * listener's address. */
 int gateway_start(struct core *core, const struct config *config, struct gateway **ret_gateway,
                   struct err *err) MUST_CHECK;
+/* Whether a listener's settings would let it start, apart from its port and files. ERR_INVALID. */
+int gateway_check_listener(const struct config_listener *listener, struct err *err) MUST_CHECK;
 /* Reads the listeners' certificates again; where they are bad, keeps those it has and says so. */
 int gateway_reload(struct gateway *gateway, struct err *err) MUST_CHECK;
 /*

@@ -72,6 +72,9 @@ struct http_listener {
     const struct http_uploads *uploads; /* the same for all; NULL: none. Must outlive the server. */
 };
 
+/* Tries its TLS settings as a start would, but opens no socket and reads no certificate. ERR_INVALID. */
+int http_listener_check(const struct http_listener *from, struct err *err) MUST_CHECK;
+
 struct http_header {
     const char *name; /* lower case */
     const char *value;

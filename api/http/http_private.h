@@ -227,6 +227,7 @@ void socket_file_close(struct listener *listener);
 
 /* ---- http_tls.c ---- */
 int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct err *err) MUST_CHECK;
+int tls_check_protocol(const struct listener *listener, struct err *err) MUST_CHECK;
 /* From now on its TLS buffers, 34 KiB, are freed between records: for a connection that is mostly idle. */
 void tls_release_buffers(struct conn *conn);
 #define HTTP_BUFFERED_CONNS_MAX 256 /* a worker that has more treats all of them as mostly idle */

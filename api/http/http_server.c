@@ -20,7 +20,7 @@ static char *copy_text(const char *text)
     return copy;
 }
 
-static int listener_init(struct listener *listener, const struct http_listener *from, struct err *err)
+static void listener_copy(struct listener *listener, const struct http_listener *from)
 {
     listener->address = copy_text(from->address);
     listener->file_fd = -1;
@@ -42,6 +42,11 @@ static int listener_init(struct listener *listener, const struct http_listener *
     for (size_t i = 0; i < from->n_proxy_authorized; i++)
         listener->proxy_authorized[listener->n_proxy_authorized++] = copy_text(from->proxy_authorized[i]);
     listener->reply_ms = from->max_request_ms > 0 ? from->max_request_ms : HTTP_REPLY_MS;
+}
+
+static int listener_init(struct listener *listener, const struct http_listener *from, struct err *err)
+{
+    listener_copy(listener, from);
     int rc = from->is_unix ? socket_file_open(listener, from, err) : listen_probe(listener->address, err);
     if (rc != OK || !listener->is_tls)
         return rc;
@@ -66,6 +71,15 @@ static void listener_close(struct listener *listener)
         free(listener->proxy_authorized[i]);
     free(listener->proxy_authorized);
     SSL_CTX_free(listener->ssl);
+}
+
+int http_listener_check(const struct http_listener *from, struct err *err)
+{
+    struct listener listener = {0};
+    listener_copy(&listener, from);
+    int rc = listener.is_tls ? tls_check_protocol(&listener, err) : OK;
+    listener_close(&listener);
+    return rc == OK ? OK : err_wrap(err, "listener %s", from->address);
 }
 
 static int init_listeners(struct http_server *server, const struct http_listener *listeners, size_t n, struct err *err)

@@ -145,6 +145,25 @@ static int set_groups(SSL_CTX *ssl, const struct listener *listener, struct err 
     return is_set ? OK : err_set(err, ERR_INVALID, "this OpenSSL has none of tls_key_exchange_preferences");
 }
 
+/* All settings that need no file. */
+static int set_protocol(SSL_CTX *ssl, const struct listener *listener, struct err *err)
+{
+    int rc = set_ciphers(ssl, listener, err);
+    if (rc == OK && listener->groups != NULL)
+        rc = set_groups(ssl, listener, err);
+    return rc == OK ? set_versions(ssl, listener, err) : rc;
+}
+
+int tls_check_protocol(const struct listener *listener, struct err *err)
+{
+    SSL_CTX *ssl = SSL_CTX_new(TLS_server_method());
+    if (ssl == NULL)
+        return fail_ssl(err, "cannot create a TLS context for", listener->address);
+    int rc = set_protocol(ssl, listener, err);
+    SSL_CTX_free(ssl);
+    return rc;
+}
+
 /* ---- Certificates of clients ---- */
 
 static bool put_certificate(struct buf *text, X509 *certificate)
@@ -317,11 +336,7 @@ int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct e
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF); /* tickets resume sessions, */
     SSL_CTX_set_num_tickets(ssl, 0); /* but not with TLS 1.3: there a ticket costs more than its use would save */
     SSL_CTX_set_info_callback(ssl, on_state);
-    rc = set_ciphers(ssl, listener, err);
-    if (rc == OK && listener->groups != NULL)
-        rc = set_groups(ssl, listener, err);
-    if (rc == OK)
-        rc = set_versions(ssl, listener, err);
+    rc = set_protocol(ssl, listener, err);
     if (rc == OK)
         rc = load_certificate(ssl, listener, err);
     if (rc == OK)

@@ -26,8 +26,9 @@ const char diagnose_usage[] =
 
 const char validate_config_usage[] =
     "Usage: coffer operator validate-config -config=PATH [options]\n\n"
-    "  Reads the configuration of a server as the server would, and reports errors and warnings. It checks nothing\n"
-    "  else, so you can run it on another machine. \"coffer operator diagnose\" checks the rest.\n\n"
+    "  Reads the configuration of a server as the server would, and reports errors and warnings. It tries TLS\n"
+    "  settings with this machine's OpenSSL, but needs no certificate, port or data, so you can run it on another\n"
+    "  machine. \"coffer operator diagnose\" checks the rest.\n\n"
     "      $ coffer operator validate-config -config=/etc/coffer/coffer.hcl\n\n"
     "  The exit code is 0 if the configuration is valid, 1 if the server would not start with it, and 2 if there are\n"
     "  only warnings.\n\n"
@@ -67,7 +68,7 @@ struct options;
 /* A command. */
 struct kind {
     const char *title, *usage;
-    void (*run)(struct diagnosis *diagnosis, const struct options *options); /* NULL: it only reads the configuration */
+    void (*run)(struct diagnosis *diagnosis, const struct options *options); /* NULL: it only checks the settings */
     bool takes_force;
     bool is_salvage; /* it takes directories and -output, and no configuration */
 };
@@ -236,7 +237,10 @@ static void run_repair(struct diagnosis *diagnosis, const struct options *option
 static void run(const struct kind *kind, struct report *report, const struct options *options)
 {
     struct config *config = load(report, options);
-    if (config == NULL || kind->run == NULL) {
+    if (config == NULL)
+        return;
+    if (kind->run == NULL) {
+        diagnose_listener_settings(report, config);
         config_free(config);
         return;
     }

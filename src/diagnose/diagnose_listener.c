@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "api/gateway/gateway.h"
 #include "diagnose/diagnose_private.h"
 
 #define DAYS_WARN 30
@@ -166,10 +167,20 @@ static void check_port(struct diagnosis *diagnosis, const char *name, const char
         report_add(diagnosis->report, VERDICT_OK, name, "%s", address);
 }
 
+void diagnose_listener_settings(struct report *report, const struct config *config)
+{
+    for (size_t i = 0; i < config->n_listeners; i++) {
+        struct err err = {0};
+        if (gateway_check_listener(&config->listeners[i], &err) != OK)
+            report_add(report, VERDICT_FAIL, "Check Listener TLS", "%s", err_text(&err));
+    }
+}
+
 void diagnose_listeners(struct diagnosis *diagnosis)
 {
     char address[600];
     report_begin(diagnosis->report, "Start Listeners");
+    diagnose_listener_settings(diagnosis->report, diagnosis->config);
     for (size_t i = 0; i < diagnosis->config->n_listeners; i++) {
         check_tls(diagnosis->report, &diagnosis->config->listeners[i]);
         if (!diagnosis->config->listeners[i].is_unix)

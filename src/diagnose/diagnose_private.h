@@ -42,6 +42,7 @@ void diagnose_system(struct diagnosis *diagnosis);
 void diagnose_storage(struct diagnosis *diagnosis);
 void diagnose_plugins(struct diagnosis *diagnosis);
 void diagnose_seal(struct diagnosis *diagnosis);
+void diagnose_listener_settings(struct report *report, const struct config *config);
 void diagnose_listeners(struct diagnosis *diagnosis);
 /* Asks the server that may be running here; sets `health`. */
 void diagnose_server(struct diagnosis *diagnosis);

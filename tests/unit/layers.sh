@@ -41,7 +41,7 @@ check() {
         may["api"] = "base crypto storage raft core config"
         may["cli"] = "base crypto http archive config aws"
         may["server"] = "base http config storage raft core api telemetry plugin plugin_mount"
-        may["diagnose"] = "base archive http config storage raft core plugin"
+        may["diagnose"] = "base archive http config storage raft core api plugin"
         may["reference"] = "base config core telemetry cli"
         may["main"] = "base config storage raft core sys secrets auth audit api cli server diagnose reference plugin"
         # A library whose types must not leave the one layer that hides it.

@@ -124,6 +124,20 @@ def test_an_unknown_name_in_a_list_keeps_the_server_from_starting(nodes: Any, se
     assert '"Rot13" is not supported' in done.stdout + done.stderr
 
 
+@pytest.mark.parametrize("setting", ['tls_key_exchange_preferences = ["X25519MLKEM768"]',  # OpenSSL has it from 3.5 on
+                                     'tls_key_exchange_preferences = ["X25519MLKEM768", "X25519"]',
+                                     'tls_min_version = "tls13"\ntls_max_version = "tls12"'])
+def test_tls_settings_are_valid_exactly_if_the_server_starts_with_them(nodes: Any, setting: str) -> None:
+    node = nodes.node(listener_extra=setting)
+    node.launch()
+    wait_for("it listens or exits", lambda: not node.process.is_running() or "server started!" in node.process.text())
+    starts = node.process.is_running()
+    diagnosis = node.cli("operator", "diagnose", f"-config={node.config_file}").stdout
+    assert ("[ failure ] Check Listener TLS" not in diagnosis) == starts
+    node.config_file.write_text(node.config().replace(str(node.key_file), str(node.folder / "on-another-machine")))
+    assert node.cli("operator", "validate-config", f"-config={node.config_file}").returncode == (0 if starts else 1)
+
+
 def test_requests_stay_below_a_listeners_namespace(site: Site) -> None:
     site.root.write("sys/namespaces/team").ok(200)
     client = site.client("chroot")

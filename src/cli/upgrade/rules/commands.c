@@ -29,6 +29,10 @@ const struct upgrade_rule upgrade_command_rules[] = {
                "that need action. It overlooked them.",
      .advice = "Give its token `read` and `list` on `static-roles/` of database and AWS mounts.",
      .page = "operating/how-to/upgrading.md"},
+    {.id = "cli-validate-config",
+     .from = UP_TO_A40FF679,
+     .change = "`operator validate-config` and `operator diagnose` exit with 1 for TLS versions or key exchanges with "
+               "which a listener cannot start. They accepted them."},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
      .needs_action = true,
