@@ -5,13 +5,11 @@
  * A throttled call is sent again after Retry-After. The service also becomes a target (target/target.h), so that all
  * calls go at the pace that it admits, until it has been calm for a while.
  */
-#include <sys/param.h>
-#include <unistd.h>
-
 #include "auth/fetch_private.h"
 #include "base/clock.h"
 #include "base/job.h"
 #include "base/turns.h"
+#include "base/wait.h"
 #include "http/keep_alive.h"
 #include "target/target.h"
 
@@ -23,7 +21,6 @@
 #define TRIES_BLIND    4
 #define PAUSE_MS_FIRST 200
 #define PAUSE_MS_MAX   2000
-#define POLL_MS        200
 
 struct paced_call {
     struct request *req;
@@ -70,9 +67,7 @@ static bool has_target(struct paced_call *call, bool was_throttled)
 
 static int wait_for_turn(struct paced_call *call, int64_t not_before_ms, struct err *err)
 {
-    int rc = OK;
-    for (int64_t left_ms; rc == OK && (left_ms = not_before_ms - clock_steady_ms()) > 0; rc = may_go(call))
-        usleep((useconds_t)MIN(left_ms, POLL_MS) * 1000);
+    int rc = wait_sleep(not_before_ms - clock_steady_ms(), may_go, call);
     if (rc == OK && has_target(call, false))
         rc = target_call_begin(call->slot, NULL);
     if (rc == ERR_UPSTREAM_BUSY)

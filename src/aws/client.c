@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "aws/client_private.h"
 #include "aws/keys.h"
 #include "base/job.h"
+#include "base/wait.h"
 #include "http/curl.h"
 #include "base/secret.h"
 #include "http/keep_alive.h"
@@ -19,7 +19,6 @@
 #define RETRIES_MAX       10
 #define PAUSE_FIRST_MS    100
 #define PAUSE_MS_MAX      5000
-#define PAUSE_SLICE_MS    200
 
 struct aws_client {
     CURL *curl;
@@ -198,17 +197,9 @@ static int send_once(struct aws_client *client, const struct buf *body, const st
     return aws_answer_read(&client->answer, status, ret, err);
 }
 
-static void sleep_ms(int64_t ms)
-{
-    nanosleep(&(struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000}, NULL);
-}
-
 int aws_client_sleep(struct aws_client *client, int64_t ms)
 {
-    int rc;
-    for (; (rc = client->may_go(client->arg)) == OK && ms > 0; ms -= PAUSE_SLICE_MS)
-        sleep_ms(ms < PAUSE_SLICE_MS ? ms : PAUSE_SLICE_MS);
-    return rc;
+    return wait_sleep(ms, client->may_go, client->arg);
 }
 
 static int pause_before_retry(struct aws_client *client, int attempt)

@@ -3,13 +3,13 @@
 
 #include <stdbool.h>
 #include <strings.h>
-#include <time.h>
 
 #include "aws/keys_private.h"
 #include "base/buf.h"
+#include "base/wait.h"
 #include "http/curl.h"
 
-#define PAUSE_NS     200000000
+#define PAUSE_MS     200
 #define INSTANCE_MS  1000L /* it is next door, or this is no machine of AWS's */
 #define INSTANCE_URL "http://169.254.169.254"
 
@@ -42,7 +42,7 @@ int aws_ask(struct arena *arena, const struct aws_question *question, const char
 {
     int rc = ask_once(arena, question, ret_text, err);
     for (int tries = 1; rc == ERR_UPSTREAM && tries < question->tries; tries++) {
-        nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+        wait_pause(PAUSE_MS);
         rc = ask_once(arena, question, ret_text, err);
     }
     return rc;

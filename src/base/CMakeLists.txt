@@ -4,7 +4,7 @@ coffer_layer(coffer_base
             glob.c host_access.c json.c json_read.c json_text.c json_walk.c library.c log.c log_watch.c lookup.c metric.c pool.c
             protobuf.c protobuf_write.c secret.c semver.c template.c
             template_func.c template_pattern.c text.c thread_slot.c turns.c url.c utf8.c
-            regex_compile.c regex_search.c shared_fetch.c job.c log_sink.c stall.c defer.c
+            regex_compile.c regex_search.c shared_fetch.c job.c log_sink.c stall.c defer.c wait.c
     LINK jansson PkgConfig::OPENSSL Threads::Threads ${CMAKE_DL_LIBS})
 if(COFFER_SANITIZE STREQUAL "thread")
     target_sources(coffer_base PRIVATE openssl_names.c)

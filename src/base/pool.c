@@ -25,6 +25,7 @@
 #define ELASTIC_SHARE       8 /* an elastic pool takes an eighth of the files and threads that the process may have */
 #define FILES_PER_THREAD    3 /* a connection, and libcurl's socket pair */
 
+#define URGENT_RESERVE     8 /* urgent jobs beyond their share leave an eighth of the threads to others */
 #define PENDING_PER_THREAD 2 /* a line's share and the jobs that it still runs then leave room for other lines */
 
 /*
@@ -51,7 +52,7 @@ struct line {
     char *whose; /* or NULL */
     struct tenant *tenant;
     struct turns jobs;
-    STAILQ_HEAD(, turn) reruns; /* they go before the jobs */
+    STAILQ_HEAD(fifo, turn) urgent, reruns; /* they go before the jobs, in this order */
     int n[STATES];
 };
 
@@ -78,7 +79,7 @@ struct pool_pending {
 static _Thread_local struct {
     struct pool *pool;
     struct line *line;
-    bool is_waiting;
+    int n_waits; /* nested */
 } current;
 
 struct pool *pool_new(const char *name, int threads)
@@ -166,9 +167,16 @@ static struct line *line_new(struct pool *pool, const char *whose)
         abort();
     line->tenant = tenant_join(pool, TURNS_TENANT_OF(turns_client(whose)));
     turns_init(&line->jobs);
+    STAILQ_INIT(&line->urgent);
     STAILQ_INIT(&line->reruns);
     TAILQ_INSERT_TAIL(&pool->lines, line, link);
     return line;
+}
+
+static struct line *line_get(struct pool *pool, const char *whose)
+{
+    struct line *line = line_find(pool, whose);
+    return line != NULL ? line : line_new(pool, whose);
 }
 
 static bool is_within_share(const struct pool *pool, const struct line *line, enum state state)
@@ -187,22 +195,25 @@ static void count(struct pool *pool, struct line *line, enum state state, int ch
 
 static bool may_begin(const struct pool *pool, const struct line *line)
 {
-    return is_within_share(pool, line, BUSY) && is_within_share(pool, line, ACTIVE) &&
+    bool may_exceed =
+        !STAILQ_EMPTY(&line->urgent) && pool->max[BUSY] - pool->n[BUSY] > pool->max[BUSY] / URGENT_RESERVE;
+    return (may_exceed || is_within_share(pool, line, BUSY)) && is_within_share(pool, line, ACTIVE) &&
            (pool->stopping || is_within_share(pool, line, PENDING));
 }
 
 static bool has_queued(const struct line *line)
 {
-    return line->jobs.n > 0 || !STAILQ_EMPTY(&line->reruns);
+    return line->jobs.n > 0 || !STAILQ_EMPTY(&line->urgent) || !STAILQ_EMPTY(&line->reruns);
 }
 
 static struct turn *take_queued(struct line *line)
 {
-    struct turn *rerun = STAILQ_FIRST(&line->reruns);
-    if (rerun == NULL)
+    struct fifo *fifo = !STAILQ_EMPTY(&line->urgent) ? &line->urgent : &line->reruns;
+    struct turn *first = STAILQ_FIRST(fifo);
+    if (first == NULL)
         return turns_take(&line->jobs);
-    STAILQ_REMOVE_HEAD(&line->reruns, link);
-    return rerun;
+    STAILQ_REMOVE_HEAD(fifo, link);
+    return first;
 }
 
 /* The one whose turn it is; NULL when nothing waits that may have a thread. */
@@ -316,7 +327,7 @@ static void *work(void *arg)
         call_thread(pool);
         pthread_mutex_unlock(&pool->mutex);
         job->fn(job->arg);
-        assert(!current.is_waiting);
+        assert(current.n_waits == 0);
         free(job);
         pthread_mutex_lock(&pool->mutex);
         line_end(pool, line);
@@ -337,22 +348,17 @@ static void recount(struct pool *pool, struct line *line, enum state state, int 
     pthread_mutex_unlock(&pool->mutex);
 }
 
-static void set_waiting(bool is_waiting)
-{
-    assert(current.is_waiting != is_waiting);
-    current.is_waiting = is_waiting;
-    if (current.pool != NULL)
-        recount(current.pool, current.line, ACTIVE, is_waiting ? -1 : 1);
-}
-
 void pool_wait_begin(void)
 {
-    set_waiting(true);
+    if (current.n_waits++ == 0 && current.pool != NULL)
+        recount(current.pool, current.line, ACTIVE, -1);
 }
 
 void pool_wait_end(void)
 {
-    set_waiting(false);
+    assert(current.n_waits > 0);
+    if (--current.n_waits == 0 && current.pool != NULL)
+        recount(current.pool, current.line, ACTIVE, 1);
 }
 
 struct pool_pending *pool_pending_begin(void)
@@ -396,10 +402,17 @@ void pool_run_in_turn(struct pool *pool, const char *whose, const char *client, 
 {
     struct job *job = job_new(fn, arg);
     pthread_mutex_lock(&pool->mutex);
-    struct line *line = line_find(pool, whose);
-    if (line == NULL)
-        line = line_new(pool, whose);
-    turns_add(&line->jobs, turns_client(client), &job->turn);
+    turns_add(&line_get(pool, whose)->jobs, turns_client(client), &job->turn);
+    call_thread(pool);
+    pthread_mutex_unlock(&pool->mutex);
+}
+
+void pool_run_urgent(struct pool *pool, const char *whose, void (*fn)(void *arg), void *arg)
+{
+    struct job *job = job_new(fn, arg);
+    pthread_mutex_lock(&pool->mutex);
+    struct line *line = line_get(pool, whose);
+    STAILQ_INSERT_TAIL(&line->urgent, &job->turn, link);
     call_thread(pool);
     pthread_mutex_unlock(&pool->mutex);
 }

@@ -23,7 +23,10 @@ struct pool *pool_new_behind(const char *name, int threads);
  * place, up to 768 in all, and end when they are idle. Both numbers are shared out as described above.
  */
 struct pool *pool_new_elastic(const char *name, int threads);
-/* Around such a wait; not nested. They do nothing on other threads than those of an elastic pool. */
+/*
+ * Around a library's call that blocks on the network; all other waits use wait.h. They may be nested, and do nothing on
+ * other threads than those of an elastic pool.
+ */
 void pool_wait_begin(void);
 void pool_wait_end(void);
 /*
@@ -44,6 +47,11 @@ void pool_run_for(struct pool *pool, const char *whose, void (*fn)(void *arg), v
 /* The same, and his work is done in turn: one thing of each client's, then the next of each. client: any text, copied.
  */
 void pool_run_in_turn(struct pool *pool, const char *whose, const char *client, void (*fn)(void *arg), void *arg);
+/*
+ * For work that holds something that others wait for. It runs before its owner's other queued work, and even if waiting
+ * threads fill the owner's share, as long as an eighth of the pool is free.
+ */
+void pool_run_urgent(struct pool *pool, const char *whose, void (*fn)(void *arg), void *arg);
 /* How much of a client's work waits there for a thread. */
 int pool_queued(struct pool *pool, const char *whose, const char *client);
 

@@ -7,8 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/cond.h"
+#include "base/clock.h"
 #include "base/pool.h"
+#include "base/wait.h"
 #include "plugin/private.h"
 
 #define AGAIN (-1) /* instead of an error code: another instance is needed */
@@ -183,19 +184,24 @@ static bool is_abandoned(const struct plugin_instance *instance)
     return instance->is_retired && !instance->is_replaced;
 }
 
-static bool is_pending(const struct plugin_instance *instance)
+static bool is_settled(void *arg)
 {
-    return !is_abandoned(instance) &&
-           (instance->process->state == PROCESS_STARTING || instance->state == INSTANCE_SETTING_UP);
+    const struct plugin_instance *instance = arg;
+    return is_abandoned(instance) ||
+           (instance->process->state != PROCESS_STARTING && instance->state != INSTANCE_SETTING_UP);
 }
 
-static int make_ready(struct plugin_instance *instance, const struct plugin_user *user, const struct timespec *deadline,
+static int make_ready(struct plugin_instance *instance, const struct plugin_user *user, int64_t deadline_ms,
                       struct err *err)
 {
     const struct process *process = instance->process;
-    while (is_pending(instance))
-        if (pthread_cond_timedwait(&registry.changed, &registry.mutex, deadline) != 0 && is_pending(instance))
-            return err_set(err, ERR_TIMEOUT, "the plugin \"%s\" is still starting", user->spec.name);
+    const struct wait start = {.is_over = is_settled,
+                               .arg = instance,
+                               .cond = &registry.changed,
+                               .mutex = &registry.mutex,
+                               .deadline_ms = deadline_ms};
+    if (wait_until(&start) != OK)
+        return err_set(err, ERR_TIMEOUT, "the plugin \"%s\" is still starting", user->spec.name);
     if (instance->state == INSTANCE_FAILED)
         return err_set(err, instance->failure.code, "%s", instance->failure.text);
     if (plugin_is_fenced(instance))
@@ -212,8 +218,8 @@ static int make_ready(struct plugin_instance *instance, const struct plugin_user
     return instance->state == INSTANCE_NEW ? set_up(instance, user, err) : OK;
 }
 
-static int try_acquire(const struct plugin_user *user, const struct timespec *deadline,
-                       struct plugin_instance **ret_instance, struct err *err)
+static int try_acquire(const struct plugin_user *user, int64_t deadline_ms, struct plugin_instance **ret_instance,
+                       struct err *err)
 {
     struct plugin_instance *instance;
     if (user->spec.type != PLUGIN_KMS && (user->epoch == 0 || user->epoch != registry.epoch))
@@ -221,7 +227,7 @@ static int try_acquire(const struct plugin_user *user, const struct timespec *de
     int rc = hold(user, &instance, err);
     if (rc != OK)
         return rc;
-    rc = make_ready(instance, user, deadline, err);
+    rc = make_ready(instance, user, deadline_ms, err);
     if (rc == OK)
         *ret_instance = instance;
     else
@@ -229,21 +235,15 @@ static int try_acquire(const struct plugin_user *user, const struct timespec *de
     return rc;
 }
 
-static bool has_passed(const struct timespec *deadline)
-{
-    struct timespec now = cond_deadline(0);
-    return now.tv_sec > deadline->tv_sec || (now.tv_sec == deadline->tv_sec && now.tv_nsec > deadline->tv_nsec);
-}
-
 int plugin_acquire(const struct plugin_user *user, int64_t timeout_ms, struct plugin_instance **ret_instance,
                    struct err *err)
 {
-    struct timespec deadline = cond_deadline(timeout_ms);
+    int64_t deadline_ms = clock_steady_ms() + timeout_ms;
     int rc;
     pthread_mutex_lock(&registry.mutex);
     do
-        rc = try_acquire(user, &deadline, ret_instance, err);
-    while (rc == AGAIN && !has_passed(&deadline));
+        rc = try_acquire(user, deadline_ms, ret_instance, err);
+    while (rc == AGAIN && clock_steady_ms() <= deadline_ms);
     pthread_mutex_unlock(&registry.mutex);
     return rc != AGAIN ? rc : err_set(err, ERR_TIMEOUT, "the plugin \"%s\" is still starting", user->spec.name);
 }

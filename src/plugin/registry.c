@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "base/wait.h"
 #include "plugin/host.h"
 #include "plugin/private.h"
 #include "plugin/sandbox/sandbox.h"
@@ -241,12 +242,18 @@ void registry_note_ended(struct process *process, bool has_failed)
     pthread_mutex_unlock(&registry.mutex);
 }
 
+static bool has_ended(void *process)
+{
+    return ((const struct process *)process)->state == PROCESS_ENDED;
+}
+
 void registry_await_end(struct process *process)
 {
-    struct timespec deadline = cond_deadline(AWAIT_END_MS);
     pthread_mutex_lock(&registry.mutex);
-    while (process->state != PROCESS_ENDED &&
-           pthread_cond_timedwait(&registry.changed, &registry.mutex, &deadline) == 0)
-        continue;
+    wait_until(&(struct wait){.is_over = has_ended,
+                              .arg = process,
+                              .cond = &registry.changed,
+                              .mutex = &registry.mutex,
+                              .deadline_ms = clock_steady_ms() + AWAIT_END_MS});
     pthread_mutex_unlock(&registry.mutex);
 }

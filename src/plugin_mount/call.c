@@ -11,7 +11,6 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/json_text.h"
-#include "base/pool.h"
 #include "core/engine/internal.h"
 #include "core/records/token/token.h"
 #include "target/target.h"
@@ -192,9 +191,7 @@ static int accept_reply(struct request *req, struct plugin_instance *instance, j
 int backend_send(struct request *req, struct plugin_instance *instance, struct backend_call *call, json_t **ret_reply)
 {
     struct buf reply = BUF_INIT;
-    pool_wait_begin();
     int rc = exchange(req, instance, "/pb.Backend/HandleRequest", call, &reply);
-    pool_wait_end();
     if (rc == OK)
         rc = accept_reply(req, instance, *ret_reply = message_read_reply(&reply));
     buf_close(&reply);

@@ -4,13 +4,13 @@
 #include <semaphore.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "api/gateway/path.h"
 #include "api/gateway/redirect.h"
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/wait.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
@@ -296,7 +296,7 @@ static bool cluster_exists(struct core *core)
                      "a cluster is created only when every node in retry_join has answered that it has none: %s. "
                      "Waiting. To go on without that node, remove it from retry_join",
                      err_text(&err));
-        usleep(ASK_AGAIN_MS * 1000);
+        wait_pause(ASK_AGAIN_MS);
     }
     if (exists)
         log_info("server", "a node in retry_join is initialized already. This node joins its cluster");

@@ -6,7 +6,7 @@
 int target_call_begin(struct target_slot *slot, struct err *err)
 {
     pthread_mutex_lock(&target_mutex);
-    int rc = target_wait(slot, &slot->target->for_calls, INT64_MAX);
+    int rc = target_wait(slot, &slot->target->for_calls, 0);
     slot->call_began_us = clock_steady_us();
     pthread_mutex_unlock(&target_mutex);
     return rc == OK ? OK : err_set(err, rc, "%s", err_default_text(rc));

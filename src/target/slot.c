@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* slot.c — admission: who gets a slot, who waits for one on a thread or parked, and who is refused. */
-#include <assert.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/cond.h"
+#include "base/wait.h"
 #include "target/target_private.h"
 
-#define POLL_US           200000 /* how often a waiting thread asks may_go() */
-#define OBSERVED_MS_MIN   5000   /* a queue must be this old before its speed is believed */
 #define RETRY_AFTER_S_MAX 60
 
 /* ---- Granting ---- */
@@ -20,19 +18,11 @@ static bool has_free_slot(const struct target *target)
            (!target->is_paced || target->n_running < pace_window(&target->pace, clock_steady_us()));
 }
 
-static void resume(struct target_slot *slot)
-{
-    const struct target_parking parking = slot->parking;
-    slot->parking.resume = NULL;
-    TAILQ_REMOVE(&slot->target->parked, slot, parked_link);
-    parking.resume(slot->caller->arg);
-}
-
 static void grant(struct target_slot *slot)
 {
     slot->is_granted = true;
     if (slot->parking.resume != NULL)
-        resume(slot);
+        target_resume(slot);
     else
         pthread_cond_signal(&slot->granted);
 }
@@ -40,7 +30,8 @@ static void grant(struct target_slot *slot)
 static void grant_slot(struct target_slot *slot)
 {
     slot->target->n_running++;
-    slot->target->n_served += slot->waiter.priority == TARGET_REQUEST;
+    if (slot->waiter.priority == TARGET_REQUEST)
+        target_count_served(slot->target, slot->waiter.client);
     slot->is_running = true;
     grant(slot);
 }
@@ -67,7 +58,7 @@ void target_dispatch(struct target *target)
 
 /* ---- Waiting ---- */
 
-static void enqueue(struct target_slot *slot, struct target_queue *queue)
+void target_enqueue(struct target_slot *slot, struct target_queue *queue)
 {
     struct target *target = slot->target;
     if (target->for_slots.lines[TARGET_REQUEST].n == 0) {
@@ -79,33 +70,41 @@ static void enqueue(struct target_slot *slot, struct target_queue *queue)
     target_dispatch(target);
 }
 
-static void sleep_in(struct target_slot *slot)
+struct slot_wait {
+    struct wait wait;
+    struct target_slot *slot;
+};
+
+static bool is_granted(void *arg)
 {
-    int64_t us = slot == timekeeper(slot->target) ? slot->target->pace.next_us - clock_steady_us() : POLL_US;
-    struct timespec until = cond_deadline_us(us < 0 ? 0 : us < POLL_US ? us : POLL_US);
-    pthread_cond_timedwait(&slot->granted, &target_mutex, &until);
-    target_dispatch(slot->target);
+    struct slot_wait *waiting = arg;
+    struct target *target = waiting->slot->target;
+    target_dispatch(target);
+    int64_t due_us = waiting->slot == timekeeper(target) ? target->pace.next_us - clock_steady_us() : WAIT_POLL_US;
+    waiting->wait.poll_us = MAX(1, MIN(due_us, WAIT_POLL_US));
+    return waiting->slot->is_granted;
 }
 
-static int may_go(const struct target_caller *caller)
+static int may_go(void *arg)
 {
-    pthread_mutex_unlock(&target_mutex);
-    int rc = caller->may_go(caller->arg);
-    pthread_mutex_lock(&target_mutex);
-    return rc;
+    const struct target_caller *caller = ((struct slot_wait *)arg)->slot->caller;
+    return caller->may_go(caller->arg);
 }
 
 int target_wait(struct target_slot *slot, struct target_queue *queue, int64_t deadline_ms)
 {
-    int rc = OK;
-    enqueue(slot, queue);
-    slot->caller->has_queued |= !slot->is_granted;
-    while (rc == OK && !slot->is_granted) {
-        sleep_in(slot);
-        rc = may_go(slot->caller);
-        if (rc == OK && !slot->is_granted && clock_steady_ms() >= deadline_ms)
-            rc = ERR_UNAVAILABLE;
-    }
+    target_enqueue(slot, queue);
+    if (slot->is_granted)
+        return OK;
+    struct slot_wait waiting = {.wait = {.is_over = is_granted,
+                                         .may_go = may_go,
+                                         .arg = &waiting,
+                                         .cond = &slot->granted,
+                                         .mutex = &target_mutex,
+                                         .deadline_ms = deadline_ms},
+                                .slot = slot};
+    slot->caller->has_queued = true;
+    int rc = wait_until(&waiting.wait);
     if (!slot->is_granted)
         target_queue_remove(queue, &slot->waiter);
     return rc;
@@ -113,24 +112,16 @@ int target_wait(struct target_slot *slot, struct target_queue *queue, int64_t de
 
 /* ---- Refusing ---- */
 
-/* How long this many requests will take to get slots; 0 while that is not known. */
-static int64_t expected_wait_ms(const struct target *target, size_t n_requests)
+int64_t target_expected_wait_ms(const struct target *target, size_t n_requests)
 {
     int64_t observed_ms = clock_steady_ms() - target->queued_ms;
-    return observed_ms < OBSERVED_MS_MIN ? 0 : observed_ms * (int64_t)n_requests / (int64_t)(target->n_served + 1);
+    return observed_ms < TARGET_OBSERVED_MS ? 0 : observed_ms * (int64_t)n_requests / (int64_t)(target->n_served + 1);
 }
 
-/* Clients take turns, so only a client's own requests are certain to come before its next one. */
-static bool is_hopeless(const struct target_slot *slot)
-{
-    size_t n_own = turns_count(&slot->target->for_slots.lines[TARGET_REQUEST], slot->waiter.client);
-    return expected_wait_ms(slot->target, n_own) > TARGET_WAIT_MS_MAX;
-}
-
-static int refuse(struct target_slot *slot, struct err *err)
+int target_refuse(struct target_slot *slot, struct err *err)
 {
     struct target *target = slot->target;
-    int64_t wait_s = expected_wait_ms(target, target->for_slots.lines[TARGET_REQUEST].n) / 1000 + 1;
+    int64_t wait_s = target_expected_wait_ms(target, target->for_slots.lines[TARGET_REQUEST].n) / 1000 + 1;
     slot->caller->retry_after_s = wait_s < RETRY_AFTER_S_MAX ? wait_s : RETRY_AFTER_S_MAX;
     target->n_refused++;
     return err_set(err, ERR_UNAVAILABLE, "%s is too busy to serve this request within %d s; try again later",
@@ -164,14 +155,31 @@ static void slot_free(struct target_slot *slot)
     target_dispatch(target);
 }
 
-/* The slot that was reserved while the caller was parked, unless the request now leads to another target. */
+/* Takes the next of what a caller has kept or was given while parked: its locks, then its slot. */
+static struct target_slot *take_reserved(struct target_caller *caller)
+{
+    struct target_slot *slot = caller->locks != NULL ? caller->locks : caller->parked;
+    if (caller->locks != NULL)
+        caller->locks = slot->next_lock;
+    else
+        caller->parked = NULL;
+    return slot;
+}
+
+void target_drop_reserved(struct target_caller *caller)
+{
+    for (struct target_slot *slot; (slot = take_reserved(caller)) != NULL;)
+        slot_free(slot);
+}
+
+/* A request that now leads to another target keeps nothing, or it could take its locks out of order. */
 static struct target_slot *claim(struct target_caller *caller, struct target *target)
 {
-    struct target_slot *reserved = caller->parked;
-    caller->parked = NULL;
+    struct target_slot *reserved = take_reserved(caller);
     if (reserved != NULL && reserved->target == target)
         return reserved;
     slot_free(reserved);
+    target_drop_reserved(caller);
     return slot_new(caller, target);
 }
 
@@ -186,10 +194,10 @@ static int admit(struct target_slot *slot, struct err *err)
 {
     if (must_park(slot))
         return err_set(err, ERR_BUSY, "the request has to wait for its turn");
-    int64_t deadline_ms = slot->waiter.priority == TARGET_REQUEST ? clock_steady_ms() + TARGET_WAIT_MS_MAX : INT64_MAX;
+    int64_t deadline_ms = slot->waiter.priority == TARGET_REQUEST ? clock_steady_ms() + TARGET_WAIT_MS_MAX : 0;
     int rc = target_wait(slot, &slot->target->for_slots, deadline_ms);
     if (rc == ERR_UNAVAILABLE)
-        return refuse(slot, err);
+        return target_refuse(slot, err);
     return rc == OK ? OK : err_set(err, rc, "%s", err_default_text(rc));
 }
 
@@ -205,69 +213,20 @@ int target_enter(struct target_caller *caller, const struct target_spec *spec, s
         caller->parked = slot;
     else
         slot_free(slot);
-    caller->has_entered |= rc == OK;
+    caller->has_entered |= rc == OK && !spec->is_lock;
     pthread_mutex_unlock(&target_mutex);
     return rc;
 }
 
+/* If parked requests gave up their locks, they could take turns at having only the lock or only the slot for ever. */
 void target_leave(struct target_slot *slot)
 {
     pthread_mutex_lock(&target_mutex);
-    slot_free(slot);
-    pthread_mutex_unlock(&target_mutex);
-}
-
-/* ---- Parking ---- */
-
-int target_park(struct target_caller *caller, const struct target_parking *parking, struct err *err)
-{
-    struct target_slot *slot = caller->parked;
-    pthread_mutex_lock(&target_mutex);
-    assert(slot != NULL && !slot->is_running);
-    int rc = is_hopeless(slot) ? refuse(slot, err) : OK;
-    if (rc == OK) {
-        slot->parking = *parking;
-        TAILQ_INSERT_TAIL(&slot->target->parked, slot, parked_link);
-        enqueue(slot, &slot->target->for_slots);
-    }
-    pthread_mutex_unlock(&target_mutex);
-    return rc;
-}
-
-void target_expire_parked(struct target *target, int64_t now_ms)
-{
-    for (struct target_slot *slot = TAILQ_FIRST(&target->parked), *next; slot != NULL; slot = next) {
-        next = TAILQ_NEXT(slot, parked_link);
-        if (now_ms < slot->parking.deadline_ms && !slot->parking.is_cancelled(slot->caller->arg))
-            continue;
-        target_queue_remove(&target->for_slots, &slot->waiter);
-        resume(slot);
-    }
-}
-
-int target_unpark(struct target_caller *caller, struct err *err)
-{
-    struct target_slot *slot = caller->parked;
-    int rc = OK;
-    pthread_mutex_lock(&target_mutex);
-    if (!slot->is_running) {
-        rc = clock_steady_ms() >= slot->parking.deadline_ms ? refuse(slot, err) : OK;
-        caller->parked = NULL;
+    if (slot != NULL && slot->target->is_lock && target_must_park(slot->caller)) {
+        slot->next_lock = slot->caller->locks;
+        slot->caller->locks = slot;
+    } else {
         slot_free(slot);
     }
     pthread_mutex_unlock(&target_mutex);
-    return rc;
-}
-
-bool target_must_park(const struct target_caller *caller)
-{
-    return caller->parked != NULL && !caller->parked->is_running;
-}
-
-void target_caller_close(struct target_caller *caller)
-{
-    if (caller->parked != NULL)
-        target_leave(caller->parked);
-    caller->parked = NULL;
-    caller->has_entered = false;
 }

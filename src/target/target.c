@@ -34,7 +34,7 @@ static int64_t tick(void *arg)
         next = LIST_NEXT(target, link);
         target_expire_parked(target, now_ms);
         target_expire_idle(target, now_ms, &expired);
-        if (target->n_references == 0 && now_ms - target->used_ms > FORGET_MS)
+        if (target->n_references == 0 && (target->is_lock || now_ms - target->used_ms > FORGET_MS))
             target_free(target);
     }
     bool has_targets = !LIST_EMPTY(&target_all);
@@ -87,6 +87,7 @@ struct target *target_get(const struct target_spec *spec)
     take_label(target, spec->label);
     target->slots_max = spec->slots_max;
     target->is_paced = spec->is_paced;
+    target->is_lock = spec->is_lock;
     return target;
 }
 

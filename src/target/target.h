@@ -36,8 +36,9 @@ enum target_priority {
 struct target_spec {
     const char *key;   /* the same for all work that shares slots and pace */
     const char *label; /* its name in metrics and errors, without secrets; NULL: not in the metrics */
-    int slots_max;     /* 1 makes the target a lock */
-    bool is_paced;     /* it may throttle calls: the number of slots follows the pace */
+    int slots_max;
+    bool is_lock;  /* it stands for no service: its holder can still be parked, and keeps it meanwhile */
+    bool is_paced; /* it may throttle calls: the number of slots follows the pace */
 };
 
 struct target_slot;
@@ -49,9 +50,10 @@ struct target_caller {
     int (*may_go)(void *arg);    /* polled while a thread waits; anything but OK ends the wait with that code */
     bool (*may_park)(void *arg); /* whether the request can still be run again from its start; NULL: never */
     void *arg;
-    bool has_entered;           /* it has had a slot, so it may have changed something at a target */
+    bool has_entered;           /* it has had a slot other than a lock, so it may have changed something */
     bool has_queued;            /* its thread has waited for a slot or a call */
     struct target_slot *parked; /* the slot that it waits for, or was given while parked; or NULL */
+    struct target_slot *locks;  /* those that it keeps while parked, in the order in which it took them */
     int64_t retry_after_s;      /* after a refusal: when the queue is expected to be gone */
 };
 
@@ -72,7 +74,7 @@ void target_leave(struct target_slot *slot);
 struct target_parking {
     int64_t deadline_ms;             /* steady clock */
     bool (*is_cancelled)(void *arg); /* polled */
-    void (*resume)(void *arg);       /* called once: a slot is reserved, the deadline has passed, or it is cancelled */
+    void (*resume)(void *arg);       /* called once: a slot is reserved, it is refused, or it is cancelled */
 };
 /* Whether target_enter() has answered ERR_BUSY, whatever the engine made of that. */
 bool target_must_park(const struct target_caller *caller);
@@ -81,9 +83,9 @@ bool target_must_park(const struct target_caller *caller);
  * slowly for it to be served within TARGET_WAIT_MS_MAX.
  */
 int target_park(struct target_caller *caller, const struct target_parking *parking, struct err *err) MUST_CHECK;
-/* After resume(). OK: run the request again, and target_enter() finds its slot. ERR_UNAVAILABLE: it waited too long. */
+/* After resume(). OK: run the request again, and target_enter() finds its slot. ERR_UNAVAILABLE: it is refused. */
 int target_unpark(struct target_caller *caller, struct err *err) MUST_CHECK;
-/* After a run of the request: gives up caller->parked. */
+/* After a run of the request: gives up caller->parked and caller->locks. */
 void target_caller_close(struct target_caller *caller);
 
 /* ---- Calls ---- */

@@ -10,6 +10,8 @@
 #include "target/queue.h"
 #include "target/target.h"
 
+#define TARGET_OBSERVED_MS 5000 /* a queue must be this old before its speed is believed */
+
 struct idle_connection {
     SLIST_ENTRY(idle_connection) link;
     struct target_connection connection;
@@ -21,15 +23,15 @@ struct target {
     LIST_ENTRY(target) link;
     char *key, *label;
     int slots_max;
-    bool is_paced;
+    bool is_paced, is_lock;
     int n_references; /* slots, whether they wait or run */
     int n_running;
     int64_t used_ms;
 
     struct target_queue for_slots, for_calls;
-    TAILQ_HEAD(, target_slot) parked;
-    int64_t queued_ms; /* since when requests have been waiting for slots without a break */
-    size_t n_served;   /* how many of them have got one since */
+    TAILQ_HEAD(, target_slot) parked; /* those with a forecast_ms come first */
+    int64_t queued_ms;                /* since when requests have been waiting for slots without a break */
+    size_t n_served;                  /* how many of them have got one since */
 
     struct pace pace;
     uint64_t n_calls, n_answered, n_throttled, n_refused;
@@ -48,6 +50,10 @@ struct target_slot {
 
     struct target_parking parking; /* resume is NULL unless it is parked */
     TAILQ_ENTRY(target_slot) parked_link;
+    struct target_slot *next_lock; /* in caller->locks */
+    bool is_refused;
+    int64_t forecast_ms;      /* when to estimate its wait; 0: not, or not again */
+    size_t n_ahead, n_served; /* its client's requests: queued before it, and given a slot since */
 
     int64_t call_began_us;
     uint64_t n_answered; /* the target's count when the previous call ended */
@@ -68,9 +74,24 @@ struct target *target_get(const struct target_spec *spec);
 
 /* Grants the slots and calls that are available. */
 void target_dispatch(struct target *target);
-/* Waits in a queue of the slot's target; unlocks the mutex meanwhile. ERR_UNAVAILABLE at the deadline, or may_go(). */
+/* Adds the slot to a queue of its target, and dispatches. */
+void target_enqueue(struct target_slot *slot, struct target_queue *queue);
+/* The same, and waits for its turn. Unlocks the mutex meanwhile. Deadline and errors as in base/wait.h. */
 int target_wait(struct target_slot *slot, struct target_queue *queue, int64_t deadline_ms) MUST_CHECK;
-/* Resumes the parked requests that are cancelled or past their deadline. */
+/* How long this many requests will take to get slots; 0 while that is not known. */
+int64_t target_expected_wait_ms(const struct target *target, size_t n_requests);
+/* Returns ERR_UNAVAILABLE, and sets the caller's retry_after_s. */
+int target_refuse(struct target_slot *slot, struct err *err);
+/* Frees caller->parked and caller->locks. */
+void target_drop_reserved(struct target_caller *caller);
+
+/* ---- park.c ---- */
+
+/* For a parked slot that has left its queue. */
+void target_resume(struct target_slot *slot);
+/* A request of this client has got a slot. */
+void target_count_served(struct target *target, uint64_t client);
+/* Resumes the parked requests that are cancelled, or will not be served by their deadline. */
 void target_expire_parked(struct target *target, int64_t now_ms);
 
 /* ---- connection.c ---- */

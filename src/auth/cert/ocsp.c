@@ -9,13 +9,12 @@
 #include <openssl/ocsp.h>
 #include <openssl/x509v3.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "auth/cert/cert_private.h"
 #include "auth/fetch.h"
 #include "base/clock.h"
-#include "base/pool.h"
 #include "base/text.h"
+#include "base/wait.h"
 
 #define RETRY_MS       5000 /* so long somebody who cannot be reached is asked again, */
 #define RETRY_PAUSE_MS 100  /* after such pauses */
@@ -120,9 +119,7 @@ static int send_often(const struct question *question, const char *url, struct b
     int64_t retries = json_int(question->entry, "ocsp_max_retries", 0), end_ms = clock_steady_ms() + RETRY_MS;
     int rc = send_question(question, url, ret_answer, err);
     for (; rc == ERR_UPSTREAM && retries > 0 && clock_steady_ms() < end_ms; retries--) {
-        pool_wait_begin();
-        usleep(RETRY_PAUSE_MS * 1000);
-        pool_wait_end();
+        wait_pause(RETRY_PAUSE_MS);
         rc = send_question(question, url, ret_answer, err);
     }
     return rc;

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/proposal.h"
 
-#include <unistd.h>
-
 #include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/wait.h"
 #include "core/node/node_private.h"
 
-#define TRY_AGAIN_US 500000
+#define TRY_AGAIN_MS 500
 
 /* Held by who waits and by the cluster, whoever lets go last frees it. */
 struct proposal {
@@ -79,9 +78,10 @@ static bool is_undecided(struct core *core, uint64_t epoch, int rc)
 int proposal_settle(struct core *core, uint64_t epoch, const struct buf *entry)
 {
     uint64_t index;
-    int rc;
-    do
-        rc = proposal_wait(core, epoch, entry, &index);
-    while (is_undecided(core, epoch, rc) && !core_is_stopping(core) && usleep(TRY_AGAIN_US) == 0);
-    return rc;
+    for (;;) {
+        int rc = proposal_wait(core, epoch, entry, &index);
+        if (!is_undecided(core, epoch, rc) || core_is_stopping(core))
+            return rc;
+        wait_pause(TRY_AGAIN_MS);
+    }
 }

@@ -14,6 +14,7 @@
 #include "core/context/core_private.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/token/token.h"
+#include "target/target.h"
 
 #define SHORT_BODY          (64 << 10) /* a millisecond to read, to work on, and to put on record */
 #define SHORT_VALUES        500        /* the same */
@@ -28,6 +29,8 @@ void request_enqueue(struct request *req, struct pool *pool, const char *whose, 
     req->pipeline->pending = NULL;
     if (pending != NULL)
         pool_rerun(pending, fn, req);
+    else if (req->caller != NULL && req->caller->parked != NULL) /* a slot is reserved for it */
+        pool_run_urgent(pool, whose, fn, req);
     else
         pool_run_in_turn(pool, whose, req->pipeline->client, fn, req);
 }

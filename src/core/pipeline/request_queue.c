@@ -64,5 +64,8 @@ enum step_result step_queue(struct request *req)
     if (req->rc != OK && !req->has_committed && target_must_park(req->caller))
         return park(req);
     target_caller_close(req->caller);
-    return req->rc == ERR_UNAVAILABLE && req->caller->retry_after_s > 0 ? refuse(req, req->rc) : NEXT;
+    if (req->caller->retry_after_s == 0 || (req->rc != ERR_UNAVAILABLE && req->rc != ERR_UPSTREAM))
+        return NEXT;
+    req->err.code = ERR_UNAVAILABLE; /* an engine may have reported the refusal as a failure of its target */
+    return refuse(req, ERR_UNAVAILABLE);
 }

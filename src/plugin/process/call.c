@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/cond.h"
 #include "base/failpoint.h"
+#include "base/wait.h"
 #include "plugin/private.h"
 
 #define TIMEOUTS_MAX 3
@@ -17,14 +18,19 @@ static void wake_caller(void *arg)
     pthread_cond_signal(arg);
 }
 
+static bool is_done(void *sent)
+{
+    return ((const struct grpc_call *)sent)->is_done;
+}
+
 static void send_and_wait(struct process *process, struct grpc_call *sent, const struct buf *request)
 {
-    struct timespec deadline = cond_deadline(sent->timeout_ms + LATE_MS);
+    int64_t deadline_ms = clock_steady_ms() + sent->timeout_ms + LATE_MS;
     grpc_call_start(process->client, sent, request);
     if (process->peer.fault != NULL)
         process_wake(process);
-    while (!sent->is_done && pthread_cond_timedwait(sent->arg, &process->mutex, &deadline) == 0)
-        continue;
+    wait_until(&(struct wait){
+        .is_over = is_done, .arg = sent, .cond = sent->arg, .mutex = &process->mutex, .deadline_ms = deadline_ms});
 }
 
 /*

@@ -26,6 +26,7 @@
 #include "base/pool.h"
 #include "base/secret.h"
 #include "base/turns.h"
+#include "base/wait.h"
 
 static void a_sentence_gets_its_context(void **state)
 {
@@ -578,6 +579,54 @@ static void a_tenant_whose_work_hangs_leaves_threads_to_others(void **state)
     assert_int_equal(done, 1);
 }
 
+struct handoff {
+    int n_waiting, n_released, n_served;
+};
+
+static bool is_counted(void *count)
+{
+    return __atomic_load_n((int *)count, __ATOMIC_SEQ_CST) > 0;
+}
+
+static int await_count(int *count)
+{
+    return wait_until(
+        &(struct wait){.is_over = is_counted, .arg = count, .deadline_ms = clock_steady_ms() + 10000, .poll_us = 1000});
+}
+
+static void await_release(void *arg)
+{
+    struct handoff *handoff = arg;
+    count_up(&handoff->n_waiting);
+    if (await_count(&handoff->n_released) == OK)
+        count_up(&handoff->n_served);
+}
+
+/* Of two threads, an owner's share is one. */
+static void check_handoff(struct pool *pool, void (*run)(struct pool *, const char *, void (*)(void *), void *))
+{
+    struct handoff handoff = {0};
+    for (int i = 0; i < 3; i++)
+        pool_run_for(pool, "mount", await_release, &handoff);
+    assert_int_equal(await_count(&handoff.n_waiting), OK);
+    run(pool, "mount", count_up, &handoff.n_released);
+    assert_int_equal(await_count(&handoff.n_released), OK);
+    pool_free(pool);
+    assert_int_equal(handoff.n_served, 3);
+}
+
+static void waiting_jobs_make_room_for_the_job_that_they_wait_for(void **state)
+{
+    (void)state;
+    check_handoff(pool_new_elastic("test", 2), pool_run_for);
+}
+
+static void an_urgent_job_runs_although_waiting_jobs_fill_its_share(void **state)
+{
+    (void)state;
+    check_handoff(pool_new("test", 2), pool_run_urgent);
+}
+
 static void a_pool_works_for_each_client_in_turn(void **state)
 {
     (void)state;
@@ -646,6 +695,10 @@ static const struct CMUnitTest tests[] = {
      NULL},
     {"secrets are compared whole, and key memory begins zeroed", secrets_are_compared_whole, NULL, NULL, NULL},
     {"clients are served in turn", clients_are_served_in_turn, NULL, NULL, NULL},
+    {"waiting jobs make room for the job that they wait for", waiting_jobs_make_room_for_the_job_that_they_wait_for,
+     NULL, NULL, NULL},
+    {"an urgent job runs although waiting jobs fill its share", an_urgent_job_runs_although_waiting_jobs_fill_its_share,
+     NULL, NULL, NULL},
     {"a pool works for each client in turn", a_pool_works_for_each_client_in_turn, NULL, NULL, NULL},
     {"a tenant has one turn, however many clients it has", a_tenant_has_one_turn_however_many_clients_it_has, NULL,
      NULL, NULL},

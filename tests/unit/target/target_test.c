@@ -139,6 +139,29 @@ static void test_a_parked_request_is_refused_at_its_deadline_and_runs_again_when
     target_leave(slot);
 }
 
+static void test_a_parked_request_keeps_its_lock_until_it_has_run(void **state)
+{
+    static const struct target_spec lock_spec = {.key = "lock", .slots_max = 1, .is_lock = true};
+    struct request holder = {0}, rotation = {0};
+    struct target_caller other = {.may_park = may_park};
+    struct target_slot *slot, *lock;
+    (void)state;
+    assert_int_equal(enter(&holder, &slot), OK);
+    assert_int_equal(target_enter(&rotation.caller, &lock_spec, &lock, NULL), OK);
+    park(&rotation, 60000);
+    target_leave(lock);
+    assert_int_equal(target_enter(&other, &lock_spec, &lock, NULL), ERR_BUSY);
+    target_caller_close(&other);
+    target_leave(slot);
+    assert_int_equal(await_resume(&rotation, NULL), OK);
+    assert_int_equal(target_enter(&rotation.caller, &lock_spec, &lock, NULL), OK);
+    assert_int_equal(enter(&rotation, &slot), OK);
+    target_leave(slot);
+    target_leave(lock);
+    assert_int_equal(target_enter(&other, &lock_spec, &lock, NULL), OK);
+    target_leave(lock);
+}
+
 /* ---- Connections ---- */
 
 static int free_the_slot(void *slot)
@@ -193,6 +216,7 @@ int main(void)
         cmocka_unit_test(test_tenants_take_turns_and_so_do_their_clients),
         cmocka_unit_test(test_a_freed_slot_is_reserved_for_the_first_that_waits_and_passed_on_if_unclaimed),
         cmocka_unit_test(test_a_parked_request_is_refused_at_its_deadline_and_runs_again_when_cancelled),
+        cmocka_unit_test(test_a_parked_request_keeps_its_lock_until_it_has_run),
         cmocka_unit_test(test_a_caller_has_queued_only_if_no_slot_was_free),
         cmocka_unit_test(test_a_connection_is_reused_only_with_its_settings_and_not_after_a_disconnect),
     };

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* drain.c — going without being missed: load balancers are told first, then requests end, then another node leads. */
-#include <unistd.h>
-
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/wait.h"
 #include "core/node/node_private.h"
 
 #define HAND_OVER_MS 2000
@@ -24,7 +23,7 @@ void core_drain(struct core *core, enum core_drain why)
         atomic_compare_exchange_strong(&core->node->draining, &keeps_on, why);
     int64_t end = clock_steady_ms() + core->options.drain_ms;
     while (could_be_asked(core) && clock_steady_ms() < end)
-        usleep(10000);
+        wait_pause(10);
 }
 
 void core_drain_end(struct core *core)
@@ -43,7 +42,7 @@ void core_turn_away(struct core *core, int n_own)
     int64_t end = clock_steady_ms() + HAND_OVER_MS;
     atomic_store(&core->hands_over, true);
     while (atomic_load(&core->n_taken_on) > n_own && clock_steady_ms() < end)
-        usleep(1000);
+        wait_pause(1);
 }
 
 void core_admit(struct core *core)
@@ -70,5 +69,5 @@ void core_await_requests(struct core *core, int drain_ms)
 {
     int64_t end = clock_steady_ms() + drain_ms;
     while (atomic_load(&core->n_requests) > 0 && clock_steady_ms() < end)
-        usleep(10000);
+        wait_pause(10);
 }

@@ -16,7 +16,6 @@
 #include <openssl/hmac.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/encoding.h"
@@ -25,6 +24,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/wait.h"
 #include "core/node/cluster/discover.h"
 #include "core/node/cluster/join_private.h"
 #include "core/node/node_private.h"
@@ -334,7 +334,7 @@ static bool state_comes(struct core *core, uint64_t index, bool *ret_vain)
     *ret_vain = true;
     if (has_state(core, index, &before))
         return true;
-    for (int64_t end = clock_steady_ms() + ASK_AGAIN_MS; clock_steady_ms() < end; usleep(10000)) {
+    for (int64_t end = clock_steady_ms() + ASK_AGAIN_MS; clock_steady_ms() < end; wait_pause(10)) {
         if (is_ending(core))
             return false;
         if (has_state(core, index, &applied))
@@ -398,7 +398,7 @@ static int ask_patiently(struct core *core, struct joining *joining, const unsig
             return OK;
         if (rc != ERR_UNAVAILABLE || tries == UNAVAILABLE_TRIES || is_ending(core))
             return err_set(err, rc == ERR_UNAVAILABLE ? ERR_INVALID : rc, "%s", err_text(&why));
-        usleep(UNAVAILABLE_PAUSE_MS * 1000);
+        wait_pause(UNAVAILABLE_PAUSE_MS);
     }
 }
 

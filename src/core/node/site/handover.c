@@ -5,13 +5,12 @@
  * A final position does not prove that: the demoted site may have been promoted again since, or have returned from
  * older disks. So it counts only while that site keeps confirming it.
  */
-#include <unistd.h>
-
 #include "base/clock.h"
+#include "base/wait.h"
 #include "core/node/site/site_private.h"
 
 #define LAST_ENTRIES_MS 3000 /* how long a promotion waits for the last entries of a demoted primary */
-#define LOOK_US         10000
+#define LOOK_MS         10
 
 static bool is_confirmed(struct core *core, const struct site_records *records, int64_t since_ms)
 {
@@ -43,5 +42,5 @@ void handover_await(struct core *core, int64_t since_ms, bool is_urgent)
 {
     site_wake(core);
     while (should_wait(core, since_ms, is_urgent))
-        usleep(LOOK_US);
+        wait_pause(LOOK_MS);
 }

@@ -5,11 +5,10 @@
  * The response's "result" is "entries", "copy" if the log cannot provide them, or "diverged".
  */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/failpoint.h"
-#include "base/pool.h"
+#include "base/wait.h"
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 #include "raft/log.h"
@@ -132,22 +131,26 @@ static const char *answer(struct site_call *call, struct store_view *view, const
 
 /* ---- The request ---- */
 
-static bool has_nothing_new(const struct site_call *call, const struct site_position *position)
+struct long_poll {
+    const struct request *req;
+    uint64_t index; /* that the other site has */
+};
+
+static bool has_news(void *arg)
 {
-    struct core *core = call->req->core;
+    const struct long_poll *poll = arg;
+    struct core *core = poll->req->core;
     struct store_position state;
     store_position(core->store, &state, NULL);
-    return state.index == position->index && core_epoch(core) == call->req->epoch && !atomic_load(&core->hands_over);
+    return state.index != poll->index || core_epoch(core) != poll->req->epoch || atomic_load(&core->hands_over);
 }
 
 static void await_entries(const struct site_call *call)
 {
-    const struct site_position position = site_position_read(json_map_at(call->head, "position"));
-    int64_t deadline_ms = clock_steady_ms() + (json_flag(call->head, "wait", false) ? POLL_MS : 0);
-    pool_wait_begin();
-    while (clock_steady_ms() < deadline_ms && has_nothing_new(call, &position))
-        usleep(LOOK_US);
-    pool_wait_end();
+    struct long_poll poll = {call->req, site_position_read(json_map_at(call->head, "position")).index};
+    if (json_flag(call->head, "wait", false))
+        wait_until(&(struct wait){
+            .is_over = has_news, .arg = &poll, .deadline_ms = clock_steady_ms() + POLL_MS, .poll_us = LOOK_US});
 }
 
 static int put_addresses(struct site_change *change, void *arg)

@@ -9,13 +9,13 @@
 #include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "aws/partition.h"
 #include "base/failpoint.h"
 #include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/wait.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot_s3_private.h"
 
@@ -120,7 +120,7 @@ static bool is_off(const struct auto_job *job)
 static void rest(const struct auto_job *job, int ms)
 {
     for (; ms > 0 && !is_off(job); ms -= 50)
-        usleep(50000);
+        wait_pause(50);
 }
 
 static int begin(struct upload *upload, struct err *err)

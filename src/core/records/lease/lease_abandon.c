@@ -2,16 +2,16 @@
 /* lease_abandon.c — a lease whose secret will not reach anybody is ended at once. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/log.h"
 #include "base/pool.h"
+#include "base/wait.h"
 #include "core/context/core_private.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"
 
-#define TRY_AGAIN_US 100000
+#define TRY_AGAIN_MS 100
 
 struct abandoned {
     struct core *core;
@@ -30,8 +30,7 @@ static int expire_abandoned(struct request *req, void *arg)
 /* The log hangs: what made the request fail may yet take effect, and then nobody has what the lease stands for. */
 static bool is_to_try_again(const struct abandoned *job, int rc)
 {
-    return (rc == ERR_NOSPACE || rc == ERR_UNAVAILABLE) && core_epoch(job->core) == job->epoch &&
-           usleep(TRY_AGAIN_US) == 0;
+    return (rc == ERR_NOSPACE || rc == ERR_UNAVAILABLE) && core_epoch(job->core) == job->epoch;
 }
 
 static void abandon(void *arg)
@@ -40,6 +39,7 @@ static void abandon(void *arg)
     struct err err = {0};
     int rc = request_run_internal(job->core, job->epoch, expire_abandoned, job, &err);
     if (is_to_try_again(job, rc)) {
+        wait_pause(TRY_AGAIN_MS);
         pool_run(job->core->pool, abandon, job); /* behind others who need its threads */
         return;
     }

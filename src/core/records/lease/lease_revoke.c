@@ -19,7 +19,6 @@
  * Likewise one that is young when the engine does not find what it stands for, where that need not mean much.
  */
 #include <assert.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <stddef.h>
@@ -34,6 +33,7 @@
 #include "core/engine/rotation.h"
 #include "core/records/credential/entity_sweep.h"
 #include "core/records/lease/grace.h"
+#include "core/records/lease/lease_lock.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/lease/quarantine_record.h"
 #include "core/records/mount/mount.h"
@@ -50,48 +50,6 @@
 #define AGAIN_FIRST_S  10
 #define SHOWS_LATE_S   300 /* by then, all that was made is shown to everybody */
 #define ARRIVES_S      10  /* after so long is looked whether a mount has arrived where it goes */
-
-/* ---- One at a time for each lease, whoever wants it revoked ---- */
-
-struct busy {
-    struct busy *next;
-    const char *id;
-};
-
-static pthread_mutex_t busy_mutex = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t busy_changed = PTHREAD_COND_INITIALIZER;
-static struct busy *busy_first;
-
-static struct busy **busy_find(const char *id)
-{
-    struct busy **link = &busy_first;
-    while (*link != NULL && strcmp((*link)->id, id) != 0)
-        link = &(*link)->next;
-    return link;
-}
-
-/* False when somebody is at it and this is not to wait. */
-static bool busy_enter(struct busy *busy, bool wait)
-{
-    pthread_mutex_lock(&busy_mutex);
-    while (wait && *busy_find(busy->id) != NULL)
-        pthread_cond_wait(&busy_changed, &busy_mutex);
-    bool is_free = *busy_find(busy->id) == NULL;
-    if (is_free) {
-        busy->next = busy_first;
-        busy_first = busy;
-    }
-    pthread_mutex_unlock(&busy_mutex);
-    return is_free;
-}
-
-static void busy_leave(struct busy *busy)
-{
-    pthread_mutex_lock(&busy_mutex);
-    *busy_find(busy->id) = busy->next;
-    pthread_cond_broadcast(&busy_changed);
-    pthread_mutex_unlock(&busy_mutex);
-}
 
 /* ---- The three steps ---- */
 
@@ -445,13 +403,14 @@ static int attempt_in_turn(struct core *core, uint64_t epoch, struct attempt *at
 
 static int attempt_one(struct core *core, uint64_t epoch, struct attempt *attempt, struct err *err)
 {
-    struct busy busy = {.id = attempt->id};
-    bool entered = busy_enter(&busy, !attempt->force);
-    attempt->is_skipped = !entered;
+    struct lease_lock lock = {.core = core, .epoch = epoch, .id = attempt->id};
+    int rc = attempt->force ? OK : lease_lock(&lock, err);
+    if (rc != OK)
+        return rc;
+    attempt->is_skipped = attempt->force && !lease_try_lock(&lock);
     attempt->revocation = (struct revocation){.id = attempt->id, .warnings = json_object()};
-    int rc = attempt_in_turn(core, epoch, attempt, err);
-    if (entered)
-        busy_leave(&busy);
+    rc = attempt_in_turn(core, epoch, attempt, err);
+    lease_unlock(&lock);
     json_decref(attempt->data);
     json_decref(attempt->revocation.warnings);
     return rc;

@@ -2,7 +2,6 @@
 #include "core/records/mount/mount_move.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "base/budget.h"
 #include "base/failpoint.h"
@@ -10,6 +9,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/wait.h"
 #include "core/context/core_private.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
@@ -18,7 +18,7 @@
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"
 
-#define TRY_AGAIN_US 500000
+#define TRY_AGAIN_MS 500
 
 /* ---- Beginning ---- */
 
@@ -193,12 +193,13 @@ static int forget(struct request *req, void *arg)
 static int insist(struct core *core, uint64_t epoch, int (*fn)(struct request *req, void *arg),
                   const struct mount_moving *job, struct err *err)
 {
-    int rc;
-    do {
+    for (;;) {
         *err = (struct err){0};
-        rc = request_run_within(core, epoch, job->namespace_id, fn, (void *)job, err);
-    } while ((rc == ERR_NOSPACE || rc == ERR_UNAVAILABLE) && core_epoch(core) == epoch && usleep(TRY_AGAIN_US) == 0);
-    return rc;
+        int rc = request_run_within(core, epoch, job->namespace_id, fn, (void *)job, err);
+        if ((rc != ERR_NOSPACE && rc != ERR_UNAVAILABLE) || core_epoch(core) != epoch)
+            return rc;
+        wait_pause(TRY_AGAIN_MS);
+    }
 }
 
 /* It stays where it is; what was copied already goes. */

@@ -7,13 +7,13 @@
  */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/failpoint.h"
 #include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
+#include "base/wait.h"
 #include "core/context/core_private.h"
 #include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
@@ -148,7 +148,7 @@ static int step(struct core *core, uint64_t epoch, struct upgrade *job, struct e
 static void pause_while_leading(struct core *core, uint64_t epoch, int ms)
 {
     for (; ms > 0 && core_epoch(core) == epoch; ms -= 100)
-        usleep(100 * 1000);
+        wait_pause(100);
 }
 
 static void finish_within(struct core *core, uint64_t epoch, const char *namespace_id)

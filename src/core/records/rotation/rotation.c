@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/wait.h"
 #include "core/engine/rotation.h"
 
 #include <assert.h>
-#include <unistd.h>
 
 #include "core/engine/password_store.h"
 #include "core/records/lease/lease_private.h"
@@ -12,12 +12,13 @@
 
 /* A login may reach a replica that has not seen the change yet. */
 #define LOGIN_TRIES    4
-#define LOGIN_PAUSE_US 500000
+#define LOGIN_PAUSE_MS 500
 
 int rotation_with_lock(struct request *req, const char *login, rotation_step *fn, void *arg)
 {
     const struct target_spec spec = {.key = arena_join(&req->arena, "rotation/", req->mount->uuid, "/", login, NULL),
-                                     .slots_max = 1};
+                                     .slots_max = 1,
+                                     .is_lock = true};
     struct target_slot *lock;
     struct err err = {0};
     if (target_enter(request_caller(req), &spec, &lock, &err) != OK)
@@ -83,7 +84,7 @@ static int check_accepted(struct request *req, const struct rotation_steps *step
             return fail(req, ERR_INVALID,
                         "the password change was accepted, but only the old password logs in, so it stays in use: "
                         "check that the change is made for the right account");
-        usleep(LOGIN_PAUSE_US);
+        wait_pause(LOGIN_PAUSE_MS);
     }
     int rc = steps->try_new(req, arg); /* the change may have arrived between the two logins */
     return rc != OK && steps->allows_unverified != NULL && steps->allows_unverified(req, arg) ? OK : rc;

@@ -16,12 +16,13 @@
 
 #include "base/cidr.h"
 #include "base/encoding.h"
+#include "base/wait.h"
 #include "secrets/pki/acme/acme.h"
 #include "secrets/pki/acme/acme_dns.h"
 
 #define WAIT_MS   5000
 #define TRIES     3 /* he may have been slower than his client */
-#define PAUSE_US  700000
+#define PAUSE_MS  700
 #define BODY_MAX  1024
 #define REDIRECTS 5
 
@@ -281,7 +282,7 @@ bool acme_check(struct arena *arena, const struct acme_check *check, const char 
     for (size_t i = 0; may_look && i < sizeof ways / sizeof ways[0]; i++) {
         for (int tries = 0; strcmp(ways[i].type, check->type) == 0 && tries < TRIES; tries++) {
             if (tries > 0)
-                usleep(PAUSE_US);
+                wait_pause(PAUSE_MS);
             if (ways[i].look(&looker))
                 return true;
         }
