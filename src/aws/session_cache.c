@@ -36,10 +36,10 @@ static bool lasts(const json_t *session, int64_t left_s)
     return json_int(session, "end_s", 0) > clock_wall_ms() / 1000 + left_s;
 }
 
-static bool is_fresh(void *arg, const json_t *session, int64_t age_ms)
+static bool is_fresh(void *arg, const json_t *session, const struct shared_fetch_age *age)
 {
     (void)arg;
-    (void)age_ms;
+    (void)age;
     return lasts(session, AWS_SESSION_RENEW_S);
 }
 

@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "base/clock.h"
+#include "base/wait.h"
 
 #define ENTRIES_MAX 2048
 
@@ -14,9 +15,10 @@ struct entry {
     char *key;
     int n_references; /* the list's, and one for each thread in shared_fetch_get() */
     bool is_fetching;
-    json_t *value;    /* of the last fetch that succeeded */
-    struct err error; /* of the last fetch */
-    int64_t fetched_ms;
+    json_t *value;                    /* of the last fetch that succeeded */
+    struct err error;                 /* of the last fetch */
+    int64_t fetched_ms, attempted_ms; /* when these two ended */
+    int64_t n_failures;
     uint64_t n_fetches;
 };
 
@@ -84,31 +86,45 @@ static struct err run_fetch(struct entry *entry, const struct shared_fetch *fetc
     if (error.code == OK) {
         json_decref(entry->value);
         entry->value = value;
+        entry->fetched_ms = clock_steady_ms();
     }
     if (!concerns_caller_only(error.code)) {
         entry->error = error;
-        entry->fetched_ms = clock_steady_ms();
+        entry->attempted_ms = clock_steady_ms();
+        entry->n_failures = error.code == OK ? 0 : entry->n_failures + 1;
         entry->n_fetches++;
     }
     pthread_cond_broadcast(&fetched);
     return error;
 }
 
+struct waiter {
+    const struct entry *entry;
+    uint64_t n_fetches; /* when it began to wait */
+};
+
+static bool has_fetch_ended(void *arg)
+{
+    const struct waiter *waiter = arg;
+    return !waiter->entry->is_fetching || waiter->entry->n_fetches != waiter->n_fetches;
+}
+
 static struct err refresh(struct entry *entry, const struct shared_fetch *fetch)
 {
-    uint64_t n_before = entry->n_fetches;
-    if (entry->error.code != OK && clock_steady_ms() - entry->fetched_ms < fetch->retry_ms)
+    struct waiter waiter = {entry, entry->n_fetches};
+    if (entry->error.code != OK && clock_steady_ms() - entry->attempted_ms < fetch->retry_ms)
         return entry->error;
-    while (entry->is_fetching && entry->n_fetches == n_before)
-        pthread_cond_wait(&fetched, &mutex);
-    return entry->n_fetches == n_before ? run_fetch(entry, fetch) : entry->error;
+    wait_until(&(struct wait){.is_over = has_fetch_ended, .arg = &waiter, .cond = &fetched, .mutex = &mutex});
+    return entry->n_fetches == waiter.n_fetches ? run_fetch(entry, fetch) : entry->error;
 }
 
 static bool is_usable(const struct entry *entry, const struct shared_fetch *fetch)
 {
     if (entry->value == NULL)
         return false;
-    if (fetch->is_fresh(fetch->arg, entry->value, clock_steady_ms() - entry->fetched_ms))
+    int64_t now_ms = clock_steady_ms();
+    const struct shared_fetch_age age = {now_ms - entry->fetched_ms, now_ms - entry->attempted_ms, entry->n_failures};
+    if (fetch->is_fresh(fetch->arg, entry->value, &age))
         return true;
     return entry->is_fetching && fetch->accepts_stale != NULL &&
            fetch->accepts_stale(fetch->arg, entry->error.code != OK);

@@ -13,12 +13,18 @@
 
 #include "base/err.h"
 
+struct shared_fetch_age {
+    int64_t value_ms;   /* since the last fetch that succeeded */
+    int64_t attempt_ms; /* since the last fetch, even if it failed */
+    int64_t n_failures; /* since the last success */
+};
+
 struct shared_fetch {
     const char *key; /* the kind of value, then everything that it depends on */
     /* Sets a new reference. Its timeouts also bound the wait of the other threads. */
     int (*fetch)(void *arg, json_t **ret_value, struct err *err);
-    /* age_ms: since the last fetch ended, even if that failed. Called under a lock. */
-    bool (*is_fresh)(void *arg, const json_t *value, int64_t age_ms);
+    /* Whether to use the value without a fetch. Called under a lock. */
+    bool (*is_fresh)(void *arg, const json_t *value, const struct shared_fetch_age *age);
     /* Whether to take a stale value instead of waiting for another thread's fetch. NULL: never. Under the lock. */
     bool (*accepts_stale)(void *arg, bool has_last_fetch_failed);
     void *arg;

@@ -7,6 +7,7 @@
 
 #include "auth/fetch.h"
 #include "auth/jwt/jwt_private.h"
+#include "base/job.h"
 #include "base/json.h"
 #include "base/shared_fetch.h"
 #include "core/engine/request.h"
@@ -16,6 +17,8 @@
 #define FRESH_MS 900000 /* so long nobody asks again */
 #define PAUSE_MS 5000   /* not even when a signature does not fit: anybody can bring one */
 #define RETRY_MS 1000   /* after a failure, while no keys are known */
+
+#define BACKOFF_MS_MAX 60000
 
 struct lookup {
     struct request *req;
@@ -95,11 +98,15 @@ static int fetch_keys(void *arg, json_t **ret_told, struct err *err)
     return OK;
 }
 
-static bool is_fresh(void *arg, const json_t *told, int64_t age_ms)
+/* Retries back off, because each one delays a login for as long as the service hangs. */
+static bool is_fresh(void *arg, const json_t *told, const struct shared_fetch_age *age)
 {
     const struct lookup *lookup = arg;
     (void)told;
-    return age_ms < (lookup->is_unfit ? PAUSE_MS : FRESH_MS);
+    if (lookup->is_unfit)
+        return age->attempt_ms < PAUSE_MS;
+    return age->value_ms < FRESH_MS ||
+           (age->n_failures > 0 && age->attempt_ms < backoff_ms(PAUSE_MS, BACKOFF_MS_MAX, age->n_failures - 1));
 }
 
 /* Bad signatures must not occupy the threads of valid logins for as long as the service is down. */

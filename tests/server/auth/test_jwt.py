@@ -120,6 +120,25 @@ def test_new_keys_of_a_service_are_found_and_known_ones_outlast_it(server, root,
     login(server, mount, signed(new)).ok(200)
 
 
+@pytest.mark.coffer_only
+def test_a_withdrawn_key_is_refused_seconds_after_a_failed_refresh(nodes: object, issuer: Service) -> None:
+    node, key, mount = nodes.node(faults=True), new_key(), "auth/jwt"
+    node.start()
+    node.ready()
+    issuer.answers["/keys"] = KeySet([key]).as_dict(private=False)
+    node.root.write("sys/auth/jwt", type="jwt").ok(204)
+    node.root.write(f"{mount}/config", jwks_url=f"{issuer.url}/keys").ok(204)
+    make_role(node.root, mount)
+    login(node, mount, signed(key)).ok(200)
+    issuer.answers["/keys"], asked = lambda request: (500, {}), len(issuer.asked)
+    node.faults.suspend(-901)  # puts the steady clock forward
+    login(node, mount, signed(key)).ok(200)
+    assert len(issuer.asked) == asked + 1
+    issuer.answers["/keys"] = KeySet([new_key()]).as_dict(private=False)
+    node.faults.suspend(-907)
+    login(node, mount, signed(key)).refused(400)
+
+
 def test_strangers_do_not_make_the_server_ask_for_keys_again_and_again(server, root, mount, issuer):
     root.write(f"{mount}/config", jwks_url=f"{issuer.url}/keys").ok(204)
     make_role(root, mount)
