@@ -67,7 +67,7 @@ void request_forget(struct request *req)
     pipeline->denial_header = NULL;
     if (pipeline->is_handled)
         req->n_headers = pipeline->n_early_headers;
-    if (pipeline->use_is_taken)
+    if (pipeline->use != NULL)
         req->token->identity_policies = NULL;
     else
         req->token = NULL;
@@ -127,8 +127,9 @@ void request_free(struct request *req)
     if (req == NULL)
         return;
     struct pipeline *pipeline = req->pipeline;
-    json_t *used_token = pipeline->use_is_taken ? (json_t *)req->token->record : NULL;
+    json_t *used_token = pipeline->use != NULL ? (json_t *)req->token->record : NULL;
     in_flight_remove(req);
+    request_forget_use(req);
     backlog_leave(req);
     request_end_pending(req);
     request_close(req);

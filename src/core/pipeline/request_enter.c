@@ -226,7 +226,7 @@ static int take_token(struct request *req)
         return fail(req, ERR_INVALID, "a secondary site does not accept tokens with a limited number of uses");
     }
     if (rc == OK)
-        rc = token_use(req, req->token);
+        rc = request_count_use(req);
     return rc == ERR_DENIED ? request_deny(req, "bound_cidr") : rc;
 }
 
@@ -243,8 +243,7 @@ static enum step_result authenticate(struct request *req)
         return failed(req, fail(req, ERR_UNSUPPORTED, "unsupported operation"));
     if (req->client_token == NULL || req->client_token[0] == '\0')
         return failed(req, request_deny(req, "token_missing"));
-    if (!req->pipeline->use_is_taken)
-        rc = take_token(req);
+    rc = req->pipeline->use == NULL ? take_token(req) : request_recheck_token(req);
     if (rc == OK)
         rc = request_follow_subject(req);
     return rc == OK ? NEXT : failed(req, rc);

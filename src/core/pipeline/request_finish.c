@@ -40,7 +40,7 @@ static void drop_result(struct request *req)
 static void count_use(struct request *req)
 {
     struct err said = req->err;
-    if (token_lookup(req, req->client_token, &req->token) != OK || token_use(req, req->token) != OK ||
+    if (token_lookup(req, req->client_token, &req->token) != OK || request_count_use(req) != OK ||
         token_leave(req, req->token) != OK)
         log_debug("core", "a failed request's token was gone before its use could be counted");
     req->err = said;
@@ -69,7 +69,7 @@ enum step_result step_settle(struct request *req)
         req->err = (struct err){.code = req->rc};
     if (req->rc == OK || req->txn == NULL)
         return NEXT;
-    bool counts_use = req->token != NULL && req->token->num_uses != 0 && !req->pipeline->use_is_taken;
+    bool counts_use = req->token != NULL && req->token->num_uses != 0 && req->pipeline->use == NULL;
     bool has_guessed = req->login.is_refused || req->login.wrong_factors != NULL;
     drop_result(req);
     txn_free(req->txn);
@@ -170,7 +170,7 @@ enum step_result step_confirm(struct request *req)
 bool request_may_have_effect(const struct request *req)
 {
     bool has_called_out = req->pipeline->is_handled && has_flag(req, ROUTE_BLOCKS) && !req->called_nothing;
-    return req->may_be_durable || req->has_committed || req->pipeline->use_is_taken || has_called_out ||
+    return req->may_be_durable || req->has_committed || req->pipeline->use != NULL || has_called_out ||
            req->given_once != NULL || req->pipeline->login_had_effect;
 }
 

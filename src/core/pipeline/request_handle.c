@@ -25,20 +25,6 @@
 #define SHORT_RECORDS 2000      /* some milliseconds */
 #define LARGE_BYTES   (1 << 20) /* of JSON values: a millisecond or two to free */
 
-/* By itself, before a handler that may do something outside. */
-static int take_use(struct request *req)
-{
-    int rc = token_leave(req, req->token);
-    if (rc == OK)
-        rc = request_commit(req);
-    if (rc == OK) {
-        req->pipeline->use_is_taken = true;
-        json_incref((json_t *)req->token->record); /* request_free() lets go of it */
-    }
-    req->has_committed = false;
-    return rc;
-}
-
 /*
  * A member of an older version may lead next, and reads what is stored with jansson alone. So nothing that this refuses
  * is taken until there is no such member.
@@ -82,8 +68,8 @@ static void handle(struct request *req)
     int rc = OK;
     req->pipeline->n_early_headers = req->n_headers;
     req->pipeline->is_handled = true;
-    if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0 && !req->pipeline->use_is_taken)
-        rc = take_use(req);
+    if (has_flag(req, ROUTE_BLOCKS) && req->token != NULL && req->token->num_uses != 0)
+        rc = request_commit_use(req);
     if (rc == OK)
         rc = check_members(req);
     if (rc == OK)
@@ -204,7 +190,7 @@ enum step_result step_grant(struct request *req)
 /* Not before: the handler may be about what lies in it. */
 enum step_result step_leave(struct request *req)
 {
-    if (req->rc == OK && !req->pipeline->use_is_taken) /* then it has left before the handler ran */
+    if (req->rc == OK && req->pipeline->use == NULL) /* then it has left before the handler ran */
         req->rc = token_leave(req, req->token);
     return NEXT;
 }

@@ -25,8 +25,8 @@ struct pipeline {
     int64_t started_wall_ns;        /* of one from outside; for the eye */
     LIST_ENTRY(pipeline) in_flight; /* in_flight.h's */
     bool is_in_flight;
-    bool is_at_secondary; /* req->epoch is that of a secondary site's leader */
-    bool use_is_taken;    /* the token's use is committed: it may have ended, and is kept, not looked up again */
+    bool is_at_secondary;  /* req->epoch is that of a secondary site's leader */
+    struct taken_use *use; /* not NULL once the token's use is committed: req->token is then kept between runs */
     int commit_rc;
     bool is_committing;
     bool is_taken_on;              /* counted among those that end before leadership is handed over */
@@ -161,5 +161,15 @@ static inline enum step_result failed(struct request *req, int rc)
     req->rc = rc;
     return FAIL;
 }
+
+/* ---- request_use.c ---- */
+
+/* token_use() for the request's own token. */
+int request_count_use(struct request *req) MUST_CHECK;
+/* Commits that use by itself and only once, before a handler that may call another service. */
+int request_commit_use(struct request *req) MUST_CHECK;
+/* When such a request runs again. ERR_DENIED: its token has ended, other than by being used up. */
+int request_recheck_token(struct request *req) MUST_CHECK;
+void request_forget_use(struct request *req);
 
 #endif
