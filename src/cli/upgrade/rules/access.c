@@ -134,5 +134,14 @@ const struct upgrade_rule upgrade_access_rules[] = {
      .change = "A login that its service throttles waits and tries again, for up to 55 s. If Kubernetes keeps "
                "answering 429, the login gets 502; it got 403, like a wrong token.",
      .page = "using/credentials-under-load.md#logins"},
+    {.id = "limited-token-revoked",
+     .from = FROM_A63F8F64 | FROM_A40FF679,
+     .change = "A request whose token has `num_uses` gets 403 if the token is revoked or expires while the request "
+               "waits for a database, AWS or a plugin. It used to be carried out."},
+    {.id = "jwt-failed-refresh",
+     .from = UP_TO_A40FF679,
+     .change = "After a failed fetch, the keys of a JWT issuer are fetched again within a minute. A withdrawn key used "
+               "to be accepted for another 15 minutes.",
+     .page = "using/auth/jwt.md"},
     {0},
 };

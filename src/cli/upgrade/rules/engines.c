@@ -162,5 +162,11 @@ const struct upgrade_rule upgrade_engine_rules[] = {
      .advice = "If a client of your own gives up at 4410, have it resume with the `after=ID` that ends the close "
                "reason. The command line of every release resumes by itself.",
      .page = "using/events.md#who-gets-which-event"},
+    {.id = "rotation-bursts",
+     .from = UP_TO_A40FF679,
+     .change = "Rotations that a busy database or AWS account cannot serve in time get 503 with `Retry-After`. Many at "
+               "once could stall the mount, and fail with 502.",
+     .advice = "Send them again after that time.",
+     .page = "using/credentials-under-load.md"},
     {0},
 };
