@@ -94,11 +94,9 @@ static void take_headers(CURL *curl, json_t *headers)
 static void take_status(CURL *curl, struct response *response)
 {
     long status = 0;
-    curl_off_t retry_after_s = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after_s);
     response->status = (int)status;
-    response->retry_after_s = retry_after_s < 0 ? 0 : retry_after_s < INT32_MAX ? retry_after_s : INT32_MAX;
+    response->retry_after_s = curl_call_retry_after_s(curl);
 }
 
 int fetch_call(struct host_access host, const struct fetch *fetch, struct response *response, struct err *err)

@@ -44,6 +44,15 @@ static bool is_among(const char *code, const char *const *codes)
     return *codes != NULL;
 }
 
+/* Sessions are revoked by a policy, so a revoked one looks like one that lacks a permission. */
+bool aws_answer_refuses_key(const struct aws_answer *answer, bool is_session)
+{
+    static const char *const unknown[] = {"InvalidClientTokenId", "AuthFailure", NULL};
+    static const char *const ended[] = {"AccessDenied", "UnauthorizedOperation", "ExpiredToken", "RequestExpired",
+                                        NULL};
+    return is_among(answer->code, unknown) || (is_session && is_among(answer->code, ended));
+}
+
 static bool is_throttled(const char *aws_code, long status)
 {
     return status == 429 || is_among(aws_code, throttling_codes);

@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "aws/client_private.h"
 #include "aws/keys.h"
+#include "base/clock.h"
 #include "base/job.h"
 #include "base/wait.h"
 #include "http/curl.h"
@@ -19,6 +21,8 @@
 #define RETRIES_MAX       10
 #define PAUSE_FIRST_MS    100
 #define PAUSE_MS_MAX      5000
+
+#define RETRY_AFTER_MS_MAX 10000 /* a longer one is passed on to our own client */
 
 struct aws_client {
     CURL *curl;
@@ -85,7 +89,15 @@ void aws_client_set_keys(struct aws_client *client, const char *access_key, cons
     client->refresh = NULL;
 }
 
-void aws_client_on_unknown_key(struct aws_client *client, aws_key_refresh *refresh, const void *source)
+int aws_client_switch_session(struct aws_client *client, const struct aws_keys *keys)
+{
+    if (strcmp(keys->access_key, buf_str(&client->access_key)) == 0)
+        return ERR_NOTFOUND;
+    aws_client_set_keys(client, keys->access_key, keys->secret_key, keys->token);
+    return OK;
+}
+
+void aws_client_on_refused_key(struct aws_client *client, aws_key_refresh *refresh, const void *source)
 {
     client->refresh = refresh;
     client->key_source = source;
@@ -99,6 +111,18 @@ const char *aws_client_access_key(struct aws_client *client)
 bool aws_client_is_temporary(const struct aws_client *client)
 {
     return client->is_temporary;
+}
+
+static int refresh_own_session(struct aws_client *client, void *arg, const void *source)
+{
+    (void)arg, (void)source;
+    struct aws_keys keys;
+    struct arena arena;
+    arena_init(&arena);
+    bool is_found = aws_keys_replace(&arena, buf_str(&client->access_key), &keys, &(struct err){0}) == OK;
+    int rc = is_found ? aws_client_switch_session(client, &keys) : ERR_NOTFOUND;
+    arena_close(&arena);
+    return rc;
 }
 
 /* Those of the account; or, where it has none but needs them, who this server is in AWS. */
@@ -116,6 +140,7 @@ static int set_keys(struct aws_client *client, const struct aws_account *account
     }
     if (rc == OK)
         aws_client_set_keys(client, keys.access_key, keys.secret_key, keys.token);
+    aws_client_on_refused_key(client, keys.end_s != 0 ? refresh_own_session : account->refresh, account->key_source);
     arena_close(&arena);
     return rc;
 }
@@ -171,7 +196,7 @@ void aws_client_free(struct aws_client *client)
 
 /* ---- One attempt, and several ---- */
 
-static int send_once(struct aws_client *client, const struct buf *body, const struct aws_target *target, bool once,
+static int send_once(struct aws_client *client, const struct buf *body, struct aws_target *target, bool once,
                      struct aws_answer *ret, struct err *err)
 {
     CURL *curl = client->curl;
@@ -194,6 +219,8 @@ static int send_once(struct aws_client *client, const struct buf *body, const st
         return err_set(err, ERR_UPSTREAM, "cannot reach the AWS endpoint: %s", curl_call_strerror(code));
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    if ((status == 429 || status == 503) && curl_call_retry_after_s(curl) > 0)
+        target->not_before_ms = clock_steady_ms() + curl_call_retry_after_s(curl) * 1000;
     return aws_answer_read(&client->answer, status, ret, err);
 }
 
@@ -216,7 +243,7 @@ static bool is_worth_repeating(int rc, unsigned flags, const struct aws_answer *
 }
 
 /* Each of STS's has its turn. */
-static const struct aws_target *target_for(const struct aws_client *client, enum aws_service service, int attempt)
+static struct aws_target *target_for(struct aws_client *client, enum aws_service service, int attempt)
 {
     if (service == AWS_STS)
         return &client->sts[(size_t)attempt % client->n_sts];
@@ -243,18 +270,34 @@ static enum target_outcome outcome_of(int rc, const struct aws_answer *answer)
     return answer->is_throttled ? TARGET_THROTTLED : rc == ERR_UPSTREAM ? TARGET_FAILED : TARGET_ANSWERED;
 }
 
+static void advise_retry(struct aws_client *client, int64_t in_ms)
+{
+    if (client->caller != NULL)
+        client->caller->retry_after_s = MAX(1, (in_ms + 999) / 1000);
+}
+
+static int wait_for_turn(struct aws_client *client, const struct aws_target *target, struct aws_answer *ret,
+                         struct err *err)
+{
+    int64_t left_ms = target->not_before_ms - clock_steady_ms();
+    if (left_ms > RETRY_AFTER_MS_MAX) {
+        ret->is_throttled = true;
+        return err_set(err, ERR_UPSTREAM_BUSY, "Throttling: the AWS endpoint asks for a pause; try again later");
+    }
+    int rc = aws_client_sleep(client, left_ms);
+    return rc == OK && client->slot != NULL ? target_call_begin(client->slot, err) : rc;
+}
+
 /* While the account serves others, a throttled call only waits for its next turn: that counts as no retry. */
-static int send_in_turn(struct aws_client *client, const struct buf *body, const struct aws_target *target, bool once,
+static int send_in_turn(struct aws_client *client, const struct buf *body, struct aws_target *target, bool once,
                         struct aws_answer *ret, struct err *err)
 {
-    if (client->slot == NULL)
-        return send_once(client, body, target, once, ret, err);
     for (;;) {
-        int rc = target_call_begin(client->slot, err);
+        int rc = wait_for_turn(client, target, ret, err);
         if (rc != OK)
             return rc;
         rc = send_once(client, body, target, once, ret, err);
-        bool makes_progress = target_call_end(client->slot, outcome_of(rc, ret));
+        bool makes_progress = client->slot != NULL && target_call_end(client->slot, outcome_of(rc, ret));
         if (!ret->is_throttled || !makes_progress || (once && ret->maybe_done))
             return rc;
     }
@@ -299,15 +342,29 @@ static int send_with_retries(struct aws_client *client, enum aws_service service
             break;
         rc = pause_before_retry(client, attempt);
     }
-    if (rc == ERR_UPSTREAM_BUSY && ret->is_throttled && err != NULL)
+    if (rc != ERR_UPSTREAM_BUSY || !ret->is_throttled)
+        return rc;
+    advise_retry(client, target_for(client, service, 0)->not_before_ms - clock_steady_ms());
+    if (err != NULL)
         err->code = ERR_UNAVAILABLE;
-    return rc == ERR_UPSTREAM_BUSY && ret->is_throttled ? ERR_UNAVAILABLE : rc;
+    return ERR_UNAVAILABLE;
 }
 
-static bool has_newer_key(struct aws_client *client, const struct aws_answer *answer)
+static int send_with_fresh_key(struct aws_client *client, enum aws_service service, const struct buf *body,
+                               unsigned flags, struct aws_answer *ret, struct err *err)
 {
-    bool is_unknown = aws_answer_is(answer, "InvalidClientTokenId") || aws_answer_is(answer, "AuthFailure");
-    return is_unknown && client->refresh != NULL && client->refresh(client, client->arg, client->key_source);
+    for (;;) {
+        int rc = send_with_retries(client, service, body, flags, ret, err);
+        if (rc != ERR_INVALID || client->refresh == NULL || !aws_answer_refuses_key(ret, client->is_temporary))
+            return rc;
+        int refreshed = client->refresh(client, client->arg, client->key_source);
+        if (refreshed == ERR_UNAVAILABLE) {
+            advise_retry(client, PAUSE_MS_MAX);
+            return err_set(err, refreshed, "%s: AWS does not know the new access key yet; try again later", ret->code);
+        }
+        if (refreshed != OK)
+            return rc;
+    }
 }
 
 int aws_call(struct aws_client *client, enum aws_service service, const char *action, const struct aws_params *params,
@@ -322,9 +379,7 @@ int aws_call(struct aws_client *client, enum aws_service service, const char *ac
         buf_put(&body, params->form.data, params->form.len);
     int rc = aws_client_enter(client, service, err);
     if (rc == OK)
-        rc = send_with_retries(client, service, &body, flags, ret, err);
-    while (rc == ERR_INVALID && has_newer_key(client, ret))
-        rc = send_with_retries(client, service, &body, flags, ret, err);
+        rc = send_with_fresh_key(client, service, &body, flags, ret, err);
     if (client->may_go(client->arg) != OK && ret->xml == NULL) {
         rc = client->may_go(client->arg);
         err_set(err, rc, "%s", err_default_text(rc));

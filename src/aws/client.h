@@ -3,7 +3,8 @@
  * client.h — calls to AWS's Query APIs (IAM, STS, EC2): signed, bounded in time and size, repeated where that is right.
  *
  * Signing is libcurl's (Signature Version 4). A call that was throttled, or failed on AWS's side or on the way, is
- * repeated with growing, random pauses. Protocol: https://docs.aws.amazon.com/IAM/latest/APIReference/
+ * repeated with growing, random pauses, and not before its Retry-After.
+ * Protocol: https://docs.aws.amazon.com/IAM/latest/APIReference/
  *
  * Threads: a client belongs to one at a time; its calls block.
  */
@@ -24,6 +25,16 @@
 
 enum aws_service { AWS_IAM, AWS_STS, AWS_EC2 };
 
+struct aws_client;
+struct aws_keys;
+struct target_caller;
+
+/*
+ * Called with may_go's argument when AWS does not know the client's key, or refuses a call of a session. OK: repeat the
+ * call, perhaps with keys that it has set. ERR_UNAVAILABLE: the key will work soon. Otherwise the refusal stands.
+ */
+typedef int aws_key_refresh(struct aws_client *client, void *arg, const void *source);
+
 struct aws_account {
     const char *access_key;
     const char *secret_key;
@@ -37,10 +48,10 @@ struct aws_account {
     int64_t max_retries;                                         /* below zero: as we think right */
     bool is_unsigned;                                            /* for the calls that AWS takes from anybody */
     struct host_access host;                                     /* what its owner may use of the server */
-};
 
-struct aws_client;
-struct target_caller;
+    aws_key_refresh *refresh; /* as for aws_client_on_refused_key(); or NULL */
+    const void *key_source;
+};
 
 /*
  * Copies the account; one without keys is whoever this server is in AWS (keys.h). may_go is asked before every attempt;
@@ -59,12 +70,10 @@ void aws_client_schedule(struct aws_client *client, struct target_caller *caller
 int aws_client_enter(struct aws_client *client, enum aws_service service, struct err *err) MUST_CHECK;
 /* Uses other keys from now on (copied); the connection stays. token: of temporary ones; or "". */
 void aws_client_set_keys(struct aws_client *client, const char *access_key, const char *secret_key, const char *token);
-/*
- * When AWS does not know the client's key, refresh is called with may_go's argument and with source. If it sets other
- * keys and returns true, the call is repeated. aws_client_set_keys() ends this.
- */
-typedef bool aws_key_refresh(struct aws_client *client, void *arg, const void *source);
-void aws_client_on_unknown_key(struct aws_client *client, aws_key_refresh *refresh, const void *source);
+/* The same for an aws_key_refresh. ERR_NOTFOUND: the client has these keys already. */
+int aws_client_switch_session(struct aws_client *client, const struct aws_keys *keys) MUST_CHECK;
+/* Until the next aws_client_set_keys(). refresh may be NULL. */
+void aws_client_on_refused_key(struct aws_client *client, aws_key_refresh *refresh, const void *source);
 
 /* The id of the key that calls are signed with, or ""; until others are set. */
 const char *aws_client_access_key(struct aws_client *client);
@@ -77,7 +86,8 @@ int aws_client_sleep(struct aws_client *client, int64_t ms) MUST_CHECK;
 /* Where a call goes and for which region it is signed. Out of an account alone, so that tests can see it. */
 struct aws_target {
     char url[512];
-    char signing[128]; /* "aws:amz:us-east-1:iam" */
+    char signing[128];     /* "aws:amz:us-east-1:iam" */
+    int64_t not_before_ms; /* steady clock: the end of its last Retry-After */
 };
 int aws_target_of(const struct aws_account *account, enum aws_service service, struct aws_target *ret,
                   struct err *err) MUST_CHECK;
@@ -116,8 +126,8 @@ enum aws_call_flag {
 /*
  * params may be NULL. ret is set whatever is returned; close it. Errors, with AWS's code and sentence:
  * ERR_NOTFOUND (NoSuchEntity), ERR_EXISTS (EntityAlreadyExists), ERR_INVALID (refused for another reason),
- * ERR_UNAVAILABLE (throttled to the end), ERR_UPSTREAM_BUSY (another transient refusal, to the end), ERR_UPSTREAM (no
- * usable answer), or what may_go or target_enter() said.
+ * ERR_UNAVAILABLE (throttled to the end, or a new key is not known yet), ERR_UPSTREAM_BUSY (another transient refusal,
+ * to the end), ERR_UPSTREAM (no usable answer), or what may_go or target_enter() said.
  */
 int aws_call(struct aws_client *client, enum aws_service service, const char *action, const struct aws_params *params,
              unsigned flags, struct aws_answer *ret, struct err *err) MUST_CHECK;

@@ -9,6 +9,8 @@
 
 /* The body of an answer with that HTTP status. Returns as aws_call() does. */
 int aws_answer_read(const struct buf *text, long status, struct aws_answer *ret, struct err *err) MUST_CHECK;
+/* Whether other keys of the same user or role might be accepted. */
+bool aws_answer_refuses_key(const struct aws_answer *answer, bool is_session);
 
 /* ---- fallback.c: any thread ---- */
 

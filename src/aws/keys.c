@@ -115,24 +115,30 @@ static int fetch(void *arg, struct aws_keys *ret, struct err *err)
     return search->place->find(search->arena, ret, err);
 }
 
-static int find_in(const struct place *place, struct arena *arena, struct aws_keys *ret, struct err *err)
+static int find_in(const struct place *place, struct arena *arena, const char *refused, struct aws_keys *ret,
+                   struct err *err)
 {
     struct err why = {0};
-    int rc = aws_session_get(arena, place->name, fetch, &(struct search){place, arena}, ret, &why);
+    int rc = aws_session_get(arena, place->name, refused, fetch, &(struct search){place, arena}, ret, &why);
     if (rc == OK || aws_session_cached(arena, place->name, SPARE_S, ret))
         return OK;
     return rc == ERR_NOTFOUND ? rc : err_set(err, rc, "%s", err_text(&why));
 }
 
-int aws_keys_find(struct arena *arena, struct aws_keys *ret, struct err *err)
+int aws_keys_replace(struct arena *arena, const char *refused, struct aws_keys *ret, struct err *err)
 {
     int rc = ERR_NOTFOUND;
     for (size_t i = 0; rc == ERR_NOTFOUND && i < sizeof places / sizeof places[0]; i++)
-        rc = find_in(&places[i], arena, ret, err);
+        rc = find_in(&places[i], arena, refused, ret, err);
     if (rc != ERR_NOTFOUND)
         return rc;
     return err_set(err, ERR_INVALID,
                    "no AWS credentials: none are configured, and there are neither AWS_ACCESS_KEY_ID and "
                    "AWS_SECRET_ACCESS_KEY, nor AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE, nor ~/.aws/credentials, "
                    "nor a role of this container or instance");
+}
+
+int aws_keys_find(struct arena *arena, struct aws_keys *ret, struct err *err)
+{
+    return aws_keys_replace(arena, NULL, ret, err);
 }

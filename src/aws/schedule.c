@@ -4,25 +4,15 @@
 #include <string.h>
 
 #include "aws/client_private.h"
+#include "aws/keys.h"
 #include "target/target.h"
 
-#define KEY_ID_LEN     20
-#define KEY_PREFIX_LEN 4 /* "AKIA", "ASIA" */
-#define ACCOUNT_DIGITS 9 /* of base32: a marker bit, 40 bits of the account's ID, and 4 others */
-
-/*
- * Key IDs since 2019 contain their account's ID, so mounts with different keys of one account share a pace without
- * asking AWS. AWS does not promise this format. A key that does not fit has a target of its own, which works too.
- */
+/* Mounts with different keys of one account share a pace. A key that shows no account has a target of its own. */
 static void put_account(struct buf *name, const char *key_id)
 {
-    static const char base32[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    bool is_base32 = strlen(key_id) == KEY_ID_LEN && strspn(key_id, base32) == KEY_ID_LEN;
-    unsigned long long bits = 0;
-    for (int i = 0; is_base32 && i < ACCOUNT_DIGITS; i++)
-        bits = bits << 5 | (unsigned)(strchr(base32, key_id[KEY_PREFIX_LEN + i]) - base32);
-    if (bits >> 44 == 1)
-        buf_printf(name, "%012llu", bits >> 4 & ((1ULL << 40) - 1));
+    char account[AWS_ACCOUNT_SIZE];
+    if (aws_key_account(key_id, account))
+        buf_puts(name, account);
     else
         buf_printf(name, "%.*s", (int)strspn(key_id, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"), key_id);
 }

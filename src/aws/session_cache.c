@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "aws/session_cache.h"
 
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/shared_fetch.h"
 
+#define REPLACE_MS 5000 /* at most so often, since a missing permission is refused with every session */
+
 struct source {
     aws_session_fetch_fn *fetch;
     void *arg;
+    const char *refused;
 };
 
 static const char *cache_key(struct arena *arena, const char *name)
@@ -38,9 +43,9 @@ static bool lasts(const json_t *session, int64_t left_s)
 
 static bool is_fresh(void *arg, const json_t *session, const struct shared_fetch_age *age)
 {
-    (void)arg;
-    (void)age;
-    return lasts(session, AWS_SESSION_RENEW_S);
+    const struct source *source = arg;
+    bool is_refused = source->refused != NULL && strcmp(source->refused, json_str(session, "access_key", "")) == 0;
+    return (!is_refused || age->attempt_ms < REPLACE_MS) && lasts(session, AWS_SESSION_RENEW_S);
 }
 
 static int fetch_session(void *arg, json_t **ret_session, struct err *err)
@@ -53,10 +58,10 @@ static int fetch_session(void *arg, json_t **ret_session, struct err *err)
     return rc;
 }
 
-int aws_session_get(struct arena *arena, const char *name, aws_session_fetch_fn *fetch, void *arg, struct aws_keys *ret,
-                    struct err *err)
+int aws_session_get(struct arena *arena, const char *name, const char *refused, aws_session_fetch_fn *fetch, void *arg,
+                    struct aws_keys *ret, struct err *err)
 {
-    struct source source = {fetch, arg};
+    struct source source = {fetch, arg, refused};
     const struct shared_fetch shared = {
         .key = cache_key(arena, name), .fetch = fetch_session, .is_fresh = is_fresh, .arg = &source};
     json_t *session = NULL;

@@ -13,10 +13,11 @@ typedef int aws_session_fetch_fn(void *arg, struct aws_keys *ret, struct err *er
 
 /*
  * The cached session, unless it is due for renewal or has no expiry time. name: everything that decides which session
- * AWS gives. ret is the arena's.
+ * AWS gives. refused: the key ID of a session that AWS has refused, or NULL; it is replaced unless it is new. ret is
+ * the arena's.
  */
-int aws_session_get(struct arena *arena, const char *name, aws_session_fetch_fn *fetch, void *arg, struct aws_keys *ret,
-                    struct err *err) MUST_CHECK;
+int aws_session_get(struct arena *arena, const char *name, const char *refused, aws_session_fetch_fn *fetch, void *arg,
+                    struct aws_keys *ret, struct err *err) MUST_CHECK;
 /* The cached session, if it is valid for more than left_s. Never waits. */
 bool aws_session_cached(struct arena *arena, const char *name, int64_t left_s, struct aws_keys *ret) MUST_CHECK;
 

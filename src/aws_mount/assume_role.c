@@ -21,7 +21,7 @@ struct session {
     struct request *req;
     const char *name; /* in the cache */
     const json_t *config;
-    const struct aws_account *account;
+    struct aws_account account; /* that assumes the role */
     struct aws_keys keys;
 };
 
@@ -33,7 +33,7 @@ static int may_go(void *arg)
 /* One call an hour, so it does not queue with the mount's other calls. token may be NULL. */
 static int exchange(struct request *req, struct session *session, const char *token, struct err *err)
 {
-    struct aws_account account = *session->account;
+    struct aws_account account = session->account;
     struct aws_params params = AWS_PARAMS_INIT;
     struct aws_answer answer = {0};
     struct aws_client *client = NULL;
@@ -90,9 +90,19 @@ static int refresh(struct request *req, struct session *session)
 {
     struct err err = {0};
     int rc = request_still_leading(req);
-    if (rc == OK && aws_session_get(&req->arena, session->name, fetch_for_all, session, &session->keys, &err) != OK)
+    if (rc == OK &&
+        aws_session_get(&req->arena, session->name, NULL, fetch_for_all, session, &session->keys, &err) != OK)
         return fail_with(req, &err);
     return rc;
+}
+
+static int replace_refused(struct aws_client *client, void *arg, const void *source)
+{
+    struct request *req = arg;
+    struct session session = *(const struct session *)source;
+    const char *refused = aws_client_access_key(client);
+    int rc = aws_session_get(&req->arena, session.name, refused, fetch_for_all, &session, &session.keys, NULL);
+    return rc == OK ? aws_client_switch_session(client, &session.keys) : ERR_NOTFOUND;
 }
 
 /* Everything that decides which session STS gives. */
@@ -114,7 +124,7 @@ int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_
     if (json_str(config, "role_arn", "")[0] == '\0')
         return OK;
     struct session session = {
-        .req = req, .name = cache_name(req, config, account), .config = config, .account = account};
+        .req = req, .name = cache_name(req, config, account), .config = config, .account = *account};
     int rc = is_cached(req, &session, AWS_SESSION_RENEW_S) ? OK : refresh(req, &session);
     if (is_transient(rc) && is_cached(req, &session, USABLE_S)) {
         req->err = (struct err){0};
@@ -124,6 +134,8 @@ int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_
         account->access_key = session.keys.access_key;
         account->secret_key = session.keys.secret_key;
         account->session_token = session.keys.token;
+        account->refresh = replace_refused;
+        account->key_source = memcpy(arena_alloc(&req->arena, sizeof session), &session, sizeof session);
     }
     return rc;
 }

@@ -45,17 +45,22 @@ int aws_mount_take_credentials(struct request *req, json_t *config) MUST_CHECK;
 
 /*
  * If the configuration has a role_arn, gives the account the keys of a session of that role, owned by the request's
- * arena. May call STS. Errors have a message.
+ * arena; its client replaces them if AWS refuses them. May call STS. Errors have a message.
  */
 int aws_mount_assume_role(struct request *req, const json_t *config, struct aws_account *account) MUST_CHECK;
 
-/* ---- rotate.c ---- */
+/* ---- follow.c ---- */
 
 /*
- * Lets a client go on with the mount's new key if a rotation deletes the one in config. The argument of its may_go
- * must be the request.
+ * Lets a client go on with the mount's new key if a rotation deletes the one in config, and wait until all of AWS knows
+ * that key. The argument of its may_go must be the request.
  */
 void aws_root_follow(struct aws_client *client, const json_t *config, const struct aws_root *root);
+/* In the transaction that stores a key which was just created. */
+int aws_root_note_new_key(struct request *req, const char *id) MUST_CHECK;
+
+/* ---- rotate.c ---- */
+
 /* Gives the client a new key, and waits until IAM accepts it. needs_rights: AccessDenied is an error too. */
 int aws_try_new_key(struct request *req, struct aws_client *client, const char *id, const char *secret,
                     bool needs_rights) MUST_CHECK;

@@ -39,40 +39,6 @@ struct change {
     bool is_staged, may_exist;
 };
 
-/* ---- Requests that a rotation overtakes ---- */
-
-struct follower {
-    const struct aws_root *root;
-    struct aws_client *client;
-};
-
-static int take_current_key(struct request *req, void *arg)
-{
-    const struct follower *follower = arg;
-    json_t *config;
-    int rc = follower->root->load(req, &config);
-    if (rc != OK)
-        return rc;
-    const char *id = json_str(config, "access_key", "");
-    if (id[0] == '\0' || strcmp(id, aws_client_access_key(follower->client)) == 0 ||
-        json_str(config, "role_arn", "")[0] != '\0')
-        return ERR_NOTFOUND;
-    aws_client_set_keys(follower->client, id, json_str(config, "secret_key", ""), "");
-    aws_root_follow(follower->client, config, follower->root);
-    return OK;
-}
-
-static bool refresh_key(struct aws_client *client, void *req, const void *root)
-{
-    return request_run_separately(req, OP_READ, take_current_key, &(struct follower){root, client}, NULL) == OK;
-}
-
-void aws_root_follow(struct aws_client *client, const json_t *config, const struct aws_root *root)
-{
-    if (strcmp(aws_client_access_key(client), json_str(config, "access_key", "")) == 0)
-        aws_client_on_unknown_key(client, refresh_key, root);
-}
-
 /* ---- What a rotation begins with ---- */
 
 static int find_own_user(struct request *req, struct aws_client *client, const char **ret_user, struct err *err)
@@ -209,6 +175,8 @@ static int activate(struct request *req, void *arg)
     json_object_set_new(config, "access_key", json_string(change->key.id));
     json_object_set_new(config, "secret_key", json_string(change->key.secret));
     rc = mount_put(req, root->path, config);
+    if (rc == OK)
+        rc = aws_root_note_new_key(req, change->key.id);
     if (rc == OK)
         rc = event_if_ok(req, root_rotation_done(req, AWS_ROOT), "aws/root-rotate", "config/rotate-root", NULL);
     return rc;
@@ -375,7 +343,7 @@ static int clean_up(struct request *req, const struct aws_root *root, const json
         rc = root->open(req, config, &client);
     if (rc != OK)
         return rc;
-    aws_client_on_unknown_key(client, NULL, NULL); /* it would take a newer key for a leftover */
+    aws_client_on_refused_key(client, NULL, NULL); /* it would take a newer key for a leftover */
     rc = delete_leftovers(client, data, json_str(config, "access_key", ""), &err);
     aws_client_free(client);
     return rc == OK ? OK : aws_fail(req, "removing an access key of our own", &err);

@@ -105,3 +105,10 @@ void curl_set_pem(CURL *handle, CURLoption option, const char *pem)
     }
     buf_close(&clean);
 }
+
+int64_t curl_call_retry_after_s(CURL *curl)
+{
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &seconds);
+    return seconds < 0 ? 0 : seconds < INT32_MAX ? seconds : INT32_MAX;
+}

@@ -36,4 +36,7 @@ int curl_check_url(struct host_access host, const char *url, struct err *err) MU
  */
 void curl_set_pem(CURL *handle, CURLoption option, const char *pem);
 
+/* The Retry-After of the last response; 0 if it has none. */
+int64_t curl_call_retry_after_s(CURL *curl);
+
 #endif

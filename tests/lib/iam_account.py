@@ -82,6 +82,11 @@ def new_id(prefix: str) -> str:
     return prefix + base64.b32encode(secrets.token_bytes(10)).decode()
 
 
+def new_key_id(prefix: str, account: str = ACCOUNT) -> str:
+    """As AWS makes them: a marker bit, 40 bits of the account's ID, and random ones."""
+    return prefix + base64.b32encode((1 << 79 | int(account) << 39 | secrets.randbits(39)).to_bytes(10)).decode()
+
+
 def now() -> str:
     return datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
@@ -89,7 +94,7 @@ def now() -> str:
 @dataclasses.dataclass
 class Key:
     user: str
-    id: str = dataclasses.field(default_factory=lambda: new_id("AKIA"))
+    id: str = dataclasses.field(default_factory=lambda: new_key_id("AKIA"))
     secret: str = dataclasses.field(default_factory=lambda: base64.b64encode(secrets.token_bytes(30)).decode())
     status: str = "Active"
     created: str = dataclasses.field(default_factory=now)

@@ -10,7 +10,7 @@ import secrets
 import time
 from collections.abc import Iterable
 
-from .iam_account import ACCOUNT, Key, Params, Refusal, Result, check_policy, invalid, new_id, no_such, now
+from .iam_account import ACCOUNT, Key, Params, Refusal, Result, check_policy, invalid, new_id, new_key_id, no_such, now
 
 INLINE_CHARACTERS_MAX = 10240  # all inline policies of a role together, without whitespace
 SESSION_S_MIN, SESSION_S_MAX, CHAINED_S_MAX = 900, 43200, 3600
@@ -57,8 +57,9 @@ class Session:
     expires: float
     source_identity: str | None
     tags: dict[str, str]
-    key: Key = dataclasses.field(default_factory=lambda: Key("", new_id("ASIA")))
+    key: Key
     token: str = dataclasses.field(default_factory=secrets.token_urlsafe)
+    is_revoked: bool = False  # denied by its aws:TokenIssueTime
 
     @property
     def id(self) -> str:
@@ -69,7 +70,7 @@ class Session:
         return f"arn:aws:sts::{self.role.account}:assumed-role/{self.role.name}/{self.name}"
 
     def may(self, action: str) -> bool:
-        return time.time() < self.expires and allows(self.role.inline.values(), action, self.id)
+        return not self.is_revoked and time.time() < self.expires and allows(self.role.inline.values(), action, self.id)
 
 
 def check_assume_role(params: Params, longest_s: int) -> None:
@@ -100,7 +101,8 @@ class Roles:
         role, name = next((role for role in self.roles if role.arn == params["RoleArn"]), None), params["RoleSessionName"]
         if role is None or not fnmatch.fnmatchcase(name, role.session_names) or role.external_id not in (None, params.get("ExternalId")):
             raise Refusal(403, "AccessDenied", f"Not authorized to perform: sts:AssumeRole on resource: {params['RoleArn']}")
-        session = Session(role, name, int(time.time()) + int(params["DurationSeconds"]), params.get("SourceIdentity"), params.tags())
+        session = Session(role, name, int(time.time()) + int(params["DurationSeconds"]), params.get("SourceIdentity"), params.tags(),
+                          Key("", new_key_id("ASIA", role.account)))
         self.sessions[session.key.id] = session
         expiration = datetime.datetime.fromtimestamp(session.expires, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         return {"Credentials": {"AccessKeyId": session.key.id, "SecretAccessKey": session.key.secret, "SessionToken": session.token,

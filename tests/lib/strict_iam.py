@@ -164,6 +164,7 @@ class StrictIam:
         choose = random.Random(seed)
         self.account = Account(lambda: choose.uniform(0, self.visible_within), page_size)
         self.roles = Roles()
+        self.sts_keys: set[str] | None = None  # the IDs that have reached STS so far; None for all
         self.regions: list[str] = []  # that calls were signed for
         self.lock = threading.Lock()  # for the account and the log
         self._log: list[Call] = []
@@ -279,6 +280,8 @@ class StrictIam:
         check_scope(given["scope"], "sts" if action in STS_ACTIONS else "iam", date)
         session = self.roles.sessions.get(given["key"])
         key = session.key if session else self.account.keys.get(given["key"])
+        if action in STS_ACTIONS and self.sts_keys is not None and given["key"] not in self.sts_keys:
+            key = None
         if key is None or key.status != "Active" or headers.get("X-Amz-Security-Token") != (session and session.token):
             raise Refusal(403, "InvalidClientTokenId", "The security token included in the request is invalid.")
         if given["signature"] != signature_of(key.secret, given["scope"], given["headers"], path, headers, body):

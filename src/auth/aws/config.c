@@ -174,7 +174,8 @@ static int ask_for_role(struct request *req, struct aws_client *client, const js
 struct role_call {
     struct request *req;
     struct aws_client *client;
-    const json_t *record;
+    const json_t *config, *record;
+    const struct aws_partition *partition;
 };
 
 static int fetch_session(void *arg, struct aws_keys *ret, struct err *err)
@@ -186,17 +187,14 @@ static int fetch_session(void *arg, struct aws_keys *ret, struct err *err)
 }
 
 /* What is kept is found again by who asks, whom, and for what: with another key in the configuration it is not. */
-static int take_on(struct request *req, struct aws_client *client, const json_t *config, const json_t *record)
+static int get_session(struct role_call *call, const char *refused, struct aws_keys *ret, struct err *err)
 {
-    const char *name = arena_join(&req->arena, req->mount->uuid, " ", aws_client_access_key(client), " ",
-                                  json_str(config, "sts_endpoint", ""), " ", json_str(record, "sts_role", ""), " ",
-                                  json_str(record, "external_id", ""), NULL);
-    struct aws_keys keys;
-    struct err err = {0};
-    if (aws_session_get(&req->arena, name, fetch_session, &(struct role_call){req, client, record}, &keys, &err) != OK)
-        return fail_with(req, &err);
-    aws_client_set_keys(client, keys.access_key, keys.secret_key, keys.token);
-    return OK;
+    struct request *req = call->req;
+    const char *name =
+        arena_join(&req->arena, req->mount->uuid, " ", aws_client_access_key(call->client), " ",
+                   json_str(call->config, "sts_endpoint", ""), " ", json_str(call->record, "sts_role", ""), " ",
+                   json_str(call->record, "external_id", ""), NULL);
+    return aws_session_get(&req->arena, name, refused, fetch_session, call, ret, err);
 }
 
 static const struct aws_root root;
@@ -223,6 +221,31 @@ static int open_in(struct request *req, const json_t *config, const struct aws_p
     return rc == OK ? OK : fail_with(req, &err);
 }
 
+static int replace_refused(struct aws_client *client, void *req, const void *source)
+{
+    struct role_call call = *(const struct role_call *)source;
+    struct aws_keys keys;
+    if (open_in(req, call.config, call.partition, &call.client) != OK)
+        return ERR_NOTFOUND;
+    aws_client_schedule(call.client, NULL); /* the request holds a slot, and must not queue for a second */
+    int rc = get_session(&call, aws_client_access_key(client), &keys, NULL);
+    aws_client_free(call.client);
+    return rc == OK ? aws_client_switch_session(client, &keys) : ERR_NOTFOUND;
+}
+
+static int take_on(struct request *req, struct role_call given)
+{
+    struct role_call *call = arena_alloc(&req->arena, sizeof *call);
+    struct aws_keys keys;
+    struct err err = {0};
+    *call = given;
+    if (get_session(call, NULL, &keys, &err) != OK)
+        return fail_with(req, &err);
+    aws_client_set_keys(call->client, keys.access_key, keys.secret_key, keys.token);
+    aws_client_on_refused_key(call->client, replace_refused, call);
+    return OK;
+}
+
 int aws_auth_open(struct request *req, const struct principal *principal, struct aws_client **ret_client)
 {
     json_t *config, *record = NULL;
@@ -232,10 +255,11 @@ int aws_auth_open(struct request *req, const struct principal *principal, struct
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     request_own(req, record);
-    rc = open_in(req, config, aws_partition_called(principal->partition), ret_client);
+    const struct aws_partition *partition = aws_partition_called(principal->partition);
+    rc = open_in(req, config, partition, ret_client);
     if (rc != OK)
         return rc;
-    rc = record != NULL ? take_on(req, *ret_client, config, record) : OK;
+    rc = record != NULL ? take_on(req, (struct role_call){req, *ret_client, config, record, partition}) : OK;
     if (rc != OK)
         aws_client_free(*ret_client);
     return rc;

@@ -172,6 +172,11 @@ bool detect_renamed_session(const struct upgrade_record *record)
     return *template == '\0' || strstr(template, ".Type") != NULL;
 }
 
+bool detect_revoked_sessions(const struct upgrade_record *record)
+{
+    return json_flag(record->data, "revoke_sessions", false);
+}
+
 bool detect_iam_endpoint(const struct upgrade_record *record)
 {
     return is_set(record->data, "iam_endpoint");

@@ -20,6 +20,7 @@ upgrade_detector detect_aws_engine_without_key;
 upgrade_detector detect_aws_auth_without_key;
 upgrade_detector detect_renamed_session;
 upgrade_detector detect_iam_endpoint;
+upgrade_detector detect_revoked_sessions;
 upgrade_detector detect_default_region;
 upgrade_detector detect_iam_user;
 upgrade_detector detect_iam_user_with_several_policies;

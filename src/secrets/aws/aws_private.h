@@ -123,6 +123,8 @@ void aws_session_name_warn(struct request *req);
 
 int aws_sts_lease_revoke(struct request *req, const json_t *data) MUST_CHECK;
 void aws_sts_lease_warn(struct request *req, const json_t *data);
+/* A warning if a mount with this configuration and key is known to be unable to deny the role's sessions; or NULL. */
+const char *aws_sts_foreign_role(struct request *req, const json_t *config, const char *key_id, const char *role_arn);
 
 /* ---- static_role.c, static_key.c: a user who stays, and whose key is replaced ---- */
 

@@ -5,6 +5,7 @@
 #include "base/format.h"
 #include "base/json.h"
 #include "core/engine/record.h"
+#include "core/engine/warning_header.h"
 #include "secrets/aws/aws_private.h"
 
 const struct field aws_role_fields[] = {
@@ -201,6 +202,20 @@ static int take_newer_fields(struct request *req, json_t *role)
     return rc;
 }
 
+static int warn_of_foreign_roles(struct request *req, const json_t *role)
+{
+    const json_t *arns = json_list_at(role, "role_arns");
+    json_t *config;
+    int rc = aws_config_get(req, &config);
+    for (size_t i = 0; rc == OK && i < json_array_size(arns); i++) {
+        const char *arn = json_string_value(json_array_get(arns, i));
+        const char *warning = aws_sts_foreign_role(req, config, json_str(config, "access_key", ""), arn);
+        if (warning != NULL)
+            reply_warn_in_header(req, "%s", warning);
+    }
+    return rc;
+}
+
 int aws_role_write(struct request *req)
 {
     const char *path = record_path(req, &role_records, capture(req, "name"));
@@ -230,5 +245,6 @@ int aws_role_write(struct request *req)
     if (aws_role_check(role, &err) != OK)
         return fail_with(req, &err);
     aws_role_warn_of_limits(req, role);
-    return mount_put(req, path, role);
+    rc = json_flag(role, "revoke_sessions", false) ? warn_of_foreign_roles(req, role) : OK;
+    return rc == OK ? mount_put(req, path, role) : rc;
 }

@@ -158,6 +158,13 @@ static int reply_session(struct request *req, const struct aws_session_order *or
     return rc;
 }
 
+static void warn_if_irrevocable(struct request *req, const json_t *config, struct aws_client *client, const char *arn)
+{
+    const char *warning = aws_sts_foreign_role(req, config, aws_client_access_key(client), arn);
+    if (warning != NULL)
+        reply_warn(req, "%s", warning);
+}
+
 static int send(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
     struct aws_client *client;
@@ -174,6 +181,8 @@ static int send(struct request *req, const struct aws_session_order *order, stru
         rc = limit_session(req, client, order->role, call);
     if (rc == OK && aws_call(client, AWS_STS, call->action, &call->params, 0, &call->answer, &err) != OK)
         rc = aws_fail(req, call->doing, &err);
+    if (rc == OK && *order->suffix != '\0' && call->role_arn != NULL)
+        warn_if_irrevocable(req, order->config, client, call->role_arn);
     aws_client_free(client);
     return rc;
 }

@@ -13,8 +13,10 @@
  * Each session gets an inline policy of its own. A shared one would hold more, but IAM has no conditional write and its
  * reads may be stale, so one revocation could undo another.
  */
+#include <stdio.h>
 #include <string.h>
 
+#include "aws/keys.h"
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/engine/lease.h"
@@ -72,6 +74,23 @@ static int set_policy(struct request *req, struct aws_client *client, const json
     aws_answer_close(&answer);
     aws_params_close(&params);
     return rc;
+}
+
+static bool read_account(const char *role_arn, char ret_account[AWS_ACCOUNT_SIZE])
+{
+    return sscanf(role_arn, "arn:%*[^:]:iam::%12[0-9]", ret_account) == 1;
+}
+
+const char *aws_sts_foreign_role(struct request *req, const json_t *config, const char *key_id, const char *role_arn)
+{
+    char own[AWS_ACCOUNT_SIZE], other[AWS_ACCOUNT_SIZE];
+    bool is_known = read_account(json_str(config, "role_arn", ""), own) || aws_key_account(key_id, own);
+    if (!is_known || !read_account(role_arn, other) || strcmp(own, other) == 0)
+        return NULL;
+    return arena_printf(&req->arena,
+                        "revoke_sessions cannot end sessions of %s, because this mount works in the account %s; use a "
+                        "mount in the role's account",
+                        role_arn, own);
 }
 
 /* IAM takes a role by its name alone, and the mount's account may have another role of that name. */

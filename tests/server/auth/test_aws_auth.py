@@ -7,11 +7,13 @@ import json
 import os
 import subprocess
 import threading
+import time
 
 import hvac
 import pytest
 
 from lib import settings
+from lib.aws_faults import REFUSED
 from lib.aws_metadata import Metadata
 from server.secrets.test_aws import TRUST
 
@@ -202,6 +204,7 @@ class FalseSts(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), self.Handler)
         self.answer, self.content_type, self.asked = "", "text/xml", []
         self.answers = {}  # to one action
+        self.revoked: set[str] = set()  # session tokens
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -212,11 +215,12 @@ class FalseSts(http.server.ThreadingHTTPServer):
         def do_POST(self):
             body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
             self.server.asked.append((self.path, self.headers, body))
-            self.send_response(200)
+            is_revoked = self.headers["X-Amz-Security-Token"] in self.server.revoked
+            self.send_response(403 if is_revoked else 200)
             self.send_header("Content-Type", self.server.content_type)
             self.end_headers()
             action = body.partition("&")[0].removeprefix("Action=")
-            self.wfile.write(self.server.answers.get(action, self.server.answer).encode())
+            self.wfile.write(REFUSED % b"AccessDenied" if is_revoked else self.server.answers.get(action, self.server.answer).encode())
 
         def log_message(self, *_):
             pass
@@ -376,6 +380,18 @@ def test_the_role_in_another_account_is_taken_on_once_while_it_counts(aws, false
     aws.root.write(f"{aws.path}/config/client", access_key="AKIAOTHER").ok(204)
     aws.server.client().write(f"{aws.path}/login", **signed()).ok(200)
     assert sum("Action=AssumeRole" in body for _, _, body in false_aws.asked) == 2
+
+
+def test_a_revoked_session_in_another_account_is_replaced(aws: Mount, false_aws: FalseSts) -> None:
+    log_in_from_another_account(aws, false_aws)
+    lasting = false_aws.answers["AssumeRole"].replace("</Credentials>", "<Expiration>2100-01-01T00:00:00Z</Expiration></Credentials>")
+    false_aws.answers["AssumeRole"] = lasting
+    aws.server.client().write(f"{aws.path}/login", **signed()).ok(200)
+    false_aws.revoked.add("a-session")
+    false_aws.answers["AssumeRole"] = lasting.replace("ASIA1", "ASIA2").replace("a-session", "another")
+    time.sleep(5)  # a new session is not replaced
+    aws.server.client().write(f"{aws.path}/login", **signed()).ok(200)
+    assert false_aws.asked[-1][1]["X-Amz-Security-Token"] == "another"
 
 
 def test_another_account_is_looked_into_with_temporary_keys_as_well(nodes, moto, false_aws):

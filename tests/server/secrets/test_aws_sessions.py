@@ -1,20 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sessions of assumed roles, judged at an STS and IAM that keep AWS's limits."""
 import concurrent.futures
+import contextlib
 import datetime
 import re
+import time
 from collections.abc import Iterator
 
 import pytest
 
 from lib import strict_iam
 from lib.client import Answer, Client
+from lib.iam_account import Params
 from lib.iam_roles import Role, Session
 from lib.moto import ALLOW_ALL
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import Production
 from lib.strict_iam import StrictIam
+from lib.web import Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -140,6 +144,64 @@ def test_a_mount_works_in_another_account_with_the_servers_credentials(nodes: ob
     root.within("tenant").read("aws/creds/r").refused(400, "aws_identity")
 
 
+def test_own_sessions_that_aws_refuses_are_replaced_but_not_for_each_refusal(nodes: object, iam: StrictIam, role: Role) -> None:
+    def container_credentials(_: object) -> tuple[int, dict]:
+        keys = iam.roles.assume(Params(RoleArn=task.arn, RoleSessionName="task"), is_chained=False)["Credentials"]
+        return 200, {**keys, "Token": keys["SessionToken"]}
+
+    def sessions_of(own: Role) -> list[Session]:
+        return [session for session in iam.roles.sessions.values() if session.role is own]
+
+    task, revoked, recreated = (iam.roles.add(name, ALLOW_ALL) for name in ("task", "revoked", "recreated"))
+    with contextlib.closing(Service({"/keys": container_credentials})) as agent:
+        node = nodes.node(env={"AWS_CONTAINER_CREDENTIALS_FULL_URI": f"{agent.url}/keys"})
+        node.start()
+        root = node.ready().root
+        for own in (revoked, recreated):
+            mount(root, own.name, {"iam_endpoint": iam.url, "sts_endpoint": iam.url, "role_arn": own.arn}, role, revoke_sessions=True)
+        _, leased = (root.read(f"{own.name}/creds/r").ok(200) for own in (revoked, recreated))
+        time.sleep(5)  # a new session is not replaced
+        sessions_of(task)[0].is_revoked = sessions_of(revoked)[0].is_revoked = True
+        del iam.roles.sessions[sessions_of(recreated)[0].key.id]
+
+        began = time.monotonic()
+        assert all(works(iam, answer) for answer in burst(root, revoked.name, 10)) and len(sessions_of(revoked)) == 2
+        root.write("sys/leases/revoke", lease_id=leased.lease_id).ok(204)
+        assert not works(iam, leased)
+
+        role.external_id = "not ours"
+        for _ in range(10):
+            root.read(f"{revoked.name}/creds/r").refused(400, "AccessDenied")
+        assert len(sessions_of(revoked)) <= 2 + (time.monotonic() - began) / 5
+
+
+def test_a_request_waits_until_sts_knows_the_rotated_key_or_is_told_to_come_again(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    mount(admin, unique, iam.root_config(), role)
+    iam.sts_keys = {iam.access_key}
+    new = admin.write(f"{unique}/config/rotate-root").ok(200).data["access_key"]
+    assert int(admin.read(f"{unique}/creds/r").refused(503, "InvalidClientTokenId").headers["Retry-After"]) > 0
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        since, asked = time.monotonic(), pool.submit(admin.read, f"{unique}/creds/r")
+        wait_for("STS has refused it", lambda: iam.calls(since))
+        iam.sts_keys.add(new)
+    assert works(iam, asked.result())
+    admin.write(f"{unique}/config/root", **iam.root_config()).ok()  # the deleted key
+    admin.read(f"{unique}/creds/r").refused(400, "InvalidClientTokenId")
+
+
+def test_a_call_is_not_repeated_before_its_retry_after(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    def throttle(request: object) -> tuple:
+        times.append(time.monotonic())
+        pause = {1: "1", 3: "600"}.get(len(times))
+        return (429, b"", {"Retry-After": pause}) if pause else iam.serve(request.path, request.headers, request.body)
+
+    times: list[float] = []
+    with contextlib.closing(Service({"/": throttle})) as sts:
+        mount(admin, unique, iam.root_config(sts_endpoint=sts.url), role)
+        assert works(iam, admin.read(f"{unique}/creds/r")) and times[1] - times[0] >= 1
+        assert 500 < int(admin.read(f"{unique}/creds/r").refused(503).headers["Retry-After"]) <= 600 and len(times) == 3
+
+
 # ---- Revoking ----
 
 @pytest.mark.quick
@@ -214,6 +276,21 @@ def test_a_role_of_the_same_name_in_the_mounts_account_is_left_alone(root: Clien
     mount(root, unique, iam.root_config(), iam.roles.add(role.name, ALLOW_ALL, account=OTHER_ACCOUNT), revoke_sessions=True)
     root.write("sys/leases/revoke", lease_id=root.read(f"{unique}/creds/r").ok(200).lease_id).refused(400, "not in the account")
     assert list(role.inline) == ["own"]
+
+
+def test_revoke_sessions_warns_of_a_role_in_another_account(admin: Client, unique: str, iam: StrictIam, role: Role) -> None:
+    def warning_of_write(**fields: object) -> str:
+        return admin.write(f"{unique}/roles/r", **fields).ok(204).headers.get("X-Coffer-Warning", "")
+
+    foreign = iam.roles.add("other", ALLOW_ALL, account=OTHER_ACCOUNT)
+    mount(admin, unique, iam.root_config(), role)
+    assert not warning_of_write(role_arns=[role.arn, foreign.arn])
+    warning = warning_of_write(revoke_sessions=True)
+    assert foreign.arn in warning and role.arn not in warning
+    assert admin.read(f"{unique}/creds/r", role_arn=foreign.arn).ok(200).warnings == [warning]
+    assert not admin.read(f"{unique}/creds/r", role_arn=role.arn).ok(200).warnings
+    admin.write(f"{unique}/config/root", access_key="", role_arn=foreign.arn).ok()
+    assert role.arn in warning_of_write(revoke_sessions=True)
 
 
 # ---- Data of earlier releases ----

@@ -19,6 +19,7 @@ from lib.client import Answer, Client
 from lib.databases import PASSWORD, PostgreSQL
 from lib.process import wait_for
 from lib.production import ADMIN_POLICY, Production
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 
@@ -177,6 +178,20 @@ def test_rotations_that_cannot_be_served_in_time_are_refused_while_earlier_ones_
         assert not is_done(next(concurrent.futures.as_completed(others)).result())
     first.result().ok(204)
     each(lambda user: mount.rotate(user).ok(204), USERS[1:12])  # no lock was left behind
+
+
+def test_a_burst_of_aws_rotations_and_new_users_is_served(shared_production: Production) -> None:
+    admin, users = shared_production.at_standby(shared_production.admin), USERS[:100]
+    with StrictIam(latency=0.02, visible_within=0) as iam:
+        admin.write("sys/mounts/aws", type="aws").ok(204)
+        admin.write("aws/config/root", **iam.root_config()).ok(204)
+        admin.write("aws/roles/r", credential_type="iam_user", policy_arns="arn:aws:iam::aws:policy/ReadOnlyAccess").ok(204)
+        each(lambda user: admin.write(f"aws/static-roles/{user}", username=iam.add_user(user).name, rotation_period="24h").ok(), users, at_once=20)
+        before, paths = set(iam.live_keys()), ["aws/creds/r"] * 50 + [f"aws/rotate-role/{user}" for user in users]
+        done = each(lambda path: is_done(admin.write(path)), paths, at_once=len(paths))
+        keys = each(lambda user: admin.read(f"aws/static-creds/{user}").ok(200).data["access_key"], users)
+        assert done == [True] * 50 + [key not in before for key in keys] and set(keys) <= set(iam.live_keys())
+        admin.delete("sys/mounts/aws").ok(204)
 
 
 # ---- Tokens with a limited number of uses ----

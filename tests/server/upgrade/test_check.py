@@ -137,6 +137,14 @@ def test_every_rule_on_databases_rotation_or_aws_says_what_it_concerns(server: N
     assert [rule for rule in undetectable if re.search("database|rotation|aws", rule)] == []
 
 
+def test_only_aws_roles_that_revoke_sessions_are_named_for_that(server: Node, unique: str) -> None:
+    server.root.write(f"sys/mounts/{unique}", type="aws").ok()
+    for name in "true", "false":
+        server.root.write(f"{unique}/roles/{name}", credential_type="assumed_role", role_arns="arn:aws:iam::123456789012:role/a", revoke_sessions=name).ok()
+    named = named_by(check(server, "-from=a40ff679")[1], "aws-foreign-sessions")
+    assert f"{unique}/roles/true" in named and f"{unique}/roles/false" not in named
+
+
 def test_the_reference_gives_a_commit_only_where_a_version_is_ambiguous(server: Node, tmp_path) -> None:
     assert server.cli(f"-write-reference={tmp_path}").returncode == 0
     rules = re.findall(r"^\| `(.*?)`.*?\| (.*?) \|", (tmp_path / "upgrades.md").read_text(), re.MULTILINE)

@@ -167,6 +167,8 @@ const struct upgrade_rule upgrade_engine_rules[] = {
      .change = "Rotations that a busy database or AWS account cannot serve in time get 503 with `Retry-After`. Many at "
                "once could stall the mount, and fail with 502.",
      .advice = "Send them again after that time.",
-     .page = "using/credentials-under-load.md"},
+     .page = "using/credentials-under-load.md",
+     .mount = "database aws",
+     .path = "static-roles/"},
     {0},
 };
