@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds Coffer and tests it, on Linux; "all" needs Debian 12 or 13.
 #
-#   sh tests/run.sh               the unit tests, the simulation, and the main job on three real servers: under 10 minutes on two
+#   sh tests/run.sh               unit and guard tests, the simulation, and the main job on three servers: under 10 minutes on two
 #                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
 #   sh tests/run.sh all           everything: about 55 minutes on two cores, as root. Says first what it will install.
 #   sh tests/run.sh unit server   some parts: lint tour unit chaos cluster released server asan tsan sim fuzz
@@ -24,7 +24,7 @@ RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
 # Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
 ALL_PARTS="lint tour unit chaos cluster released server asan tsan sim fuzz"
-QUICK_PARTS="unit job sim"
+QUICK_PARTS="unit guards job sim"
 CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
 CORES=$(nproc)
 LOGS=$TOP/build/logs # the output of each part
@@ -134,7 +134,7 @@ work_behind() {
         case $part in
         fuzz) build "$FUZZ_PRESET" ;;
         asan | tsan) build "$part" ;;
-        lint | unit | job | sim | server | cluster | released) build test ;;
+        lint | unit | guards | job | sim | server | cluster | released) build test ;;
         esac
     done >build/behind.log 2>&1
     case " $* " in *" sim "*) simulate >"$LOGS/sim.behind" 2>&1 && echo "no seed went wrong" >"$LOGS/sim.ended" ;; esac
@@ -190,6 +190,13 @@ pytest() {
     judge_pytest "${WORKERS:-$((CORES + 2))}" alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini "$@"
 }
 
+# The guarantees of the manual, on the real program. In "all", these tests are part of "server".
+guards() {
+    grep -E '^(pytest|urllib3|requests|cryptography)' tests/requirements.txt >build/guards-requirements.txt
+    build test && sh deploy/make-venv.sh build/guards-venv build/guards-requirements.txt || return 1
+    VENV=$TOP/build/guards-venv pytest test @tests/guards/suite.txt
+}
+
 # What runs under both sanitizers has no need of a third time.
 leave_quick_ones() {
     case " $* " in
@@ -199,7 +206,7 @@ leave_quick_ones() {
 
 server() {
     build test && sh tests/counterparts.sh || return 1
-    WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
+    WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/guards tests/server tests/scenarios tests/clients/terraform
 }
 
 cluster() {
@@ -338,7 +345,7 @@ tsan() {
 # Whether a part needs more than the build's libraries and the tour's venv.
 needs_tools() {
     for part in "$@"; do
-        case $part in unit | job | sim | tour) ;; *) return 0 ;; esac
+        case $part in unit | guards | job | sim | tour) ;; *) return 0 ;; esac
     done
     return 1
 }
@@ -368,7 +375,7 @@ install_tools() {
 
 check_parts() {
     for part in "$@"; do
-        case " $ALL_PARTS job " in
+        case " $ALL_PARTS guards job " in
         *" $part "*) ;;
         *) die "unknown part '$part'; give nothing, 'all', or some of: $ALL_PARTS" ;;
         esac
@@ -402,6 +409,7 @@ main() {
         tour) step tour "quickstart" ;;
         job) step job "the main job, on three servers" ;;
         unit) step unit "unit tests" ;;
+        guards) step guards "guards" ;;
         sim) step sim "simulation" ;;
         server) step server "one server" ;;
         cluster) step cluster "three servers" ;;

@@ -17,7 +17,8 @@ from .client import connections
 _CALLS = ("write", "sync", "read")
 _CLOCK, _CALL = struct.Struct("=q"), struct.Struct("=ii256s")
 _SUSPENDED = _CLOCK.size + len(_CALLS) * _CALL.size
-_SIZE = _SUSPENDED + _CLOCK.size
+_SKIPPED = _SUSPENDED + _CLOCK.size
+_SIZE = _SKIPPED + _CLOCK.size
 
 
 class Faults:
@@ -44,6 +45,11 @@ class Faults:
         """The machine slept for so long while the process was stopped: CLOCK_MONOTONIC has not gone on."""
         self._write(_SUSPENDED, _CLOCK.pack(int(seconds * 1e9)))
 
+    def skip(self, seconds: int) -> None:
+        """So much time passes at once for the tokens and leases of a single node. Sleeping threads are not woken."""
+        [skipped] = _CLOCK.unpack_from(self.file.read_bytes(), _SKIPPED)
+        self._write(_SKIPPED, _CLOCK.pack(skipped + seconds))
+
     def fail(self, call, code, path=""):
         """Calls of a kind ("write", "sync", "read") on files whose path contains `path` fail with an errno."""
         self._set(call, code, 0, path)
@@ -56,7 +62,7 @@ class Faults:
         self._set(call, 0, -1, path)
 
     def clear(self):
-        self._write(0, bytes(_SIZE))
+        self._write(0, bytes(_SKIPPED))  # skipped time does not come back
 
     def _set(self, call, code, milliseconds, path):
         name = path.encode()

@@ -1,17 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fixtures for the web UI: a server that has it, and somebody at a real browser."""
+from __future__ import annotations
+
 import json
 from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING
 
 import pytest
 
-from .browser import Browser
 from .databases import PostgreSQL
 from .node import Node
+
+if TYPE_CHECKING:
+    from .browser import Browser
 
 
 @pytest.fixture(scope="session")
 def chromium() -> Iterator[Browser]:
+    from .browser import Browser  # the quick run has no Selenium
     made = Browser()
     yield made
     made.close()

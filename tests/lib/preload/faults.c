@@ -37,6 +37,7 @@ struct control {
         char path[256];   /* files whose path contains this */
     } calls[CALLS];
     int64_t suspended_ns; /* so long the machine slept: CLOCK_MONOTONIC stood still, CLOCK_BOOTTIME did not */
+    int64_t skipped_s;    /* CLOCK_BOOTTIME, by which tokens and leases expire, is ahead by so much */
 };
 
 static const volatile struct control *control;
@@ -90,6 +91,8 @@ int clock_gettime(clockid_t id, struct timespec *ret)
         int64_t ns = ret->tv_sec * INT64_C(1000000000) + ret->tv_nsec - control->suspended_ns;
         *ret = (struct timespec){.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};
     }
+    if (rc == 0 && control != NULL && id == CLOCK_BOOTTIME)
+        ret->tv_sec += control->skipped_s;
     if (rc == 0 && shift_ns() != 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
         int64_t ns = shifted(ret->tv_sec, ret->tv_nsec);
         *ret = (struct timespec){.tv_sec = ns / 1000000000, .tv_nsec = ns % 1000000000};

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/pool.h"
 #include "core/context/core.h"
@@ -165,6 +166,7 @@ static int64_t work(void *arg)
     expiry_queues_tidy(expiry);
     expiry_warn_if_due(expiry);
     pthread_mutex_unlock(&expiry->mutex);
+    (void)failpoint("expiry.before_walk");
     struct pause pause = walk_all(expiry);
     job_sleep(&expiry->job, pause.rest_ms);
     return pause.wait_ms > pause.rest_ms ? pause.wait_ms - pause.rest_ms : 0;

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Nothing leads out of a namespace."""
+from typing import Any
+
+from guards.team import Team, inline_login, lease, rule, works
+
+from lib import settings
+from lib.client import Answer, Client
+
+
+def test_a_token_works_below_its_namespace_but_not_above_or_beside_it(team: Team) -> None:
+    one, other = (Team(team.node, team.admin, name) for name in ("one", "one-more"))
+    team.admin.within(one.name).read("kv/a").ok(200)
+    for outside in team, other:
+        issued = lease(outside.admin)
+        one.admin.within(outside.name).read("kv/a").refused(403)
+        one.admin.write("sys/leases/revoke", lease_id=issued.lease_id).refused(403)
+        one.admin.write("auth/token/revoke", token=outside.admin.token).refused(403)
+        assert works(outside.admin) and outside.has(issued)
+
+
+def test_who_can_names_nobody_from_a_namespace_in_which_the_caller_may_not_ask(team: Team) -> None:
+    inner = Team(team.node, team.admin, "inner")
+
+    def namespaces(client: Client) -> set[str]:
+        found = client.within(inner.name).write("sys/policies/who-can", path="kv/a").ok(200).data
+        return {row["namespace"].rstrip("/") for row in found["principals"]}
+    assert namespaces(team.admin) == {team.name, inner.name}
+    assert namespaces(inner.admin) == {inner.name}
+    assert namespaces(team.with_policies(rule("inner/sys/policies/*", "update sudo"))) == {inner.name}
+
+
+def test_an_inline_login_stays_below_the_namespace_of_its_listener(nodes: Any) -> None:
+    address = f"127.0.0.1:{settings.free_port_pair()[0]}"
+    node = nodes.node(config_extra=f'listener "tcp" {{\naddress = "{address}"\ntls_disable = true\nchroot_namespace = "outer/inner"\n}}')
+    node.start()
+    outer = Team(node, node.ready().root, "outer")
+    outer.log_in("outsider")
+    Team(node, outer.admin, "inner").log_in("insider")
+
+    def read(role: str, namespace: str) -> Answer:
+        headers = inline_login(role) | {"X-Vault-Inline-Auth-Namespace": namespace}
+        return Client(f"http://{address}", node.authority.ca_file).request("GET", "kv/a", headers=headers)
+    for namespace in "outer", "/outer/", "..":
+        read("outsider", namespace).refused(404, "namespace not found")
+    read("insider", "/").ok(200)

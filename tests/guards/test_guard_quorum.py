@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Only a leader with a majority answers, and a change of leader repeats nothing. The counting is in tests/unit/raft."""
+from typing import Any
+
+import pytest
+from guards.team import SECRET, child
+
+from lib.cluster import Cluster
+from lib.holds import Hold, holdable
+from lib.process import wait_for
+
+
+@pytest.fixture
+def cluster(nodes: Any) -> Cluster:
+    made = nodes.cluster(3, config_extra="request_forwarding = true", storage_extra="performance_multiplier = 5",
+                         env=holdable("request.before_answer", "core.before_deactivate")).ready()
+    made.root.write("cubbyhole/a", **SECRET).ok()
+    return made
+
+
+def test_a_leader_without_a_majority_acknowledges_no_write_and_then_serves_no_read(cluster: Cluster) -> None:
+    leader, here = cluster.wait_leader(), {"X-Vault-No-Request-Forwarding": "true"}
+    with Hold(leader, "core.before_deactivate") as hold:
+        for standby in cluster.standbys():
+            standby.kill()
+        leader.root.request("POST", "cubbyhole/b", SECRET, headers=here).refused(503)
+        hold.wait()
+        leader.root.request("GET", "cubbyhole/a", headers=here).refused(503)
+
+
+def test_a_read_that_took_a_use_of_its_token_is_not_forwarded_again_to_the_next_leader(cluster: Cluster) -> None:
+    leader, standby = cluster.wait_leader(), cluster.standbys()[0]
+    token = child(leader.root, num_uses=5).token
+    wait_for("the standby forwards", lambda: standby.root.read("cubbyhole/a").status == 200)
+    cluster.wait_level()
+    with Hold(leader, "request.before_answer") as hold:
+        asked = hold.catch(standby.client(token).read, "sys/mounts")
+        leader.kill()
+    asked.result().refused(502, "may or may not have taken effect")
+    assert cluster.read_after_election("cubbyhole/a").data == SECRET
+    assert cluster.root.write("auth/token/lookup", token=token).ok(200).data["num_uses"] == 4
