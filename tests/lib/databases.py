@@ -234,20 +234,39 @@ class MySQL(MariaDB):
 
 
 class PgBouncer:
-    """In front of a PostgreSQL server; it lets in who is let in there."""
+    """In front of a PostgreSQL server. With an auth_user it looks passwords up there; else it has a list of its own."""
 
-    def __init__(self, database):
-        self.port = settings.free_port()
-        (database.folder / "users").write_text(f'"admin" "{PASSWORD}"\n')
-        (database.folder / "pgbouncer.ini").write_text(
-            f"[databases]\n* = host=127.0.0.1 port={database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\n"
-            f"unix_socket_dir =\nauth_type = scram-sha-256\nauth_file = {database.folder}/users\npool_mode = transaction\n")
-        self.process = Process(database.words(_program("pgbouncer", "/usr/sbin"), "pgbouncer.ini"), database.folder / "pgbouncer.log", {},
-                               cwd=database.folder)
-        wait_for("pgbouncer listens", lambda: "listening on" in self.process.text() or self.process.check())
+    def __init__(self, database, server_port=None, auth_user=None):
+        self.port, self.auth_user, self.passwords = settings.free_port(), auth_user, {"admin": PASSWORD}
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="coffer-pgbouncer-"))
+        shutil.chown(self.folder, database.user)
+        (self.folder / "pgbouncer.ini").write_text(
+            f"[databases]\n* = host=127.0.0.1 port={server_port or database.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
+            f"listen_port = {self.port}\nunix_socket_dir =\nauth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n"
+            "server_login_retry = 1\nquery_wait_timeout = 5\n" + (f"auth_user = {auth_user}\n" if auth_user else ""))
+        self.words, self.client = database.words(_program("pgbouncer", "/usr/sbin"), "pgbouncer.ini"), database.client
+        self._start()
+
+    def _start(self) -> None:
+        (self.folder / "users").write_text("".join(f'"{name}" "{password}"\n' for name, password in self.passwords.items()))
+        self.process = Process(self.words, self.folder / "log", {}, cwd=self.folder)
+        wait_for("pgbouncer listens", lambda: "listening on" in self.process.text_since_start() or self.process.check())
+
+    def restart(self) -> None:
+        self.process.kill()
+        self._start()
+
+    def learn(self, username: str, password: str) -> None:
+        """Updates its own list. An application then uses the login, which leaves a connection in the pool."""
+        if self.auth_user is None and self.passwords.get(username) != password:
+            self.passwords[username] = password
+            self.restart()
+        subprocess.run([*self.client(username), "-p", str(self.port), "-c", "SELECT 1"], env={**os.environ, "PGPASSWORD": password},
+                       capture_output=True, check=True)
 
     def close(self):
         self.process.kill()
+        shutil.rmtree(self.folder)
 
 
 KINDS = [NewerPostgreSQL, MySQL] if os.environ.get("COFFER_DATABASES") == "newest" else [PostgreSQL, MariaDB]

@@ -137,7 +137,7 @@ static int discard(struct request *req, void *change)
 
 static int bind_and_rotate(struct request *req, struct change *change)
 {
-    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL};
+    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL, NULL};
     struct err err = {0};
     int rc = bind_with_either(change->directory, change->config, &change->bound_with, &err);
     if (rc != OK)

@@ -26,11 +26,13 @@ struct rotation_steps {
 
     /* For passwords, where the new one replaces the old one at the target. Both or neither. */
     bool (*old_works)(struct request *req, void *arg);
-    /* A transaction: forgets the new password, after the target has refused it and the old one has logged in. */
+    /* A transaction: forgets the new password, after a refusal that has left the old one in place. */
     rotation_step *discard;
 
     /* Whether to go on if the target accepted the change, but neither password logs in from here. NULL: no. */
     bool (*allows_unverified)(struct request *req, void *arg);
+    /* Whether a refusal certainly had no effect, so that no login has to show it. NULL: no. */
+    bool (*is_unchanged)(void *arg);
 };
 
 /*

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/lease.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
 
@@ -82,7 +83,23 @@ json_t *accounts_find(const struct database *database, const json_t *statements,
 
 bool accounts_are_known(const json_t *accounts)
 {
-    return json_object_get(json_array_get(accounts, 0), "host") != NULL;
+    const json_t *first = json_array_get(accounts, 0);
+    return json_object_get(first, "host") != NULL || json_flag(first, "was_found", false);
+}
+
+bool accounts_were_missing(const json_t *accounts)
+{
+    return !json_flag(json_array_get(accounts, 0), "was_found", true);
+}
+
+void accounts_note_creation(const struct database *database, json_t *accounts)
+{
+    enum sql_user_state state;
+    if (accounts_are_known(accounts) || accounts_state(database, accounts, &state, &(struct err){0}) != OK ||
+        state == SQL_USER_UNKNOWN)
+        return;
+    json_object_set_new(json_array_get(accounts, 0), "was_found", json_boolean(state != SQL_USER_ABSENT));
+    lease_add_data(database->req, "accounts", json_incref(accounts));
 }
 
 struct sql_user accounts_get(const json_t *accounts, size_t i)

@@ -33,6 +33,7 @@ static int connect_with(struct database *database, const json_t *config, const c
 {
     struct sql_target target = target_of(config, password);
     target.host = namespace_host_access(database->req);
+    target.ret_verdict = &database->refusal;
     return database->sql->connect(&target, &database->connection, err);
 }
 
@@ -81,13 +82,14 @@ static int choose_driver(struct database *database, struct err *err)
     return database->sql != NULL ? OK : err_set(err, ERR_INVALID, "unknown plugin %s", name);
 }
 
-/* If one is dead, the database has probably restarted or moved, and the others are dead too. */
+/* If one is dead or read-only, the database has probably restarted or moved, and the others are useless too. */
 static bool reuse(struct database *database, const unsigned char settings[TARGET_SETTINGS_SIZE])
 {
     struct err err = {0};
     if (!target_reuse(database->slot, settings, &database->kept))
         return false;
-    if (database->sql->reset(database->kept.handle, &err) == OK) {
+    if (database->sql->reset(database->kept.handle, &err) == OK &&
+        database->sql->check_primary(database->kept.handle, &err) == OK) {
         database->connection = database->kept.handle;
         return true;
     }
@@ -132,17 +134,26 @@ static int log_in_with_any(struct database *database, struct err *err)
     return rc == ERR_DENIED ? log_in_with_former(database, database->config) : rc;
 }
 
+static int connect_to_primary(struct database *database, const unsigned char settings[TARGET_SETTINGS_SIZE],
+                              struct err *err)
+{
+    memcpy(database->kept.settings, settings, TARGET_SETTINGS_SIZE);
+    database->kept.expires_ms = expires_ms(database->config);
+    (void)failpoint("database.before_log_in");
+    int rc = log_in_with_any(database, err);
+    return rc == OK ? database->sql->check_primary(database->connection, err) : rc;
+}
+
 int builtin_open(struct database *database, struct err *err)
 {
     unsigned char settings[TARGET_SETTINGS_SIZE];
     database_digest(database->config, settings);
     int rc = choose_driver(database, err);
-    if (rc != OK || reuse(database, settings))
-        return rc;
-    memcpy(database->kept.settings, settings, sizeof settings);
-    database->kept.expires_ms = expires_ms(database->config);
-    (void)failpoint("database.before_log_in");
-    return log_in_with_any(database, err);
+    if (rc == OK && !reuse(database, settings))
+        rc = connect_to_primary(database, settings, err);
+    database->is_pooled =
+        rc == OK && database->sql->is_pooled != NULL && database->sql->is_pooled(database->connection);
+    return rc;
 }
 
 void builtin_close(struct database *database)

@@ -66,7 +66,7 @@ static bool undo(struct database *database, const struct new_user *user)
 
 static void warn_of_missing_grant(const struct database *database)
 {
-    const char *warning = database->sql->last_warning != NULL ? database->sql->last_warning(database->connection) : "";
+    const char *warning = database->sql->last_warning(database->connection);
     if (warning[0] != '\0')
         reply_warn(database->req, "the user lacks privileges that Coffer's login may not grant: %s", warning);
 }
@@ -88,6 +88,7 @@ static int create_user(struct database *database, struct new_user *user, struct 
     rc = statements_run(database, statements, &values, &why);
     if (rc == OK) {
         warn_of_missing_grant(database);
+        accounts_note_creation(database, user->accounts);
         return OK;
     }
     enum sql_failure failure = database->sql->last_failure(database->connection, user->name);
@@ -107,6 +108,8 @@ static int set_password(struct database *database, const char *username, const c
         statements_are_blank(given) ? json_pack("[s]", database->sql->rotation) : json_incref((json_t *)given);
     int rc = statements_run(database, statements, &values, err);
     json_decref(statements);
+    database->is_unchanged =
+        rc == ERR_UPSTREAM && (statements_are_blank(given) || !database->sql->last_was_partial(database->connection));
     return rc;
 }
 

@@ -53,6 +53,10 @@ int database_role_get(struct request *req, const char *name, json_t **ret_role) 
 /* What the request gives of these fields, but for the name, put into a record; lists and objects as references. */
 void database_take_given(struct request *req, const struct field *fields, json_t *record);
 
+/* ---- role_advice.c ---- */
+
+int database_role_advise(struct request *req, const json_t *role) MUST_CHECK;
+
 /* ---- static_role.c ---- */
 
 extern const struct field database_static_fields[];
@@ -138,8 +142,12 @@ const char *statements_normalize(const json_t *statements, struct arena *arena);
 json_t *accounts_find(const struct database *database, const json_t *statements, const char *username);
 /* The same as a new reference. */
 json_t *accounts_parse(const json_t *statements, const char *username, bool has_hosts, struct arena *arena);
-/* Whether the statements showed any. */
+/* If the statements showed none: notes in the pending lease whether they have created the plain name. */
+void accounts_note_creation(const struct database *database, json_t *accounts);
+/* Whether the statements showed any, or that note does. */
 bool accounts_are_known(const json_t *accounts);
+/* Whether that note says no: the login is of another kind. Leases of older versions have no note. */
+bool accounts_were_missing(const json_t *accounts);
 struct sql_user accounts_get(const json_t *accounts, size_t i);
 /* The highest state that one of them has. */
 int accounts_state(const struct database *database, const json_t *accounts, enum sql_user_state *ret_state,

@@ -22,6 +22,12 @@ struct database {
     const json_t *config;
     struct target_slot *slot;
 
+    /* What the driver has found out. A plugin leaves these zero. */
+    enum password_verdict refusal; /* of the last login that failed */
+    bool is_pooled;                /* see sql_driver */
+    bool is_unchanged;             /* the last set_password() failed, and certainly had no effect */
+    const char *why_kept;          /* why the last user was not dropped; owned by the request */
+
     /* Of a built-in driver. */
     const struct sql_driver *sql;
     struct sql_connection *connection;
@@ -64,6 +70,7 @@ struct database_driver {
 
     /* ---- Connecting ---- */
 
+    /* A built-in driver fails unless it reaches the primary. */
     int (*open)(struct database *database, struct err *err);
     /* Also without open(), or after it has failed. May be called twice. */
     void (*close)(struct database *database);
@@ -109,6 +116,8 @@ int database_lock(struct database *database, struct err *err) MUST_CHECK;
 
 int builtin_lock_out(struct database *database, const struct leased_user *user, struct err *err);
 int builtin_drop_user(struct database *database, const struct leased_user *user, struct err *err);
+/* Both stages at once, for a user without a lease. ERR_EXISTS: it stays, locked. */
+int builtin_drop_orphan(struct database *database, const char *name, const char *owner, struct err *err) MUST_CHECK;
 
 /* ---- plugin_settings.c ---- */
 

@@ -6,7 +6,7 @@
 
 #include "secrets/database/mysql_private.h"
 
-#define SERVER_LOST 2000 /* from here on the client's own errors: nobody knows what the server did */
+#define SERVER_LOST  2000 /* from here on the client's own errors: nobody knows what the server did */
 #define ROW_OVERHEAD 64   /* bytes that it takes to keep a value */
 
 /* ---- Statements ---- */
@@ -33,6 +33,9 @@ static enum sql_failure failure_of(unsigned number, const char *text)
     case ER_CANT_EXECUTE_IN_READ_ONLY_TRANSACTION:
     case ER_READ_ONLY_MODE:
         return SQL_READ_ONLY;
+    case ER_SIGNAL_EXCEPTION:
+    case ER_SIGNAL_NOT_FOUND:
+        return SQL_RAISED;
     default:
         return is_denied(number) ? SQL_DENIED : SQL_OTHER;
     }
@@ -83,8 +86,10 @@ int mysql_each_row(struct sql_connection *connection, const char *text, void (*v
                    void *arg, struct err *err)
 {
     int more = 0;
+    connection->is_partial = strcasestr(text, "CALL") != NULL;
     if (my.mysql_real_query(connection->mysql, text, strlen(text)) != 0)
         return say(connection, err);
+    connection->is_partial = true;
     do { /* each result has to be taken, or the next statement is refused */
         int rc = read_rows(connection, visit, arg, err);
         if (rc != OK)
@@ -117,10 +122,42 @@ static bool only_manages_accounts(const char *text)
     return true;
 }
 
+/* MariaDB 12 has names for the values of read_only. */
+static void note_writable(void *is_writable, const char *flags)
+{
+    *(bool *)is_writable = flags != NULL && flags[strspn(flags, "0OF")] == '\0';
+}
+
+/* Aurora's readers have innodb_read_only. FOR UPDATE keeps a proxy that balances reads from asking a replica. */
+static int select_writable(struct sql_connection *connection, bool *ret_is_writable, struct err *err)
+{
+    const char *query = connection->lacks_innodb
+                            ? "SELECT @@global.read_only FROM DUAL FOR UPDATE"
+                            : "SELECT CONCAT(@@global.read_only, @@global.innodb_read_only) FROM DUAL FOR UPDATE";
+    return mysql_each_row(connection, query, note_writable, ret_is_writable, err);
+}
+
+static int check_primary(struct sql_connection *connection, struct err *err)
+{
+    bool is_writable = false;
+    int rc = select_writable(connection, &is_writable, err);
+    if (rc != OK && my.mysql_errno(connection->mysql) == ER_UNKNOWN_SYSTEM_VARIABLE) {
+        connection->lacks_innodb = true;
+        rc = select_writable(connection, &is_writable, err);
+    }
+    if (rc != OK || is_writable)
+        return rc;
+    connection->has_failed = true;
+    return err_set(err, ERR_UPSTREAM, SQL_NOT_PRIMARY);
+}
+
+/* A privileged login can write to a server that has just become a replica. The new primary may or may not have that. */
 static int run_given(struct sql_connection *connection, const char *text, struct err *err)
 {
     connection->needs_reset |= !only_manages_accounts(text);
-    return mysql_run(connection, text, err);
+    connection->warning = (struct err){0};
+    int rc = mysql_run(connection, text, err);
+    return rc == OK && check_primary(connection, err) != OK ? err->code = ERR_TIMEOUT : rc;
 }
 
 static bool is_reusable_mysql(const struct sql_connection *connection)
@@ -142,6 +179,16 @@ static enum sql_failure last_failure(const struct sql_connection *connection, co
     return is_of_other ? SQL_OTHER : connection->failure;
 }
 
+static bool last_was_partial(const struct sql_connection *connection)
+{
+    return connection->is_partial;
+}
+
+static const char *last_warning(const struct sql_connection *connection)
+{
+    return connection->warning.text;
+}
+
 /* MariaDB accepts ALTER USER CURRENT_USER(), but changes nothing. Only MariaDB executes these comments. */
 #define OWN_ROTATION "SET PASSWORD = /*M! PASSWORD( */ '{{password}}' /*M! ) */"
 
@@ -152,7 +199,8 @@ static enum sql_failure last_failure(const struct sql_connection *connection, co
         .connect = mysql_connect_to, .close = mysql_disconnect, .name_login = mysql_name_login, .run = run_given,      \
         .is_reusable = is_reusable_mysql, .reset = mysql_reset, .find_user = mysql_find_user, .has_hosts = true,       \
         .each_user = each_user_mysql, .drop_user = mysql_drop_user, .lock_out = mysql_lock_out,                        \
-        .last_failure = last_failure,                                                                                  \
+        .last_failure = last_failure, .last_was_partial = last_was_partial, .last_warning = last_warning,              \
+        .check_primary = check_primary, .inspect_user = mysql_inspect_user, .end_sessions = mysql_end_sessions,        \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

@@ -3,13 +3,12 @@
 #include <errmsg.h>
 #include <mysql.h>
 #include <mysql/plugin_auth.h>
-#include <poll.h>
+#include <mysqld_error.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/library.h"
 #include "base/log.h"
 #include "base/lookup.h"
@@ -18,7 +17,6 @@
 #include "secrets/database/mysql_url.h"
 
 #define ACCESS_DENIED 1045
-#define PING_EVERY_MS 100
 #define FIRST_STEP    "coffer_tls_first"
 
 /* These are in <mysql/client_plugin.h>, which includes a file that Debian's package lacks. */
@@ -186,6 +184,14 @@ static int restrict_logins(MYSQL *mysql, struct host_access host, struct err *er
     return host_check_resource(host, HOST_ENVIRONMENT, "a libmariadb older than 3.3", err);
 }
 
+/* The server checks the database and an account's limits only after the password. */
+static enum password_verdict judge_refusal(unsigned number)
+{
+    if (number == ER_DBACCESS_DENIED_ERROR || number == ER_USER_LIMIT_REACHED || number == ER_TOO_MANY_USER_CONNECTIONS)
+        return PASSWORD_RIGHT;
+    return number == ACCESS_DENIED ? PASSWORD_WRONG : PASSWORD_UNKNOWN;
+}
+
 static int connect_to(const struct sql_target *target, struct mysql_place *place, const struct sql_pems *pems,
                       struct sql_connection **ret_connection, struct err *err)
 {
@@ -203,6 +209,7 @@ static int connect_to(const struct sql_target *target, struct mysql_place *place
     if (rc == OK)
         rc = wants_more ? open_by_steps(connection->mysql, place, target->server_name, err)
                         : open_mysql(connection->mysql, place, err);
+    *target->ret_verdict = judge_refusal(my.mysql_errno(connection->mysql));
     if (rc == OK)
         *ret_connection = connection;
     else
@@ -271,21 +278,9 @@ static int reset_session(struct sql_connection *connection, struct err *err)
     return rc;
 }
 
-/* An idle socket is readable only if the server has closed it. A server that has vanished takes a ping to notice. */
-static int check_alive(struct sql_connection *connection, struct err *err)
-{
-    struct pollfd idle = {.fd = my.mysql_get_socket(connection->mysql), .events = POLLIN};
-    if (clock_steady_ms() - connection->checked_ms < PING_EVERY_MS && poll(&idle, 1, 0) == 0)
-        return OK;
-    if (my.mysql_ping(connection->mysql) != 0)
-        return err_set(err, ERR_UPSTREAM, "%s", my.mysql_error(connection->mysql));
-    connection->checked_ms = clock_steady_ms();
-    return OK;
-}
-
 int mysql_reset(struct sql_connection *connection, struct err *err)
 {
-    return connection->needs_reset ? reset_session(connection, err) : check_alive(connection, err);
+    return connection->needs_reset ? reset_session(connection, err) : OK;
 }
 
 int mysql_connect_to(const struct sql_target *target, struct sql_connection **ret_connection, struct err *err)

@@ -22,7 +22,6 @@
     X(mysql_free_result)                                                                                               \
     X(mysql_reset_connection)                                                                                          \
     X(mysql_select_db)                                                                                                 \
-    X(mysql_ping)                                                                                                      \
     X(mysql_errno)                                                                                                     \
     X(mysql_error)                                                                                                     \
     X(mysql_close)
@@ -52,9 +51,11 @@ struct sql_connection {
     char *database;     /* that connection_url names; or NULL */
     bool needs_reset;   /* an operator's statements may have changed the session */
     bool sees_sessions; /* it is known to have the PROCESS privilege */
-    int64_t checked_ms; /* when it last answered a ping */
+    bool lacks_innodb;
     bool has_failed;
+    bool is_partial; /* the last run got past its first statement, or called a procedure */
     enum sql_failure failure;
+    struct err warning; /* of mysql_drop_user() */
     enum mysql_listing listing;
     struct mysql_definers definers; /* the last listing */
 };
@@ -73,6 +74,9 @@ int mysql_each_row(struct sql_connection *connection, const char *text, void (*v
 /* sql_driver's functions of these names, in mysql_users.c. */
 int mysql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                     struct err *err);
+int mysql_inspect_user(struct sql_connection *connection, const struct sql_user *user, enum sql_user_state *ret_state,
+                       struct err *err);
+int mysql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 int mysql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 

@@ -9,6 +9,9 @@
 #define SYNTAX_ERROR   1064
 #define NO_SUCH_THREAD 1094
 #define IS_A_DEFINER   4006
+#define DEFINITIONS_FAIL                                                                                               \
+    "the events, views, routines and triggers that it is the definer of now fail, and with a trigger so do writes "    \
+    "to its table. Give them another DEFINER"
 
 static bool is_mariadb(const struct sql_connection *connection)
 {
@@ -124,6 +127,42 @@ static int run_for_accounts(struct sql_connection *connection, const char *text,
     return rc == ERR_UPSTREAM && is_unlisted && connection->failure == SQL_NO_SUCH_USER ? ERR_NOTFOUND : rc;
 }
 
+/* MariaDB's view mysql.user does not show locks. A login that may not read them learns nothing. */
+static int find_lock(struct sql_connection *connection, const char *username, enum sql_user_state *state,
+                     struct err *err)
+{
+    const char *query = is_mariadb(connection)
+                            ? "SELECT 1 FROM mysql.global_priv WHERE User = '{{name}}' AND "
+                              "NOT JSON_CONTAINS(Priv, '{\"account_locked\": true}')"
+                            : "SELECT 1 FROM mysql.user WHERE User = '{{name}}' AND account_locked <> 'Y'";
+    json_t *unlocked = json_array();
+    int rc = select_for(connection, query, username, unlocked, err);
+    if (rc == OK && json_array_size(unlocked) == 0)
+        *state = SQL_USER_LOCKED;
+    json_decref(unlocked);
+    return rc == ERR_TIMEOUT ? rc : OK;
+}
+
+/* For a login that may not list accounts: this statement changes nothing, and fails if there is none. */
+static int probe_account(struct sql_connection *connection, const struct sql_user *user, enum sql_user_state *state,
+                         struct err *err)
+{
+    int rc = run_for_accounts(connection, "ALTER USER {{it}}", user, err);
+    if (rc == OK || rc == ERR_NOTFOUND)
+        *state = rc == OK ? SQL_USER_EXISTS : SQL_USER_ABSENT;
+    return rc == ERR_TIMEOUT ? rc : OK;
+}
+
+int mysql_inspect_user(struct sql_connection *connection, const struct sql_user *user, enum sql_user_state *ret_state,
+                       struct err *err)
+{
+    int rc = mysql_find_user(connection, user->name, ret_state, err);
+    if (rc != OK || *ret_state == SQL_USER_ABSENT)
+        return rc;
+    return *ret_state == SQL_USER_EXISTS ? find_lock(connection, user->name, ret_state, err)
+                                         : probe_account(connection, user, ret_state, err);
+}
+
 /* ---- Sessions ---- */
 
 /* Amazon RDS has a procedure in place of the privilege. A session that has just ended by itself is no failure. */
@@ -172,16 +211,16 @@ static bool kill_user_finds_none(struct sql_connection *connection, const char *
 }
 
 /* Without PROCESS, processlist silently omits other users' sessions, whereas innodb_trx gives an error. */
-static int end_sessions(struct sql_connection *connection, const char *username, struct err *err)
+int mysql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
-    if (connection->sees_sessions && kill_user_finds_none(connection, username))
+    if (connection->sees_sessions && kill_user_finds_none(connection, user->name))
         return OK;
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
     int rc = mysql_run(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", err);
     connection->sees_sessions = rc == OK;
     if (rc == ERR_DENIED)
         return err_set(err, rc, "his open sessions cannot be looked for without PROCESS");
-    while ((rc = kill_sessions(connection, username, err)) == OK) {
+    while ((rc = kill_sessions(connection, user->name, err)) == OK) {
         if (clock_steady_ms() >= until_ms)
             return err_set(err, ERR_UPSTREAM, "a session has not ended yet");
         usleep(SQL_SESSION_POLL_US);
@@ -199,7 +238,7 @@ static int lock_out(struct sql_connection *connection, const struct sql_user *us
         locked = run_for_accounts(connection, "DROP USER {{it}}", user, err);
     if (locked != OK && locked != ERR_NOTFOUND)
         return locked;
-    int rc = end_sessions(connection, user->name, err);
+    int rc = mysql_end_sessions(connection, user, err);
     return rc == OK ? locked : rc;
 }
 
@@ -218,6 +257,20 @@ static int keep_definer(const struct sql_user *user, struct err *err)
                    user->name);
 }
 
+/* MySQL refuses to drop a definer, which then loses its privileges instead. ERR_EXISTS in that case. */
+static int drop_or_revoke(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
+    if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
+        return rc;
+    rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
+    return rc == OK
+               ? err_set(err, ERR_EXISTS,
+                         "the user %s is locked out but not dropped, and has lost its privileges: " DEFINITIONS_FAIL,
+                         user->name)
+               : rc;
+}
+
 /* Views and routines break without their definer. But its events would run on by themselves, and must not. */
 static int drop_locked(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
@@ -225,11 +278,11 @@ static int drop_locked(struct sql_connection *connection, const struct sql_user 
     int rc = mysql_definers_find(connection, user->name, &kind, err);
     if (rc != OK || kind == MYSQL_DEFINES_OBJECTS)
         return rc == OK ? keep_definer(user, err) : rc;
-    rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
-    if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
-        return rc;
-    rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
-    return rc == OK ? keep_definer(user, err) : rc;
+    rc = drop_or_revoke(connection, user, err);
+    if (rc == OK && kind == MYSQL_DEFINES_EVENTS)
+        err_set(&connection->warning, ERR_EXISTS, "the user %s was dropped to stop its events: " DEFINITIONS_FAIL,
+                user->name);
+    return rc;
 }
 
 static int drop_or_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err)
@@ -237,19 +290,18 @@ static int drop_or_lock_out(struct sql_connection *connection, const struct sql_
     struct err why = {0};
     int dropped = drop_locked(connection, user, &why);
     if (dropped == OK || dropped == ERR_NOTFOUND)
-        return end_sessions(connection, user->name, err);
+        return dropped;
     int rc = dropped == ERR_TIMEOUT ? OK : lock_out(connection, user, err);
     return rc == OK ? err_set(err, dropped, "%s", err_text(&why)) : rc;
 }
 
 /*
  * A replica that missed the lock-out may have been promoted. So it is repeated before a listing of definers, which can
- * time out, and for a user that stays.
+ * time out, and for a user that stays. If sessions may not be ended, dropping at least takes their table privileges.
  */
 int mysql_drop_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
+    connection->warning = (struct err){0};
     int rc = mysql_definers_are_current(connection) ? OK : lock_out(connection, user, err);
-    if (rc == OK)
-        rc = drop_or_lock_out(connection, user, err);
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return rc == OK || rc == ERR_DENIED ? drop_or_lock_out(connection, user, err) : rc;
 }

@@ -27,29 +27,55 @@ static int list_names(struct request *req, const char *dir, json_t **ret_names)
 
 /* ---- What the connection's users look like ---- */
 
-static int add_patterns(struct request *req, const struct sql_driver *driver, const json_t *config,
-                        const char *role_name, json_t *patterns)
+struct search {
+    struct database database;
+    json_t *patterns;
+    json_t *patterns_by_owner; /* the same, by the object_owner of their role */
+};
+
+static int add_patterns(struct request *req, struct search *search, const char *role_name, const char *owner)
 {
+    const struct sql_driver *driver = search->database.sql;
     const struct template_field fields[] = {{"DisplayName", NULL}, {"RoleName", role_name}, {0}};
-    const char *template = json_str(config, "username_template", "");
+    const char *template = json_str(search->database.config, "username_template", "");
+    json_t *patterns = json_object();
     struct err err = {0};
     int rc = template_patterns_add(patterns, *template != '\0' ? template : driver->username_template, fields,
                                    driver->username_max, &err);
+    json_object_update(search->patterns, patterns);
+    if (json_object_get(search->patterns_by_owner, owner) == NULL)
+        json_object_set_new(search->patterns_by_owner, owner, json_object());
+    json_object_update_new(json_object_get(search->patterns_by_owner, owner), patterns);
     return rc == OK ? OK : fail_with(req, &err);
 }
 
-static int find_patterns(struct request *req, const struct sql_driver *driver, const char *connection,
-                         const json_t *config, json_t *patterns)
+static int find_patterns(struct request *req, struct search *search)
 {
     json_t *names, *role;
     int rc = list_names(req, "roles/", &names);
     for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
         rc = database_role_get(req, name, &role);
-        if (rc == OK && strcmp(json_str(role, "db_name", ""), connection) == 0)
-            rc = add_patterns(req, driver, config, name, patterns);
+        if (rc == OK && strcmp(json_str(role, "db_name", ""), search->database.name) == 0)
+            rc = add_patterns(req, search, name, json_str(role, "object_owner", ""));
     }
     return rc;
+}
+
+/* NULL if the name fits roles with different owners: a guess could give the user's functions another's privileges. */
+static const char *owner_for(const struct search *search, const char *username)
+{
+    const char *owner, *found = NULL;
+    json_t *patterns;
+    json_object_foreach(search->patterns_by_owner, owner, patterns)
+    {
+        if (!template_patterns_match(patterns, username))
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = owner;
+    }
+    return found;
 }
 
 /* ---- The database ---- */
@@ -61,25 +87,24 @@ static void add_user(void *users, const char *name)
 
 static int list_users(struct request *req, void *arg, struct orphan_users *users)
 {
-    const struct database *database = arg;
+    const struct database *database = &((struct search *)arg)->database;
     struct err err = {0};
     int rc = database->sql->each_user(database->connection, add_user, users, &err);
     return rc == OK ? OK : fail(req, rc == ERR_DENIED ? ERR_INVALID : rc, "cannot list the users: %s", err_text(&err));
 }
 
-/* drop_user() puts the name into SQL as it is. It has matched a pattern, so it has no quote or backslash. */
 static int delete_user(struct request *req, void *arg, const char *name)
 {
-    struct database *database = arg;
+    struct search *search = arg;
+    const char *owner = owner_for(search, name);
     struct err err = {0};
-    int rc = database_lock(database, &err);
-    if (rc != OK)
+    if (database_lock(&search->database, &err) != OK)
         return fail_with(req, &err);
-    const struct sql_user user = {name, "%", ""};
-    rc = database->sql->lock_out(database->connection, &user, &err);
-    if (rc == OK)
-        rc = database->sql->drop_user(database->connection, &user, &err);
-    return rc == OK || rc == ERR_NOTFOUND ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
+    int rc = builtin_drop_orphan(&search->database, name, owner != NULL ? owner : "", &err);
+    if (rc == ERR_EXISTS && owner == NULL)
+        return fail(req, ERR_UPSTREAM, "%s. Its name fits roles that differ in object_owner, so none was used",
+                    err_text(&err));
+    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s", err_text(&err));
 }
 
 /* The user may be part of the URL. database_name_login() finds it there: "<driver> <user>@<address>". */
@@ -137,24 +162,25 @@ static int choose_connection(struct request *req, const char **ret_name)
 
 static int run(struct request *req, int (*handle)(struct request *req, const struct orphan_target *target))
 {
-    struct database database = {0};
+    struct search search = {.patterns = json_object(), .patterns_by_owner = json_object()};
     struct err err = {0};
-    json_t *config = NULL, *patterns = json_object();
+    json_t *config = NULL;
     const char *name;
     int rc = choose_connection(req, &name);
     if (rc == OK)
         rc = database_config_get(req, name, &config);
     if (rc == OK && database_is_plugin(config))
         rc = fail(req, ERR_INVALID, "the connection %s uses a plugin, and plugins cannot list users", name);
-    if (rc == OK && database_open(req, name, config, &database, &err) != OK)
+    if (rc == OK && database_open(req, name, config, &search.database, &err) != OK)
         rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
     if (rc == OK)
-        rc = find_patterns(req, database.sql, name, config, patterns);
+        rc = find_patterns(req, &search);
     if (rc == OK)
-        rc =
-            handle(req, &(struct orphan_target){patterns, "username", list_users, delete_user, claim_users, &database});
-    database_close(&database);
-    json_decref(patterns);
+        rc = handle(
+            req, &(struct orphan_target){search.patterns, "username", list_users, delete_user, claim_users, &search});
+    database_close(&search.database);
+    json_decref(search.patterns);
+    json_decref(search.patterns_by_owner);
     return rc;
 }
 

@@ -20,6 +20,7 @@
 #define READ_ONLY_TRANSACTION  "25006"
 #define ACTIVE_TRANSACTION     "25001"
 #define INVALID_TERMINATION    "2D000"
+#define CLASS_PLPGSQL          "P0"
 #define CONFLICT_PAUSE_US_MAX  20000
 
 /* ---- Statements ---- */
@@ -128,13 +129,14 @@ static int run_once(struct sql_connection *connection, const char *text, struct 
     const char *state = pq.PQresultErrorField(result, PG_DIAG_SQLSTATE);
     snprintf(connection->state, sizeof connection->state, "%s", state != NULL ? state : "");
     connection->has_row = rc == OK && pq.PQntuples(result) > 0;
-    const char *value = connection->has_row ? pq.PQgetvalue(result, 0, 0) : NULL;
-    connection->is_true = value != NULL && *value == 't';
+    bool has_value = connection->has_row && pq.PQnfields(result) > 0;
+    snprintf(connection->value, sizeof connection->value, "%s", has_value ? pq.PQgetvalue(result, 0, 0) : "");
+    connection->may_have_committed = strcasestr(text, "COMMIT") != NULL || strcasestr(text, "CALL") != NULL;
     pq.PQclear(result);
     return rc;
 }
 
-static bool failed_with(const struct sql_connection *connection, const char *state)
+bool postgresql_failed_with(const struct sql_connection *connection, const char *state)
 {
     return strcmp(connection->state, state) == 0;
 }
@@ -143,13 +145,20 @@ static enum sql_failure last_failure(const struct sql_connection *connection, co
 {
     /* If two transactions race for a name, only the index of pg_authid is named. */
     const char *text = pq.PQerrorMessage(connection->pg);
-    if (failed_with(connection, DUPLICATE_OBJECT) || failed_with(connection, UNIQUE_VIOLATION))
+    if (postgresql_failed_with(connection, DUPLICATE_OBJECT) || postgresql_failed_with(connection, UNIQUE_VIOLATION))
         return strcasestr(text, username) != NULL || strstr(text, "pg_authid") != NULL ? SQL_DUPLICATE : SQL_OTHER;
-    if (failed_with(connection, READ_ONLY_TRANSACTION))
+    if (postgresql_failed_with(connection, READ_ONLY_TRANSACTION))
         return SQL_READ_ONLY;
-    if (failed_with(connection, INSUFFICIENT_PRIVILEGE))
+    if (postgresql_failed_with(connection, INSUFFICIENT_PRIVILEGE))
         return SQL_DENIED;
-    return failed_with(connection, UNDEFINED_OBJECT) ? SQL_NO_SUCH_USER : SQL_OTHER;
+    if (strncmp(connection->state, CLASS_PLPGSQL, 2) == 0)
+        return SQL_RAISED;
+    return postgresql_failed_with(connection, UNDEFINED_OBJECT) ? SQL_NO_SUCH_USER : SQL_OTHER;
+}
+
+static bool last_was_partial(const struct sql_connection *connection)
+{
+    return connection->may_have_committed;
 }
 
 static const char *last_warning(const struct sql_connection *connection)
@@ -172,7 +181,8 @@ static int run_with_timeout(struct sql_connection *connection, const char *text,
     buf_printf(&both, "SET LOCAL " POSTGRESQL_TIMEOUT ";%s", text);
     int rc = run_once(connection, buf_str(&both), err);
     buf_close(&both);
-    bool must_be_alone = failed_with(connection, ACTIVE_TRANSACTION) || failed_with(connection, INVALID_TERMINATION);
+    bool must_be_alone = postgresql_failed_with(connection, ACTIVE_TRANSACTION) ||
+                         postgresql_failed_with(connection, INVALID_TERMINATION);
     return must_be_alone ? run_once(connection, text, err) : rc;
 }
 
@@ -198,8 +208,24 @@ static bool is_reusable_pg(const struct sql_connection *connection)
 
 static int reset_pg(struct sql_connection *connection, struct err *err)
 {
+    json_object_clear(connection->oids);
     int rc = run_once(connection, "DISCARD ALL", err);
     return rc == OK ? postgresql_set_up(connection, err) : rc;
+}
+
+/* It is on during recovery, too. FOR UPDATE keeps a proxy that balances reads from sending it to a replica. */
+static int check_primary(struct sql_connection *connection, struct err *err)
+{
+    int rc = run_once(connection, "SELECT pg_catalog.current_setting('transaction_read_only') FOR UPDATE", err);
+    if (rc != OK || strcmp(connection->value, "off") == 0)
+        return rc;
+    connection->has_failed = true;
+    return err_set(err, ERR_UPSTREAM, SQL_NOT_PRIMARY);
+}
+
+static bool is_pooled(const struct sql_connection *connection)
+{
+    return connection->is_pooled;
 }
 
 static void name_catalog_pg(const struct sql_connection *connection, struct buf *ret)
@@ -256,6 +282,8 @@ const struct sql_driver sql_postgresql = {
     .close = postgresql_close,
     .is_reusable = is_reusable_pg,
     .reset = reset_pg,
+    .check_primary = check_primary,
+    .is_pooled = is_pooled,
     .name_catalog = name_catalog_pg,
     .name_login = postgresql_name_login,
     .run = postgresql_run,
@@ -263,8 +291,12 @@ const struct sql_driver sql_postgresql = {
     .each_user = each_user_pg,
     .limit_lock_wait = POSTGRESQL_LIMIT_LOCK_WAIT,
     .last_failure = last_failure,
+    .last_was_partial = last_was_partial,
     .last_warning = last_warning,
     .find_user = postgresql_find_user,
+    .inspect_user = postgresql_inspect_user,
+    .end_sessions = postgresql_end_sessions,
     .lock_out = postgresql_lock_out,
     .drop_user = postgresql_drop_user,
+    .keep_user = postgresql_keep_user,
 };

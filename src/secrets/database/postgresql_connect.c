@@ -60,6 +60,25 @@ static int connect_code(const PGconn *pg)
     return pq.PQconnectionNeedsPassword(pg) || strstr(pq.PQerrorMessage(pg), ":  ") != NULL ? ERR_DENIED : ERR_UPSTREAM;
 }
 
+/* The server checks the first three only after the password. In another language, nothing is known. */
+static enum password_verdict judge_refusal(const char *text)
+{
+    static const struct {
+        const char *text;
+        enum password_verdict verdict;
+    } refusals[] = {
+        {"FATAL:  permission denied for database", PASSWORD_RIGHT},
+        {"FATAL:  too many connections for", PASSWORD_RIGHT},
+        {"FATAL:  remaining connection slots are reserved", PASSWORD_RIGHT},
+        {"FATAL:  password authentication failed", PASSWORD_WRONG},
+        {"FATAL:  SASL authentication failed", PASSWORD_WRONG},
+    };
+    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
+        if (strstr(text, refusals[i].text) != NULL)
+            return refusals[i].verdict;
+    return PASSWORD_UNKNOWN;
+}
+
 /* libpq has a line for each host that it tried, and indents its hints. */
 static int connect_error(const PGconn *pg, struct err *err)
 {
@@ -148,15 +167,18 @@ static PGconn *connect_by(json_t *options)
     return pg;
 }
 
-static int take_connection(PGconn *pg, struct sql_connection **ret_connection, struct err *err)
+static int take_connection(const struct sql_target *target, PGconn *pg, struct sql_connection **ret_connection,
+                           struct err *err)
 {
     if (pq.PQstatus(pg) != CONNECTION_OK) {
         int rc = connect_error(pg, err);
+        *target->ret_verdict = judge_refusal(pq.PQerrorMessage(pg));
         pq.PQfinish(pg);
         return rc;
     }
     *ret_connection = must_have(calloc(1, sizeof **ret_connection));
     (*ret_connection)->pg = pg;
+    (*ret_connection)->oids = must_have(json_object());
     return OK;
 }
 
@@ -165,6 +187,7 @@ void postgresql_close(void *handle)
     struct sql_connection *connection = handle;
     pq.PQfinish(connection->pg);
     json_decref(connection->settings);
+    json_decref(connection->oids);
     free(connection);
 }
 
@@ -199,8 +222,9 @@ static int begin_session(struct sql_connection *connection, struct err *err)
     pq.PQsetNoticeReceiver(connection->pg, take_notice, connection);
     snprintf(is_pooled, sizeof is_pooled, "SELECT pg_catalog.pg_backend_pid() <> %d", pq.PQbackendPID(connection->pg));
     int rc = postgresql_run(connection, is_pooled, err);
+    connection->is_pooled = connection->value[0] == 't';
     connection->has_local_timeout =
-        connection->is_true && json_object_get(connection->settings, "statement_timeout") == NULL;
+        connection->is_pooled && json_object_get(connection->settings, "statement_timeout") == NULL;
     return rc != ERR_TIMEOUT ? postgresql_set_up(connection, err) : rc;
 }
 
@@ -223,7 +247,7 @@ static int connect_to(const struct sql_target *target, struct postgresql_place *
     if (rc == OK)
         rc = prepare(target, pems, options, err);
     if (rc == OK)
-        rc = take_connection(connect_by(options), ret_connection, err);
+        rc = take_connection(target, connect_by(options), ret_connection, err);
     json_decref(options);
     if (rc == OK)
         (*ret_connection)->settings = json_incref(place->settings);

@@ -31,6 +31,7 @@
     X(PQgetResult)                                                                                                     \
     X(PQresultStatus)                                                                                                  \
     X(PQresultErrorField)                                                                                              \
+    X(PQnfields)                                                                                                       \
     X(PQntuples)                                                                                                       \
     X(PQencryptPasswordConn)                                                                                           \
     X(PQfreemem)                                                                                                       \
@@ -39,7 +40,8 @@
 
 /* Less than SQL_TIMEOUT_S, so that what the database gives up is known to be undone. */
 #define POSTGRESQL_TIMEOUT         "statement_timeout = '13s'"
-#define POSTGRESQL_LIMIT_LOCK_WAIT "SET LOCAL lock_timeout = '500ms'"
+#define POSTGRESQL_LOCK_WAIT_MS    "500"
+#define POSTGRESQL_LIMIT_LOCK_WAIT "SET LOCAL lock_timeout = " POSTGRESQL_LOCK_WAIT_MS
 
 /* Filled by the first connection. */
 extern struct postgresql_library {
@@ -51,12 +53,14 @@ extern struct postgresql_library {
 struct sql_connection {
     PGconn *pg;
     json_t *settings; /* of the session, from connection_url */
-    bool has_failed;
+    json_t *oids;     /* by name, of the users found since the last reset: sessions outlive a name */
+    bool has_failed, is_pooled;
     bool has_local_timeout; /* behind a pooler, where other clients would inherit the session's */
 
     /* Of the last statements. */
-    char state[6];         /* SQLSTATE */
-    bool has_row, is_true; /* is_true: its first value */
+    char state[6];  /* SQLSTATE */
+    char value[32]; /* the first one of the result, or "" */
+    bool has_row, may_have_committed;
     struct err warning;
 };
 
@@ -72,8 +76,17 @@ int postgresql_say(const char *text, int code, struct err *err);
 int postgresql_set(struct sql_connection *connection, const char *name, const char *value, struct err *err) MUST_CHECK;
 /* sql_driver's run(). */
 int postgresql_run(struct sql_connection *connection, const char *text, struct err *err);
+/* The same for the driver's own SQL, with the user's {{name}}, {{oid}} and {{owner}}. */
+int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                       struct err *err);
+/* Whether the last statements ended with this SQLSTATE. */
+bool postgresql_failed_with(const struct sql_connection *connection, const char *state);
 
-/* sql_driver's functions of these names, in postgresql_users.c. */
+/* sql_driver's functions of these names, in postgresql_users.c and postgresql_drop.c. */
+int postgresql_inspect_user(struct sql_connection *connection, const struct sql_user *user,
+                            enum sql_user_state *ret_state, struct err *err);
+int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int postgresql_keep_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 int postgresql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                          struct err *err);
 int postgresql_lock_out(struct sql_connection *connection, const struct sql_user *user, struct err *err);

@@ -115,6 +115,8 @@ int database_role_write(struct request *req)
     if (rc == OK)
         rc = check_object_owner(req, role);
     if (rc == OK)
+        rc = database_role_advise(req, role);
+    if (rc == OK)
         rc = record_save(req, &role_records, capture(req, "name"), role);
     return event_if_ok(req, rc, event, "roles/", capture(req, "name"));
 }

@@ -28,7 +28,7 @@ int database_open_to_rotate(struct request *req, const char *name, const json_t 
     return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
 }
 
-int database_try_password(struct database *database, const char *username, const char *password, struct err *err)
+static int try_login(struct database *database, const char *username, const char *password, struct err *err)
 {
     json_t *config = json_copy((json_t *)database->config);
     request_own(database->req, config);
@@ -43,6 +43,14 @@ int database_try_password(struct database *database, const char *username, const
         !database_is_login(config, NULL, database_login(database->req, config, username)))
         return err_set(err, ERR_INVALID, "connection_url needs {{username}} and {{password}} for that");
     return database->driver->try_login(database, config, err);
+}
+
+enum password_verdict database_try_password(struct database *database, const char *username, const char *password,
+                                            struct err *refusal)
+{
+    database->refusal = PASSWORD_UNKNOWN;
+    refusal->code = try_login(database, username, password, refusal);
+    return refusal->code == OK ? PASSWORD_RIGHT : database->refusal;
 }
 
 int database_set_password(struct request *req, struct database *database, const json_t *statements,
@@ -65,7 +73,7 @@ struct change {
     json_t *config;
     struct database database;
     const char *password;
-    bool is_resumed, is_stored;
+    bool is_resumed, is_stored, is_accepted;
 };
 
 struct connection {
@@ -179,6 +187,7 @@ static int apply(struct request *req, void *arg)
     (void)failpoint("database.before_rotate");
     int rc = database_set_password(req, &change->database, statements_of(req, change),
                                    json_str(change->config, "username", ""), change->password);
+    change->is_accepted = rc == OK;
     (void)failpoint("database.after_rotate");
     return rc;
 }
@@ -187,7 +196,7 @@ static int try_new(struct request *req, void *arg)
 {
     struct change *change = arg;
     struct err err = {0};
-    if (database_try_password(&change->database, NULL, change->password, &err) == OK)
+    if (database_try_password(&change->database, NULL, change->password, &err) == PASSWORD_RIGHT)
         return OK;
     return fail(req, ERR_UPSTREAM, "cannot log in with the new password, so the old one is kept too: %s",
                 err_text(&err));
@@ -200,7 +209,8 @@ static bool old_works(struct request *req, void *arg)
     struct err err = {0};
     if (change->is_resumed && try_new(req, change) == OK)
         return false;
-    return database_try_password(&change->database, NULL, json_str(change->config, "password", ""), &err) == OK;
+    return database_try_password(&change->database, NULL, json_str(change->config, "password", ""), &err) ==
+           PASSWORD_RIGHT;
 }
 
 static int activate(struct request *req, void *change)
@@ -237,9 +247,34 @@ static int load(struct request *req, struct change *change)
     return OK;
 }
 
+/*
+ * A pooler with its own list of passwords cannot learn one that nobody may read, and would lose the database at its
+ * next reconnect. While its connections last, the old password can be set again.
+ */
+static int take_back(struct request *req, struct change *change)
+{
+    database_close(&change->database);
+    int rc = database_open_to_rotate(req, change->name, change->config, &change->database);
+    if (rc == OK)
+        rc = database_set_password(req, &change->database, statements_of(req, change),
+                                   json_str(change->config, "username", ""), json_str(change->config, "password", ""));
+    if (rc != OK)
+        return rc;
+    return fail(
+        req, ERR_INVALID,
+        "the password change was accepted, but only the old password logs in at the pooler, so it was set again "
+        "and stays in use: let the pooler look passwords up in the database (auth_query), or connect directly");
+}
+
+static int run_steps(struct request *req, struct change *change)
+{
+    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL, NULL};
+    int rc = rotation_run(req, &steps, change);
+    return rc == ERR_INVALID && change->is_accepted && change->database.is_pooled ? take_back(req, change) : rc;
+}
+
 static int rotate(struct request *req, void *arg)
 {
-    static const struct rotation_steps steps = {stage, apply, try_new, activate, old_works, discard, NULL};
     struct change *change = arg;
     const char *locked = change->login;
     int rc = load(req, change);
@@ -252,7 +287,7 @@ static int rotate(struct request *req, void *arg)
     if (rc == OK && !change->is_resumed)
         rc = rotation_new_password(req, json_str(change->config, "password_policy", ""), &change->password);
     if (rc == OK)
-        rc = rotation_run(req, &steps, change);
+        rc = run_steps(req, change);
     database_close(&change->database);
     return rc;
 }

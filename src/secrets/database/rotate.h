@@ -6,9 +6,12 @@
  *
  *   "password"            the one that clients get; missing if it is not known yet
  *   "is_unverified"       the database accepted it, but Coffer could not log in with it
+ *   "skips_trials"        trial logins reach another account or a pooler: none until the role is written again
  *   "uses_alternate"      it is the password of "alternate_username"
  *   "previous_password"   that of the other of two users
  *   "next_password"       of a rotation that is not finished; "next_is_alternate" says whose it is
+ *   "next_is_first"       that rotation is the role's creation
+ *   "next_is_shown"       it has failed, so clients can read its password
  *   "rotated", "lease"    see core/engine/schedule.h; the lease is the timer
  *   "number"              tells the role from earlier ones of its name
  */
@@ -23,9 +26,12 @@
 /* database_open(), with the request's error set. */
 int database_open_to_rotate(struct request *req, const char *name, const json_t *config,
                             struct database *ret) MUST_CHECK;
-/* Logs in with exactly this password; username NULL: as the connection's user. Closes the open connection. */
-int database_try_password(struct database *database, const char *username, const char *password,
-                          struct err *err) MUST_CHECK;
+/*
+ * Logs in with exactly this password; username NULL: as the connection's user. Closes the open connection.
+ * refusal->code is OK only if the login has succeeded.
+ */
+enum password_verdict database_try_password(struct database *database, const char *username, const char *password,
+                                            struct err *refusal) MUST_CHECK;
 
 /* ---- owner.c ---- */
 
@@ -41,9 +47,14 @@ int database_check_role_users(struct request *req, const json_t *config, const c
 
 extern const struct record_kind database_static_records;
 const char *database_static_username(const json_t *role, bool is_alternate);
-/* The warning for a role whose password is not verified, or NULL. */
+bool database_static_has_two_users(const json_t *role);
+bool database_static_is_unfinished(const json_t *role);
+/* Whether the unfinished rotation is the one that creates the role. */
+bool database_static_awaits_first(const json_t *role);
+int database_static_remove(struct request *req, const char *name, const json_t *role) MUST_CHECK;
+/* The warning for a role whose password is in doubt, or NULL. */
 const char *database_static_warning(const json_t *role);
-/* Sets or adopts the first password, and stores the role. Commits. */
+/* Stores the role, and sets or adopts its first password. Commits. */
 int database_static_create(struct request *req, const char *name, json_t *role) MUST_CHECK;
 /* Stores the role, and makes its timer look at it now. */
 int database_static_reschedule(struct request *req, const char *name, json_t *role) MUST_CHECK;

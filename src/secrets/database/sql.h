@@ -17,6 +17,7 @@
 #define SQL_TIMEOUT_S 15
 /* A larger result is given up like one that takes too long: nobody knows whether its statements took effect. */
 #define SQL_RESULT_BYTES_MAX (32u << 20)
+#define SQL_NOT_PRIMARY      "the server is read-only, as a replica is: connection_url must lead to the primary"
 #define SQL_RESULT_TOO_LARGE "the database's result is larger than 32 MiB"
 /* How long to wait for sessions that were told to end, and how often to look. */
 #define SQL_SESSION_END_MS  5000
@@ -31,21 +32,26 @@ struct sql_user {
     const char *owner; /* PostgreSQL: who gets its objects, or "" */
 };
 
-/* In ascending order of access. MySQL's locked users count as SQL_USER_EXISTS. */
+/* In ascending order of access. SQL_USER_EXISTS: it is not known to be locked. */
 enum sql_user_state { SQL_USER_ABSENT, SQL_USER_UNKNOWN, SQL_USER_LOCKED, SQL_USER_EXISTS };
 
-enum sql_failure { SQL_OTHER, SQL_DUPLICATE, SQL_NO_SUCH_USER, SQL_READ_ONLY, SQL_DENIED };
+/* SQL_RAISED: by a function's own RAISE or SIGNAL. */
+enum sql_failure { SQL_OTHER, SQL_DUPLICATE, SQL_NO_SUCH_USER, SQL_READ_ONLY, SQL_DENIED, SQL_RAISED };
+
+/* What a login has shown. It can fail with the right password, as at a connection limit. */
+enum password_verdict { PASSWORD_UNKNOWN, PASSWORD_WRONG, PASSWORD_RIGHT };
 
 /* Where a database is, and how both sides show who they are. All but the url may be "". */
 struct sql_target {
     const char *url; /* as clients of the API write it, with {{username}} and {{password}} in it or without */
     const char *username, *password;
-    const char *ca;                /* PEM: who vouches for the database */
-    const char *certificate, *key; /* PEM: shown to it; one text may have both */
-    const char *server_name;       /* that its certificate is for, where that is not the host in the url */
-    bool is_unchecked;             /* whatever its certificate says */
-    bool is_raw;                   /* username and password stand in the url as they are */
-    struct host_access host;       /* what the mount may use of the server */
+    const char *ca;                     /* PEM: who vouches for the database */
+    const char *certificate, *key;      /* PEM: shown to it; one text may have both */
+    const char *server_name;            /* that its certificate is for, where that is not the host in the url */
+    bool is_unchecked;                  /* whatever its certificate says */
+    bool is_raw;                        /* username and password stand in the url as they are */
+    struct host_access host;            /* what the mount may use of the server */
+    enum password_verdict *ret_verdict; /* connect() sets it if the server refuses the login */
 };
 
 struct sql_driver {
@@ -70,8 +76,12 @@ struct sql_driver {
     void (*close)(void *connection);
     /* Whether another caller may have it: nothing has failed on it, and no transaction is open. */
     bool (*is_reusable)(const struct sql_connection *connection);
-    /* Undoes what statements have set in the session, which also proves that it is alive. After an error, close it. */
+    /* Undoes what statements have set in the session. After an error, close it. */
     int (*reset)(struct sql_connection *connection, struct err *err);
+    /* ERR_UPSTREAM: the server is a replica, or read-only. Otherwise it proves that the connection is alive. */
+    int (*check_primary)(struct sql_connection *connection, struct err *err);
+    /* Whether a pooler answers, which may check passwords against a list of its own. NULL: it cannot tell. */
+    bool (*is_pooled)(const struct sql_connection *connection);
     /*
      * Appends a name for the catalog in which this connection's grants are stored, if two transactions cannot change it
      * at once. NULL: the database makes them wait for each other.
@@ -93,17 +103,26 @@ struct sql_driver {
                      struct err *err);
     /* Why the database refused the last run(). SQL_DUPLICATE only if it names this user. */
     enum sql_failure (*last_failure)(const struct sql_connection *connection, const char *username);
-    /* What the last run() did not grant although it succeeded, or "". NULL: that is always an error. */
+    /* Whether some statements of the last run() may have taken effect before it failed. */
+    bool (*last_was_partial)(const struct sql_connection *connection);
+    /* What the last run() did not grant, or what drop_user() has broken, although it succeeded; or "". */
     const char *(*last_warning)(const struct sql_connection *connection);
     int (*find_user)(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                      struct err *err);
-    /* Refuses its logins, ends its sessions and waits until they are gone. ERR_NOTFOUND: no such user. */
+    /* The same with more effort, to see what revocation statements have left. */
+    int (*inspect_user)(struct sql_connection *connection, const struct sql_user *user, enum sql_user_state *ret_state,
+                        struct err *err);
+    /* Waits until they are gone. Also for a user that was dropped since find_user(). ERR_DENIED. */
+    int (*end_sessions)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+    /* Refuses its logins, and ends its sessions. ERR_NOTFOUND: no such user. */
     int (*lock_out)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
     /*
-     * Call lock_out() first if anybody may have logged in. OK if there is no such user. ERR_EXISTS: it stays, locked,
-     * for the sake of its objects.
+     * Call lock_out() before and end_sessions() after it. ERR_NOTFOUND: no such user. ERR_EXISTS: it stays, locked, for
+     * the sake of its objects or grants.
      */
     int (*drop_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+    /* For a user that stays: lets Coffer's login grant privileges on its objects. NULL: it can anyway. */
+    int (*keep_user)(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 };
 
 extern const struct sql_driver sql_postgresql, sql_mysql, sql_mysql_legacy;

@@ -22,8 +22,8 @@ const struct field database_static_fields[] = {
     {"password", FIELD_STRING,
      "The present password of username, for skip_import_rotation; used only when the role is created."},
     {"verify_password", FIELD_BOOL,
-     "Fail unless the server can log in with a new or adopted password; default: true with alternate_username and for "
-     "an adopted password."},
+     "true: fail unless the server can log in with a new or adopted password; the default with alternate_username and "
+     "for an adopted password. false: do not try to log in."},
     {"disable_automated_rotation", FIELD_BOOL, "Change the password only on request; no period or schedule is needed."},
     {"rotation_period", FIELD_DURATION, "Time between password changes; at least 5s."},
     {"rotation_schedule", FIELD_STRING,
@@ -54,6 +54,21 @@ static int find(struct request *req, json_t **ret_role)
 const char *database_static_username(const json_t *role, bool is_alternate)
 {
     return json_str(role, is_alternate ? "alternate_username" : "username", "");
+}
+
+bool database_static_has_two_users(const json_t *role)
+{
+    return database_static_username(role, true)[0] != '\0';
+}
+
+bool database_static_is_unfinished(const json_t *role)
+{
+    return json_object_get(role, "next_password") != NULL;
+}
+
+bool database_static_awaits_first(const json_t *role)
+{
+    return database_static_is_unfinished(role) && json_flag(role, "next_is_first", false);
 }
 
 int database_static_exists(struct request *req, bool *ret_exists)
@@ -140,15 +155,18 @@ static int claim_users(struct request *req, const char *name, const json_t *role
     return rc == OK || rc == ERR_NOTFOUND ? static_index_add(req, database_static_users, name, role) : rc;
 }
 
+/* A client that repeats a failed creation must learn whether the first password could be set now. */
 static int update(struct request *req, const char *name, json_t *role)
 {
     bool changes_users = changes(req, role, "db_name") || changes(req, role, "alternate_username");
     int rc = take_given(req, role, false);
+    json_object_del(role, "skips_trials");
     if (rc == OK && changes_users)
         rc = claim_users(req, name, role);
     if (rc == OK)
         rc = database_static_reschedule(req, name, role);
-    return event_if_ok(req, rc, "database/static-role-update", "static-roles/", name);
+    rc = event_if_ok(req, rc, "database/static-role-update", "static-roles/", name);
+    return rc == OK && database_static_awaits_first(role) ? database_static_rotate(req) : rc;
 }
 
 int database_static_write(struct request *req)
@@ -166,12 +184,25 @@ int database_static_write(struct request *req)
 
 /* ---- Reading and deleting ---- */
 
+/* Not during an ordinary rotation, where one more field would look like a change to clients that watch for one. */
+static bool shows_next(const json_t *role)
+{
+    return database_static_is_unfinished(role) && json_flag(role, "next_is_shown", false);
+}
+
 const char *database_static_warning(const json_t *role)
 {
+    if (shows_next(role))
+        return "a rotation has failed after the database may have accepted its password, which static-creds returns as "
+               "next_password. rotate-role tries again, and gives the reason";
+    if (database_static_is_unfinished(role) &&
+        json_flag(role, "next_is_alternate", false) == json_flag(role, "uses_alternate", false))
+        return "a rotation is not finished: this password may no longer work";
     if (!json_flag(role, "is_unverified", false) || !json_flag(role, "verify_password", true))
         return NULL;
     return "the password is not verified: the server could not log in with it. Check rotation_statements, "
-           "or set verify_password=false if this user cannot log in from the server";
+           "or set verify_password=false if this user cannot log in from the server, or a pooler has its own list of "
+           "passwords";
 }
 
 static void warn_if_unverified(struct request *req, const json_t *role)
@@ -219,16 +250,31 @@ int database_static_list(struct request *req)
     return record_list(req, &database_static_records, NULL);
 }
 
+int database_static_remove(struct request *req, const char *name, const json_t *role)
+{
+    int rc = static_index_remove(req, database_static_users, name, role);
+    return rc == OK || rc == ERR_NOTFOUND ? mount_delete(req, record_path(req, &database_static_records, name)) : rc;
+}
+
 int database_static_delete(struct request *req)
 {
     const char *name = capture(req, "name");
     json_t *role;
     int rc = database_static_get(req, name, &role);
-    if (rc == OK)
-        rc = static_index_remove(req, database_static_users, name, role);
     if (rc == OK || rc == ERR_NOTFOUND)
-        rc = record_delete(req, &database_static_records);
+        rc = rc == OK ? database_static_remove(req, name, role) : OK;
     return event_if_ok(req, rc, "database/static-role-delete", "static-roles/", name);
+}
+
+/* The current or the staged login, under names with this prefix. */
+static void put_login(struct request *req, json_t *data, const char *prefix, const json_t *role, bool is_next)
+{
+    const char *secret = json_str(role, is_next ? "next_password" : "password", "");
+    const char *username =
+        database_static_username(role, json_flag(role, is_next ? "next_is_alternate" : "uses_alternate", false));
+    const char *kind = key_pair_is_key(secret) ? CREDENTIAL_RSA : "password";
+    json_object_set_new(data, arena_join(&req->arena, prefix, "username", NULL), json_string(username));
+    json_object_set_new(data, arena_join(&req->arena, prefix, kind, NULL), json_string(secret));
 }
 
 int database_static_creds(struct request *req)
@@ -237,12 +283,14 @@ int database_static_creds(struct request *req)
     int rc = find(req, &role);
     if (rc != OK)
         return rc;
-    if (json_object_get(role, "password") == NULL)
+    bool has_password = json_object_get(role, "password") != NULL;
+    if (!has_password && !shows_next(role))
         return fail(req, ERR_INVALID, "the password is not known until the role's first rotation");
-    const char *kind = key_pair_is_key(json_str(role, "password", "")) ? CREDENTIAL_RSA : "password";
-    json_t *data = json_pack("{s:s, s:O, s:o}", "username",
-                             database_static_username(role, json_flag(role, "uses_alternate", false)), kind,
-                             json_object_get(role, "password"), "last_vault_rotation", time_text(role));
+    json_t *data = json_object();
+    put_login(req, data, "", role, !has_password);
+    if (shows_next(role))
+        put_login(req, data, "next_", role, true);
+    json_object_set_new(data, "last_vault_rotation", time_text(role));
     if (schedule_is_on(role)) { /* a ttl of 0 would make clients poll without a pause */
         json_object_set_new(data, "ttl", json_integer(schedule_left_s(req, role)));
         schedule_show(role, data);

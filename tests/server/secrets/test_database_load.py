@@ -82,14 +82,14 @@ def seconds_after_lease(root: Client, database: Database, answer: Answer) -> flo
 @pytest.mark.parametrize("connections", [1, 4])
 @pytest.mark.parametrize("database", [KINDS[1]], indirect=True, ids=["mysql"])
 def test_requests_that_queue_for_a_connection_do_not_restart_each_other(shared_production, unique: str, database: Database, connections: int) -> None:
-    def uses_of_connection() -> int:
-        """Each begins by asking whether the name is free."""
+    def selects() -> int:
         return int(database.do("SHOW GLOBAL STATUS LIKE 'Com_select'")[1])
     admin = shared_production.at_standby(shared_production.admin)
     configure(admin, unique, database, max_open_connections=connections)
-    before = uses_of_connection()
+    before = selects()
     users = names(create(admin, unique, n=100))
-    assert 100 <= uses_of_connection() - before < 120
+    # Each use of a connection asks whether the server is the primary and the name is free; each creation is confirmed once.
+    assert 100 <= (selects() - before - 100) / 2 < 120
     assert len(users) == 100 and users <= set(database.users())
     admin.write(f"sys/leases/revoke-prefix/{unique}").ok(204)
 

@@ -43,18 +43,18 @@ def test_who_keeps_a_session_open_is_out_when_his_lease_ends(root, mount, databa
 
 @pytest.mark.parametrize("database", [MariaDB], indirect=True, ids=["MariaDB"])
 @pytest.mark.parametrize("right", ["PROCESS", "CONNECTION ADMIN"])
-def test_a_lease_stays_as_long_as_an_open_session_cannot_be_ended(root, mount, database, right):
+def test_a_user_whose_session_cannot_be_ended_is_dropped_with_a_warning(root, mount, database, right):
+    root.write(f"{mount}/roles/reader", creation_statements=database.least_creation.replace("shop.*", "shop.orders")).ok(204)
     user = root.read(f"{mount}/creds/reader").ok(200)
     username, password = user.data["username"], user.data["password"]
     database.do(f"REVOKE {right} ON *.* FROM coffer")
     root.write(f"{mount}/reset/shop").ok(204)  # an open connection keeps its privileges
     with database.session(username, password) as session:
         assert session.ask("SELECT 7") == "7"
-        root.write("sys/leases/revoke", lease_id=user.lease_id, sync=True).refused(400, right)
-        assert not database.may(username, password)
+        answer = root.write("sys/leases/revoke", lease_id=user.lease_id, sync=True)
         database.do(f"GRANT {right} ON *.* TO coffer")
-        root.write("sys/leases/revoke", lease_id=user.lease_id, sync=True).ok(204)
-        assert session.ask("SELECT 8") is None
+        assert right in answer.ok(204).headers["X-Coffer-Warning"] and username not in database.users()
+        assert session.ask("SELECT count(*) FROM shop.orders") is None
 
 
 def test_a_password_that_may_not_be_changed_is_refused_with_the_right_that_is_missing(root, mount, database):

@@ -16,7 +16,7 @@ from server.secrets.test_database import make_maker, make_user
 
 from lib import released, settings
 from lib.client import Answer, Client, NoAnswer
-from lib.databases import KINDS, PASSWORD, Database, PostgreSQL
+from lib.databases import KINDS, PASSWORD, Database, PgBouncer, PostgreSQL
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import Production
@@ -185,8 +185,6 @@ def test_root_statements_that_change_nothing_are_an_error(mount: Mount) -> None:
 
 def test_a_user_that_cannot_log_in_from_coffer_is_rotated_with_a_warning(mount: Mount) -> None:
     mount.database.do(f"ALTER ROLE {mount.user} NOLOGIN")
-    mount.static_role(verify_password=True).refused(400, "to verify the password")
-    assert mount.client.list(f"sys/leases/lookup/{mount.path}/static-roles").status == 404
     assert "not verified" in mount.static_role().ok(204).headers["X-Coffer-Warning"]
     assert "not verified" in mount.write("rotate-role/app").ok(204).headers["X-Coffer-Warning"]
     assert "not verified" in mount.read("static-creds/app").warnings[0]
@@ -194,6 +192,101 @@ def test_a_user_that_cannot_log_in_from_coffer_is_rotated_with_a_warning(mount: 
     assert "X-Coffer-Warning" not in mount.write("rotate-role/app").ok(204).headers
     mount.database.do(f"ALTER ROLE {mount.user} LOGIN")
     assert mount.database.may(*mount.static()) and not mount.read("static-creds/app").warnings
+
+
+def test_a_role_that_the_database_refuses_leaves_nothing(mount: Mount) -> None:
+    mount.static_role(username="missing").refused(400, "does not exist")
+    assert mount.read("static-roles/app").status == mount.client.list(f"sys/leases/lookup/{mount.path}/static-roles").status == 404
+    mount.static_role().ok(204)
+
+
+@pytest.mark.quick
+def test_a_password_that_fails_its_trial_is_handed_out_since_the_old_one_is_gone(mount: Mount) -> None:
+    for change in lambda: mount.static_role(verify_password=True), lambda: mount.write("rotate-role/app"):
+        mount.database.do(f"ALTER ROLE {mount.user} NOLOGIN")
+        change().refused(400, "to verify the password")
+        mount.database.do(f"ALTER ROLE {mount.user} LOGIN")
+        assert mount.database.may(*mount.static()) and "not verified" in mount.read("static-creds/app").warnings[0]
+
+
+def test_a_user_at_its_connection_limit_is_verified(mount: Mount) -> None:
+    mount.static_role(verify_password=True).ok(204)
+    mount.database.do(f"ALTER ROLE {mount.user} CONNECTION LIMIT 0")
+    assert "X-Coffer-Warning" not in mount.write("rotate-role/app").ok(204).headers
+    mount.database.do(f"ALTER ROLE {mount.user} CONNECTION LIMIT 1")
+    assert mount.database.may(*mount.static())
+
+
+def test_two_users_need_no_access_to_the_database_of_the_url(admin: Client, postgresql: Database, mariadb: Database, unique: str) -> None:
+    postgresql.do("CREATE DATABASE closed")
+    postgresql.do("REVOKE CONNECT ON DATABASE closed FROM PUBLIC")
+    for database, url in (postgresql, postgresql.url.replace("/postgres?", "/closed?")), (mariadb, mariadb.url + "mysql"):
+        mount = Mount(admin, unique + database.kind, database, connection_url=url, username="admin")
+        mount.static_role(alternate_username=mount.second_user()).ok(204)
+        first = mount.static()
+        mount.write("rotate-role/app").ok(204)
+        assert first[0] != mount.static()[0] and database.may(*first) and database.may(*mount.static())
+
+
+def test_a_password_that_was_accepted_but_is_not_in_use_can_be_read_until_the_next_rotation(mount: Mount) -> None:
+    second = mount.second_user()
+    mount.database.do(f"ALTER ROLE {second} CONNECTION LIMIT 0")
+    mount.static_role(alternate_username=second, disable_automated_rotation=True).ok(204)
+    mount.write("rotate-role/app").refused(400, "too many connections")
+    answer = mount.read("static-creds/app")
+    assert mount.database.may(*mount.static()) and "next_password" in answer.warnings[0]
+    staged = answer.data["next_username"], answer.data["next_password"]
+    assert "too many connections" in mount.database.ask(*staged, "SELECT 1").stderr
+    mount.static_role(verify_password=False).ok(204)
+    mount.write("rotate-role/app").ok(204)
+    mount.database.do(f"ALTER ROLE {second} CONNECTION LIMIT -1")
+    assert mount.static()[0] == second and mount.database.may(*mount.static()) and not mount.database.may(*staged)
+
+
+def test_a_role_whose_creation_is_interrupted_has_its_password(nodes: Any, postgresql: Database, unique: str) -> None:
+    node = started(nodes, "database.after_static_create=kill")
+    mount = Mount(node.root, unique, postgresql)
+    with pytest.raises(NoAnswer):
+        mount.static_role()
+    revive(node)
+    wait_for("the timer has finished it", lambda: mount.read("static-creds/app").status == 200)
+    assert postgresql.may(*mount.static())
+
+
+@pytest.fixture
+def pooler(mount: Mount) -> Iterator[PgBouncer]:
+    """With its own list of passwords, between `mount` and its database."""
+    with contextlib.closing(PgBouncer(mount.database)) as made:
+        made.learn(mount.login, PASSWORD)
+        mount.connect("db", connection_url=mount.database.url.replace(str(mount.database.port), str(made.port)))
+        yield made
+
+
+@pytest.mark.parametrize("fields", [{}, {"verify_password": False}, {"rotation_statements": "ALTER USER {{name}} PASSWORD '{{password}}'"}])
+def test_behind_a_pooler_clients_get_the_password_that_the_database_has(mount: Mount, pooler: PgBouncer, fields: dict) -> None:
+    mount.static_role(**fields).ok(204)
+    mount.static_role(**fields).ok(204)  # trial logins are made again
+    pooler.learn(*mount.static())
+    answer = mount.write("rotate-role/app").ok(204)
+    assert mount.database.may(*mount.static()) and ("X-Coffer-Warning" in answer.headers) == fields.get("verify_password", True)
+
+
+def test_a_root_password_that_a_pooler_cannot_learn_is_taken_back(mount: Mount, pooler: PgBouncer) -> None:
+    mount.write("rotate-root/db").refused(400, "only the old password logs in")
+    pooler.restart()
+    assert mount.issues()
+
+
+@pytest.mark.parametrize(("fields", "failures"), [({}, 1), ({"verify_password": False}, 0)])
+def test_trial_logins_do_not_pile_up_at_another_account(admin: Client, mariadb: Database, unique: str, fields: dict, failures: int) -> None:
+    def refused_logins() -> int:
+        return int(mariadb.do("SHOW GLOBAL STATUS LIKE 'Aborted_connects'")[1])
+
+    mount, before = Mount(admin, unique, mariadb), refused_logins()
+    mariadb.do(f"CREATE USER {mount.user}@'127.0.0.1' IDENTIFIED BY 'its own'")
+    mount.static_role(**fields).ok(204)
+    in_parallel(3, lambda _: mount.write("rotate-role/app"))
+    assert refused_logins() - before == failures
 
 
 def test_an_interrupted_rotation_is_survived_in_any_language(nodes: Any) -> None:

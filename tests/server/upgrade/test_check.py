@@ -261,6 +261,9 @@ def test_the_connections_and_roles_that_a_database_rule_concerns_are_named(nodes
     assert named_by(report, "database-revocation") == {"db/roles/a", "db/roles/b"}
     assert named_by(report, "database-fixed-expiration") == {"db/roles/a"}
     assert named_by(report, "rotation-verified") == {"db/config/a", "db/config/b", "db/static-roles/s"}
+    assert named_by(report, "database-primary") == {"db/config/a", "db/config/b"}
+    assert named_by(report, "database-grantors") == {"db/config/a", "db/roles/a"}
+    assert named_by(report, "database-mysql-sessions") == {"db/config/b"}
     assert named_by(report, "database-static-roles") == {"db/static-roles/s"}
     node.upgrade()
     assert "ttl" in root.read("db/static-creds/s").ok().data

@@ -41,8 +41,8 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .needs_action = true,
      .change = "A revoked database user who owns functions, views or other code now stays, locked. PostgreSQL ran them "
                "with the privileges of Coffer's login afterwards; in MySQL they broke, or the user kept working.",
-     .advice = "In PostgreSQL, review the functions and views that Coffer's login owns, and set `object_owner` in "
-               "roles that run migrations.",
+     .advice = "In PostgreSQL, review the functions and views that Coffer's login owns. In roles that run migrations, "
+               "add `ALTER ROLE \"{{name}}\" SET ROLE <owner>` now, or set `object_owner` after the upgrade.",
      .page = "using/secrets/database.md#what-the-user-has-created",
      .mount = "database",
      .path = "config/ roles/",
@@ -84,11 +84,11 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .path = "static-roles/"},
     {.id = "rotation-verified",
      .from = UP_TO_A63F8F64,
-     .change =
-         "A rotation logs in with the new password or key, and fails if only the old one works. A static database user "
-         "that may not log in from Coffer's hosts is still rotated, with up to three failed logins and a warning in "
-         "`static-creds`. In MariaDB and MySQL, `rotate-root` changes `CURRENT_USER()` instead of the account at `%`.",
-     .advice = "Set `verify_password=false` for such users, and check that their lockout policy allows these logins.",
+     .change = "A rotation logs in with the new password or key, and fails if only the old one works. A static "
+               "database user that cannot log in from Coffer's hosts, or through a pooler, is still rotated, with "
+               "failed logins and a warning in `static-creds`. In MariaDB and MySQL, `rotate-root` changes "
+               "`CURRENT_USER()` instead of the account at `%`.",
+     .advice = "After the upgrade, set `verify_password=false` for such users, which turns these logins off.",
      .page = "using/secrets/database.md#verifying-passwords",
      .mount = "database",
      .path = "config/ static-roles/"},
@@ -100,5 +100,67 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .page = "using/root-rotation.md#how-a-rotation-works",
      .mount = "database",
      .path = "static-roles/"},
+    {.id = "database-primary",
+     .from = UP_TO_A40FF679,
+     .change = "Nothing is issued, renewed, rotated or revoked on a replica or a read-only server. A privileged MySQL "
+               "login wrote there, and a revocation could succeed while the user went on working at the primary.",
+     .advice = "Check that `connection_url` leads to the primary. If the database has had a switchover, run `coffer "
+               "lease orphans`.",
+     .page = "using/secrets/database.md#replicas-and-poolers",
+     .mount = "database",
+     .path = "config/",
+     .affects = detect_builtin_database},
+    {.id = "database-grantors",
+     .from = UP_TO_A40FF679,
+     .change = "A revoked PostgreSQL user now stays, locked, if it has used a grant option or, from PostgreSQL 16, "
+               "created or granted a role: others lost those rights. It also stays if its foreign keys would fail "
+               "under Coffer's login. Ending a session no longer changes memberships. Users are dropped although "
+               "Coffer's login is `NOINHERIT`, or several roles have granted them privileges.",
+     .advice = "Revoke the memberships in former users that Coffer's login still has.",
+     .page = "using/secrets/database.md#what-the-user-has-created",
+     .mount = "database",
+     .path = "config/ roles/",
+     .affects = detect_postgresql},
+    {.id = "database-kept-owners",
+     .from = FROM_A40FF679,
+     .change =
+         "The tables of a revoked PostgreSQL user who stayed made `GRANT … ON ALL TABLES` fail in every role. Coffer's "
+         "login now gets the grant option on them. Deleting such a user as an orphan uses `object_owner`.",
+     .advice = "If a role fails with `permission denied for table`, delete the users that `coffer lease orphans` lists "
+               "after the upgrade. That mends the role even if they have to stay.",
+     .page = "using/secrets/database.md#what-the-user-has-created",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_postgresql},
+    {.id = "database-statements-checked",
+     .from = UP_TO_A40FF679,
+     .change = "If `revocation_statements` lock a user, or a function in them drops it, its open sessions now end too. "
+               "If they fail, the user is locked out. A function's own error about a user that is gone no longer keeps "
+               "the lease.",
+     .advice = "If sessions are meant to outlive their lease, set `VALID UNTIL` or another password instead of locking "
+               "the user.",
+     .page = "using/secrets/database.md#what-happens-when-a-lease-ends",
+     .mount = "database",
+     .path = "roles/",
+     .affects = detect_custom_revocation},
+    {.id = "database-mysql-sessions",
+     .from = UP_TO_A40FF679,
+     .change = "If Coffer's MySQL login may not see or end sessions, a user is dropped and its lease ends, with a "
+               "warning. The revocation failed at every try.",
+     .advice = "Grant `PROCESS` and `CONNECTION ADMIN`, so that sessions end.",
+     .page = "using/secrets/database.md#mariadb-and-mysql",
+     .mount = "database",
+     .path = "config/",
+     .affects = detect_mysql},
+    {.id = "rotation-accepted",
+     .from = FROM_A40FF679,
+     .change = "After a failed trial login, `static-creds` went on returning a password that the database had "
+               "replaced, and a new role was not stored. It now returns the accepted one, or both, and the role stays. "
+               "`verify_password=false` makes no trial logins. `rotate-root` sets the old password again if a pooler "
+               "does not know the new one.",
+     .advice = "If a role has `verify_password=false`, check that its statements change the right account.",
+     .page = "using/secrets/database.md#verifying-passwords",
+     .mount = "database",
+     .path = "config/ static-roles/"},
     {0},
 };

@@ -94,7 +94,7 @@ static int check_accepted(struct request *req, const struct rotation_steps *step
 static int check_refused(struct request *req, const struct rotation_steps *steps, void *arg)
 {
     const struct err refusal = req->err;
-    if (steps->old_works(req, arg))
+    if ((steps->is_unchanged != NULL && steps->is_unchanged(arg)) || steps->old_works(req, arg))
         (void)!rotation_transact(req, steps->discard, arg);
     else if (steps->try_new(req, arg) == OK)
         return OK;

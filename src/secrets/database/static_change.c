@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * static_change.c — the steps that change the password of a static role (core/engine/rotation.h).
+ *
+ * Clients get the password that the database has accepted, unless the one that they have is known to work still. Then
+ * the rotation stays unfinished, and they can read both.
+ */
+#include "secrets/database/static_change.h"
+
+#include "base/failpoint.h"
+#include "base/format.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "core/engine/event_outcome.h"
+#include "core/engine/lease.h"
+#include "secrets/database/key_pair.h"
+
+static const char *username_of(const struct static_change *change)
+{
+    return database_static_username(change->role, change->is_alternate);
+}
+
+/* Whether clients have the other of two users, whom this change does not touch. */
+static bool switches_user(const struct static_change *change)
+{
+    return change->is_alternate != json_flag(change->role, "uses_alternate", false);
+}
+
+static bool must_verify(const json_t *role)
+{
+    return json_flag(role, "verify_password", database_static_has_two_users(role));
+}
+
+static int connect_anew(struct request *req, struct static_change *change)
+{
+    database_close(&change->database);
+    return database_open_to_rotate(req, json_str(change->role, "db_name", ""), change->config, &change->database);
+}
+
+/* ---- The record ---- */
+
+int static_change_reload(struct request *req, struct static_change *change)
+{
+    json_t *role;
+    int rc = database_static_get(req, change->name, &role);
+    change->is_gone =
+        rc == ERR_NOTFOUND || (rc == OK && json_int(role, "number", 0) != json_int(change->role, "number", 0));
+    if (change->is_gone)
+        return fail(req, ERR_INVALID, "unknown role: %s", change->name);
+    if (rc == OK)
+        change->role = role;
+    return rc;
+}
+
+static int save(struct request *req, const struct static_change *change)
+{
+    return record_save(req, &database_static_records, change->name, change->role);
+}
+
+static void forget_staged(json_t *role)
+{
+    json_object_del(role, "next_password");
+    json_object_del(role, "next_is_alternate");
+    json_object_del(role, "next_is_first");
+    json_object_del(role, "next_is_shown");
+    json_object_del(role, "begun"); /* older versions' lock */
+}
+
+static int insert_unfinished(struct request *req, struct static_change *change)
+{
+    int rc = static_change_insert(req, change);
+    json_object_set_new(change->role, "next_is_first", json_true());
+    if (request_format(req) < FORMAT_2_2) /* an older member expects every role to have one */
+        json_object_set_new(change->role, "password", json_string(change->attempt.password));
+    return rc;
+}
+
+/* A client's request wakes the timer, which waits for the lock, and takes over if the request fails. */
+static int stage(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    int rc = change->is_new ? insert_unfinished(req, change) : static_change_reload(req, change);
+    if (rc != OK)
+        return rc;
+    json_object_set_new(change->role, "next_password", json_string(change->attempt.password));
+    json_object_set_new(change->role, "next_is_alternate", json_boolean(change->is_alternate));
+    return req->is_internal ? save(req, change) : database_static_reschedule(req, change->name, change->role);
+}
+
+static int remove_new(struct request *req, const struct static_change *change)
+{
+    int rc = database_static_remove(req, change->name, change->role);
+    return rc == OK ? lease_forget(req, json_str(change->role, "lease", "")) : rc;
+}
+
+/* Undoes stage(). A password that was staged before may be the one that the database has. */
+static int discard(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    int rc = static_change_reload(req, change);
+    if (rc != OK || change->attempt.is_resumed)
+        return rc;
+    if (change->is_new)
+        return remove_new(req, change);
+    if (change->attempt.displaced != NULL)
+        json_object_set_new(change->role, "next_password", json_string(change->attempt.displaced));
+    else
+        forget_staged(change->role);
+    return save(req, change);
+}
+
+static int show_staged(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    int rc = static_change_reload(req, change);
+    if (rc != OK || !database_static_is_unfinished(change->role) || json_flag(change->role, "next_is_shown", false))
+        return rc;
+    json_object_set_new(change->role, "next_is_shown", json_true());
+    return save(req, change);
+}
+
+static void set_current(struct request *req, struct static_change *change)
+{
+    json_t *role = change->role, *current = json_object_get(role, "password");
+    if (current != NULL && switches_user(change))
+        json_object_set(role, "previous_password", current);
+    json_object_set_new(role, "password", json_string(change->attempt.password));
+    json_object_set_new(role, "uses_alternate", json_boolean(change->is_alternate));
+    json_object_set_new(role, "is_unverified", json_boolean(change->attempt.is_unverified));
+    json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
+    if (change->attempt.skips_trials)
+        json_object_set_new(role, "skips_trials", json_true());
+    event_if_ok(req, OK, "database/static-creds-create", "static-creds/", change->name);
+}
+
+static int activate(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    int rc = static_change_reload(req, change);
+    if (rc != OK)
+        return rc;
+    bool is_first = database_static_awaits_first(change->role);
+    set_current(req, change);
+    forget_staged(change->role);
+    rc = save(req, change);
+    return is_first ? event_if_ok(req, rc, "database/static-role-create", "static-roles/", change->name)
+                    : event_if_ok(req, rc, "database/rotate", "rotate-role/", change->name);
+}
+
+/* ---- At the database ---- */
+
+static int apply(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    const char *password = change->attempt.password;
+    const json_t *statements = json_list_at(change->role, "rotation_statements");
+    int rc = key_pair_is_key(password)
+                 ? key_pair_set(req, &change->database, statements, username_of(change), password)
+                 : database_set_password(req, &change->database, statements, username_of(change), password);
+    change->attempt.is_refused = rc == ERR_INVALID;
+    (void)failpoint(change->is_new ? "database.after_static_create" : "database.after_static_rotate");
+    return rc;
+}
+
+static bool is_unchanged(void *arg)
+{
+    const struct static_change *change = arg;
+    return change->database.is_unchanged && !change->attempt.is_resumed;
+}
+
+/* A pooler checks its own copy of a password, so it cannot overrule what the database has answered. */
+static bool wants_trials(const struct static_change *change)
+{
+    if (change->database.is_pooled && change->attempt.is_refused)
+        return false;
+    return must_verify(change->role) || (json_flag(change->role, "verify_password", true) &&
+                                         !json_flag(change->role, "skips_trials", change->attempt.skips_trials));
+}
+
+/* Clients must not be moved from a user that gets in to one that is kept out. */
+static bool would_lose_access(struct static_change *change)
+{
+    struct err refusal = {0};
+    return switches_user(change) &&
+           database_try_password(&change->database, database_static_username(change->role, !change->is_alternate),
+                                 json_str(change->role, "password", ""), &refusal) == PASSWORD_RIGHT &&
+           refusal.code == OK;
+}
+
+static int try_new(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    struct err refusal = {0};
+    const char *password = change->attempt.password, *public_key;
+    if (key_pair_is_key(password)) /* only parsed: plugins have no common setting for logging in with a key */
+        return key_pair_public(req, password, &public_key);
+    if (!wants_trials(change))
+        return ERR_INVALID;
+    enum password_verdict verdict = database_try_password(&change->database, username_of(change), password, &refusal);
+    change->attempt.is_new_wrong = verdict == PASSWORD_WRONG;
+    if (verdict == PASSWORD_RIGHT && (refusal.code == OK || !would_lose_access(change)))
+        return OK;
+    return fail(req, refusal.code == ERR_DENIED ? ERR_INVALID : refusal.code,
+                "cannot log in as %s to verify the password: %s", username_of(change), err_text(&refusal));
+}
+
+/*
+ * If the old password is not known, any other shows after a refusal whether the database checks passwords at all.
+ * If both are wrong, another account or a pooler answers, and more trials could only get somebody locked out.
+ */
+static bool old_works(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    const char *password = json_str(change->role, switches_user(change) ? "previous_password" : "password",
+                                    change->attempt.is_refused ? req->mount->uuid : NULL);
+    bool works =
+        password != NULL && !key_pair_is_key(password) && wants_trials(change) && !change->database.is_pooled &&
+        database_try_password(&change->database, username_of(change), password, &(struct err){0}) == PASSWORD_RIGHT;
+    change->attempt.skips_trials = !works && change->attempt.is_new_wrong;
+    return works;
+}
+
+/* The old password is gone, so only a role with another user has something better to hand out. */
+static bool allows_unverified(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    if (switches_user(change) && must_verify(change->role))
+        return false;
+    if (!json_flag(change->role, "is_unverified", false) && json_flag(change->role, "verify_password", true))
+        log_warn("database", "%sstatic-roles/%s: %s", request_whole_path(req, req->mount->path), change->name,
+                 err_text(&req->err));
+    change->attempt.is_unverified = true;
+    change->attempt.why_unverified = req->err;
+    return true;
+}
+
+/* ---- Rotating ---- */
+
+/* Without a login to tell what a refusal has left, a key stays staged until the database accepts one. */
+static int run_steps(struct request *req, struct static_change *change)
+{
+    static const struct rotation_steps of_key = {
+        .stage = stage, .apply = apply, .try_new = try_new, .activate = activate};
+    static const struct rotation_steps of_password = {stage,     apply,   try_new,           activate,
+                                                      old_works, discard, allows_unverified, is_unchanged};
+    int rc = rotation_run(req, key_pair_is_key(change->attempt.password) ? &of_key : &of_password, change);
+    if (rc == OK)
+        return OK;
+    /* A plugin does not say why it refuses. For a new role, the usual reason is that there is no such user. */
+    bool is_void = change->is_new && change->attempt.is_refused && database_is_plugin(change->config);
+    const struct err cause = req->err;
+    (void)!rotation_transact(req, is_void ? discard : show_staged, change);
+    req->err = cause;
+    return rc;
+}
+
+static int choose_password(struct request *req, struct static_change *change)
+{
+    struct buf password = BUF_INIT;
+    int rc = database_make_secret(req, change->config, change->role, &password);
+    change->attempt.password = arena_strdup(&req->arena, buf_str(&password));
+    buf_close(&password);
+    return rc;
+}
+
+/* It connects first, so that a database that is down leaves nothing to finish. */
+static int attempt(struct request *req, struct static_change *change, bool resumes)
+{
+    const char *staged = json_str(change->role, "next_password", NULL);
+    change->attempt = (struct static_attempt){.password = staged, .displaced = staged, .is_resumed = resumes};
+    int rc = resumes ? OK : choose_password(req, change);
+    if (rc == OK)
+        rc = connect_anew(req, change);
+    return rc == OK ? run_steps(req, change) : rc;
+}
+
+static bool is_alternate_next(const json_t *role)
+{
+    return database_static_is_unfinished(role)
+               ? json_flag(role, "next_is_alternate", false)
+               : database_static_has_two_users(role) && !json_flag(role, "uses_alternate", false);
+}
+
+/*
+ * An interrupted statement may still take effect, so its password is set again. Another follows if the database refuses
+ * to take it twice, or if a client wants one that nobody has seen.
+ */
+int static_change_rotate(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    change->is_alternate = !change->is_new && is_alternate_next(change->role);
+    if (!database_static_is_unfinished(change->role))
+        return attempt(req, change, false);
+    bool wants_unseen = !req->is_internal && json_flag(change->role, "next_is_shown", false);
+    int rc = attempt(req, change, true);
+    return (rc == OK ? wants_unseen : change->attempt.is_refused) ? attempt(req, change, false) : rc;
+}
+
+int static_change_repair(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    change->is_alternate = is_alternate_next(change->role);
+    if (switches_user(change))
+        return OK;
+    int rc = connect_anew(req, change);
+    return rc != OK || old_works(req, change) ? rc : static_change_rotate(req, change);
+}
+
+int static_change_check_verified(struct request *req, const struct static_change *change)
+{
+    const struct err *why = &change->attempt.why_unverified;
+    if (why->code == OK || !must_verify(change->role))
+        return OK;
+    return fail(req, why->code,
+                "%.300s. The database has accepted it, so static-creds returns it. Set verify_password=false if this "
+                "user cannot log in from the server",
+                err_text(why));
+}
+
+/* ---- Adopting ---- */
+
+static int insert_adopted(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    if (change->attempt.password != NULL)
+        set_current(req, change);
+    return event_if_ok(req, static_change_insert(req, change), "database/static-role-create", "static-roles/",
+                       change->name);
+}
+
+int static_change_adopt(struct request *req, void *arg)
+{
+    struct static_change *change = arg;
+    const char *given = field_str(req, "password", "");
+    int rc = OK;
+    change->attempt.password = given[0] != '\0' ? given : NULL;
+    change->attempt.is_unverified = !json_flag(change->role, "verify_password", true);
+    if (given[0] != '\0' && !change->attempt.is_unverified && (rc = connect_anew(req, change)) == OK)
+        rc = try_new(req, change);
+    return rc == OK ? rotation_transact(req, insert_adopted, change) : rc;
+}
