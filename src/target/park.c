@@ -5,18 +5,24 @@
 #include "base/clock.h"
 #include "target/target_private.h"
 
-#define FORECAST_MS_MAX (TARGET_WAIT_MS_MAX - 5000) /* with a margin, since the queue may slow down */
+#define WARM_UP_MS 5000 /* a queue is slower while a burst is still arriving */
+#define MARGIN_MS  5000 /* it may also slow down later */
 
 bool target_must_park(const struct target_caller *caller)
 {
     return caller->parked != NULL && !caller->parked->is_running;
 }
 
+int target_patience_ms(const struct target_caller *caller)
+{
+    return caller->locks != NULL ? TARGET_LOCKED_WAIT_MS_MAX : TARGET_WAIT_MS_MAX;
+}
+
 static void add_parked(struct target_slot *slot)
 {
     struct target *target = slot->target;
     if (slot->caller->locks != NULL) {
-        slot->forecast_ms = clock_steady_ms() + TARGET_OBSERVED_MS;
+        slot->forecast_ms = clock_steady_ms() + WARM_UP_MS + TARGET_OBSERVED_MS;
         TAILQ_INSERT_HEAD(&target->parked, slot, parked_link);
     } else {
         TAILQ_INSERT_TAIL(&target->parked, slot, parked_link);
@@ -31,7 +37,9 @@ int target_park(struct target_caller *caller, const struct target_parking *parki
     pthread_mutex_lock(&target_mutex);
     assert(target_must_park(caller));
     slot->n_ahead = turns_count(&slot->target->for_slots.lines[TARGET_REQUEST], caller->client);
-    int rc = target_expected_wait_ms(slot->target, slot->n_ahead) > TARGET_WAIT_MS_MAX ? target_refuse(slot, err) : OK;
+    bool is_hopeless =
+        caller->locks == NULL && target_expected_wait_ms(slot->target, slot->n_ahead) > TARGET_WAIT_MS_MAX;
+    int rc = is_hopeless ? target_refuse(slot, err) : OK;
     if (rc == OK) {
         slot->parking = *parking;
         add_parked(slot);
@@ -44,22 +52,26 @@ int target_park(struct target_caller *caller, const struct target_parking *parki
 
 void target_count_served(struct target *target, uint64_t client)
 {
+    int64_t now_ms = clock_steady_ms();
     target->n_served++;
     for (struct target_slot *slot = TAILQ_FIRST(&target->parked); slot != NULL && slot->forecast_ms != 0;
-         slot = TAILQ_NEXT(slot, parked_link))
-        slot->n_served += slot->waiter.client == client;
+         slot = TAILQ_NEXT(slot, parked_link)) {
+        if (slot->waiter.client != client || slot->n_ahead == 0)
+            continue;
+        slot->n_ahead--;
+        slot->n_served += now_ms >= slot->forecast_ms - TARGET_OBSERVED_MS;
+    }
 }
 
-/*
- * A burst is parked before the speed of its queue is known. Those of its requests that hold a lock are judged again
- * once it is, so that they do not hold the lock in vain until their deadline.
+/* A request with a lock may wait long, so it is judged by how fast it has advanced, and does not hold the lock in vain.
  */
 static bool will_be_late(struct target_slot *slot, int64_t now_ms)
 {
     if (slot->forecast_ms == 0 || now_ms < slot->forecast_ms)
         return false;
     slot->forecast_ms = 0;
-    return TARGET_OBSERVED_MS * slot->n_ahead / (slot->n_served + 1) > FORECAST_MS_MAX;
+    int64_t expected_ms = TARGET_OBSERVED_MS * (int64_t)slot->n_ahead / (int64_t)(slot->n_served + 1);
+    return now_ms + expected_ms + MARGIN_MS > slot->parking.deadline_ms;
 }
 
 void target_resume(struct target_slot *slot)

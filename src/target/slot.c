@@ -125,7 +125,8 @@ int target_refuse(struct target_slot *slot, struct err *err)
     slot->caller->retry_after_s = wait_s < RETRY_AFTER_S_MAX ? wait_s : RETRY_AFTER_S_MAX;
     target->n_refused++;
     return err_set(err, ERR_UNAVAILABLE, "%s is too busy to serve this request within %d s; try again later",
-                   target->label != NULL ? target->label : "the remote service", TARGET_WAIT_MS_MAX / 1000);
+                   target->label != NULL ? target->label : "the remote service",
+                   target_patience_ms(slot->caller) / 1000);
 }
 
 /* ---- Entering and leaving ---- */

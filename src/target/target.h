@@ -21,6 +21,8 @@
 
 /* How long a client's request waits for a slot: half of the time after which Vault's Go client gives up. */
 #define TARGET_WAIT_MS_MAX 30000
+/* The same if it is parked with a lock, as in a batch of rotations: nearly all the time that a request has. */
+#define TARGET_LOCKED_WAIT_MS_MAX 80000
 /* Fewer than the threads that one mount can have. */
 #define TARGET_SLOTS_MAX 24
 /* For callers that only need the pace, and are limited by their pool. */
@@ -78,9 +80,11 @@ struct target_parking {
 };
 /* Whether target_enter() has answered ERR_BUSY, whatever the engine made of that. */
 bool target_must_park(const struct target_caller *caller);
+/* How long it may be parked. */
+int target_patience_ms(const struct target_caller *caller);
 /*
  * Queues caller->parked; resume() may run before this returns. ERR_UNAVAILABLE, and no resume(): the queue moves too
- * slowly for it to be served within TARGET_WAIT_MS_MAX.
+ * slowly for it to be served in that time.
  */
 int target_park(struct target_caller *caller, const struct target_parking *parking, struct err *err) MUST_CHECK;
 /* After resume(). OK: run the request again, and target_enter() finds its slot. ERR_UNAVAILABLE: it is refused. */

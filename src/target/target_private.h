@@ -53,7 +53,7 @@ struct target_slot {
     struct target_slot *next_lock; /* in caller->locks */
     bool is_refused;
     int64_t forecast_ms;      /* when to estimate its wait; 0: not, or not again */
-    size_t n_ahead, n_served; /* its client's requests: queued before it, and given a slot since */
+    size_t n_ahead, n_served; /* its client's requests: queued before it, and served while it was observed */
 
     int64_t call_began_us;
     uint64_t n_answered; /* the target's count when the previous call ended */

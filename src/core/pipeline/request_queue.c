@@ -32,8 +32,9 @@ static enum step_result refuse(struct request *req, int rc)
 
 static enum step_result park(struct request *req)
 {
-    const struct target_parking parking = {
-        .deadline_ms = req->started_ms + TARGET_WAIT_MS_MAX, .is_cancelled = is_cancelled, .resume = resume};
+    const struct target_parking parking = {.deadline_ms = req->started_ms + target_patience_ms(req->caller),
+                                           .is_cancelled = is_cancelled,
+                                           .resume = resume};
     req->n_headers = req->pipeline->n_early_headers;
     req->pipeline->is_handled = false; /* so a refusal does not say that the request may have been done */
     req->is_parked = true;

@@ -56,7 +56,7 @@ class Mount:
         return self.admin.write(f"{self.path}/static-roles/{user}", db_name="db", username=user, **{"rotation_period": "24h", **more})
 
     def rotate(self, user: str) -> Answer:
-        return self.admin.write(f"{self.path}/rotate-role/{user}")
+        return self.admin.request("POST", f"{self.path}/rotate-role/{user}", timeout=100)
 
     def passwords(self, users: list[str]) -> list[str]:
         return each(lambda user: self.admin.read(f"{self.path}/static-creds/{user}").ok(200).data["password"], users)
@@ -174,10 +174,11 @@ def test_rotations_that_cannot_be_served_in_time_are_refused_while_earlier_ones_
     with mount.blocked() as pool:
         first = pool.submit(mount.rotate, USERS[0])
         wait_for("the first one waits", lambda: mount.waiting() == 1)
-        others = [pool.submit(mount.rotate, user) for user in USERS[1:12]]
+        others = [pool.submit(mount.rotate, user) for user in USERS[1:20]]
         assert not is_done(next(concurrent.futures.as_completed(others)).result())
+    assert sum(is_done(other.result()) for other in others) >= 10, "at one in five seconds, ten take less than a minute"
     first.result().ok(204)
-    each(lambda user: mount.rotate(user).ok(204), USERS[1:12])  # no lock was left behind
+    each(lambda user: mount.rotate(user).ok(204), USERS[1:20])  # no lock was left behind
 
 
 def test_a_burst_of_aws_rotations_and_new_users_is_served(shared_production: Production) -> None:
