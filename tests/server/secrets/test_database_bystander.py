@@ -21,7 +21,7 @@ from lib.production import Production
 from lib.replicated import Replicated, ReplicatedMySQL, ReplicatedPostgreSQL
 
 pytestmark = pytest.mark.coffer_only
-FIRST, _, LAST = os.environ.get("COFFER_BYSTANDER_SEEDS", "1-4").partition("-")
+FIRST, _, LAST = os.environ.get("COFFER_BYSTANDER_SEEDS", "5-8").partition("-")
 SEEDS = range(int(FIRST), int(LAST or FIRST) + 1)
 
 
