@@ -14,7 +14,7 @@ coffer_layer(coffer_raft
             cluster/cluster_digest.c cluster/cluster_files.c cluster/cluster_repair.c cluster/cluster_scrub.c cluster/cluster_source.c cluster/salvage.c
             cluster/cluster_replay.c cluster/cluster_slow.c cluster/cluster_snapshot.c cluster/cluster_status.c cluster/cluster_task.c cluster/cluster_time.c cluster/cluster_write.c
             driver/driver.c driver/driver_autopilot.c driver/driver_ballot.c driver/driver_known.c driver/driver_lead.c
-            driver/driver_committed.c driver/driver_history.c driver/driver_lost.c driver/driver_members.c
+            driver/driver_committed.c driver/driver_health.c driver/driver_history.c driver/driver_lost.c driver/driver_members.c driver/driver_patience.c
             driver/driver_promise.c driver/driver_read.c driver/driver_receive.c driver/driver_send.c driver/driver_slow.c
             driver/driver_start.c driver/driver_tell.c driver/driver_state.c driver/driver_step.c driver/entry.c
             driver/driver_witness.c driver/fifo.c driver/member.c driver/message.c driver/tail.c journal/journal.c

@@ -97,6 +97,7 @@ static void on_tick(uv_timer_t *tick)
     struct cluster *cluster = tick->data;
     cluster_time_tick(cluster);
     cluster_peers_tick(cluster);
+    cluster_snapshot_tick(cluster);
     cluster_repair_tick(cluster);
     cluster_digest_tick(cluster);
     cluster_add_tick(cluster);

@@ -94,13 +94,6 @@ static void op_send_snapshot(void *ctx, uint64_t to, uint64_t term)
     cluster_apply_capture(ctx, to, term);
 }
 
-static void op_stop_snapshots(void *ctx)
-{
-    struct cluster *cluster = ctx;
-    if (cluster->net != NULL)
-        net_stop_snapshots(cluster->net);
-}
-
 static void op_apply(void *ctx, struct entry *const *entries, size_t n)
 {
     cluster_apply_entries(ctx, entries, n);
@@ -160,7 +153,6 @@ const struct driver_ops cluster_ops = {
     .log_reset = op_log_reset,
     .send = op_send,
     .send_snapshot = op_send_snapshot,
-    .stop_snapshots = op_stop_snapshots,
     .apply = op_apply,
     .sync = op_sync,
     .install = op_install,

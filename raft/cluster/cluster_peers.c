@@ -5,7 +5,7 @@
  * unsealed, u64 ‖ cluster address block ‖ API address block ‖ the program's version block ‖ its wall clock u64 ‖
  * cluster time as it knows it u64, both in nanoseconds; 0 if it does not ‖ the newest form that it reads u8
  * (base/format.h) ‖ with TRAIT_COMPARES, how large a state its disk could take u64 ‖ since version 2.2, the index u64
- * and term u64 of its last committed entry.
+ * and term u64 of its last committed entry ‖ since version 2.3, whether it is receiving a state u8.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -178,6 +178,7 @@ static void tell(struct cluster *cluster, const char *node_id)
     buf_put_u64(&frame, atomic_load(&cluster->spare_bytes));
     buf_put_u64(&frame, committed.index);
     buf_put_u64(&frame, committed.term);
+    buf_put_u8(&frame, cluster_is_receiving(cluster, &(uint64_t){0}));
     if (cluster->net != NULL && !cluster->net_closing)
         net_send(cluster->net, node_id, FRAME_STATUS, frame.data, frame.len);
     buf_close(&frame);
@@ -245,6 +246,7 @@ static int read_status(const void *payload, size_t len, struct cluster_peer *tol
     told->traits.format = reader_u8(&reader);
     told->room = told->compares ? reader_u64(&reader) : UINT64_MAX;
     told->committed = get_committed(&reader);
+    told->is_receiving = reader.at < reader.end && reader_u8(&reader) != 0;
     told->hint[0] = '\0';
     /* What follows was added by a version that is newer. */
     if (!has_texts || reader.failed || told->id == 0)
@@ -291,6 +293,8 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
         cluster_peers_dial(cluster);
     if (is_news(&before, &told) || !atomic_load(&cluster->time.is_known))
         cluster->standing_changed = true;
+    if (before.id != told.id && net_link_up(cluster->net, node_id))
+        driver_link_up(cluster->driver, told.id); /* a joiner's link may be up before its number is known */
     driver_peer_committed(cluster->driver, told.id, told.committed);
     driver_peer_told(cluster->driver, told.id, &told.traits);
     cluster_add_heard(cluster, peer);

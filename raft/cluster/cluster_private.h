@@ -109,6 +109,7 @@ struct cluster_peer {
     char version[32]; /* of its program */
     struct driver_traits traits;
     uint64_t sealed_since; /* or unsealed; 0 until it said */
+    bool is_receiving;     /* a state, from any node */
     bool is_member;
     uint64_t heard; /* when it was last heard, as driver_ops.now counts */
     bool has_clock;
@@ -527,8 +528,8 @@ void cluster_snapshot_sent(void *ctx, const char *node_id, void *snapshot, int r
 int cluster_snapshot_begin(void *ctx, const char *node_id, const void *header, size_t len, void **ret_sink);
 int cluster_snapshot_chunk(void *ctx, void *sink, const void *chunk, size_t len);
 void cluster_snapshot_end(void *ctx, void *sink, int rc);
-/* Whether a state is coming in. Ends the transfer if its sender has fallen silent. */
-bool cluster_snapshot_is_coming(struct cluster *cluster);
+/* Ends an incoming transfer whose sender has fallen silent, so that another node can send its state. */
+void cluster_snapshot_tick(struct cluster *cluster);
 /* The import is over: another may begin. */
 void cluster_import_over(struct cluster *cluster);
 

@@ -226,7 +226,7 @@ static void complain(struct cluster *cluster)
 
 void cluster_repair_tick(struct cluster *cluster)
 {
-    if (cluster->driver == NULL || !cluster_is_damaged(cluster) || cluster_snapshot_is_coming(cluster))
+    if (cluster->driver == NULL || !cluster_is_damaged(cluster) || cluster_is_receiving(cluster, &(uint64_t){0}))
         return;
     give_up_if_hopeless(cluster);
     complain(cluster);

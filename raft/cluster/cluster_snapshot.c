@@ -42,9 +42,11 @@ static bool has_room(struct cluster *cluster, struct cluster_peer *peer)
     return false;
 }
 
-static bool is_ready_for(struct cluster *cluster, const char *node_id)
+static bool is_ready_for(struct cluster *cluster, const char *node_id, const struct cluster_capture *capture)
 {
     struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
+    if (peer != NULL && peer->is_receiving && capture->term != CAPTURE_FOR_REPAIR)
+        return false; /* from a former leader */
     return peer == NULL || failpoint("bug.sends_state_at_any_price") ||
            (cluster_now() >= peer->send_at && has_room(cluster, peer));
 }
@@ -87,7 +89,7 @@ void cluster_snapshot_captured(struct cluster *cluster, struct task *task)
     struct cluster_capture *capture = (struct cluster_capture *)task;
     const char *node_id = cluster->driver == NULL ? NULL : cluster_node_of(cluster, capture->to);
     if (capture->view != NULL && node_id != NULL && is_current(cluster, capture) && cluster->net != NULL &&
-        !cluster->net_closing && is_ready_for(cluster, node_id) &&
+        !cluster->net_closing && is_ready_for(cluster, node_id, capture) &&
         net_send_snapshot(cluster->net, node_id, capture->header.data, capture->header.len, capture)) {
         log_info("raft", "sending the state to %s", node_id);
         return;
@@ -152,15 +154,14 @@ bool cluster_is_receiving(struct cluster *cluster, uint64_t *ret_bytes)
     return is_receiving;
 }
 
-bool cluster_snapshot_is_coming(struct cluster *cluster)
+void cluster_snapshot_tick(struct cluster *cluster)
 {
     pthread_mutex_lock(&cluster->import_lock);
-    bool is_coming = cluster->importing;
-    const struct cluster_peer *sender = cluster_peer_by_node(cluster, cluster->importing_from);
+    const struct cluster_peer *sender =
+        cluster->importing ? cluster_peer_by_node(cluster, cluster->importing_from) : NULL;
     pthread_mutex_unlock(&cluster->import_lock);
-    if (is_coming && sender != NULL && cluster_now() >= sender->heard + SILENT_MS && cluster->net != NULL)
-        net_keep_snapshots_of(cluster->net, "");
-    return is_coming;
+    if (sender != NULL && cluster_now() >= sender->heard + SILENT_MS && cluster->net != NULL)
+        net_keep_snapshots_of(cluster->net, cluster_is_damaged(cluster) ? "" : cluster->status.leader_id);
 }
 
 static bool read_repair(struct reader reader, uint64_t *ret_index, uint64_t *ret_term)

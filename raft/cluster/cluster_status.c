@@ -200,8 +200,6 @@ void cluster_publish(struct cluster *cluster)
 
         cluster_peers_refresh(cluster);
         find_leader(cluster, standing.leader, &next);
-        if (next.leader_id[0] != '\0' && cluster->net != NULL && !cluster_is_damaged(cluster))
-            net_keep_snapshots_of(cluster->net, next.leader_id);
     }
     next.knows_time = atomic_load(&cluster->time.is_known);
     pthread_mutex_lock(&cluster->lock);

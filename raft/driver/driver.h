@@ -77,6 +77,7 @@ enum frame_type {
     FRAME_COMMITTED,      /* to a candidate: this entry is (driver_committed.c) */
     FRAME_ADDRESS_WANTED, /* cluster_address.c, as the next */
     FRAME_ADDRESS,
+    FRAME_HEALTH, /* from the leader: how long each member has been silent, or healthy (driver_health.c) */
 };
 
 /* A finished request, named by the token that it was begun with. why: a sentence that goes with the code, or NULL. */
@@ -103,8 +104,6 @@ struct driver_ops {
     void (*send)(void *ctx, uint64_t to, uint8_t type, const void *payload, size_t len);
     /* Begins to send the state as of now; ends in driver_snapshot_sent(). term goes into its header. */
     void (*send_snapshot)(void *ctx, uint64_t to, uint64_t term);
-    /* Ends those that are being sent. Nobody takes them in a later term, and they are in the way of its leader's. */
-    void (*stop_snapshots)(void *ctx);
     /* ---- state ---- */
     /* Begins to apply entries; never called again before driver_applied(). The references are lent until then. */
     void (*apply)(void *ctx, struct entry *const *entries, size_t n);

@@ -34,44 +34,6 @@ void driver_set_autopilot(struct driver *driver, const struct cluster_autopilot 
     driver->autopilot = *autopilot;
 }
 
-/* ---- Who is well ---- */
-
-uint64_t driver_match_term(const struct driver *driver, uint64_t id)
-{
-    return tail_term(&driver->tail, id == driver->raft.id ? tail_last(&driver->tail) : driver_match(driver, id));
-}
-
-static bool is_well(struct driver *driver, uint64_t id)
-{
-    uint64_t heard = driver_heard(driver, id), last = tail_last(&driver->tail);
-    if (id == driver->raft.id)
-        return !driver_is_slow(driver);
-    return !driver_peer(driver, id)->traits.slow && !driver_peer(driver, id)->traits.damaged && heard != 0 &&
-           driver_now(driver) - heard <= driver->autopilot.last_contact_ms &&
-           driver_match_term(driver, id) == driver->raft.current_term &&
-           driver_match(driver, id) + driver->autopilot.max_trailing_logs >= last;
-}
-
-static void watch(struct driver *driver)
-{
-    const struct raft_configuration *members = &driver->raft.configuration;
-    for (unsigned i = 0; i < members->n; i++) {
-        struct peer *peer = driver_peer(driver, members->servers[i].id);
-        if (!is_well(driver, peer->id))
-            peer->stable_since = 0;
-        else if (peer->stable_since == 0)
-            peer->stable_since = driver_now(driver);
-    }
-}
-
-uint64_t driver_stable_since(const struct driver *driver, uint64_t id)
-{
-    for (unsigned i = 0; i < driver->n_peers; i++)
-        if (driver->peers[i].id == id)
-            return driver->peers[i].stable_since;
-    return 0;
-}
-
 /* ---- Promotion ---- */
 
 bool driver_is_ready(struct driver *driver, const struct raft_server *server)
@@ -129,20 +91,6 @@ static void affirm(struct driver *driver)
 
 /* ---- Dead servers ---- */
 
-/*
- * Counted at most from when this node began to lead, since before that it heard only its leader, and from when the
- * member joined.
- */
-static bool is_dead(struct driver *driver, uint64_t id)
-{
-    uint64_t since = driver_heard(driver, id), joined = driver_peer(driver, id)->joined;
-    if (since < driver->led_since)
-        since = driver->led_since;
-    if (since < joined && !failpoint("bug.dead_on_arrival"))
-        since = joined;
-    return id != driver->raft.id && driver_now(driver) - since > driver->autopilot.dead_after_ms;
-}
-
 /* A member's silence may be this node's own, if it was suspended: then all get some more heartbeats to answer. */
 static bool has_listened(struct driver *driver)
 {
@@ -172,7 +120,8 @@ static void remove_dead(struct driver *driver, struct obstacle *ret_obstacle)
     const struct raft_configuration *members = &driver->raft.configuration;
     for (unsigned i = 0; i < members->n; i++) {
         const struct raft_server *server = &members->servers[i];
-        if (!is_dead(driver, server->id) || !may_remove(driver, server, ret_obstacle))
+        if (driver_silent_ms(driver, server->id) <= driver->autopilot.dead_after_ms ||
+            !may_remove(driver, server, ret_obstacle))
             continue;
         log_warn("raft", "removing member %s: it has not been heard from for %llu s", server->address,
                  (unsigned long long)(driver->autopilot.dead_after_ms / 1000));
@@ -202,8 +151,10 @@ void driver_autopilot_tick(struct driver *driver)
     struct obstacle obstacle = {0};
     if (!driver_leads(driver))
         return;
-    watch(driver);
+    driver_health_watch(driver);
     bool may_judge = has_listened(driver);
+    if (may_judge)
+        driver_health_share(driver);
     if (driver->change.stage != CHANGE_NONE)
         return;
     if (driver->options.affirm_members)

@@ -128,6 +128,7 @@ void driver_link_down(struct driver *driver, uint64_t peer)
 {
     struct raft *raft = &driver->raft;
     driver_peer(driver, peer)->is_linked = false;
+    driver_peer(driver, peer)->heartbeat_at = 0;
     if (raft->state == RAFT_FOLLOWER && raft->follower_state.current_leader.id == peer &&
         configuration_voters(&raft->configuration) <= 3)
         raft->follower_state.randomized_election_timeout = driver->options.election_ms;

@@ -47,7 +47,7 @@ static void begin_term(struct driver *driver)
 {
     driver->handed_over = 0;
     driver_promise_begin(driver);
-    driver->led_since = driver_now(driver);
+    driver->counted_at = driver_now(driver);
     driver->led_term = driver->raft.current_term;
     driver->led_by = driver->raft.id;
     for (unsigned i = 0; i < driver->n_peers; i++) {
@@ -89,7 +89,6 @@ void driver_lead_lost(struct driver *driver)
      * the place of ours.
      */
     give_up_behind(driver, can_apply ? driver->commit_before : driver->applied);
-    driver->ops->stop_snapshots(driver->ctx);
     driver_read_lost(driver, ERR_NOTLEADER);
     driver_members_lost(driver);
     if (driver->transfer.running) {
@@ -316,7 +315,10 @@ void driver_lead_tick(struct driver *driver)
 
 void driver_peer_told(struct driver *driver, uint64_t peer, const struct driver_traits *traits)
 {
-    driver_peer(driver, peer)->traits = *traits;
+    struct peer *sender = driver_peer(driver, peer);
+    sender->traits = *traits;
+    driver_patience_heard(driver, sender);
+    driver_health_heard(driver, sender);
     if (driver->raft.state == RAFT_LEADER)
         hand_over(driver);
 }

@@ -51,6 +51,9 @@
 #define RULE_WITNESS         4194304u   /* no candidate is elected that lacks what a voter reports as committed */
 #define RULE_LAST_CALL       8388608u   /* a member that seems dead gets time to answer before it is removed */
 #define RULE_SEND_ONCE       (1u << 24) /* a peer that is installing a snapshot gets no second one */
+#define RULE_PATIENCE        (1u << 25) /* silence on an open connection gets more time */
+#define RULE_HEALTH          (1u << 26) /* a new leader goes on counting a member's silence */
+#define RULE_OLD_SNAPSHOT    (1u << 27) /* a snapshot from a former leader is installed */
 
 struct peer {
     uint64_t id;
@@ -65,14 +68,16 @@ struct peer {
     bool has_refused;     /* leader: its latest answer since then is a refusal */
     uint64_t stale_until; /* leader: its refusals until then may be older than the snapshot that it got */
     struct driver_traits traits;
-    uint64_t stable_since;     /* leader: it has been well since then; 0 when it is not */
-    uint64_t answered_for;     /* leader: the time of the last question that it answered in this term */
-    uint64_t ahead_since;      /* leader: when it first said that it has entries of a later term; or 0 */
-    struct position confirmed; /* leader: its match */
-    struct position committed; /* by its last status, */
-    uint64_t reported_at;      /* which came then; 0 for never */
-    bool is_linked;            /* this node's link to it is up */
-    struct position lost;      /* leader: it had confirmed this, and has not got it back yet; index 0: nothing */
+    uint64_t stable_since;         /* leader: it has been well since then; 0 when it is not */
+    uint64_t silent_ms, stable_ms; /* as a leader last counted them */
+    uint64_t heartbeat_at;         /* its last one as this node's leader; 0 if it has handed over, or the link broke */
+    uint64_t answered_for;         /* leader: the time of the last question that it answered in this term */
+    uint64_t ahead_since;          /* leader: when it first said that it has entries of a later term; or 0 */
+    struct position confirmed;     /* leader: its match */
+    struct position committed;     /* by its last status, */
+    uint64_t reported_at;          /* which came then; 0 for never */
+    bool is_linked;                /* this node's link to it is up */
+    struct position lost;          /* leader: it had confirmed this, and has not got it back yet; index 0: nothing */
 };
 
 struct submission {
@@ -153,6 +158,11 @@ struct history {
     uint64_t ask_from; /* the next question waits until then, or for the answer to the last */
 };
 
+struct grace {
+    uint64_t ms, until;
+    uint64_t led_at; /* the last step, if this node was the leader then; or 0 */
+};
+
 struct driver {
     struct driver_options options;
     const struct driver_ops *ops;
@@ -199,6 +209,7 @@ struct driver {
     struct change change;
     struct transfer transfer;
     struct ballot ballot;
+    struct grace grace;
     uint64_t vote_ms;   /* how long the last vote took to be written */
     unsigned timed_out; /* elections of this node that have timed out since it last knew a leader */
     struct disk_watch disk;
@@ -208,7 +219,7 @@ struct driver {
     uint64_t handed_by;   /* leader: who handed over to it, or 0 */
     uint64_t handed_over; /* when a leader that should not lead last tried to hand over */
     struct cluster_autopilot autopilot;
-    uint64_t led_since;        /* leader: when its term began */
+    uint64_t counted_at;       /* leader: the peers' silent_ms are as of then */
     uint64_t listening_since;  /* leader: it has run without a break since then, */
     uint64_t listened_at;      /* until then */
     uint64_t autopilot_log_at; /* leader: when to log what autopilot waits for; 0: it does not wait */
@@ -330,6 +341,26 @@ bool driver_is_ready(struct driver *driver, const struct raft_server *server);
 bool driver_propose(struct driver *driver, const struct raft_configuration *next, char *ret_why, size_t size);
 /* Whether the removal of this member would be proposed at once. */
 bool driver_may_remove(struct driver *driver, uint64_t id, char *ret_why, size_t size);
+
+/* ---- driver_health.c ---- */
+/* Leader: with each tick; the second only once the members have had time to answer. */
+void driver_health_watch(struct driver *driver);
+void driver_health_share(struct driver *driver);
+/* Leader: for how long it and the leaders before it have not heard a member. */
+uint64_t driver_silent_ms(struct driver *driver, uint64_t id);
+/* For FRAME_HEALTH; for a peer's status. */
+void driver_health_told(struct driver *driver, uint64_t from, const void *payload, size_t len);
+void driver_health_heard(const struct driver *driver, struct peer *peer);
+
+/* ---- driver_patience.c ---- */
+/* After entries or a heartbeat; before any frame or status; when this node stops following a leader. */
+void driver_patience_heartbeat(struct driver *driver, uint64_t from);
+void driver_patience_heard(struct driver *driver, struct peer *peer);
+void driver_patience_leader_left(struct driver *driver, uint64_t leader);
+/* Follower: by how many milliseconds it postpones its candidacy. */
+uint64_t driver_patience_for_leader(const struct driver *driver);
+/* raft_step(), but a leader waits longer for its majority. */
+int driver_patience_step(struct driver *driver, struct raft_event *event, struct raft_update *update);
 
 /* ---- driver_autopilot.c ---- */
 void driver_autopilot_tick(struct driver *driver);

@@ -128,6 +128,7 @@ static void receive_append(struct driver *driver, struct message *message)
     }
     step_append(driver, message, from, n - from);
     driver_members_settle(driver);
+    driver_patience_heartbeat(driver, message->raft.server_id);
     driver_known_led(driver, message->raft.server_id, message->raft.append_entries.leader_commit);
     driver_history_ask(driver, message->raft.server_id);
 }
@@ -257,6 +258,7 @@ void driver_alive(struct driver *driver, uint64_t from, uint64_t term)
         return;
     driver_peer(driver, from)->heard = driver_now(driver);
     raft->election_timer_start = driver_now(driver);
+    driver_patience_heartbeat(driver, from);
     struct buf answer = BUF_INIT;
     buf_put_u64(&answer, term);
     driver->ops->send(driver->ctx, from, FRAME_ALIVE, answer.data, answer.len);
@@ -311,6 +313,7 @@ static void (*const receivers[])(struct driver *driver, uint64_t from, const voi
     [FRAME_AHEAD] = driver_history_challenged,
     [FRAME_STILL_LEADING] = driver_history_refuted,
     [FRAME_COMMITTED] = driver_committed_told,
+    [FRAME_HEALTH] = driver_health_told,
 };
 
 void driver_receive(struct driver *driver, uint64_t from, uint8_t type, const void *payload, size_t len)
@@ -324,7 +327,9 @@ void driver_receive(struct driver *driver, uint64_t from, uint8_t type, const vo
             driver_ask_members(driver);
         return;
     }
-    driver_peer(driver, from)->heard = driver_now(driver);
+    struct peer *peer = driver_peer(driver, from);
+    peer->heard = driver_now(driver);
+    driver_patience_heard(driver, peer);
     if (type < sizeof receivers / sizeof receivers[0] && receivers[type] != NULL)
         receivers[type](driver, from, payload, len);
 }

@@ -252,6 +252,20 @@ void driver_entry_damaged(struct driver *driver, uint64_t index)
 
 /* ---- A snapshot from a peer ---- */
 
+/*
+ * A snapshot holds only committed entries, which every later leader has too. So one that was overtaken by an election
+ * is as good as one from the present leader, who gets the answer.
+ */
+static void credit_to_leader(const struct driver *driver, struct raft_message *message)
+{
+    const struct raft *raft = &driver->raft;
+    if (raft->state != RAFT_FOLLOWER || raft->follower_state.current_leader.id == 0 ||
+        message->install_snapshot.term >= raft->current_term || !KEEPS_RULE(driver, RULE_OLD_SNAPSHOT))
+        return;
+    message->server_id = raft->follower_state.current_leader.id;
+    message->install_snapshot.term = raft->current_term;
+}
+
 void driver_snapshot_received(struct driver *driver, uint64_t from, const void *header, size_t len, void *snapshot)
 {
     struct message message;
@@ -267,6 +281,7 @@ void driver_snapshot_received(struct driver *driver, uint64_t from, const void *
         driver_peer(driver, from)->heard = driver_now(driver);
         message.raft.server_id = from;
         message.raft.server_address = "peer";
+        credit_to_leader(driver, &message.raft);
         message.raft.install_snapshot.data.base = raft_malloc(1); /* libraft frees it; the data lies elsewhere */
         message.raft.install_snapshot.data.len = 1;
         struct raft_event event = {.type = RAFT_RECEIVE};

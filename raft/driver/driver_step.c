@@ -67,6 +67,8 @@ static void note_changes(struct driver *driver)
     bool role_changed = state != driver->state_before || driver->raft.current_term != driver->term_before;
     if (role_changed || leader != driver->leader_before)
         driver_tell_changes(driver, leader);
+    if (leader != driver->leader_before && driver->leader_before != 0)
+        driver_patience_leader_left(driver, driver->leader_before);
     if (leader != 0) {
         driver->timed_out = 0;
         driver->has_had_leader = true;
@@ -114,7 +116,7 @@ int driver_step(struct driver *driver, struct raft_event *event, const struct ca
     event->capacity = 0;
     driver->commit_before = driver->raft.commit_index;
     bool refuses_term = is_from_former_leader(driver, event);
-    int rv = raft_step(&driver->raft, event, &update);
+    int rv = driver_patience_step(driver, event, &update);
     if (rv != 0) {
         if (!is_refusal(rv))
             driver_fatal(driver, "the consensus core failed at event %d: %s", (int)event->type, raft_strerror(rv));

@@ -38,7 +38,8 @@ static void tell_lost(const struct driver *driver)
         log_info("raft", "this node is no longer the leader: term %llu has begun",
                  (unsigned long long)driver->raft.current_term);
     else
-        log_warn("raft", "this node is no longer the leader: it has not heard from a majority of the voters for %u ms",
+        log_warn("raft",
+                 "this node is no longer the leader: it has not heard from a majority of the voters for %u ms or more",
                  driver->options.election_ms);
 }
 

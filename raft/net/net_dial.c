@@ -11,6 +11,7 @@
 #include "base/secret.h"
 
 #define COMPLAIN_EVERY_MS 60000
+#define REPLACED_MAX_MS   5000 /* between calls to an address that another node has now: each costs both a handshake */
 #define NEVER             UINT64_MAX
 
 struct resolve {
@@ -31,6 +32,7 @@ struct peer {
     size_t n_tried;
     uint64_t dial_at;
     int64_t backoff_ms;
+    bool is_replaced;       /* another node answered the last call */
     uint64_t complained_at; /* 0: not since it was up */
 };
 
@@ -42,7 +44,8 @@ static void try_next(struct peer *peer);
 static void dial_later(struct peer *peer)
 {
     peer->dial_at = uv_now(peer->net->loop) + (uint64_t)backoff_jitter_ms(peer->backoff_ms / 2, peer->backoff_ms);
-    peer->backoff_ms = backoff_next_ms(NET_REDIAL_MIN_MS, NET_REDIAL_MAX_MS, peer->backoff_ms);
+    peer->backoff_ms =
+        backoff_next_ms(NET_REDIAL_MIN_MS, peer->is_replaced ? REPLACED_MAX_MS : NET_REDIAL_MAX_MS, peer->backoff_ms);
     net_arm(peer->net);
 }
 
@@ -145,6 +148,7 @@ void peer_up(struct peer *peer, const char *api_addr)
 void peer_over(struct peer *peer, enum link_state state, const struct err *why)
 {
     struct net *net = peer->net;
+    peer->is_replaced = peer->link->node_id[0] != '\0' && strcmp(peer->link->node_id, peer->node_id) != 0;
     peer->link = NULL;
     if (state == LINK_UP) {
         log_info("raft", "the link to node %s is down: %s", peer->node_id, err_text(why));

@@ -5,12 +5,12 @@ target_link_libraries(coffer_digest PRIVATE coffer_raft)
 
 # The simulation builds the driver a second time: with the switches that leave its rules out, which no server has.
 set(DRIVER_SOURCES driver driver_autopilot driver_ballot driver_known driver_lead driver_members driver_promise driver_read driver_receive
-    driver_committed driver_history driver_lost driver_send driver_slow driver_start driver_state
+    driver_committed driver_health driver_history driver_lost driver_patience driver_send driver_slow driver_start driver_state
     driver_step driver_tell driver_witness entry fifo member message tail)
 list(TRANSFORM DRIVER_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/../../raft/driver/)
 list(TRANSFORM DRIVER_SOURCES APPEND .c)
 add_executable(coffer_sim sim_main.c sim_run.c sim_world.c sim_disk.c sim_check.c sim_net.c sim_node.c sim_faults.c
-    sim_removed.c sim_replace.c sim_restore.c sim_trials.c sim_copies.c sim_damage.c sim_clone.c
+    sim_removed.c sim_replace.c sim_restore.c sim_trials.c sim_copies.c sim_damage.c sim_clone.c sim_busy.c
     ${DRIVER_SOURCES} ${PROJECT_SOURCE_DIR}/raft/net/clone.c ${PROJECT_SOURCE_DIR}/src/base/format.c)
 target_compile_definitions(coffer_sim PRIVATE COFFER_PLANTED_BUGS)
 # Failpoints, and format.c's pretended format, would search the environment for every message.
@@ -29,12 +29,14 @@ set(first_no-r1a 2070)
 set(first_no-r1b 680)
 set(first_no-r3 90)
 set(first_trims-unapplied 260)
-set(first_removes-at-once 190)
+set(first_removes-at-once 70)
+set(first_older-disks-outvote 245)
+set(first_forgets-silence 70)
 foreach(bug none ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise
         hears-removed restore-beside-log restore-no-pause restore-any-epoch
         slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared
         clone-accepted keeps-bad-entry serves-damaged votes-damaged trims-unapplied
-        promotion-needs-all older-disks-outvote removes-at-once)
+        promotion-needs-all older-disks-outvote removes-at-once impatient forgets-silence)
     set(seeds 1-6000)
     if(bug STREQUAL none)
         set(seeds 1-300)

@@ -4,24 +4,29 @@
 
     python3 tests/cluster/autoscaling.py --nodes 5 --rounds 20
     python3 tests/cluster/autoscaling.py --threshold 10       quicker; below 60 s it needs a test build
+    python3 tests/cluster/autoscaling.py --pauses             a random node stands still for 0.8 s every 10 s
 
 The configuration and the autopilot command are read from docs/operating/cluster.md. EC2 and KMS are moto's. Nobody acts on the cluster after
 its set-up. Ends with 0 if no acknowledged write is lost, and the cluster was whole again within 30 s of each dead node's threshold.
 """
 import argparse
+import concurrent.futures
 import contextlib
 import json
 import pathlib
+import random
 import re
 import shutil
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 
 if __name__ == "__main__":
     sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
+from cluster.pauses import elections, pause
 from cluster.rolling import LEDGER, Load
 
 from lib import settings
@@ -46,6 +51,7 @@ def address_of(number: int) -> str:
 
 class Machine(Coffer):
     instance_id = ""
+    is_up = False
 
     def config(self) -> str:
         """The manual's, with this machine's addresses and files."""
@@ -79,6 +85,7 @@ def user_with(moto: Moto, name: str, actions: list[str]) -> tuple[str, str]:
 class Group:
     def __init__(self, cluster: Cluster, moto: Moto, size: int, threshold_s: int) -> None:
         self.cluster, self.size, self.threshold_s = cluster, size, threshold_s
+        self.signals = threading.Lock()  # the end of a pause must not revive a destroyed machine
         self.ports = settings.free_port_pair()
         keys = user_with(moto, "administrator", ["ec2:*", "kms:*"])
         self.ec2, kms = moto.client("ec2", *keys), moto.client("kms", *keys)
@@ -92,6 +99,7 @@ class Group:
         made = self.ec2.run_instances(ImageId="ami-12c6146b", MinCount=1, MaxCount=1, PrivateIpAddress=machine.host, TagSpecifications=tags)
         machine.instance_id = made["Instances"][0]["InstanceId"]
         machine.start()
+        machine.is_up = True
         return machine
 
     def set_up(self) -> None:
@@ -113,6 +121,8 @@ class Group:
         """In turn the leader and the oldest standby. Returns how long after the threshold the cluster was whole again."""
         victim = self.cluster.standbys()[0] if number % 2 else self.cluster.wait_leader()
         began = time.monotonic()
+        with self.signals:
+            victim.is_up = False
         if number % 4 in (0, 3):
             victim.process.pause()  # as in a power failure, its connections fall silent and are not closed
         else:
@@ -148,12 +158,29 @@ def running_group(folder: pathlib.Path, moto: Moto, size: int, rounds: int, thre
         yield group, Load(f"https://localhost:{balancer.port}", cluster.authority.ca_file, cluster.root_token, 4, follows=True)
 
 
+@contextlib.contextmanager
+def pausing(group: Group) -> Iterator[None]:
+    ended, dice = threading.Event(), random.Random(1)
+
+    def pause_machines() -> None:
+        while not ended.wait(9.2):
+            with group.signals:
+                pause(dice.choice([machine for machine in group.cluster.nodes if machine.is_up]), 0.8)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pauses = pool.submit(pause_machines)
+        try:
+            yield
+        finally:
+            ended.set()
+        pauses.result()
+
+
 def run(group: Group, load: Load, rounds: int) -> list[str]:
     problems = []
     with load:
         for number in range(rounds):
             before, took = len(load.ledger), group.replace(number)
-            print(f"round {number + 1}: whole {took:.1f} s after the threshold; {load.figures()}", flush=True)
+            print(f"round {number + 1}: whole {took:.1f} s after the threshold; {elections(group.cluster)} elections; {load.figures()}", flush=True)
             if took > WITHIN_S or len(load.ledger) == before:
                 problems.append(f"round {number + 1}: {took:.1f} s, {len(load.ledger) - before} writes")
     return problems + group.violations(load)
@@ -164,12 +191,14 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
     parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--threshold", type=int, default=60, help="seconds after which a silent node is dead")
+    parser.add_argument("--pauses", action="store_true", help="pause a random node for 0.8 s every 10 s")
     given = parser.parse_args()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="coffer-autoscaling-"))
     print(f"logs in {folder}; they are deleted after a good run", flush=True)
     moto = Moto(folder)
     try:
-        with running_group(folder, moto, given.nodes, given.rounds, given.threshold) as (group, load):
+        with running_group(folder, moto, given.nodes, given.rounds, given.threshold) as (group, load), \
+                pausing(group) if given.pauses else contextlib.nullcontext():
             problems = run(group, load, given.rounds)
     finally:
         moto.stop()

@@ -51,6 +51,8 @@ enum sim_bug {
     BUG_PROMOTION_NEEDS_ALL,
     BUG_OLDER_DISKS_OUTVOTE,
     BUG_REMOVES_AT_ONCE,
+    BUG_IMPATIENT,
+    BUG_FORGETS_SILENCE,
 };
 
 /* Faults; a run has a random choice of them. */
@@ -266,6 +268,8 @@ void sim_disk_wipe(struct node *node);
 /* ---- sim_node.c ---- */
 /* Whether the run is one of version 2.1, because a test depends on what its seed did there. */
 bool sim_is_pinned(const struct world *world);
+/* Whether some nodes of this run behave like version 2.2. */
+bool sim_is_mixed(const struct world *world);
 void sim_node_start(struct node *node);
 void sim_node_crash(struct node *node);
 struct node *sim_node_by_id(struct world *world, uint64_t id);
@@ -374,6 +378,12 @@ void sim_majority_goes_back(struct world *world, struct node *leader);
 /* Leaves a whole cluster, so that another trial can follow. */
 void sim_voter_is_replaced(struct world *world, struct node *leader);
 void sim_all_are_suspended(struct world *world, struct node *leader);
+void sim_replaced_amid_elections(struct world *world, struct node *leader);
+void sim_network_returns_slowly(struct world *world, struct node *leader);
+
+/* ---- sim_busy.c: trials ---- */
+void sim_leader_is_busy(struct world *world, struct node *leader);
+void sim_majority_is_busy(struct world *world, struct node *leader);
 
 /* ---- sim_clone.c ---- */
 /* Who gets what is sent to this node's identity; NULL for nobody. */

@@ -34,7 +34,7 @@ fi
 echo "== planted bugs: each must be noticed"
 for bug in ack-before-durable vote-not-persisted no-r1a no-r1b no-r2 no-r3 no-promise hears-removed restore-beside-log restore-no-pause restore-any-epoch \
     slow-unnoticed no-r11 loss-unnoticed votes-after-loss terms-not-compared entries-not-compared \
-    clone-accepted keeps-bad-entry serves-damaged votes-damaged trims-unapplied; do
+    clone-accepted keeps-bad-entry serves-damaged votes-damaged trims-unapplied impatient forgets-silence; do
     if "$sim" --seeds 1-6000 --seconds 60 --bug "$bug" >"$out/bug" 2>&1; then
         echo "$bug: $(tail -n 2 "$out/bug" | tr '\n' ' ')"
     else

@@ -44,6 +44,8 @@ static const struct {
     {"promotion-needs-all", BUG_PROMOTION_NEEDS_ALL},
     {"older-disks-outvote", BUG_OLDER_DISKS_OUTVOTE},
     {"removes-at-once", BUG_REMOVES_AT_ONCE},
+    {"impatient", BUG_IMPATIENT},
+    {"forgets-silence", BUG_FORGETS_SILENCE},
 };
 
 struct settings {

@@ -114,6 +114,18 @@ static bool wait_for(struct node *node, struct sim_event *event)
     return true;
 }
 
+/* Links come up with traffic. Amid network faults they also break while both ends live. */
+static void update_link(struct node *node, uint64_t peer)
+{
+    struct world *world = node->world;
+    if (sim_is_pinned(world))
+        return;
+    if ((world->faults & FAULT_CUTS) && sim_random(world, 200) == 0)
+        driver_link_down(node->driver, peer);
+    else if (!driver_peer(node->driver, peer)->is_linked)
+        driver_link_up(node->driver, peer);
+}
+
 void sim_deliver(struct world *world, struct sim_event *event)
 {
     struct node *from = &world->nodes[event->from], *to = &world->nodes[event->to];
@@ -137,6 +149,7 @@ void sim_deliver(struct world *world, struct sim_event *event)
         return;
     if (!sim_clone_admits(to, from))
         return;
+    update_link(to, from->id);
     if (event->kind == EVENT_SNAPSHOT) {
         struct sim_state *state = copy_of(&event->state, sizeof event->state);
         driver_snapshot_received(to->driver, from->id, event->payload, event->len, state);

@@ -107,11 +107,6 @@ static void op_send_snapshot(void *ctx, uint64_t to, uint64_t term)
     sim_send_snapshot(ctx, to, term);
 }
 
-static void op_stop_snapshots(void *ctx)
-{
-    (void)ctx; /* too late: those that are under way arrive, and must do no harm */
-}
-
 static void op_apply(void *ctx, struct entry *const *entries, size_t n)
 {
     struct node *node = ctx;
@@ -203,7 +198,6 @@ static const struct driver_ops ops = {
     .log_reset = op_log_reset,
     .send = op_send,
     .send_snapshot = op_send_snapshot,
-    .stop_snapshots = op_stop_snapshots,
     .apply = op_apply,
     .sync = op_sync,
     .install = op_install,
@@ -265,18 +259,27 @@ static unsigned rules_left_out(enum sim_bug bug)
         return RULE_WITNESS;
     case BUG_REMOVES_AT_ONCE:
         return RULE_LAST_CALL;
+    case BUG_IMPATIENT:
+        return RULE_PATIENCE;
+    case BUG_FORGETS_SILENCE:
+        return RULE_HEALTH;
     default:
         return 0;
     }
 }
 
-#define RULES_SINCE_2_3 (RULE_SEND_ONCE)
+#define RULES_SINCE_2_3 (RULE_SEND_ONCE | RULE_PATIENCE | RULE_HEALTH | RULE_OLD_SNAPSHOT)
 #define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL | RULES_SINCE_2_3)
 
 /* The seeds are those of CMakeLists.txt. */
 bool sim_is_pinned(const struct world *world)
 {
     return world->bug == BUG_NONE ? world->seed == 9444 || world->seed == 87601 : world->bug <= BUG_TRIMS_UNAPPLIED;
+}
+
+bool sim_is_mixed(const struct world *world)
+{
+    return world->seed % 11 < 3;
 }
 
 static void tell_members(struct node *node)
@@ -315,6 +318,8 @@ void sim_node_start(struct node *node)
                                      .without = rules_left_out(world->bug)};
     if (sim_is_pinned(world))
         options.without |= RULES_SINCE_2_2;
+    else if (sim_is_mixed(world) && sim_random(world, 2) == 0)
+        options.without |= RULES_SINCE_2_3;
     node->life++;
     node->full = false;
     node->paused_until = node->busy_until = node->writing = 0;

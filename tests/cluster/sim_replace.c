@@ -1,12 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Trials of autopilot: it replaces a voter that stays dead, and removes none that is alive. */
 #include <stdio.h>
+#include <string.h>
 
 #include "raft/driver/driver_private.h"
 #include "sim.h"
 
 #define WITHIN_MS 30000 /* with non_leader nodes, an election can take 6 s */
 #define STEP_MS   100
+
+static void tell_autopilot(struct world *world)
+{
+    for (unsigned i = 0; i < world->n; i++)
+        if (world->nodes[i].driver != NULL)
+            driver_set_autopilot(world->nodes[i].driver, &world->autopilot);
+}
 
 static void clean_up_dead(struct world *world, unsigned min_quorum, uint64_t dead_after_ms)
 {
@@ -15,9 +23,7 @@ static void clean_up_dead(struct world *world, unsigned min_quorum, uint64_t dea
     world->autopilot.min_quorum = min_quorum;
     world->autopilot.dead_after_ms = dead_after_ms;
     world->autopilot.stabilization_ms = sim_random(world, 1500);
-    for (unsigned i = 0; i < world->n; i++)
-        if (world->nodes[i].driver != NULL)
-            driver_set_autopilot(world->nodes[i].driver, &world->autopilot);
+    tell_autopilot(world);
 }
 
 /* A new machine takes its place in the world, with a new name and an empty disk. */
@@ -38,9 +44,9 @@ static void ask_to_join(struct node *leader, struct node *node)
         (void)driver_add_member(leader->driver, node->id, &member, NULL, NULL);
 }
 
-static bool replaces(struct world *world, struct node *node, uint64_t dead)
+static bool replaces(struct world *world, struct node *node, uint64_t dead, unsigned within_ms)
 {
-    for (unsigned ms = 0; ms < WITHIN_MS && !world->failed; ms += STEP_MS) {
+    for (unsigned ms = 0; ms < within_ms && !world->failed; ms += STEP_MS) {
         sim_trial_run(world, STEP_MS, true);
         struct node *leader = sim_leader(world);
         if (leader == NULL)
@@ -58,7 +64,7 @@ void sim_voter_is_replaced(struct world *world, struct node *leader)
     uint64_t dead = node->id;
     clean_up_dead(world, configuration_voters(driver_configuration(leader->driver)), 600 + sim_random(world, 2000));
     destroy(node);
-    if (!replaces(world, node, dead)) {
+    if (!replaces(world, node, dead, WITHIN_MS)) {
         sim_fail(world, "node %u does not take the place of a voter that stays dead", node->number);
         return;
     }
@@ -82,4 +88,39 @@ void sim_all_are_suspended(struct world *world, struct node *leader)
     sim_run_until(world, world->now + 6000);
     if (driver_configuration(leader->driver)->n != members)
         sim_fail(world, "a live member was removed after all nodes were suspended");
+}
+
+/* No term lasts as long as a member must be silent to be removed, or healthy to get a vote. */
+void sim_replaced_amid_elections(struct world *world, struct node *leader)
+{
+    struct node *node = sim_other_voter(world, leader);
+    uint64_t dead = node->id;
+    clean_up_dead(world, configuration_voters(driver_configuration(leader->driver)), 8000);
+    world->autopilot.stabilization_ms = 6000;
+    tell_autopilot(world);
+    destroy(node);
+    node->name[0] = 's'; /* it may have been replaced before */
+    for (int term = 0; term < 8; term++) {
+        if (replaces(world, node, dead, 4000))
+            return;
+        if ((leader = sim_leader(world)) != NULL)
+            (void)driver_transfer(leader->driver, 0, 0, NULL, NULL);
+    }
+    if (!sim_is_mixed(world))
+        sim_fail(world, "elections keep node %u from replacing a dead voter", node->number);
+}
+
+/* Time without a leader is not held against the member whose network is the last to return. */
+void sim_network_returns_slowly(struct world *world, struct node *leader)
+{
+    const struct node *last = sim_other_voter(world, leader);
+    clean_up_dead(world, 2, 15000);
+    memset(world->cut, true, sizeof world->cut);
+    sim_trial_run(world, 20000, false);
+    for (unsigned a = 0; a < world->n; a++)
+        for (unsigned b = 0; b < world->n; b++)
+            world->cut[a][b] = a == last->number || b == last->number;
+    sim_trial_run(world, 6000, false);
+    if (driver_member(leader->driver, last->id) == NULL)
+        sim_fail(world, "node %u was removed for an outage of the whole network", last->number);
 }

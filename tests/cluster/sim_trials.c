@@ -151,12 +151,27 @@ static void leader_stands_still(struct world *world, struct node *leader)
 void sim_trial(struct world *world)
 {
     static void (*const trials[])(struct world *, struct node *) = {
-        leader_hangs,         election_on_slow_disks, all_equally_slow,
-        leader_stands_still,  sim_standby_goes_back,  sim_leader_dies_after_loss,
-        sim_two_histories,    sim_two_histories,      sim_leader_is_damaged,
-        leader_crawls,        standby_hangs,          sim_entry_is_damaged,
-        sim_clone_runs,       sim_clone_runs,         sim_majority_goes_back,
-        sim_all_are_suspended};
+        leader_hangs,
+        election_on_slow_disks,
+        all_equally_slow,
+        leader_stands_still,
+        sim_standby_goes_back,
+        sim_leader_dies_after_loss,
+        sim_two_histories,
+        sim_two_histories,
+        sim_leader_is_damaged,
+        leader_crawls,
+        standby_hangs,
+        sim_entry_is_damaged,
+        sim_clone_runs,
+        sim_clone_runs,
+        sim_majority_goes_back,
+        sim_all_are_suspended,
+        sim_replaced_amid_elections,
+        sim_network_returns_slowly,
+        sim_leader_is_busy,
+        sim_majority_is_busy,
+    };
     world->faults = 0;
     rest(world, SETTLE_MS);
     struct node *leader = dispensable_leader(world, false);

@@ -338,26 +338,6 @@ def test_a_joiner_that_waits_for_the_clusters_data_stops_when_it_is_told_to(node
         assert joining.exception() is not None
 
 
-def test_who_leads_no_more_stops_sending_its_state(nodes):
-    cluster = nodes.cluster(0)
-    for name in ("node1", "node2", "node3"):
-        cluster.add_node(name, env={"COFFER_FAILPOINTS": "raft.keep_little=error"})
-    cluster.ready()
-    leader, away = cluster.wait_leader(), cluster.standbys()[0]
-    away.kill()
-    cluster.outrun_log()
-    gate = away.folder / "gate"
-    gate.touch()
-    away.env["COFFER_FAILPOINTS"] = f"store.import_chunk=hold:{gate}"
-    away.start()
-    wait_for("the data come", lambda: "receiving the state from" in away.process.text())
-    leader.client(cluster.root_token).write("sys/step-down").ok(204)
-    wait_for("it gives up", lambda: f"the state was not sent to {away.name}" in leader.process.text(), timeout=10)
-    gate.unlink()
-    away.unseal(cluster.keys)
-    cluster.wait_level(timeout=30)
-
-
 def test_a_joiner_that_cannot_be_reached_does_not_keep_the_leader_from_stopping(nodes):
     from lib import settings
     alone = nodes.node(cls=Coffer, name="alone")

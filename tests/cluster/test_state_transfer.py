@@ -16,7 +16,7 @@ RECEIVING = "receiving the state"
 
 
 def left_behind(nodes: Any) -> tuple[Cluster, Node]:
-    cluster = nodes.cluster(3, faults=True, env={"COFFER_FAILPOINTS": "raft.keep_little=error"}).ready()
+    cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": "raft.keep_little=error"}).ready()
     standby = cluster.standbys()[0]
     standby.stop()
     cluster.outrun_log()
@@ -39,3 +39,36 @@ def test_a_standby_that_answers_late_while_it_installs_the_state_does_not_get_it
     standby.unseal()
     cluster.wait_level()
     assert standby.process.text_since_start().count(RECEIVING) == 1
+
+
+def hold_transfer(standby: Node, gate: pathlib.Path) -> None:
+    gate.touch()
+    standby.env["COFFER_FAILPOINTS"] = f"store.import_chunk=hold:{gate}"
+    standby.start()
+    wait_for("the transfer has begun", lambda: RECEIVING in standby.process.text_since_start())
+
+
+def test_a_transfer_outlasts_a_change_of_leader(nodes: Any, tmp_path: pathlib.Path) -> None:
+    cluster, standby = left_behind(nodes)
+    (heir,) = cluster.standbys()
+    hold_transfer(standby, tmp_path / "gate")
+    cluster.hand_over(heir)
+    wait_for("it knows the new leader", lambda: f"following {heir.name}" in standby.process.text_since_start())
+    (tmp_path / "gate").unlink()
+    standby.unseal()
+    cluster.wait_level()
+    assert standby.process.text_since_start().count(RECEIVING) == 1
+
+
+def test_a_former_leader_that_falls_silent_amid_a_transfer_is_not_waited_for(nodes: Any, tmp_path: pathlib.Path) -> None:
+    cluster, standby = left_behind(nodes)
+    for number in range(40):  # more than the sockets buffer
+        cluster.root.write(f"cubbyhole/{number}", x="x" * 500_000).ok(204)
+    sender, (heir,) = cluster.wait_leader(), cluster.standbys()
+    hold_transfer(standby, tmp_path / "gate")
+    sender.process.pause()
+    (tmp_path / "gate").unlink()
+    wait_for("the next leader sends its state", lambda: f"{RECEIVING} from {heir.name}" in standby.process.text_since_start(), timeout=25)
+    sender.kill()
+    standby.unseal()
+    cluster.wait_level()

@@ -16,6 +16,7 @@ coffer_unit_test(raft_read ONE_THREAD SOURCES read_test.c driver_rig.c LINK coff
 coffer_unit_test(raft_rules ONE_THREAD SOURCES rules_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_driver ONE_THREAD SOURCES driver_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_ballot ONE_THREAD SOURCES ballot_test.c driver_rig.c LINK coffer_raft)
+coffer_unit_test(raft_patience ONE_THREAD SOURCES patience_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_known ONE_THREAD SOURCES known_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_time ONE_THREAD SOURCES time_test.c driver_rig.c LINK coffer_raft)
 coffer_unit_test(raft_cluster SOURCES cluster_test.c cluster_rig.c LINK coffer_raft)

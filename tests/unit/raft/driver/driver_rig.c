@@ -99,11 +99,6 @@ static void op_send_snapshot(void *ctx, uint64_t to, uint64_t term)
     ((struct driver_rig *)ctx)->snapshots++;
 }
 
-static void op_stop_snapshots(void *ctx)
-{
-    (void)ctx;
-}
-
 static void op_apply(void *ctx, struct entry *const *entries, size_t n)
 {
     ((struct driver_rig *)ctx)->applying = entries[n - 1]->index;
@@ -157,7 +152,6 @@ static const struct driver_ops ops = {
     .log_reset = op_log_reset,
     .send = op_send,
     .send_snapshot = op_send_snapshot,
-    .stop_snapshots = op_stop_snapshots,
     .apply = op_apply,
     .sync = op_sync,
     .install = op_install,

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * For how long each member has been silent, or healthy. The leader measures both and tells its followers, so that the
+ * next leader goes on counting. A follower's own contacts would not do: it may be the one that was cut off.
+ *
+ * FRAME_HEALTH: term u64, then for each member: number u64 ‖ ms silent u64 ‖ ms healthy u64.
+ */
+#include "raft/driver/driver_private.h"
+
+#define SHARE_MS 500
+#define ROW_SIZE 24
+
+static bool is_well(struct driver *driver, uint64_t id)
+{
+    uint64_t heard = driver_heard(driver, id), last = tail_last(&driver->tail);
+    if (id == driver->raft.id)
+        return !driver_is_slow(driver);
+    return !driver_peer(driver, id)->traits.slow && !driver_peer(driver, id)->traits.damaged && heard != 0 &&
+           driver_now(driver) - heard <= driver->autopilot.last_contact_ms &&
+           driver_match_term(driver, id) == driver->raft.current_term &&
+           driver_match(driver, id) + driver->autopilot.max_trailing_logs >= last;
+}
+
+uint64_t driver_match_term(const struct driver *driver, uint64_t id)
+{
+    return tail_term(&driver->tail, id == driver->raft.id ? tail_last(&driver->tail) : driver_match(driver, id));
+}
+
+void driver_health_watch(struct driver *driver)
+{
+    const struct raft_configuration *members = &driver->raft.configuration;
+    uint64_t now = driver_now(driver);
+    for (unsigned i = 0; i < members->n; i++) {
+        struct peer *peer = driver_peer(driver, members->servers[i].id);
+        bool is_healthy = is_well(driver, peer->id);
+        if (!is_healthy && peer->stable_since != 0)
+            peer->stable_since = peer->stable_ms = 0;
+        else if (is_healthy && peer->stable_since == 0)
+            peer->stable_since = peer->stable_ms < now ? now - peer->stable_ms : 1;
+    }
+}
+
+uint64_t driver_stable_since(const struct driver *driver, uint64_t id)
+{
+    for (unsigned i = 0; i < driver->n_peers; i++)
+        if (driver->peers[i].id == id)
+            return driver->peers[i].stable_since;
+    return 0;
+}
+
+uint64_t driver_silent_ms(struct driver *driver, uint64_t id)
+{
+    const struct peer *peer = driver_peer(driver, id);
+    uint64_t now = driver_now(driver), since = peer->heard;
+    if (id == driver->raft.id)
+        return 0;
+    if (since < peer->joined && !failpoint("bug.dead_on_arrival"))
+        since = peer->joined;
+    return since >= driver->counted_at ? now - since : peer->silent_ms + now - driver->counted_at;
+}
+
+static void count_member(struct driver *driver, struct peer *peer, struct buf *frame)
+{
+    peer->silent_ms = driver_silent_ms(driver, peer->id);
+    peer->stable_ms = peer->stable_since == 0 ? 0 : driver_now(driver) - peer->stable_since;
+    buf_put_u64(frame, peer->id);
+    buf_put_u64(frame, peer->silent_ms);
+    buf_put_u64(frame, peer->stable_ms);
+}
+
+void driver_health_share(struct driver *driver)
+{
+    const struct raft_configuration *members = &driver->raft.configuration;
+    struct buf frame = BUF_INIT;
+    if (driver_now(driver) < driver->counted_at + SHARE_MS || !KEEPS_RULE(driver, RULE_HEALTH))
+        return;
+    buf_put_u64(&frame, driver->raft.current_term);
+    for (unsigned i = 0; i < members->n; i++)
+        count_member(driver, driver_peer(driver, members->servers[i].id), &frame);
+    driver->counted_at = driver_now(driver);
+    for (unsigned i = 0; i < members->n; i++)
+        if (members->servers[i].id != driver->raft.id)
+            driver->ops->send(driver->ctx, members->servers[i].id, FRAME_HEALTH, frame.data, frame.len);
+    buf_close(&frame);
+}
+
+void driver_health_told(struct driver *driver, uint64_t from, const void *payload, size_t len)
+{
+    struct reader reader = reader_of(payload, len);
+    uint64_t term = reader_u64(&reader);
+    if (reader.failed || term != driver->raft.current_term || !driver_follows(driver, from) ||
+        !KEEPS_RULE(driver, RULE_HEALTH))
+        return;
+    while (reader.end - reader.at >= ROW_SIZE) {
+        uint64_t id = reader_u64(&reader), silent_ms = reader_u64(&reader), stable_ms = reader_u64(&reader);
+        if (driver_member(driver, id) == NULL || silent_ms > MESSAGE_NUMBER_MAX)
+            continue;
+        driver_peer(driver, id)->silent_ms = silent_ms;
+        driver_peer(driver, id)->stable_ms = stable_ms;
+    }
+}
+
+/* A leader of an older version would not say that the member is back. */
+void driver_health_heard(const struct driver *driver, struct peer *peer)
+{
+    if (driver->raft.state != RAFT_LEADER)
+        peer->silent_ms = 0;
+}

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node that pauses is not taken for dead, and elections do not keep a dead one in the cluster."""
+import time
+from typing import Any
+
+import pytest
+from cluster.pauses import elections, pause, pause_leader
+
+from lib import released
+from lib.cluster import Cluster
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+
+
+def test_repeated_pauses_of_the_leader_cause_at_most_three_elections(cluster: Cluster) -> None:
+    assert pause_leader(cluster, times=6, seconds=0.7) <= 3
+
+
+def test_a_pause_of_a_standby_that_the_majority_needs_does_not_end_the_term(cluster: Cluster) -> None:
+    dead, needed = cluster.standbys()
+    dead.kill()
+    before = elections(cluster)
+    pause(needed, 0.8)
+    cluster.root.write("cubbyhole/a", x="1").ok(204)
+    assert elections(cluster) == before
+
+
+def test_a_dead_voter_is_replaced_although_no_term_lasts_as_long_as_the_thresholds(nodes: Any) -> None:
+    cluster = nodes.cluster(3, env={"COFFER_FAILPOINTS": "autopilot.any_threshold=error"}).ready()
+    cluster.root.write("sys/storage/raft/autopilot/configuration", cleanup_dead_servers=True, min_quorum=3, last_contact_threshold="2s",
+                       dead_server_last_contact_threshold="8s", server_stabilization_time="6s").ok()
+    dead = cluster.standbys()[0]
+    dead.kill()
+    cluster.join(cluster.add_node("node4"), through=cluster.wait_leader())
+
+    def is_replaced() -> bool:
+        cluster.root.write("sys/step-down")
+        time.sleep(3)
+        return dead.name not in cluster.members()
+    wait_for("the dead voter is removed", is_replaced, timeout=40)
+    cluster.kill_leader()
+    cluster.root.write("cubbyhole/a", x="1").ok(204)
+
+
+@pytest.mark.parametrize("old_nodes", [1, 2])
+def test_a_replaced_leader_serves_no_stale_read_beside_nodes_that_elect_sooner(nodes: Any, old_nodes: int) -> None:
+    cluster = nodes.cluster(3, binary=released.binary("a40ff679")).ready()
+    patient, *others = cluster.nodes
+    for node in cluster.nodes[:-old_nodes]:
+        node.stop()
+        node.binary = node.default_binary()
+        cluster.revive(node)
+    for value in ("1", "2", "3"):
+        cluster.hand_over(patient)
+        patient.process.pause()
+        wait_for("another node writes", lambda v=value: any(node.is_leader() and node.root.write("cubbyhole/a", x=v).status == 204 for node in others))
+        patient.process.resume()
+        answer = patient.root.read("cubbyhole/a")
+        assert answer.status in (307, 503) or answer.ok(200).data == {"x": value}
