@@ -12,7 +12,9 @@ struct salvage_source {
     struct err left_out; /* why its records were not used; OK: they were */
     struct err log_damage;
     struct salvage_file file;
-    struct journal *journal;  /* NULL: there is none that continues the state */
+    struct journal *journal; /* NULL: there is none that continues the state */
+    bool borrows_state;      /* its own is unreadable, but its log continues that of another source */
+    char raft_dir[PATH_MAX];
     uint64_t applied;         /* entries up to here are known to be committed */
     uint64_t last, last_term; /* of the last entry that its state and log lead to */
 };

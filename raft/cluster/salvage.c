@@ -39,12 +39,12 @@ static void follow_log(struct salvage_source *source, uint64_t next)
                 (unsigned long long)source->last);
 }
 
-static void open_log(struct salvage_source *source, const char *raft_dir)
+static void open_log(struct salvage_source *source)
 {
     struct entry_head head;
     struct err why = {0};
     uint64_t first, next;
-    if (journal_inspect(raft_dir, source->last, &source->journal, &why) != OK)
+    if (journal_inspect(source->raft_dir, source->last, &source->journal, &why) != OK)
         source->log_damage = why;
     journal_bounds(source->journal, &first, &next);
     if (first == source->last + 1 ||
@@ -71,17 +71,17 @@ static bool is_in_use(const char *dir)
 }
 
 /* Of a node's own `state` directory too: without the log beside it, the latest writes would be missed. */
-static int find_files(struct salvage_source *source, char ret_raft_dir[PATH_MAX], struct err *err)
+static int find_files(struct salvage_source *source, struct err *err)
 {
     char *path = source->file.path;
     if (is_in_use(source->dir))
         return err_set(err, ERR_BUSY, "%s is in use: stop its server first", source->dir);
     snprintf(path, PATH_MAX, "%s/state/data.mdb", source->dir);
-    snprintf(ret_raft_dir, PATH_MAX, "%s/raft", source->dir);
-    if (file_exists(path))
+    snprintf(source->raft_dir, PATH_MAX, "%s/raft", source->dir);
+    if (file_exists(path) || file_exists(source->raft_dir))
         return OK;
     snprintf(path, PATH_MAX, "%s/data.mdb", source->dir);
-    snprintf(ret_raft_dir, PATH_MAX, "%s/../raft", source->dir);
+    snprintf(source->raft_dir, PATH_MAX, "%s/../raft", source->dir);
     return file_exists(path)
                ? OK
                : err_set(err, ERR_INVALID, "%s is not a data directory that this user can read", source->dir);
@@ -89,12 +89,11 @@ static int find_files(struct salvage_source *source, char ret_raft_dir[PATH_MAX]
 
 static int open_source(struct salvage_source *source, struct err *err)
 {
-    char raft_dir[PATH_MAX];
     const struct salvage_file *file = &source->file;
-    int rc = find_files(source, raft_dir, err);
+    int rc = find_files(source, err);
     if (rc != OK)
         return rc;
-    source->applied = cluster_noted_index(raft_dir);
+    source->applied = cluster_noted_index(source->raft_dir);
     if (salvage_file_open(&source->file, &source->left_out) != OK)
         return OK;
     if (file->until == file->position.index && file->position.format > format_newest())
@@ -102,11 +101,36 @@ static int open_source(struct salvage_source *source, struct err *err)
     source->applied = source->applied > file->until ? source->applied : file->until;
     source->last = file->position.index;
     source->last_term = file->position.term;
-    open_log(source, raft_dir);
+    open_log(source);
     return OK;
 }
 
 /* ---- The logs ---- */
+
+/* The last committed entry that a source's state and log lead to. */
+static struct position last_committed(const struct salvage_source *source)
+{
+    struct entry_head head;
+    if (source->applied < source->last && journal_read_head(source->journal, source->applied, &head))
+        return (struct position){source->applied, head.term};
+    return source->applied < source->last ? (struct position){source->file.position.index, source->file.position.term}
+                                          : (struct position){source->last, source->last_term};
+}
+
+/* A sound log beside an unreadable state may continue the state of another directory. */
+static void borrow_state(const struct salvage *salvage, struct salvage_source *source)
+{
+    for (const struct salvage_source *other = salvage->sources; other < salvage->sources + salvage->n; other++) {
+        struct position start = other->left_out.code == OK ? last_committed(other) : (struct position){0};
+        if (start.index > source->last) {
+            source->last = start.index;
+            source->last_term = start.term;
+        }
+    }
+    if (source->last > 0)
+        open_log(source);
+    source->borrows_state = source->journal != NULL;
+}
 
 static bool is_newer(const struct salvage_source *a, const struct salvage_source *b)
 {
@@ -119,7 +143,7 @@ static const struct salvage_source *find_newest(const struct salvage *salvage)
 {
     const struct salvage_source *newest = NULL;
     for (const struct salvage_source *source = salvage->sources; source < salvage->sources + salvage->n; source++)
-        if (source->left_out.code == OK && (newest == NULL || is_newer(source, newest)))
+        if ((source->left_out.code == OK || source->borrows_state) && (newest == NULL || is_newer(source, newest)))
             newest = source;
     return newest;
 }
@@ -223,6 +247,9 @@ int salvage_run(struct salvage *salvage, struct err *err)
         rc = open_source(&salvage->sources[i], err);
     if (rc != OK)
         return rc;
+    for (size_t i = 0; i < salvage->n; i++)
+        if (salvage->sources[i].left_out.code != OK)
+            borrow_state(salvage, &salvage->sources[i]);
     const struct salvage_source *newest = find_newest(salvage);
     if (newest == NULL)
         return err_set(err, ERR_CORRUPT, "no directory has a state that can be read");

@@ -89,7 +89,13 @@ static int salvage_to(struct salvage *salvage, const char *path, struct err *err
 static void report_source(struct report *report, const struct salvage_source *source)
 {
     bool has_log = source->log_damage.code == OK;
-    if (source->left_out.code != OK)
+    if (source->file.lost_branch.code != OK)
+        report_add(report, VERDICT_OK, "Read Directory", "%s: %s", source->file.path,
+                   err_text(&source->file.lost_branch));
+    if (source->left_out.code != OK && source->borrows_state)
+        report_add(report, VERDICT_WARN, "Read Directory", "%s is left out, except for its log up to entry %llu: %s",
+                   source->dir, (unsigned long long)source->last, err_text(&source->left_out));
+    else if (source->left_out.code != OK)
         report_add(report, VERDICT_WARN, "Read Directory", "%s is left out: %s", source->dir,
                    err_text(&source->left_out));
     else
@@ -131,7 +137,7 @@ void salvage_directories(struct report *report, const char *const *dirs, size_t 
         salvage.sources[i].dir = dirs[i];
     int rc = salvage_to(&salvage, path, &err);
     for (size_t i = 0; i < n; i++)
-        if (rc == OK || salvage.sources[i].left_out.code != OK)
+        if (rc == OK || salvage.sources[i].left_out.code != OK || salvage.sources[i].file.n_damaged > 0)
             report_source(report, &salvage.sources[i]);
     if (rc == OK)
         report_result(report, &salvage, path);

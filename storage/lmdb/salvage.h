@@ -11,6 +11,7 @@ struct lmdb_salvage {
     /* In place of a record whose key seems to be this one; with NULL, in place of any number of records. */
     void (*skip)(void *arg, const void *key, size_t len);
     void *arg;
+    struct err *lost_branch; /* set if a whole subtree is skipped; may be NULL */
 };
 
 /*

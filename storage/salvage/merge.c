@@ -130,7 +130,8 @@ static int read_file(struct salvage_file *file, struct salvage_merge *merge, str
     const char *table = merge == NULL ? NULL : file->live == 0 ? ENV_TABLE_0 : ENV_TABLE_1;
     struct err why = {0};
     bool is_certain = false;
-    int rc = lmdb_salvage(file->path, table, &(struct lmdb_salvage){visit, skip, &reading}, &is_certain, &why);
+    int rc = lmdb_salvage(file->path, table, &(struct lmdb_salvage){visit, skip, &reading, &file->lost_branch},
+                          &is_certain, &why);
     EVP_MAC_CTX_free(reading.checksum);
     if (why.code != OK)
         return err_set(err, why.code, "%s", err_text(&why));

@@ -17,9 +17,10 @@ struct salvage_file {
     struct store_position position;
     uint64_t until; /* it may hold parts of the entries up to here; at least position.index */
     unsigned live;
-    size_t n_damaged;     /* records and pages */
-    struct memtable keys; /* of its sound records */
-    struct buf gaps;      /* struct lost_range each */
+    size_t n_damaged;       /* records and pages */
+    struct err lost_branch; /* why many records are missing at once, if they are */
+    struct memtable keys;   /* of its sound records */
+    struct buf gaps;        /* struct lost_range each */
 };
 
 /* Zeroed at first. */

@@ -198,3 +198,40 @@ def test_whatever_bit_flips_a_snapshot_is_called_complete_only_if_it_is(single: 
             snapshot.unlink(missing_ok=True)
             code = single.cli("operator", "salvage", f"-output={snapshot}", str(single.data_dir)).returncode
             assert code in (1, 2) or (code == 0 and state_in(snapshot) == whole), page + offset
+
+
+def test_a_log_beside_an_unreadable_state_continues_the_state_of_another_node(nodes: Any, snapshot: pathlib.Path) -> None:
+    cluster = with_secret(nodes)
+    forget_log(cluster.wait_leader())
+    cluster.wait_level()
+    behind = cluster.standbys()[0]
+    behind.stop()
+    cluster.root.delete("kv/secret").ok(204)
+    cluster.root.write("kv/later", x="1").ok(204)
+    ahead = cluster.wait_leader()
+    cluster.kill_all()
+    overwrite(state_file(ahead), 0)
+    assert "has all records" in salvage(ahead, snapshot, ahead.data_dir, behind.data_dir, code=2)
+    root = restored(nodes, snapshot, cluster.keys).root
+    assert (root.read("kv/secret").status, root.read("kv/later").status) == (404, 200)
+
+
+def test_the_records_below_a_lost_branch_page_are_saved_or_the_damage_is_named(single: Node, snapshot: pathlib.Path) -> None:
+    write_secret(single)
+    for number in range(20):
+        single.root.write(f"kv/{number}", x="x" * 500).ok(204)
+    forget_log(single)
+    single.stop()
+    salvage(single, snapshot, single.data_dir, code=0)
+    whole, data, branch = state_in(snapshot), state_file(single).read_bytes(), b"\x01\x00"
+    for page in range(0, len(data), PAGE):
+        if data[page + 10:page + 12] == branch:
+            overwrite(state_file(single), page)
+    snapshot.unlink()
+    salvage(single, snapshot, single.data_dir, code=0)
+    assert state_in(snapshot) == whole
+
+    for offset, _ in copies_of_secret(state_file(single)):
+        overwrite(state_file(single), offset // PAGE * PAGE)
+    snapshot.unlink()
+    assert "branch page" in salvage(single, snapshot, single.data_dir, code=1)
