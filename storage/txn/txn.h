@@ -112,6 +112,9 @@ int txn_names(struct txn *txn, const char *dir, struct names *names) MUST_CHECK;
 /* Adds only the directories among them; ret_others: how many records there are besides. */
 int txn_dirs(struct txn *txn, const char *dir, struct names *dirs, size_t *ret_others) MUST_CHECK;
 
+/* The number of records in a directory and below it. */
+int txn_count_below(struct txn *txn, const char *dir, size_t *ret_n) MUST_CHECK;
+
 /* Adds the directories among them to dirs, and to bytes what all of them take in the snapshot, as txn_growth() counts.
  */
 int txn_add_size(struct txn *txn, const char *dir, struct names *dirs, int64_t *bytes) MUST_CHECK;

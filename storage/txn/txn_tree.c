@@ -120,6 +120,31 @@ int txn_dirs(struct txn *txn, const char *dir, struct names *dirs, size_t *ret_o
     return collect(&(struct scan){.txn = txn, .dir = dir, .names = dirs, .others = ret_others});
 }
 
+static int count_tree(struct txn *txn, struct buf *dir, size_t *n)
+{
+    struct names *dirs = names_new(NULL, 0);
+    size_t len = dir->len, n_records;
+    int rc = txn_dirs(txn, buf_str(dir), dirs, &n_records);
+    *n += n_records;
+    for (size_t i = 0; i < names_count(dirs) && rc == OK; i++) {
+        buf_puts(dir, names_at(dirs, i));
+        rc = count_tree(txn, dir, n);
+        dir->len = len;
+    }
+    names_free(dirs);
+    return rc;
+}
+
+int txn_count_below(struct txn *txn, const char *dir, size_t *ret_n)
+{
+    struct buf path = BUF_INIT;
+    buf_puts(&path, dir);
+    *ret_n = 0;
+    int rc = count_tree(txn, &path, ret_n);
+    buf_close(&path);
+    return rc;
+}
+
 int txn_add_size(struct txn *txn, const char *dir, struct names *dirs, int64_t *bytes)
 {
     struct scan scan = {.txn = txn, .dir = dir, .names = dirs, .others = &(size_t){0}};

@@ -145,15 +145,7 @@ int mount_names(struct request *req, const char *dir, struct names *names)
 
 int mount_count_below(struct request *req, const char *dir, size_t *ret_n)
 {
-    struct names *dirs = names_new(NULL, 0);
-    int rc = say(req, txn_dirs(req->txn, dir_below_mount(req, dir), dirs, ret_n), "cannot list storage");
-    for (size_t i = 0; i < names_count(dirs) && rc == OK; i++) {
-        size_t n;
-        rc = mount_count_below(req, arena_join(&req->arena, dir, names_at(dirs, i), NULL), &n);
-        *ret_n += rc == OK ? n : 0;
-    }
-    names_free(dirs);
-    return rc;
+    return say(req, txn_count_below(req->txn, dir_below_mount(req, dir), ret_n), "cannot list storage");
 }
 
 int mount_list_some(struct request *req, const char *dir, size_t max, json_t **ret_names)

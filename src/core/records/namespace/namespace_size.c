@@ -29,13 +29,9 @@ static int add_tree(struct txn *txn, struct buf *dir, bool is_root, int64_t *byt
 /* Adds the number of records in a directory and below it. */
 static int add_count(struct request *req, const char *dir, int64_t *n)
 {
-    struct names *dirs = names_new(NULL, 0);
-    size_t n_records = 0;
-    int rc = txn_dirs(req->txn, dir, dirs, &n_records);
+    size_t n_records;
+    int rc = txn_count_below(req->txn, dir, &n_records);
     *n += (int64_t)n_records;
-    for (size_t i = 0; i < names_count(dirs) && rc == OK; i++)
-        rc = add_count(req, arena_join(&req->arena, dir, names_at(dirs, i), NULL), n);
-    names_free(dirs);
     return rc;
 }
 
