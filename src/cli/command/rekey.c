@@ -193,6 +193,10 @@ static int print_done(struct cli *cli, const struct target *target, const json_t
         output_warnings(reply);
         return EXIT_OK;
     }
+    if (json_array_size(json_list_at(reply, "keys_base64")) == 0)
+        return cli_success(cli,
+                           "Coffer unseal key rekeyed. The seal protects the new key, so there are no new shares.\n\n"
+                           "The recovery key shares stay valid: keep them.");
     if (!json_flag(reply, "verification_required", false))
         return cli_success(
             cli,
