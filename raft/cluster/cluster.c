@@ -210,6 +210,7 @@ static int open_disk(struct cluster *cluster, struct err *err)
         return cluster_advise_repair(rc, err);
     journal_get_vote(cluster->journal, &vote);
     cluster->id = vote.id;
+    cluster_join_resume(cluster);
     return OK;
 }
 

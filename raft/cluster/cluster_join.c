@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Beginning a cluster, joining one, and adding members to it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/identity/identity.h"
 #include "raft/driver/member.h"
+#include "raft/joining.h"
 
 #define ADD_TIMEOUT_MS 10000
 #define COMPLAIN_MS    60000
@@ -139,13 +143,52 @@ int cluster_bootstrap(struct cluster *cluster, struct buf *ret_ca, struct err *e
     return rc;
 }
 
-/* ---- Joining ---- */
+/* ---- Joining. A file marks an unfinished join: by its log alone, such a node looks like one that was removed. ---- */
+
+#define MARK_PATH_MAX (PATH_MAX + 16)
+
+static const char *mark_path(const struct cluster *cluster, char ret[MARK_PATH_MAX])
+{
+    snprintf(ret, MARK_PATH_MAX, "%s/joining", cluster->raft_dir);
+    return ret;
+}
+
+static int mark_joining(struct cluster *cluster, struct err *err)
+{
+    char path[MARK_PATH_MAX];
+    int rc = file_replace(mark_path(cluster, path), "", 0, 0600, err);
+    if (rc == OK)
+        atomic_store(&cluster->is_joining, true);
+    return rc;
+}
+
+void cluster_join_resume(struct cluster *cluster)
+{
+    char path[MARK_PATH_MAX];
+    atomic_store(&cluster->is_joining, file_exists(mark_path(cluster, path)));
+}
+
+void cluster_join_progress(struct cluster *cluster)
+{
+    char path[MARK_PATH_MAX];
+    uint64_t index;
+    if (!cluster_is_joining(cluster) ||
+        configuration_find(driver_committed(cluster->driver, &index), cluster->id) == NULL)
+        return;
+    atomic_store(&cluster->is_joining, false);
+    unlink(mark_path(cluster, path)); /* if a crash brings it back, the next start gets here again */
+}
+
+bool cluster_is_joining(struct cluster *cluster)
+{
+    return atomic_load(&cluster->is_joining);
+}
 
 int cluster_join_request(struct cluster *cluster, struct buf *ret_csr, struct err *err)
 {
     struct cluster_status status;
     cluster_status(cluster, &status);
-    if (status.role != CLUSTER_OUTSIDE)
+    if (status.role != CLUSTER_OUTSIDE && !cluster_is_joining(cluster))
         return err_set(err, ERR_EXISTS, "this node is a member of a cluster already");
     return identity_request(cluster->raft_dir, cluster->node_id, ret_csr, err);
 }
@@ -153,7 +196,9 @@ int cluster_join_request(struct cluster *cluster, struct buf *ret_csr, struct er
 int cluster_join_accept(struct cluster *cluster, const char *certificate, const char *ca, const char *trusted,
                         struct err *err)
 {
-    int rc = identity_accept(cluster->raft_dir, cluster->node_id, certificate, ca, trusted, err);
+    int rc = mark_joining(cluster, err);
+    if (rc == OK)
+        rc = identity_accept(cluster->raft_dir, cluster->node_id, certificate, ca, trusted, err);
     return rc == OK ? reopen(cluster, err) : rc;
 }
 

@@ -259,6 +259,7 @@ struct cluster {
     unsigned n_peers;
     struct buf frame;
     struct cluster_assembly assembly;
+    atomic_bool is_joining;
     struct call *bootstrapping;
     struct task *changes;                  /* calls that wait for another change of the members to end */
     struct task *finished, **finished_end; /* requests that are answered once the standing is published */
@@ -539,6 +540,9 @@ int cluster_recover(struct cluster *cluster, struct err *err) MUST_CHECK;
 
 /* ---- cluster_join.c ---- */
 void cluster_bootstrap_progress(struct cluster *cluster);
+/* At the start, and before the loop waits: for cluster_is_joining(). */
+void cluster_join_resume(struct cluster *cluster);
+void cluster_join_progress(struct cluster *cluster);
 /* Before a status is taken: if it comes from the member that a joiner is to replace, the join fails. */
 void cluster_add_check_sender(struct cluster *cluster, struct cluster_peer *peer);
 void cluster_add_heard(struct cluster *cluster, struct cluster_peer *peer);

@@ -215,6 +215,7 @@ void cluster_publish(struct cluster *cluster)
     pthread_mutex_unlock(&cluster->lock);
     atomic_store(&cluster->lead_until, standing.lead_until);
     atomic_store(&cluster->lead_epoch, next.epoch);
+    cluster_join_progress(cluster);
     if (cluster->bootstrapping != NULL)
         cluster_bootstrap_progress(cluster);
     if (is_news && cluster->options.on_change != NULL)

@@ -4,12 +4,15 @@
  */
 #include "core/context/core_private.h"
 #include "base/clock.h"
+#include "raft/joining.h"
 #include "storage/state/integrity.h"
 
 bool core_check_initialized(struct core *core)
 {
     if (atomic_load(&core->is_initialized))
         return true;
+    if (core->cluster == NULL || cluster_is_joining(core->cluster))
+        return false;
     struct txn *txn;
     struct buf seal = BUF_INIT;
     if (txn_begin(core->store, core->barrier, &txn, NULL) != OK)

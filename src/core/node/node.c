@@ -262,9 +262,9 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     if (rc == OK)
         rc = store_open_even_damaged(state, &core->store, err);
     if (rc == OK)
-        leadership_note_start(core);
-    if (rc == OK)
         rc = open_cluster(core, err);
+    if (rc == OK)
+        leadership_note_start(core);
     if (rc == OK)
         rc = seal_check_stored(core, err);
     if (rc != OK) {

@@ -18,8 +18,9 @@ static int64_t recent_until_ms(void)
 
 void leadership_note_start(struct core *core)
 {
+    int64_t never = 0; /* it may have been elected already */
     if (core_check_initialized(core))
-        atomic_store(&core->node->led_recently_until_ms, recent_until_ms());
+        atomic_compare_exchange_strong(&core->node->led_recently_until_ms, &never, recent_until_ms());
 }
 
 /* Standbys redirect to a node from its election on, which is before it has the role CLUSTER_LEADER. */

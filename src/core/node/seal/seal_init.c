@@ -21,6 +21,7 @@
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
+#include "raft/joining.h"
 #include "core/node/seal/shares.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
@@ -234,7 +235,10 @@ static void open_again(struct core *core)
 
 static int check_new(struct core *core, struct err *err)
 {
-    if (core_check_initialized(core) || atomic_load(&core->is_joining))
+    struct cluster_status status;
+    cluster_status(core->cluster, &status);
+    bool has_half_joined = status.role != CLUSTER_OUTSIDE && cluster_is_joining(core->cluster);
+    if (core_check_initialized(core) || atomic_load(&core->is_joining) || has_half_joined)
         return err_set(err, ERR_INVALID, "Vault is already initialized");
     return OK;
 }
