@@ -233,7 +233,7 @@ int driver_add_member(struct driver *driver, uint64_t id, const struct member *m
 int driver_remove_member(struct driver *driver, uint64_t id, void *token, struct err *err);
 /* Gives a member a vote as soon as it has caught up, or takes it from it for good. */
 int driver_set_voter(struct driver *driver, uint64_t id, bool is_voter, void *token, struct err *err);
-/* to: a voter, or 0 for the best one. This node then stands back for rest_ms. */
+/* to: a voter that is as fit to lead as this node, or 0 for the best one. This node then stands back for rest_ms. */
 int driver_transfer(struct driver *driver, uint64_t to, unsigned rest_ms, void *token, struct err *err);
 
 /* ---- Standing ---- */

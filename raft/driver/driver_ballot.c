@@ -89,10 +89,16 @@ unsigned driver_ballot_patience(const struct driver *driver)
     return more == 0 ? 0 : more < PATIENCE_MAX ? 1 + (unsigned)more : PATIENCE_MAX;
 }
 
+/* R4. A node that was elected since its start knows that the leases of all earlier leaders are over. */
+static bool may_have_promised(const struct driver *driver)
+{
+    bool was_elected = driver->led_by == driver->raft.id && KEEPS_RULE(driver, RULE_HAND_OVER);
+    return !was_elected && driver_now(driver) < driver->started + driver->options.election_ms;
+}
+
 bool driver_ballot_may_vote(struct driver *driver, uint64_t candidate)
 {
-    bool is_bound = driver_promise_binds(driver),
-         may_be = driver_now(driver) < driver->started + driver->options.election_ms;
+    bool is_bound = driver_promise_binds(driver), may_be = may_have_promised(driver);
     bool is_damaged = driver->damaged && KEEPS_RULE(driver, RULE_DAMAGED_VOTE);
     if (is_damaged)
         driver_committed_tell(driver, candidate);

@@ -158,6 +158,45 @@ static unsigned unfitness(const struct driver_traits *traits)
 
 #define UNFIT_MOST 31 /* of a successor: never a damaged one */
 
+/*
+ * Whether this leader is slow, and a majority commits without it. If not, the next leader would need this node's disk
+ * too, even to be elected; and this one at least serves reads.
+ */
+static bool holds_others_up(const struct driver *driver)
+{
+    return driver_is_slow(driver) && driver->raft.commit_index > driver->raft.last_stored;
+}
+
+static struct driver_traits own_traits(const struct driver *driver)
+{
+    return (struct driver_traits){.sealed = driver->sealed,
+                                  .non_leader = driver->options.non_leader,
+                                  .cramped = driver->cramped,
+                                  .degraded = driver->degraded,
+                                  .slow = holds_others_up(driver)};
+}
+
+/* A successor that is less fit than this node would hand the leadership straight back. */
+static unsigned unfitness_allowed(const struct driver *driver)
+{
+    struct driver_traits traits = own_traits(driver);
+    traits.slow = driver_is_slow(driver); /* as the successor sees it */
+    return driver->log_stuck || driver->damaged || !KEEPS_RULE(driver, RULE_HAND_OVER) ? UNFIT_MOST
+                                                                                       : unfitness(&traits);
+}
+
+/* What makes a peer less fit than this node. */
+static const char *handicap(const struct driver *driver, const struct driver_traits *traits)
+{
+    if (traits->sealed && !driver->sealed)
+        return "is sealed";
+    if (traits->slow && !driver_is_slow(driver))
+        return "has a slow disk";
+    if (traits->cramped && !driver->cramped)
+        return "is short of disk space, makes no progress, or cannot write its audit log";
+    return "cannot serve all mounts";
+}
+
 /* A leader asks this node to take over, which ends its rest: the leader found nobody better. */
 void driver_lead_offered(struct driver *driver, uint64_t leader)
 {
@@ -212,7 +251,19 @@ static int check_successor(struct driver *driver, uint64_t to, struct err *err)
         return err_set(err, ERR_INVALID, "that node is configured not to lead (non_leader)");
     if (traits->sealed && !driver->sealed)
         return err_set(err, ERR_INVALID, "that node is sealed: it could not serve");
+    if (unfitness(traits) > unfitness_allowed(driver))
+        return err_set(err, ERR_UNAVAILABLE, "that node %s", handicap(driver, traits));
     return OK;
+}
+
+static int explain_no_successor(struct driver *driver, struct err *err)
+{
+    struct member member;
+    uint64_t best = best_successor(driver, UNFIT_MOST);
+    if (best == 0)
+        return err_set(err, ERR_UNAVAILABLE, "there is no other voter that could lead");
+    return err_set(err, ERR_UNAVAILABLE, "there is no other voter that could lead: the most suitable one, %s, %s",
+                   driver_name_of(driver, best, &member), handicap(driver, &driver_peer(driver, best)->traits));
 }
 
 static int begin_transfer(struct driver *driver, uint64_t to, unsigned rest_ms, void *token, struct err *err)
@@ -242,28 +293,14 @@ int driver_transfer(struct driver *driver, uint64_t to, unsigned rest_ms, void *
     if (rc != OK)
         return rc;
     if (to == 0)
-        to = best_successor(driver, UNFIT_MOST);
-    if (to == 0)
-        return err_set(err, ERR_UNAVAILABLE, "there is no other voter that could lead");
-    return begin_transfer(driver, to, rest_ms, token, err);
+        to = best_successor(driver, unfitness_allowed(driver));
+    return to == 0 ? explain_no_successor(driver, err) : begin_transfer(driver, to, rest_ms, token, err);
 }
 
-/*
- * Whether this leader is slow, and a majority commits without it. If not, the next leader would need this node's disk
- * too, even to be elected; and this one at least serves reads.
- */
-static bool holds_others_up(const struct driver *driver)
+int driver_transfer_for_good(struct driver *driver, unsigned rest_ms, struct err *err)
 {
-    return driver_is_slow(driver) && driver->raft.commit_index > driver->raft.last_stored;
-}
-
-static struct driver_traits own_traits(const struct driver *driver)
-{
-    return (struct driver_traits){.sealed = driver->sealed,
-                                  .non_leader = driver->options.non_leader,
-                                  .cramped = driver->cramped,
-                                  .degraded = driver->degraded,
-                                  .slow = holds_others_up(driver)};
+    uint64_t to = best_successor(driver, UNFIT_MOST);
+    return to == 0 ? explain_no_successor(driver, err) : begin_transfer(driver, to, rest_ms, NULL, err);
 }
 
 /* Why this node should not lead; NULL when it may. A sealed one cannot serve, one without room cannot acknowledge. */

@@ -305,7 +305,7 @@ static int leave(struct driver *driver, void *token, struct err *err)
 {
     if (driver->change.stage != CHANGE_NONE)
         return err_set(err, ERR_BUSY, "another change of the members is under way");
-    int rc = driver_transfer(driver, 0, CHANGE_TIMEOUT_MS, NULL, err);
+    int rc = driver_transfer_for_good(driver, CHANGE_TIMEOUT_MS, err);
     if (rc != OK)
         return rc;
     driver->change = (struct change){.stage = CHANGE_LEAVING,
@@ -367,7 +367,7 @@ void driver_members_tick(struct driver *driver)
         finish(driver, ERR_TIMEOUT);
     } else if (change->stage == CHANGE_LEAVING) {
         if (driver->raft.state == RAFT_LEADER)
-            (void)driver_transfer(driver, 0, CHANGE_TIMEOUT_MS, NULL, NULL);
+            (void)driver_transfer_for_good(driver, CHANGE_TIMEOUT_MS, NULL);
         else if (driver->leader_before != 0)
             driver->ops->send(driver->ctx, driver->leader_before, FRAME_LEAVE, NULL, 0);
     } else if (change->stage != CHANGE_NONE && change->index == 0) {

@@ -54,6 +54,7 @@
 #define RULE_PATIENCE        (1u << 25) /* silence on an open connection gets more time */
 #define RULE_HEALTH          (1u << 26) /* a new leader goes on counting a member's silence */
 #define RULE_OLD_SNAPSHOT    (1u << 27) /* a snapshot from a former leader is installed */
+#define RULE_HAND_OVER       (1u << 28) /* a successor is as fit as its leader, and gets its vote at once */
 
 struct peer {
     uint64_t id;
@@ -281,6 +282,8 @@ void driver_lead_lost(struct driver *driver);
 void driver_lead_changed(struct driver *driver);
 void driver_lead_offered(struct driver *driver, uint64_t leader);
 void driver_lead_tick(struct driver *driver);
+/* driver_transfer() for a node that leaves the cluster: any successor will do. */
+int driver_transfer_for_good(struct driver *driver, unsigned rest_ms, struct err *err);
 int driver_append(struct driver *driver, struct entry *entry);
 int driver_append_barrier(struct driver *driver);
 bool driver_is_online(const struct driver *driver, uint64_t id);

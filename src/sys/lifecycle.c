@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lifecycle.c — sys/init, seal-status, unseal, seal, step-down.
+ * lifecycle.c — sys/init, seal-status, unseal, seal.
  */
 #include <string.h>
 
 #include "base/buf.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
-#include "core/engine/warning_header.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/shares.h"
@@ -38,11 +37,6 @@ const struct field sys_unseal_fields[] = {
 enum { PARAMS = 3 };
 static const char *const unseal_params[PARAMS] = {"secret_shares", "secret_threshold", "pgp_keys"};
 static const char *const recovery_params[PARAMS] = {"recovery_shares", "recovery_threshold", "recovery_pgp_keys"};
-
-const struct field sys_step_down_fields[] = {
-    {"node_id", FIELD_STRING, "The node that becomes the leader. Default: the most suitable one."},
-    {0},
-};
 
 int sys_init_read(struct request *req)
 {
@@ -117,28 +111,5 @@ int sys_seal(struct request *req)
 {
     struct err err = {0};
     int rc = seal_seal(req->core, &err);
-    return rc == OK ? OK : fail_with(req, &err);
-}
-
-/* No error, and not forwarded: scripts send this to each node before they stop it. */
-static int warn_of_standby(struct request *req)
-{
-    reply_warn_in_header(req,
-                         "this node is a standby, so the leader has not changed. Send the request to the active node");
-    return OK;
-}
-
-int sys_step_down(struct request *req)
-{
-    struct err err = {0};
-    const char *node_id = field_str(req, "node_id", "");
-    if (core_leader_epoch(req->core) == 0)
-        return node_id[0] == '\0' ? warn_of_standby(req)
-                                  : fail(req, ERR_INVALID, "this node is not active: ask the one that is");
-    core_drain(req->core, CORE_STEPS_DOWN);
-    int rc = core_hand_over(req->core, node_id[0] != '\0' ? node_id : NULL, &err);
-    core_drain_end(req->core);
-    if (rc == ERR_NOTFOUND)
-        err.code = ERR_INVALID;
     return rc == OK ? OK : fail_with(req, &err);
 }

@@ -268,7 +268,7 @@ static unsigned rules_left_out(enum sim_bug bug)
     }
 }
 
-#define RULES_SINCE_2_3 (RULE_SEND_ONCE | RULE_PATIENCE | RULE_HEALTH | RULE_OLD_SNAPSHOT)
+#define RULES_SINCE_2_3 (RULE_SEND_ONCE | RULE_PATIENCE | RULE_HEALTH | RULE_OLD_SNAPSHOT | RULE_HAND_OVER)
 #define RULES_SINCE_2_2 (RULE_REPLACE | RULE_WITNESS | RULE_LAST_CALL | RULES_SINCE_2_3)
 
 /* The seeds are those of CMakeLists.txt. */

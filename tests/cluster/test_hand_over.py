@@ -79,7 +79,8 @@ def test_a_node_whose_work_as_the_active_one_has_not_ended_yet_lets_another_lead
     wait_for("a snapshot is being flushed", lambda: list(backups.glob(".*.part")))
     cluster.root.write("sys/step-down").ok(204)
     second = cluster.wait_leader(other_than=slow)
-    second.client(cluster.root_token).write("sys/step-down", node_id=slow.name).ok(204)
+    second.client(cluster.root_token).write("sys/step-down", node_id=slow.name).refused(503, "makes no progress")
+    second.client(cluster.root_token).write("sys/step-down").ok(204)
     assert cluster.wait_leader(other_than=second, timeout=6) is not slow
     slow.faults.clear()
 

@@ -60,6 +60,8 @@ def test_nodes_without_the_new_file_are_named_and_do_not_lead(nodes: Any) -> Non
     assert "some are missing" in lacking.cli("status").stdout
     assert "Check Plugins Of Mounts" in lacking.cli("operator", "diagnose", f"-config={lacking.config_file}").stdout
 
+    leader.client(cluster.root_token).write("sys/step-down", node_id=lacking.node_id).refused(503, "cannot serve all mounts")
+
     file = install(heir, "v2.0.0")
     wait_for("autopilot names one", lambda: autopilot() == (False, 1, {lacking.node_id}))
     leader.client(cluster.root_token).write("sys/step-down").ok(204)

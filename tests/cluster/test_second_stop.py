@@ -81,7 +81,7 @@ def test_every_write_that_the_go_client_reports_is_stored_across_step_downs_and_
 
 
 def test_a_former_leader_forwards_or_refuses_while_the_other_standby_redirects(nodes: Any) -> None:
-    cluster = with_kv(nodes.cluster(3).ready())
+    cluster = with_kv(nodes.cluster(3, storage_extra="election_ms = 5000").ready())  # no election but the one that is asked for
     former, heir, bystander = cluster.nodes
     cluster.step_down_to(heir)
     assert cluster.wait_leader(other_than=former) is heir

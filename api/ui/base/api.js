@@ -63,6 +63,7 @@ export async function ask(method, path, {query = {}, body, token = session.token
   const denial = JSON.parse(response.headers.get("X-Coffer-Denial"));
   if (!response.ok) throw new Refused(response.status, answer, {method: query.list ? "LIST" : query.scan ? "SCAN" : method, path, denial});
   for (const warning of answer?.warnings ?? []) announce("warn", warning);
+  if (response.headers.has("X-Coffer-Warning")) announce("warn", response.headers.get("X-Coffer-Warning"));
   return answer;
 }
 

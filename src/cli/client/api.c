@@ -258,8 +258,7 @@ static int send_request(struct cli *cli, struct request *request, const char *pa
         request_explain_refusal(cli, request, &cli->failure);
         return ERR_UPSTREAM;
     }
-    if (request->body != NULL)
-        print_warning(cli);
+    print_warning(cli);
     return OK;
 }
 

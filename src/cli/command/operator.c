@@ -12,6 +12,7 @@
 #include "cli/command/pgp_keys.h"
 #include "cli/command/seal_status.h"
 #include "cli/output/secret_reply.h"
+#include "http/http.h"
 
 /* For who has just started a server, in words; scripts read the exit code. */
 static void say_next_step(struct cli *cli, const json_t *seal)
@@ -198,7 +199,10 @@ static int operator_step_down(struct cli *cli)
         body = json_pack("{s:s}", "node_id", node);
     if (api_call(cli, "PUT", "sys/step-down", NULL, body, &reply))
         return cli_fail(cli, "Error stepping down");
-    return cli_success(cli, "Success! Stepped down: %s", api_address(cli));
+    if (http_last_header(cli->http, "X-Coffer-Warning") == NULL)
+        cli_success(cli, "Success! Stepped down: %s", api_address(cli));
+    const char *leader = http_last_header(cli->http, "X-Coffer-Leader");
+    return leader == NULL ? EXIT_OK : cli_success(cli, "The leader is %s.", leader);
 }
 
 /* "02 Jan 26 15:04 UTC", as RFC 822 has it; the text itself when it is no time. */

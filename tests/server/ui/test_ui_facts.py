@@ -42,6 +42,15 @@ def test_a_whole_holder_or_lease_id_in_the_filter_selects_nothing_similar(site: 
     tab.sees("Revoke these 1")
 
 
+def test_the_warning_of_a_response_without_a_body_is_shown(site: Node, tab: Browser, unique: str) -> None:
+    site.root.write(f"sys/mounts/{unique}", type="aws").ok()
+    site.root.write(f"{unique}/roles/brief", credential_type="assumed_role", role_arns="arn:aws:iam::123456789012:role/brief").ok()
+    log_in(site, tab, site.keys.root_token, f"#/paths/{unique}/?at=/roles/{{name}}&name=brief")
+    tab.fill(max_sts_ttl="60")
+    tab.type("\n")
+    tab.sees("max_sts_ttl is below its minimum")
+
+
 def test_the_filter_finds_the_lease_of_an_access_key(site: Node, tab: Browser, moto: Moto, unique: str) -> None:
     site.root.write(f"sys/mounts/{unique}", type="aws").ok()
     site.root.write(f"{unique}/config/root", **moto.root_config()).ok()

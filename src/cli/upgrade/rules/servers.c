@@ -17,6 +17,13 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "`disable_automated_rotation`, `object_owner`, `source_identity` and `revoke_sessions`. That version "
                "ignored them with a warning.",
      .advice = "Leave them out until the last node is upgraded."},
+    {.id = "step-down",
+     .from = UP_TO_A40FF679,
+     .change = "`sys/step-down` gets 503 if the successor would hand the leadership straight back, for example because "
+               "all standbys are sealed. It used to report success while the same node led. At a standby, `operator "
+               "step-down` prints a warning instead of `Success!`, and still exits with 0.",
+     .advice = "Unseal a standby first, and send the request to the active node.",
+     .page = "operating/cluster.md#moving-the-leadership"},
     {.id = "redirects",
      .from = UP_TO_A75B8110,
      .change = "A standby forwards a request instead of answering with a second 307, for example for 90 seconds after "

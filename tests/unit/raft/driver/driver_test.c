@@ -287,6 +287,7 @@ static void who_stepped_down_rests(void **state)
     int token;
     rig_voters(&rig, 3);
     rig_lead(&rig);
+    driver_peer_told(rig.driver, 2, &(struct driver_traits){.sealed = false});
     assert_int_equal(driver_transfer(rig.driver, 0, 10000, &token, NULL), OK);
     rig_append(&rig, 2, rig.term + 1, 1, 1, 1, NULL, 0);
     assert_int_equal(rig.n_done, 1);

@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A step-down reports who leads afterwards."""
+import concurrent.futures
+import time
+from typing import Any
+
+import pytest
+from cluster.pauses import elections
+
+from lib.cluster import Cluster
+from lib.process import wait_for
+from lib.production import Production
+
+pytestmark = pytest.mark.coffer_only
+
+
+def wait_sealed(cluster: Cluster, count: int) -> None:
+    def is_known() -> bool:
+        servers = cluster.root.read("sys/storage/raft/autopilot/state").ok(200).data["servers"]
+        return sum(bool(server.get("sealed")) for server in servers.values()) == count
+    wait_for(f"the leader knows of {count} sealed nodes", is_known)
+
+
+def test_the_command_names_the_leader_and_reports_success_only_if_that_has_changed(nodes: Any) -> None:
+    site: Production = nodes.production(storage_extra="election_ms = 5000")
+    cluster = site.cluster
+    first, standby = cluster.wait_leader(), cluster.standbys()[0]
+    done = standby.cli("operator", "step-down", token=cluster.root_token)
+    assert (done.returncode, done.stdout) == (0, f"The leader is {first.name}.\n") and "this node is a standby" in done.stderr
+    done = first.cli("operator", "step-down", token=cluster.root_token)
+    assert done.stdout == f"Success! Stepped down: {first.address}\nThe leader is {cluster.wait_leader(other_than=first).name}.\n"
+    assert any(entry["request"].get("path") == "sys/step-down" for entry in site.audit_entries())
+
+
+def test_a_step_down_is_refused_with_the_reason_while_all_standbys_are_sealed(nodes: Any) -> None:
+    cluster = nodes.cluster(3, storage_extra="election_ms = 5000").ready()
+    for standby in cluster.standbys():
+        standby.restart()
+    wait_sealed(cluster, 2)
+    before = elections(cluster)
+    assert "is sealed" in cluster.root.write("sys/step-down").refused(503, "no other voter that could lead").errors[0]
+    assert elections(cluster) == before
+
+
+def test_a_successor_that_takes_over_late_is_no_failure(nodes: Any) -> None:
+    cluster = nodes.cluster(3, storage_extra="election_ms = 1500").ready()
+    root, heir = cluster.root, cluster.standbys()[0]
+    time.sleep(2)  # until all nodes vote, and the first entries are written
+    cluster.wait_level()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        heir.process.pause()
+        asked = pool.submit(root.write, "sys/step-down", node_id=heir.name)
+        time.sleep(2)
+        heir.process.resume()
+    time.sleep(0.5)
+    assert (asked.result().status == 204) == (cluster.wait_leader() is heir)
+
+
+def test_a_cluster_that_has_just_started_elects_the_named_successor(nodes: Any) -> None:
+    cluster = nodes.cluster(3, storage_extra="election_ms = 60000").ready()
+    cluster.step_down_to(cluster.nodes[1])
+    assert cluster.wait_leader() is cluster.nodes[1]
