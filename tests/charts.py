@@ -8,23 +8,23 @@ environment, the volumes, the user, the probes and the hooks of the chart.
 The names of a cluster are in the pods' /etc/hosts, and what labels pods is a stand-in for the API server. Needs root, and helm.
 """
 import dataclasses
-import http.server
 import itertools
 import json
 import os
 import pathlib
 import re
 import shutil
-import ssl
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import yaml
+
+from lib.web import Request, Response, Service
+from lib.wire import server_tls
 
 API_SERVER = "10.88.0.254"
 ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -49,30 +49,17 @@ def wait_for(what: str, condition: Callable[[], Any]) -> Any:
 # ---- What a cluster has besides pods ----
 
 
-class ApiServer:
+class ApiServer(Service):
     """Takes the labels of pods."""
 
     def __init__(self, tls: pathlib.Path) -> None:
         self.labels: dict[str, dict[str, str]] = {}
-        labels = self.labels
+        super().__init__(host=API_SERVER, port=443, tls=server_tls(tls / "tls.crt", tls / "tls.key"))
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_PATCH(self) -> None:
-                body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                labels.setdefault(self.path.rsplit("/", 1)[1], {}).update(body["metadata"]["labels"])
-                self.send_response(200)
-                self.send_header("Content-Length", "2")
-                self.end_headers()
-                self.wfile.write(b"{}")
-
-            def log_message(self, *_: object) -> None:
-                pass
-
-        self.server = http.server.ThreadingHTTPServer((API_SERVER, 443), Handler)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(tls / "tls.crt", tls / "tls.key")
-        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+    def respond(self, request: Request) -> Response:
+        assert request.command == "PATCH"
+        self.labels.setdefault(request.path.rsplit("/", 1)[1], {}).update(json.loads(request.body)["metadata"]["labels"])
+        return 200, {}
 
     def pods(self, label: str, value: str) -> list[str]:
         """The names of those that a service would select."""

@@ -27,9 +27,9 @@ from server.namespaces.test_budgets import SEES_ALL, client_with, many_rules, ma
 
 from lib.certs import Authority
 from lib.client import Client
-from lib.endless_iam import EndlessIam
 from lib.events import Subscriber, subscribe_rule, target
 from lib.node import Coffer
+from lib.strict_iam import StrictIam
 
 CAP_MB, P99_MS = 500, 100
 AT_ONCE = 4
@@ -147,8 +147,8 @@ class Heavy:
                 list(threads.map(lambda _: request(), range(AT_ONCE)))
 
     def orphans(self) -> None:
-        with EndlessIam() as iam:
-            iam.mount(self.admin)
+        with StrictIam(latency=0, synthetic_users=10**8) as iam:
+            iam.mount(self.admin, username_template="user{{random 8}}")
             self.repeat(lambda: self.admin.read("aws/orphans").refused(400, "at most"))
 
     def move(self) -> None:

@@ -180,7 +180,7 @@ def login_jwt(site: Site) -> Load:
 
 def login_kubernetes(site: Site) -> Load:
     api = site.stack.enter_context(contextlib.closing(kubernetes.Cluster()))
-    api.keep_connections()
+    api.keep_alive = True
     site.root.write("sys/auth/kubernetes", type="kubernetes").ok(204)
     site.root.write("auth/kubernetes/config", kubernetes_host=api.url, token_reviewer_jwt="reviewer", disable_local_ca_jwt=True,
                     kubernetes_ca_cert=site.bed.authority.ca_file.read_text()).ok()

@@ -2,7 +2,6 @@
 """retry_join with auto_join: a new node finds the others by their tag in EC2, or as pods of Kubernetes."""
 import json
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler
 from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
@@ -14,6 +13,7 @@ from lib.moto import REGION
 from lib.pod import PodApi, is_account
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
+from lib.web import Request
 
 pytestmark = pytest.mark.coffer_only
 
@@ -122,7 +122,7 @@ def pod(address: str, phase: str = "Running", ready: str = "True") -> dict[str, 
 
 @pytest.fixture
 def pods(authority: Any) -> Iterator[PodApi]:
-    def answer(request: BaseHTTPRequestHandler) -> tuple[int, dict[str, Any]]:
+    def answer(request: Request) -> tuple[int, dict[str, Any]]:
         asked = parse_qs(urlsplit(request.path).query)
         if not is_account(request) or asked != {"labelSelector": ["app = vault"]}:
             return 403, {"kind": "Status", "message": "pods is forbidden"}

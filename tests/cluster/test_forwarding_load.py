@@ -128,8 +128,7 @@ def paused(node: Node) -> Iterator[None]:
 def test_over_a_thousand_logins_wait_at_a_standby_without_threads_and_hold_up_nobody(site: Production, connect: Connect) -> None:
     leader, standby, may_answer = site.cluster.wait_leader(), site.cluster.standbys()[0], threading.Event()
     with contextlib.closing(kubernetes.Cluster()) as api:
-        api.keep_connections()
-        api.server.socket.listen(2048)
+        api.keep_alive = True
 
         def review_later(request: kubernetes.Request) -> kubernetes.Answer:
             may_answer.wait(120)
@@ -179,7 +178,6 @@ def test_queued_logins_are_dropped_for_clients_that_gave_up_but_not_for_those_th
     threads = 32  # of one mount, with so few files
     leader, root, may_answer = cluster.wait_leader(), cluster.root, threading.Event()
     with contextlib.closing(kubernetes.Cluster()) as api:
-        api.server.socket.listen(128)
         api.answers[kubernetes.REVIEWS] = lambda request: may_answer.wait(120) and api.review(request)
         root.write("sys/loggers/forward", level="debug").ok()
         root.write("sys/auth/pods", type="kubernetes").ok(204)

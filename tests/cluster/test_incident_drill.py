@@ -21,12 +21,6 @@ from lib.terminal import Terminal
 pytestmark = pytest.mark.coffer_only
 
 
-@pytest.fixture
-def iam() -> Iterator[StrictIam]:
-    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
-        yield made
-
-
 @pytest.fixture(scope="module")
 def database() -> Iterator[PostgreSQL]:
     made = PostgreSQL()

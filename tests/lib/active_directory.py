@@ -2,13 +2,14 @@
 """What an Active Directory has and slapd has not: groups of groups worked out as SIDs, and names like <SID=S-1-5-21-…>.
 
 https://learn.microsoft.com/openspecs/windows_protocols/ms-adts"""
-import socketserver
+import socket
 import struct
-import threading
 
 from pyasn1.codec.ber import decoder, encoder
 from pyasn1.error import SubstrateUnderrunError
 from pyasn1_modules import rfc2251
+
+from .wire import Listener
 
 BASE = "DC=example,DC=org"
 SUCCESS, STRONGER_AUTH_REQUIRED, CONSTRAINT_VIOLATION, NO_SUCH_OBJECT, INVALID_CREDENTIALS = 0, 8, 19, 32, 49
@@ -20,7 +21,7 @@ def sid_bytes(sid: str) -> bytes:
     return bytes([revision, len(parts)]) + authority.to_bytes(6, "big") + struct.pack(f"<{len(parts)}I", *parts)
 
 
-class ActiveDirectory:
+class ActiveDirectory(Listener):
     """people: {name: the SIDs of his groups}. groups: {SID: name}. Everybody's password is PASSWORD; said: {name: what is
     answered to the right one, too}."""
     PASSWORD = "first-Password.1"
@@ -30,28 +31,23 @@ class ActiveDirectory:
         self.entries = {self.dn(name): {"sAMAccountName": [name.encode()], "tokenGroups": [sid_bytes(sid) for sid in sids]}
                         for name, sids in people.items()}
         self.entries |= {f"<SID={sid}>": {"dn": f"CN={name},OU=Groups,{BASE}"} for sid, name in groups.items()}
-        directory = self
+        super().__init__()
+        self.url = f"ldap://127.0.0.1:{self.port}"
 
-        class Handler(socketserver.StreamRequestHandler):
-            def handle(self) -> None:
-                received = b""
-                while data := self.request.recv(65536):
-                    received += data
-                    while received:
-                        try:
-                            message, received = decoder.decode(received, asn1Spec=rfc2251.LDAPMessage())
-                        except SubstrateUnderrunError:
-                            break
-                        for name, answer in directory.answer(message["protocolOp"]):
-                            reply = rfc2251.LDAPMessage()
-                            reply["messageID"] = message["messageID"]
-                            reply["protocolOp"][name] = answer
-                            self.request.sendall(encoder.encode(reply))
-
-        self.server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
-        self.server.daemon_threads = True
-        self.url = f"ldap://127.0.0.1:{self.server.server_address[1]}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+    def handle(self, connection: socket.socket) -> None:
+        received = b""
+        while data := connection.recv(65536):
+            received += data
+            while received:
+                try:
+                    message, received = decoder.decode(received, asn1Spec=rfc2251.LDAPMessage())
+                except SubstrateUnderrunError:
+                    break
+                for name, answer in self.answer(message["protocolOp"]):
+                    reply = rfc2251.LDAPMessage()
+                    reply["messageID"] = message["messageID"]
+                    reply["protocolOp"][name] = answer
+                    connection.sendall(encoder.encode(reply))
 
     @staticmethod
     def dn(name: str) -> str:
@@ -100,7 +96,3 @@ class ActiveDirectory:
     def _result(made: rfc2251.LDAPResult, code: int) -> rfc2251.LDAPResult:
         made["resultCode"], made["matchedDN"], made["errorMessage"] = code, "", ""
         return made
-
-    def close(self) -> None:
-        self.server.shutdown()
-        self.server.server_close()

@@ -11,8 +11,8 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from . import settings
 from .cluster import Cluster
+from .wire import Listener
 
 Packets = queue.SimpleQueue[tuple[float, bytes]]  # when each is due, and its bytes; none: the end
 
@@ -21,26 +21,15 @@ def _in_background(function: Callable[..., None], *arguments: object) -> None:
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
-class Delay:
+class Delay(Listener):
     """Listens on self.port, and passes everything to target_port and back, each way after delay_s."""
 
     def __init__(self, target_port: int, delay_s: float) -> None:
-        self.target_port, self.delay_s, self.port = target_port, delay_s, settings.free_port()
-        self.listener = socket.create_server(("127.0.0.1", self.port))
-        _in_background(self._accept)
+        self.target_port, self.delay_s = target_port, delay_s
+        super().__init__()
 
-    def close(self) -> None:
-        """Connections end with the nodes."""
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-    def _accept(self) -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                _in_background(self._connect, self.listener.accept()[0])
-
-    def _connect(self, near: socket.socket) -> None:
-        with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target_port)) as far:
+    def handle(self, near: socket.socket) -> None:
+        with socket.create_connection(("127.0.0.1", self.target_port)) as far:
             _in_background(self._carry, far, near)
             self._carry(near, far)
 
@@ -67,7 +56,7 @@ def far_apart(cluster: Cluster, round_trip_ms: float, size: int = 3) -> Iterator
     with contextlib.ExitStack() as delays:
         for number in range(1, size + 1):
             node = cluster.add_node(f"node{number}", start=False)
-            delay = delays.enter_context(contextlib.closing(Delay(node.cluster_port, round_trip_ms / 2000)))
+            delay = delays.enter_context(Delay(node.cluster_port, round_trip_ms / 2000))
             node.cluster_addr_port = delay.port
             node.start()
         yield cluster.ready()

@@ -1,59 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 """For the command line: a server that is a few lines of Python, a home that is empty, and a terminal."""
-import http.server
-import json
 import os
 import pty
-import ssl
 import subprocess
-import threading
 import time
 
 import pytest
 
 from . import settings
+from .web import Request, Response, Service
+from .wire import server_tls
 
 
-class Fake:
-    """An HTTP server. answers: functions of the request, or (status, headers, body), used up in turn; the last one stays.
+class Fake(Service):
+    """An HTTP server. answers: (status, headers, body), used up in turn; the last one stays.
     clients: the authority that a client's certificate must be from."""
 
     def __init__(self, *answers, certificate=None, clients=None):
-        fake, self.answers, self.requests = self, list(answers), []
+        super().__init__(tls=certificate and server_tls(*certificate, clients))
+        self.answers, self.requests, self.address = list(answers), [], self.url
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_any(self):
-                body = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode()
-                fake.requests.append((self.command, self.path, self.headers, body))
-                status, headers, answer = fake.answers.pop(0) if len(fake.answers) > 1 else fake.answers[0]
-                answer = json.dumps(answer).encode() if answer is not None else b""
-                self.send_response(status)
-                for name, value in headers.items():
-                    self.send_header(name, value)
-                self.send_header("Content-Length", str(len(answer)))
-                self.end_headers()
-                self.wfile.write(answer)
-
-            do_GET = do_PUT = do_POST = do_DELETE = do_PATCH = do_any
-
-            def log_message(self, *_):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", settings.free_port()), Handler)
-        if certificate:
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            context.load_cert_chain(*certificate)
-            if clients:
-                context.verify_mode = ssl.CERT_REQUIRED
-                context.load_verify_locations(clients)
-            self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        scheme = "https" if certificate else "http"
-        self.address = f"{scheme}://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def stop(self):
-        self.server.shutdown()
-        self.server.server_close()
+    def respond(self, request: Request) -> Response:
+        self.requests.append((request.command, request.path, request.headers, request.body.decode()))
+        status, headers, answer = self.answers.pop(0) if len(self.answers) > 1 else self.answers[0]
+        return status, b"" if answer is None else answer, headers
 
 
 @pytest.fixture
@@ -66,7 +36,7 @@ def fake():
 
     yield make
     for server in made:
-        server.stop()
+        server.close()
 
 
 @pytest.fixture

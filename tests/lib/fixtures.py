@@ -4,14 +4,17 @@ import itertools
 import os
 import shutil
 import subprocess
+from collections.abc import Iterator
 
 import pytest
 
 from . import released, settings
 from .certs import Authority
 from .cluster import Cluster
+from .moto import Moto
 from .node import Bao, node_class
 from .production import CONFIG, LISTENER, Production
+from .strict_iam import StrictIam
 
 _counter = itertools.count(1)
 
@@ -178,7 +181,6 @@ def unique():
 
 @pytest.fixture(scope="session")
 def _moto(tmp_path_factory):
-    from .moto import Moto
     made = Moto(tmp_path_factory.mktemp("moto"))
     yield made
     made.stop()
@@ -187,8 +189,22 @@ def _moto(tmp_path_factory):
 @pytest.fixture
 def moto(_moto):
     """A local AWS that checks signatures and policies, empty but for Coffer's own user."""
-    _moto.reset()
-    return _moto
+    with _moto.fresh():
+        yield _moto
+
+
+@pytest.fixture
+def iam() -> Iterator[StrictIam]:
+    """An IAM of this test's own, without delays. Coffer may do in it what the manual grants."""
+    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
+        yield made
+
+
+@pytest.fixture
+def faulty_moto(moto: Moto) -> Iterator[StrictIam]:
+    """Injects faults in front of `moto`."""
+    with StrictIam(latency=0, upstream=moto) as made:
+        yield made
 
 
 @pytest.fixture

@@ -1,16 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A cluster's API that says whose a service account's token is, as
 https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-review-v1/ has it."""
-import http.server
 import json
 import time
 
 from joserfc import jwt
 from joserfc.jwk import ECKey
 
-from .web import Service
+from .web import Request, Service
 
-Request = http.server.BaseHTTPRequestHandler
 Answer = tuple[int, dict[str, object]]
 
 REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews"

@@ -4,15 +4,18 @@
 Its first calls are free; they make Coffer's own user. From then on a wrong secret is SignatureDoesNotMatch, an
 unknown key InvalidClientTokenId, and what a policy does not allow AccessDenied.
 """
+import contextlib
 import json
 import pathlib
 import socket
 import sys
+from collections.abc import Iterator
 
 import requests
 
 from . import settings
 from .process import Process, wait_for
+from .wire import Wire
 
 REGION = "us-east-1"
 OWN_USER = "coffer"  # whom Coffer itself acts as
@@ -52,7 +55,7 @@ class Moto:
         self._create_own_user()
 
     def reset(self):
-        """Empties it, and makes Coffer's own user anew. A server of an earlier test that still calls may use up a free call:
+        """Empties it, and makes Coffer's own user anew. A call of an earlier test that is still running may use up a free call:
         then once more."""
         _, botocore = _boto()
         for _ in range(10):
@@ -61,6 +64,18 @@ class Moto:
             except botocore.exceptions.ClientError as refusal:
                 last = refusal
         raise last
+
+    @contextlib.contextmanager
+    def fresh(self) -> Iterator[None]:
+        """Empty, and meanwhile at a new URL. Mounts of earlier tests, which go on revoking and rotating, cannot reach it."""
+        self.reset()
+        direct, front = self.url, Wire(self.port)
+        self.url = f"http://127.0.0.1:{front.port}"
+        try:
+            yield
+        finally:
+            self.url = direct
+            front.stop()
 
     def _create_admin(self, name):
         self._unchecked_iam.create_user(UserName=name)

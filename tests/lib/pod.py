@@ -4,11 +4,10 @@
     api = PodApi(authority, {"/api/v1/namespaces/shop/pods": {"items": []}})
     node = nodes.node(**api.pod())
 """
-import ssl
-from http.server import BaseHTTPRequestHandler
 from typing import Any
 
-from .web import Service
+from .web import Request, Service
+from .wire import server_tls
 
 ACCOUNT = "/run/secrets/kubernetes.io/serviceaccount"
 TOKEN = "account"
@@ -18,18 +17,15 @@ class PodApi(Service):
     """Over TLS, with a certificate of the authority's."""
 
     def __init__(self, authority: Any, answers: dict[str, Any]) -> None:
-        super().__init__(answers)
+        super().__init__(answers, tls=server_tls(*authority.issue("kubernetes")))
         self.authority = authority
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(*authority.issue("kubernetes"))
-        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
 
     def pod(self, env: dict[str, str] | None = None) -> dict[str, Any]:
         """The options of a node that finds what a pod finds. Needs root."""
         files = f'mount -t tmpfs none /run && mkdir -p {ACCOUNT} && cp "$0" {ACCOUNT}/ca.crt && printf {TOKEN} >{ACCOUNT}/token && exec "$@"'
-        service = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self.server.server_port)}
+        service = {"KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self.port)}
         return {"launcher": ["unshare", "--mount", "sh", "-c", files, self.authority.ca_file], "env": (env or {}) | service}
 
 
-def is_account(request: BaseHTTPRequestHandler) -> bool:
+def is_account(request: Request) -> bool:
     return request.headers["Authorization"] == f"Bearer {TOKEN}"

@@ -7,29 +7,36 @@
 It runs on threads of the calling process, and checks each call's signature. Coffer's own user may do
 everything (or what the manual grants it), other users nothing but sts:GetCallerIdentity, and sessions what their role
 allows (iam_roles.py). For federation and session tokens, use moto.py.
+
+It also injects faults, into its own answers or those of moto:
+
+    with StrictIam(latency=0, upstream=moto) as iam:
+        iam.on("CreateUser", "lose")     # the call takes effect, and the connection is then dropped
 """
 import calendar
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import hmac
-import http.server
+import http.client
 import random
 import re
-import socket
-import socketserver
 import threading
 import time
 import urllib.parse
 import uuid
 from collections.abc import Iterator
 from email.message import Message
-from typing import Any, Self
+from typing import Any
 from xml.sax.saxutils import escape
 
 from . import settings
-from .iam_account import ACCOUNT, Account, Key, Params, Refusal, Result, User
+from .client import Client
+from .iam_account import ACCOUNT, Account, Key, Params, Refusal, Result, User, no_such
 from .iam_roles import Roles, Session
+from .moto import Moto
+from .web import Request, Response, Service
 
 REGION = "us-east-1"  # IAM's home region: it accepts no other in a signature
 OWN_USER = "coffer"
@@ -37,6 +44,8 @@ VERSION = "2010-05-08"
 STS_ACTIONS = {"GetCallerIdentity", "AssumeRole", "AssumeRoleWithWebIdentity", "GetFederationToken", "GetSessionToken"}
 CLOCK_SKEW_MAX_S = 15 * 60
 BURST_S = 0.25
+SYNTHETIC_PAGE = 500
+XML = {"Content-Type": "text/xml"}
 AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=(?P<key>[^/]+)/(?P<scope>[^,]+), ?"
                            r"SignedHeaders=(?P<headers>[^,]+), ?Signature=(?P<signature>[0-9a-f]{64})")
 DEFAULT_TO_CALLER = {"GetUser", "CreateAccessKey", "ListAccessKeys", "UpdateAccessKey", "DeleteAccessKey"}
@@ -61,6 +70,14 @@ class Call:
         return self.error == "Throttling"
 
 
+@dataclasses.dataclass
+class Fault:
+    action: str
+    kind: str
+    times: int = 1
+    seconds: float = 0
+
+
 class TokenBucket:
     def __init__(self) -> None:
         self.tokens, self.filled_at = 0.0, float("-inf")
@@ -80,11 +97,39 @@ def to_xml(value: object) -> str:
         return "".join(f"<{name}>{to_xml(inner)}</{name}>" for name, inner in value.items())
     if isinstance(value, list):
         return "".join(f"<member>{to_xml(member)}</member>" for member in value)
-    return escape(str(value))
+    return value.decode() if isinstance(value, bytes) else escape(str(value))  # bytes are XML already
 
 
 def document(name: str, content: dict[str, Any]) -> bytes:
     return f'<{name} xmlns="https://iam.amazonaws.com/doc/2010-05-08/">{to_xml(content)}</{name}>'.encode()
+
+
+def error_response(refusal: Refusal) -> Response:
+    error = {"Type": "Sender", "Code": refusal.code, "Message": refusal.message}
+    return refusal.status, document("ErrorResponse", {"Error": error, "RequestId": uuid.uuid4()}), XML
+
+
+def faulty_response(kind: str, params: Params) -> Response:
+    match kind:
+        case "drop" | "lose" | "hang" | "late":
+            return None
+        case "fail":
+            return 500, b"", XML
+        case "page":
+            return 200, b"<html><body>It works!<br></body></html>", XML
+        case "throttle":
+            return error_response(Refusal(503, "Throttling", "Rate exceeded"))
+        case "not_yet":
+            return error_response(no_such(f"user with name {params['UserName']}"))
+    assert kind[0].isupper(), f"unknown fault {kind}"
+    return error_response(Refusal(400, kind, "Not now"))
+
+
+@functools.lru_cache
+def synthetic_page(first: int, total: int) -> Result:
+    users = [{"UserName": f"user{number:08}", "Path": "/", "CreateDate": "2026-01-01T00:00:00Z"}
+             for number in range(first, min(first + SYNTHETIC_PAGE, total))]
+    return {"IsTruncated": "true" if users else "false", "Marker": first + SYNTHETIC_PAGE, "Users": to_xml(users).encode()}
 
 
 def signature_of(secret: str, scope: str, signed: str, path: str, headers: Message, body: bytes) -> str:
@@ -108,45 +153,7 @@ def check_scope(scope: str, service: str, date: str) -> None:
         raise Refusal(403, "SignatureDoesNotMatch", f"Signature expired: {date} is more than 15 min. from now.")
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-    server: "Server"
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
-        status, answer = self.server.iam.serve(self.path, self.headers, body)
-        self.wfile.write(f"HTTP/1.1 {status} {self.responses[status][0]}\r\nContent-Type: text/xml\r\n"
-                         f"Content-Length: {len(answer)}\r\n\r\n".encode() + answer)
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-class Server(socketserver.ThreadingTCPServer):
-    allow_reuse_address = daemon_threads = True
-    request_queue_size = 1024
-
-    def __init__(self, iam: "StrictIam", host: str) -> None:
-        super().__init__((host, settings.free_port()), Handler)
-        self.iam, self.accepted = iam, 0
-        self.open: set[socket.socket] = set()
-
-    def process_request(self, request: socket.socket, address: tuple[str, int]) -> None:
-        self.accepted += 1
-        self.open.add(request)
-        super().process_request(request, address)
-
-    def finish_request(self, request: socket.socket, address: tuple[str, int]) -> None:
-        with contextlib.suppress(ConnectionError):  # a client may be killed, or give up
-            super().finish_request(request, address)
-
-    def close_request(self, request: socket.socket) -> None:
-        self.open.discard(request)
-        super().close_request(request)
-
-
-class StrictIam:
+class StrictIam(Service):
     """rate, burst, latency, visible_within and allowed are attributes, and may be changed at any time.
 
     rate:             calls a second that are admitted; None for all
@@ -155,39 +162,43 @@ class StrictIam:
     visible_within:   a new user is NoSuchEntity for a random time up to this many seconds, chosen by seed
     least_privileges: Coffer's own user may call only the actions that the manual names (the set `allowed`)
     page_size:        the most members in one page of a list
+    synthetic_users:  ListUsers lists so many, "user00000000" and on, instead of the account's; beyond any quota
+    upstream:         calls are passed to this moto, which then has the account and does the checking
     """
 
+    keep_alive = True
+
     def __init__(self, rate: float | None = None, *, burst: float | None = None, latency: float = 0.1, visible_within: float = 1.0,
-                 seed: int = 0, least_privileges: bool = False, page_size: int = 1000, host: str = "127.0.0.1") -> None:
+                 seed: int = 0, least_privileges: bool = False, page_size: int = 1000, synthetic_users: int = 0,
+                 upstream: Moto | None = None, host: str = "127.0.0.1") -> None:
         self.rate, self.burst, self.latency, self.visible_within = rate, burst, latency, visible_within
         self.allowed = documented_actions() if least_privileges else None
         choose = random.Random(seed)
         self.account = Account(lambda: choose.uniform(0, self.visible_within), page_size)
-        self.roles = Roles()
+        if synthetic_users:
+            self.account.actions["ListUsers"] = lambda params: synthetic_page(int(params.get("Marker", 0)), synthetic_users)
+        self.roles, self.upstream = Roles(), upstream
         self.sts_keys: set[str] | None = None  # the IDs that have reached STS so far; None for all
         self.regions: list[str] = []  # that calls were signed for
-        self.lock = threading.Lock()  # for the account and the log
+        self.arrived: list[str] = []  # the action of each call, whatever became of it
+        self.forms: dict[str, Params] = {}  # the latest of each action
+        self.faults: list[Fault] = []
+        self.is_down = False  # every call is dropped
+        self.lock = threading.Condition()  # for the account, the log and the faults
         self._log: list[Call] = []
-        self._bucket, self._running = TokenBucket(), threading.Event()
-        self._running.set()
+        self._held: set[str] = set()
+        self._bucket, self._released = TokenBucket(), threading.Event()
         own = self.account.add_key(self.account.add_user(User(OWN_USER)))
         self.access_key, self.secret_key = own.id, own.secret
-        self._server = Server(self, host)
-        self.port = self._server.server_address[1]
-        self.url = f"http://{host}:{self.port}"
-        threading.Thread(target=self._server.serve_forever, args=(0.1,), daemon=True).start()
+        super().__init__(host=host)
 
-    def __enter__(self) -> Self:
-        return self
+    def close(self) -> None:
+        self.is_down = True  # a waiting call must not reach the moto of the next test
+        super().close()
+        self.hold()
+        self.release()
 
-    def __exit__(self, *_: object) -> None:
-        self.stop()
-
-    def stop(self) -> None:
-        self._server.shutdown()
-        self._server.server_close()
-        self.drop_connections()
-        self._running.set()
+    stop = close
 
     # ---- For tests ----
 
@@ -195,6 +206,12 @@ class StrictIam:
         """For aws/config/root."""
         return {"access_key": self.access_key, "secret_key": self.secret_key, "region": REGION,
                 "iam_endpoint": self.url, "sts_endpoint": self.url, **more}
+
+    def mount(self, client: Client, **config: object) -> None:
+        """Enables the engine at aws/, with a role `r` for IAM users."""
+        client.write("sys/mounts/aws", type="aws").ok()
+        client.write("aws/config/root", **self.root_config(**config)).ok()
+        client.write("aws/roles/r", credential_type="iam_user", policy_arns="arn:aws:iam::aws:policy/ReadOnlyAccess").ok()
 
     def users(self) -> set[str]:
         """The names of all users but Coffer's own, visible or not."""
@@ -228,47 +245,83 @@ class StrictIam:
         with self.lock:
             return [call for call in self._log if call.time >= since]
 
-    @property
-    def connections(self) -> int:
-        """TCP connections accepted so far."""
-        return self._server.accepted
+    def count(self, action: str) -> int:
+        return self.arrived.count(action)
 
-    @property
-    def open_connections(self) -> int:
-        return len(self._server.open)
+    # ---- Faults ----
 
-    def drop_connections(self) -> None:
-        for connection in self._server.open.copy():
-            with contextlib.suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
+    def on(self, action: str, kind: str, times: int = 1, seconds: float = 20) -> None:
+        """What happens to the next calls of an action, or of all ("*"). The kind is one of AWS's error codes, or:
+
+        drop, hang:  no effect and no answer, at once or after `seconds`
+        lose, late:  the same, but the call takes effect
+        fail, page:  status 500; HTML instead of XML
+        throttle:    "Rate exceeded"
+        not_yet:     the user is not visible
+        pass:        no fault
+        """
+        self.faults.append(Fault(action, kind, times, seconds))
+
+    def release(self) -> None:
+        """Cuts the `seconds` of faults short, now and in future."""
+        self._released.set()
+
+    def hold(self, *actions: str) -> None:
+        """Calls of exactly these actions wait. They take effect afterwards, even if their client has given up."""
+        with self.lock:
+            self._held = set(actions)
+            self.lock.notify_all()
 
     @contextlib.contextmanager
     def hanging(self) -> Iterator[None]:
-        """Calls get no answer meanwhile. They take effect afterwards, even if their client has given up."""
-        self._running.clear()
+        self.hold("*")
         try:
             yield
         finally:
-            self._running.set()
+            self.hold()
 
     # ---- One call ----
 
-    def serve(self, path: str, headers: Message, body: bytes) -> tuple[int, bytes]:
-        params = Params(urllib.parse.parse_qsl(body.decode(errors="replace"), keep_blank_values=True))
-        action, user, request = params.get("Action", ""), params.get("UserName", ""), {"RequestId": uuid.uuid4()}
+    def respond(self, request: Request) -> Response:
+        params = Params(urllib.parse.parse_qsl(request.body.decode(errors="replace"), keep_blank_values=True))
         time.sleep(self.latency / 2)
-        self._running.wait()
+        fault = self._admit(params.get("Action", ""), params)
+        if fault.kind in ("hang", "late"):
+            self._released.wait(fault.seconds)
+        if self.is_down:
+            return None
+        if fault.kind in ("pass", "lose", "late"):
+            response = self.forward(request) if self.upstream else self._answer(request, params)
+        time.sleep(self.latency / 2)
+        return response if fault.kind == "pass" else faulty_response(fault.kind, params)
+
+    def _admit(self, action: str, params: Params) -> Fault:
+        with self.lock:
+            self.arrived.append(action)
+            self.forms[action] = params
+            self.lock.wait_for(lambda: not self._held & {action, "*"})
+            fault = next((one for one in self.faults if one.action in (action, "*") and one.times), Fault(action, "pass"))
+            fault.times -= 1
+            return fault
+
+    def forward(self, request: Request) -> Response:
+        """With the headers as they came, Host included: they are signed."""
+        with contextlib.closing(http.client.HTTPConnection(self.upstream.host, self.upstream.port, timeout=30)) as connection:
+            connection.request("POST", request.path, request.body, dict(request.headers))
+            answer = connection.getresponse()
+            return answer.status, answer.read(), XML
+
+    def _answer(self, request: Request, params: Params) -> Response:
+        action, user = params.get("Action", ""), params.get("UserName", "")
         with self.lock:
             try:
-                result = self._execute(self._authenticate(action, path, headers, body), action, params)
-                content = {f"{action}Result": result} if result is not None else {}
-                status, error, answer = 200, "", document(f"{action}Response", content | {"ResponseMetadata": request})
+                result = self._execute(self._authenticate(action, request.path, request.headers, request.body), action, params)
             except Refusal as refusal:
-                content = {"Error": {"Type": "Sender", "Code": refusal.code, "Message": refusal.message}}
-                status, error, answer = refusal.status, refusal.code, document("ErrorResponse", content | request)
-            self._log.append(Call(time.monotonic(), action, user, error))
-        time.sleep(self.latency / 2)
-        return status, answer
+                self._log.append(Call(time.monotonic(), action, user, refusal.code))
+                return error_response(refusal)
+            self._log.append(Call(time.monotonic(), action, user, ""))
+        content = {f"{action}Result": result} if result is not None else {}
+        return 200, document(f"{action}Response", content | {"ResponseMetadata": {"RequestId": uuid.uuid4()}}), XML
 
     def _authenticate(self, action: str, path: str, headers: Message, body: bytes) -> User | Session:
         if "Authorization" not in headers:

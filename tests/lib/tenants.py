@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A namespace's administrator, and a server that records what a mount sends to it."""
 import base64
-import contextlib
 import json
 import socket
-import socketserver
 import struct
-import threading
 
 from .client import Client
+from .wire import Listener
 
 ADMIN = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }'
 ONE_SHARE = 'seal "shamir" { shares = 1 threshold = 1 }'
@@ -43,45 +41,31 @@ def account_jwt() -> str:
     return ".".join(base64.urlsafe_b64encode(part.encode()).decode().rstrip("=") for part in parts)
 
 
-class Recording(socketserver.BaseRequestHandler):
-    server: "Recorder"
-
-    def take(self) -> bytes:
-        data = self.request.recv(65536)
-        self.server.received += data
-        return data
-
-    def ask_for_password(self, first: bytes) -> None:
-        while len(first) == 8:  # PostgreSQL's client asks for GSSAPI or TLS
-            self.request.sendall(b"N")
-            first = self.take()
-        self.request.sendall(b"R" + struct.pack(">II", 8, 3))
-        self.take()
-
-    def handle(self) -> None:
-        self.server.connections += 1
-        self.request.settimeout(0.5)  # a MySQL client waits for a greeting
-        with contextlib.suppress(OSError):
-            first = self.take()
-            if first.startswith(b"\0"):
-                self.ask_for_password(first)
-            elif first[:1].isupper():
-                self.request.sendall(f"HTTP/1.0 403 No\r\nContent-Length: {len(PRIVATE_PAGE)}\r\n\r\n{PRIVATE_PAGE}".encode())
-                self.request.shutdown(socket.SHUT_WR)
-                self.take()
-
-
-class Recorder(socketserver.ThreadingTCPServer):
+class Recorder(Listener):
     """Refuses HTTP requests with a page, asks PostgreSQL clients for a plaintext password, and hangs up on others."""
 
-    daemon_threads = True
-
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Recording)
-        self.port, self.received, self.connections = self.server_address[1], b"", 0
-        self.url = f"http://127.0.0.1:{self.port}"
-        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+        super().__init__()
+        self.url, self.received = f"http://127.0.0.1:{self.port}", b""
 
-    def server_close(self) -> None:
-        self.shutdown()
-        super().server_close()
+    def handle(self, connection: socket.socket) -> None:
+        connection.settimeout(0.5)  # a MySQL client waits for a greeting
+        first = self._take(connection)
+        if first.startswith(b"\0"):
+            self._ask_for_password(connection, first)
+        elif first[:1].isupper():
+            connection.sendall(f"HTTP/1.0 403 No\r\nContent-Length: {len(PRIVATE_PAGE)}\r\n\r\n{PRIVATE_PAGE}".encode())
+            connection.shutdown(socket.SHUT_WR)
+            self._take(connection)
+
+    def _take(self, connection: socket.socket) -> bytes:
+        data = connection.recv(65536)
+        self.received += data
+        return data
+
+    def _ask_for_password(self, connection: socket.socket, first: bytes) -> None:
+        while len(first) == 8:  # PostgreSQL's client asks for GSSAPI or TLS
+            connection.sendall(b"N")
+            first = self._take(connection)
+        connection.sendall(b"R" + struct.pack(">II", 8, 3))
+        self._take(connection)

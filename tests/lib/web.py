@@ -2,46 +2,64 @@
 """A web service that answers with what a test says, where the real one is out of reach."""
 import http.server
 import json
-import threading
+import socket
+import ssl
+from typing import Any
+
+from .wire import Listener
+
+# A status, a body (bytes, or data for JSON) and optionally headers. None hangs up without an answer.
+Response = tuple[int, Any] | tuple[int, Any, dict[str, str]] | None
 
 
-class Service:
-    """answers: {path without its query: data, or a function of the request that gives (status, data) or (status, data, headers)}"""
+class Request(http.server.BaseHTTPRequestHandler):
+    """Has `command`, `path`, `headers` and `body`."""
 
-    def __init__(self, answers):
-        self.answers, self.asked = answers, []
-        service = self
+    server: "Service"
 
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                path = self.path.split("?")[0]
-                self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-                service.asked.append(self.path)
-                answer = service.answers.get(path, lambda request: (404, {"message": "Not Found"}))
-                status, data, *headers = answer(self) if callable(answer) else (200, answer)
-                body = data if isinstance(data, bytes) else json.dumps(data).encode()
-                self.send_response(status)
-                self.send_header("Content-Length", str(len(body)))
-                for name, value in headers[0].items() if headers else ():
-                    self.send_header(name, value)
-                self.end_headers()
-                self.wfile.write(body)
+    @property
+    def protocol_version(self) -> str:
+        return "HTTP/1.1" if self.server.keep_alive else "HTTP/1.0"
 
-            do_POST = do_PATCH = do_GET
+    def do_GET(self) -> None:
+        self.body = self.server.read_body(self)
+        if response := self.server.respond(self):
+            self._send(*response)
+        else:
+            self.close_connection = True
 
-            def log_message(self, *_):
-                pass
+    do_POST = do_PUT = do_PATCH = do_DELETE = do_CONNECT = do_GET
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+    def _send(self, status: int, data: Any, headers: dict[str, str] | None = None) -> None:
+        body = data if isinstance(data, bytes) else json.dumps(data).encode()
+        self.send_response_only(status)
+        for name, value in ({"Content-Length": str(len(body))} | (headers or {})).items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
 
-    def keep_connections(self):
-        """For load: connections stay open, as those of a real service do, and many can be opened at once."""
-        self.server.RequestHandlerClass.protocol_version = "HTTP/1.1"
-        self.server.RequestHandlerClass.disable_nagle_algorithm = True
-        self.server.socket.listen(128)
+    def log_message(self, *_: object) -> None:
+        pass
 
-    def close(self):
-        self.server.shutdown()
-        self.server.server_close()
+
+class Service(Listener):
+    """answers: {path without its query: a body, or a function from a Request to a Response}. Or override respond()."""
+
+    keep_alive = False
+
+    def __init__(self, answers: dict[str, Any] | None = None, *, host: str = "127.0.0.1", port: int | None = None,
+                 tls: ssl.SSLContext | None = None) -> None:
+        self.answers, self.asked = {} if answers is None else answers, []
+        super().__init__(host, port, tls)
+        self.url = f"{'https' if tls else 'http'}://{host}:{self.port}"
+
+    def handle(self, connection: socket.socket) -> None:
+        Request(connection, None, self)
+
+    def read_body(self, request: Request) -> bytes:
+        return request.rfile.read(int(request.headers.get("Content-Length", 0)))
+
+    def respond(self, request: Request) -> Response:
+        self.asked.append(request.path)
+        answer = self.answers.get(request.path.split("?")[0], lambda _: (404, {"message": "Not Found"}))
+        return answer(request) if callable(answer) else (200, answer)

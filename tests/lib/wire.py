@@ -1,10 +1,81 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy for one TCP port that keeps what passes, and can stop letting it pass."""
+"""TCP servers: the base of all stand-ins, and a proxy that keeps what passes and can stop letting it pass."""
+import contextlib
+import pathlib
 import selectors
 import socket
+import ssl
 import threading
+from typing import Self
 
 from . import settings
+
+
+def server_tls(certificate: pathlib.Path, key: pathlib.Path | None = None, clients: pathlib.Path | None = None) -> ssl.SSLContext:
+    """clients: the CA that must have issued a client's certificate."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    if clients:
+        context.verify_mode = ssl.CERT_REQUIRED
+        context.load_verify_locations(clients)
+    return context
+
+
+class Listener:
+    """Calls handle() for each connection, on a thread of its own.
+
+    Its port was not in use recently, and close() ends all connections. So a shared server that still calls the stand-in of an
+    earlier test does not reach that of a later one.
+    """
+
+    def __init__(self, host: str = "127.0.0.1", port: int | None = None, tls: ssl.SSLContext | None = None) -> None:
+        self.port, self._tls = port or settings.free_port(), tls
+        self.connections = 0  # accepted so far
+        self._open: set[socket.socket] = set()
+        self._socket = socket.create_server((host, self.port), backlog=2048)
+        self._acceptor = threading.Thread(target=self._accept, daemon=True)
+        self._acceptor.start()
+
+    def handle(self, connection: socket.socket) -> None:
+        raise NotImplementedError
+
+    @property
+    def open_connections(self) -> int:
+        return len(self._open)
+
+    def close(self) -> None:
+        _shut_down(self._socket)
+        self._acceptor.join()
+        self._socket.close()
+        for connection in self._open.copy():
+            _shut_down(connection)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _accept(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                connection, _ = self._socket.accept()
+                self.connections += 1
+                self._open.add(connection)
+                threading.Thread(target=self._run, args=(connection,), daemon=True).start()
+
+    def _run(self, connection: socket.socket) -> None:
+        with connection, contextlib.suppress(OSError):  # a client may be killed, give up, or refuse the certificate
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            with self._tls.wrap_socket(connection.dup(), server_side=True) if self._tls else connection as stream:
+                self.handle(stream)
+        self._open.remove(connection)
+
+
+def _shut_down(end: socket.socket) -> None:
+    """Unlike close(), this wakes a thread that waits on it."""
+    with contextlib.suppress(OSError):
+        end.shutdown(socket.SHUT_RDWR)
 
 
 class Wire:

@@ -4,11 +4,9 @@ its own hosts, and then answers itself, with a certificate of its own CA."""
 import base64
 import dataclasses
 import datetime
-import http.server
 import json
 import pathlib
 import re
-import ssl
 import threading
 import time
 import urllib.parse
@@ -20,7 +18,9 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
+from lib import web
 from lib.certs import Authority
+from lib.wire import server_tls
 
 Json = dict[str, Any]
 
@@ -93,54 +93,39 @@ class Refusal(Exception):
 Route = tuple[str, str, str, Callable[..., Json]]
 
 
-class _Handler(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    server: "StandIn"
+class StandIn(web.Service):
+    keep_alive = True
 
-    def do_CONNECT(self) -> None:
-        self.close_connection = True
-        if self.path.removesuffix(":443") not in self.server.hosts:
-            self.server.unknown.append(f"CONNECT {self.path}")
-            self.send_error(502)
-            return
-        self.send_response(200)
-        self.end_headers()
-        with self.server.tls.wrap_socket(self.connection, server_side=True) as tunnel:
-            _Handler(tunnel, self.client_address, self.server)
-
-    def do_GET(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        url = urllib.parse.urlsplit(self.path)
-        request = Request(self.headers.get("Authorization", "").removeprefix("Bearer "), dict(urllib.parse.parse_qsl(url.query)),
-                          body)
-        try:
-            status, answer = 200, self.server.answer(self.command, self.headers["Host"], urllib.parse.unquote(url.path), request)
-        except Refusal as refusal:
-            status, answer = refusal.status, refusal.body
-        text = json.dumps(answer).encode()
-        self.send_response(status)
-        self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text)
-
-    do_POST = do_DELETE = do_GET
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-class StandIn(http.server.ThreadingHTTPServer):
     def __init__(self, folder: pathlib.Path, routes: list[Route]) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__()
         self.routes, self.hosts = routes, {host for _, host, _, _ in routes}
         self.unknown: list[str] = []  # requests that it has no route for
         authority = Authority(folder, names=sorted(self.hosts))
         self.ca_file: pathlib.Path = authority.ca_file
-        self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.tls.load_cert_chain(*authority.issue("stand-in"))
+        self.tls = server_tls(*authority.issue("stand-in"))
         self._lock = threading.Lock()
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def respond(self, sent: web.Request) -> web.Response:
+        if sent.command == "CONNECT":
+            return self._tunnel(sent)
+        url = urllib.parse.urlsplit(sent.path)
+        request = Request(sent.headers.get("Authorization", "").removeprefix("Bearer "), dict(urllib.parse.parse_qsl(url.query)),
+                          sent.body)
+        try:
+            status, answer = 200, self.answer(sent.command, sent.headers["Host"], urllib.parse.unquote(url.path), request)
+        except Refusal as refusal:
+            status, answer = refusal.status, refusal.body
+        return status, answer, {"Content-Type": "application/json"}
+
+    def _tunnel(self, sent: web.Request) -> web.Response:
+        if sent.path.removesuffix(":443") not in self.hosts:
+            self.unknown.append(f"CONNECT {sent.path}")
+            return 502, b""
+        sent.send_response(200)
+        sent.end_headers()
+        with self.tls.wrap_socket(sent.connection.dup(), server_side=True) as tunnel:
+            self.handle(tunnel)
+        return None
 
     def answer(self, method: str, host: str, path: str, request: Request) -> Json:
         for route_method, route_host, pattern, handle in self.routes:
@@ -152,11 +137,7 @@ class StandIn(http.server.ThreadingHTTPServer):
 
     def grants(self) -> Json:
         """For a plugin's stanza. The libraries' fallbacks to a machine's identity lead here, too."""
-        address = f"127.0.0.1:{self.server_port}"
+        address = f"127.0.0.1:{self.port}"
         env = [f"HTTPS_PROXY=http://{address}", f"HTTP_PROXY=http://{address}", f"SSL_CERT_FILE={self.ca_file}",
                f"GCE_METADATA_HOST={address}", f"IDENTITY_ENDPOINT=http://{address}/identity", "IDENTITY_HEADER=none"]
         return {"env": env, "read_paths": [str(self.ca_file)]}
-
-    def close(self) -> None:
-        self.shutdown()
-        self.server_close()

@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connections to other services stay open between calls: they are counted at a TLS server."""
 import concurrent.futures
-import http.server
 import json
 import pathlib
-import socket
-import ssl
 import threading
 from collections.abc import Iterator
 from urllib.parse import parse_qs, urlsplit
@@ -14,13 +11,14 @@ import pytest
 import requests.certs
 from server.secrets.test_aws import Mount
 
-from lib.aws_faults import FaultyAws
 from lib.certs import Authority
 from lib.client import Answer, Client
-from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 from lib.tenants import account_jwt
+from lib.web import Request, Response, Service
+from lib.wire import server_tls
 
 pytestmark = pytest.mark.coffer_only
 
@@ -33,66 +31,30 @@ SESSION = (b"<GetFederationTokenResponse><GetFederationTokenResult><Credentials>
 POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-    server: "Target"
-
-    def do_GET(self) -> None:
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.server.calls.append((self.path, self.headers["Authorization"]))
-        self.server.together.wait()
-        body = self.server.bodies.get(self.path)
-        if body is None:
-            self.close_connection = True
-            return
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    do_POST = do_GET
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-class Target(http.server.ThreadingHTTPServer):
+class Target(Service):
     """Answers as GitHub, STS and an OIDC provider. It hangs up on other paths, the provider's /token among them."""
 
-    request_queue_size = 64
+    keep_alive = True
 
     def __init__(self, authority: Authority) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.context.load_cert_chain(*authority.issue("target"))
-        self.url = f"https://127.0.0.1:{self.server_port}"
+        super().__init__(tls=server_tls(*authority.issue("target")))
         self.calls: list[tuple[str, str | None]] = []
-        self.accepted: list[socket.socket] = []
         self.together = threading.Barrier(1)  # so many calls are answered at once
         discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys", "authorization_endpoint": f"{self.url}/auth",
                      "token_endpoint": f"{self.url}/token"}
         self.bodies = {"/": SESSION, "/.well-known/openid-configuration": json.dumps(discovery).encode(),
                        "/keys": b'{"keys": []}', "/apis/authentication.k8s.io/v1/tokenreviews": b'{"status": {}}'}
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
-    def get_request(self) -> tuple[socket.socket, object]:
-        plain, address = super().get_request()
-        self.accepted.append(self.context.wrap_socket(plain, server_side=True, do_handshake_on_connect=False))
-        return self.accepted[-1], address
-
-    def handle_error(self, *_: object) -> None:
-        pass
-
-    def n_open(self) -> int:
-        return sum(connection.fileno() >= 0 for connection in self.accepted)
+    def respond(self, request: Request) -> Response:
+        self.calls.append((request.path, request.headers["Authorization"]))
+        self.together.wait()
+        return (200, self.bodies[request.path]) if request.path in self.bodies else None
 
 
 @pytest.fixture
 def target(authority: Authority) -> Iterator[Target]:
     with Target(authority) as made:
         yield made
-        made.shutdown()
 
 
 class Kubernetes:
@@ -121,7 +83,7 @@ def test_logins_one_after_the_other_share_a_connection(root: Client, unique: str
     mount = Kubernetes(root, unique, target, ca_pem)
     for _ in range(10):
         mount.login()
-    assert (len(target.calls), len(target.accepted)) == (10, 1)
+    assert (len(target.calls), target.connections) == (10, 1)
 
 
 def test_clients_at_once_need_no_more_connections_than_they_are(root: Client, unique: str, target: Target, ca_pem: str) -> None:
@@ -129,7 +91,7 @@ def test_clients_at_once_need_no_more_connections_than_they_are(root: Client, un
     with concurrent.futures.ThreadPoolExecutor(8) as clients:
         statuses = set(clients.map(lambda _: mount.login().status, range(120)))
     assert statuses == {403} and len(target.calls) == 120
-    assert len(target.accepted) <= 8
+    assert target.connections <= 8
 
 
 def test_a_kept_connection_does_not_outlast_its_ca(root: Client, unique: str, target: Target, ca_pem: str,
@@ -138,7 +100,7 @@ def test_a_kept_connection_does_not_outlast_its_ca(root: Client, unique: str, ta
     mount.login()
     mount.configure(Authority(tmp_path).ca_file.read_text())
     mount.login()
-    assert (len(target.calls), len(target.accepted)) == (1, 2)
+    assert (len(target.calls), target.connections) == (1, 2)
 
 
 def test_a_kept_connection_does_not_repeat_a_former_token(root: Client, unique: str, target: Target, ca_pem: str) -> None:
@@ -146,7 +108,7 @@ def test_a_kept_connection_does_not_repeat_a_former_token(root: Client, unique: 
     root.write(f"sys/auth/{unique}-jwt", type="jwt").ok(204)
     root.write(f"auth/{unique}-jwt/config", oidc_discovery_url=target.url, oidc_discovery_ca_pem=ca_pem).ok()
     assert [token for _, token in target.calls[:2]] == ["Bearer reviewer", None]
-    assert len(target.accepted) == 1
+    assert target.connections == 1
 
 
 def test_an_authorization_code_is_sent_once_though_no_answer_comes(root: Client, unique: str, target: Target, ca_pem: str) -> None:
@@ -160,17 +122,13 @@ def test_an_authorization_code_is_sent_once_though_no_answer_comes(root: Client,
     assert [token for path, token in target.calls if path == "/token"] == ["Basic Yzpz"]
 
 
-def test_a_user_whose_creation_was_resent_on_a_kept_connection_is_ours(root: Client, unique: str, moto: Moto) -> None:
-    faults = FaultyAws(moto)
-    try:
-        mount = Mount(root, moto, unique, faults.url)
-        mount.role().ok()
-        mount.creds().ok(200)
-        faults.on("CreateUser", "lose")
-        mount.creds().ok(200)
-        assert len(moto.users()) == 2
-    finally:
-        faults.stop()
+def test_a_user_whose_creation_was_resent_on_a_kept_connection_is_ours(root: Client, unique: str, iam: StrictIam) -> None:
+    mount = Mount(root, iam, unique)
+    mount.role().ok()
+    mount.creds().ok(200)
+    iam.on("CreateUser", "lose")
+    mount.creds().ok(200)
+    assert len(iam.users()) == 2
 
 
 def test_idle_connections_are_limited(root: Client, unique: str, target: Target, ca_pem: str) -> None:
@@ -178,16 +136,16 @@ def test_idle_connections_are_limited(root: Client, unique: str, target: Target,
     for n in range(IDLE_CACHES_MAX + 8):
         mount.configure(f"# {n}\n{ca_pem}")
         mount.login()
-    assert len(target.accepted) == IDLE_CACHES_MAX + 8
-    wait_for("the oldest are closed", lambda: target.n_open() == IDLE_CACHES_MAX, timeout=5)
+    assert target.connections == IDLE_CACHES_MAX + 8
+    wait_for("the oldest are closed", lambda: target.open_connections == IDLE_CACHES_MAX, timeout=5)
 
 
 def test_idle_connections_are_closed(node: Node, target: Target, ca_pem: str) -> None:
     node.env["COFFER_FAILPOINTS"] = "keep_alive.short_idle=error"
     node.restart()
     Kubernetes(node.ready().root, "k", target, ca_pem).login()
-    assert len(target.accepted) == 1
-    wait_for("it is closed", lambda: target.n_open() == 0, timeout=5)
+    assert target.connections == 1
+    wait_for("it is closed", lambda: target.open_connections == 0, timeout=5)
 
 
 def mount_aws(node: Node, target: Target, **env: str) -> Client:
@@ -216,7 +174,7 @@ def test_connections_to_aws_do_not_each_hold_a_copy_of_the_machines_cas(node: No
             reads.append(clients.submit(root.read, "aws/creds/r"))
             wait_for("its call has arrived", lambda: len(target.calls) == 1 + len(reads))
     assert {read.result().status for read in reads} == {200}
-    assert target.n_open() == BURST
+    assert target.open_connections == BURST
     assert (node.process.memory_kb("RssAnon") - before_kb) / BURST < CONNECTION_KB_MAX
 
 
@@ -236,6 +194,6 @@ def test_calls_to_aws_share_a_connection_until_the_node_is_sealed(node: Node, ta
     root = mount_aws(node, target, SSL_CERT_FILE=str(authority.ca_file))
     for _ in range(5):
         root.read("aws/creds/r").ok(200)
-    assert (len(target.accepted), target.n_open()) == (1, 1)
+    assert (target.connections, target.open_connections) == (1, 1)
     root.write("sys/seal").ok(204)
-    wait_for("it is closed", lambda: target.n_open() == 0, timeout=5)
+    wait_for("it is closed", lambda: target.open_connections == 0, timeout=5)

@@ -2,19 +2,19 @@
 """auth/aws: logins with what AWS says who somebody is, against a local AWS that verifies signatures."""
 import base64
 import datetime
-import http.server
 import json
 import os
 import subprocess
-import threading
 import time
 
 import hvac
 import pytest
 
 from lib import settings
-from lib.aws_faults import REFUSED
 from lib.aws_metadata import Metadata
+from lib.iam_account import Refusal
+from lib.strict_iam import error_response
+from lib.web import Request, Response, Service
 from server.secrets.test_aws import TRUST
 
 pytestmark = pytest.mark.coffer_only
@@ -197,41 +197,28 @@ IDENTITY = ("<GetCallerIdentityResult><Arn>arn:aws:iam::123456789012:user/%s</Ar
             "<Account>123456789012</Account></GetCallerIdentityResult>")
 
 
-class FalseSts(http.server.ThreadingHTTPServer):
-    """Answers whatever it was told to; keeps what it was asked."""
+class FalseSts(Service):
+    """Answers whatever it was told to; keeps what it was asked. `answers` are those to one action."""
 
     def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.answer, self.content_type, self.asked = "", "text/xml", []
-        self.answers = {}  # to one action
+        super().__init__()
+        self.answer, self.content_type = "", "text/xml"
         self.revoked: set[str] = set()  # session tokens
-        self.url = f"http://127.0.0.1:{self.server_address[1]}"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
 
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            self.do_POST()
-
-        def do_POST(self):
-            body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-            self.server.asked.append((self.path, self.headers, body))
-            is_revoked = self.headers["X-Amz-Security-Token"] in self.server.revoked
-            self.send_response(403 if is_revoked else 200)
-            self.send_header("Content-Type", self.server.content_type)
-            self.end_headers()
-            action = body.partition("&")[0].removeprefix("Action=")
-            self.wfile.write(REFUSED % b"AccessDenied" if is_revoked else self.server.answers.get(action, self.server.answer).encode())
-
-        def log_message(self, *_):
-            pass
+    def respond(self, request: Request) -> Response:
+        body = request.body.decode()
+        self.asked.append((request.path, request.headers, body))
+        if request.headers["X-Amz-Security-Token"] in self.revoked:
+            return error_response(Refusal(403, "AccessDenied", "The session is revoked"))
+        action = body.partition("&")[0].removeprefix("Action=")
+        return 200, self.answers.get(action, self.answer).encode(), {"Content-Type": self.content_type}
 
 
 @pytest.fixture
 def false_aws():
     made = FalseSts()
     yield made
-    made.shutdown()
-    made.server_close()
+    made.close()
 
 
 @pytest.fixture

@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cert login where authorities themselves say what they have revoked: by OCSP, and by lists that are fetched."""
 import datetime
-import functools
-import http.server
 import pathlib
-import threading
 from base64 import b64encode
 
 import pytest
@@ -18,6 +15,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from lib.company import DAY, NOW, Identity, Signer
 from lib.ocsp import Responder
 from lib.process import wait_for
+from lib.web import Request, Response, Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -149,18 +147,20 @@ def test_of_who_is_trusted_himself_the_entry_has_to_name_the_authority(root, mou
     assert login(shop) == REVOKED
 
 
-class Folder(http.server.SimpleHTTPRequestHandler):
+class Folder(Service):
     """What lies in a folder; to a POST, the file "answer", but for as many as there are files "silent…": these get none."""
 
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        for silent in pathlib.Path(self.directory).glob("silent*"):
-            return silent.unlink()
-        self.path = "/answer"
-        self.do_GET()
+    def __init__(self, folder: pathlib.Path) -> None:
+        super().__init__()
+        self.folder = folder
 
-    def log_message(self, *_):
-        pass
+    def respond(self, request: Request) -> Response:
+        is_post = request.command == "POST"
+        if is_post and (silent := next(self.folder.glob("silent*"), None)):
+            silent.unlink()
+            return None
+        file = self.folder / ("answer" if is_post else request.path.lstrip("/"))
+        return (200, file.read_bytes()) if file.is_file() else (404, b"")
 
 
 @pytest.fixture
@@ -168,11 +168,8 @@ def published(tmp_path):
     """A folder, and the URL where it can be read."""
     folder = tmp_path / "published"
     folder.mkdir()
-    service = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Folder, directory=folder))
-    threading.Thread(target=service.serve_forever, daemon=True).start()
-    yield folder, f"http://127.0.0.1:{service.server_port}"
-    service.shutdown()
-    service.server_close()
+    with Folder(folder) as service:
+        yield folder, service.url
 
 
 def test_coffers_own_authority_is_asked_by_https_with_whom_the_entry_believes(server, root, mount, login, unique):

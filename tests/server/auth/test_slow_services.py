@@ -7,7 +7,6 @@ import pathlib
 import resource
 import select
 import socket
-import socketserver
 import statistics
 import threading
 import time
@@ -22,7 +21,6 @@ from server.auth.test_github import ACME, GitHub
 from server.auth.test_jwt import make_role, new_key, signed
 from server.auth.test_ldap import settings_for
 
-from lib.aws_faults import FaultyAws
 from lib.certs import Authority
 from lib.client import Answer, Client
 from lib.company import Signer
@@ -34,7 +32,9 @@ from lib.ocsp import Responder
 from lib.process import wait_for
 from lib.production import Production
 from lib.slapd import PASSWORD, Slapd
+from lib.strict_iam import StrictIam
 from lib.web import Service
+from lib.wire import Listener
 
 pytestmark = pytest.mark.coffer_only
 
@@ -49,35 +49,23 @@ def enough_files() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 
-class Relay(socketserver.BaseRequestHandler):
-    server: "Gate"
-
-    def handle(self) -> None:
-        self.server.arrived.append(self.client_address)
-        self.server.is_open.wait()
-        with contextlib.suppress(OSError), self.server.turn, socket.create_connection(("127.0.0.1", self.server.behind)) as service:
-            other = {service: self.request, self.request: service}
-            while data := (source := select.select(other, [], [])[0][0]).recv(65536):
-                other[source].sendall(data)
-
-
-class Gate(socketserver.ThreadingTCPServer):
+class Gate(Listener):
     """In front of a service. While it is closed, new connections wait; then they pass a few at a time."""
 
-    request_queue_size = 256
-    daemon_threads = True
-
     def __init__(self, url: str) -> None:
-        super().__init__(("127.0.0.1", 0), Relay)
-        self.behind, self.url = urlsplit(url).port, f"{urlsplit(url).scheme}://127.0.0.1:{self.server_address[1]}"
+        super().__init__()
+        self.behind, self.url = urlsplit(url).port, f"{urlsplit(url).scheme}://127.0.0.1:{self.port}"
         self.arrived: list[object] = []
         self.is_open, self.turn = threading.Event(), threading.Semaphore(4)
         self.is_open.set()
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
-    def server_close(self) -> None:
-        self.shutdown()
-        super().server_close()
+    def handle(self, connection: socket.socket) -> None:
+        self.arrived.append(connection)
+        self.is_open.wait()
+        with self.turn, socket.create_connection(("127.0.0.1", self.behind)) as service:
+            other = {service: connection, connection: service}
+            while data := (source := select.select(other, [], [])[0][0]).recv(65536):
+                other[source].sendall(data)
 
     @contextlib.contextmanager
     def closed_for(self, call: Callable, times: int) -> Iterator[list[concurrent.futures.Future]]:
@@ -98,7 +86,6 @@ class Gate(socketserver.ThreadingTCPServer):
 @pytest.fixture
 def api() -> Iterator[Cluster]:
     with contextlib.closing(Cluster()) as made:
-        made.server.socket.listen(128)
         yield made
 
 
@@ -338,14 +325,10 @@ def test_a_throttled_ocsp_query_is_sent_again_after_the_pause(server: Node, root
     assert answer.status_code == 200 and calls[1] - calls[0] >= 1
 
 
-def test_a_login_that_sts_throttles_is_sent_again(server: Node, unique: str, moto: Moto) -> None:
-    faults = FaultyAws(moto)
-    try:
-        mount = AwsMount(server, moto, unique)
-        arn, keys = mount.user("ann")
-        mount.role(arn).ok(204)
-        mount.configure(sts_endpoint=faults.url)
-        faults.on("GetCallerIdentity", "throttle")
-        assert mount.login(keys)["client_token"]
-    finally:
-        faults.stop()
+def test_a_login_that_sts_throttles_is_sent_again(server: Node, unique: str, moto: Moto, faulty_moto: StrictIam) -> None:
+    mount = AwsMount(server, moto, unique)
+    arn, keys = mount.user("ann")
+    mount.role(arn).ok(204)
+    mount.configure(sts_endpoint=faulty_moto.url)
+    faulty_moto.on("GetCallerIdentity", "throttle")
+    assert mount.login(keys)["client_token"]

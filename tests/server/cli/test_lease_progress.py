@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The progress bar of `coffer lease revoke -prefix`, and `coffer lease watch`."""
 import signal
-import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 from server.secrets.test_aws import Mount
 
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 from lib.terminal import Terminal
 
 pytestmark = pytest.mark.coffer_only
@@ -21,35 +19,8 @@ REVOKE = 'path "sys/leases/revoke-prefix/*" { capabilities = ["update", "sudo"] 
 LIST = 'path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }\n'
 
 
-class GatedAws(FaultyAws):
-    """Calls of the actions in `held` wait until the test removes them from it."""
-
-    def __init__(self, moto: Moto) -> None:
-        self.held: set[str] = set()
-        self.changed = threading.Condition()
-        super().__init__(moto)
-
-    def hold(self, *actions: str) -> None:
-        with self.changed:
-            self.held = set(actions)
-            self.changed.notify_all()
-
-    def _take(self, action: str) -> dict | None:
-        with self.changed:
-            self.changed.wait_for(lambda: action not in self.held)
-        return super()._take(action)
-
-
-@pytest.fixture
-def iam(moto: Moto) -> Iterator[GatedAws]:
-    made = GatedAws(moto)
-    yield made
-    made.hold()
-    made.stop()
-
-
-def three_users(root: Client, iam: GatedAws, path: str) -> Mount:
-    aws = Mount(root, iam.moto, path, iam.url)
+def three_users(root: Client, iam: StrictIam, path: str) -> Mount:
+    aws = Mount(root, iam, path)
     aws.role().ok(204)
     for _ in range(3):
         aws.creds().ok(200)
@@ -57,11 +28,11 @@ def three_users(root: Client, iam: GatedAws, path: str) -> Mount:
 
 
 @pytest.fixture
-def aws(root: Client, iam: GatedAws, unique: str) -> Mount:
+def aws(root: Client, iam: StrictIam, unique: str) -> Mount:
     return three_users(root, iam, unique)
 
 
-def test_the_bar_runs_until_the_last_user_is_gone_and_waits_for_no_new_lease(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_the_bar_runs_until_the_last_user_is_gone_and_waits_for_no_new_lease(server: Node, aws: Mount, iam: StrictIam) -> None:
     iam.hold("DeleteAccessKey")
     with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
         terminal.wait_for(r"\[\.+\] 0/3 ended, 0 cleaned up, 0 failing")
@@ -70,12 +41,12 @@ def test_the_bar_runs_until_the_last_user_is_gone_and_waits_for_no_new_lease(ser
         terminal.wait_for(r"\[=+\] 3/3 ended, 0 cleaned up")
         iam.hold()
         status, text = terminal.finish()
-    assert status == 0 and len(iam.moto.users()) == 1
+    assert status == 0 and len(iam.users()) == 1
     assert text.endswith(f"#] 3/3 ended, 3 cleaned up, 0 failing\nSuccess! Revoked any leases with prefix: {aws.path}\n"
                          "New leases with this prefix: 1\n")
 
 
-def test_the_bar_does_not_wait_for_a_lease_that_is_only_checked_again(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_the_bar_does_not_wait_for_a_lease_that_is_only_checked_again(server: Node, aws: Mount, iam: StrictIam) -> None:
     """IAM does not show the users, which are new: so their leases stay for some minutes."""
     iam.on("*", "not_yet", times=1000)
     with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
@@ -85,7 +56,7 @@ def test_the_bar_does_not_wait_for_a_lease_that_is_only_checked_again(server: No
 
 
 @pytest.mark.parametrize("columns", [80, 52, 30, 8])
-def test_the_bar_fits_the_terminal(server: Node, aws: Mount, iam: GatedAws, columns: int) -> None:
+def test_the_bar_fits_the_terminal(server: Node, aws: Mount, iam: StrictIam, columns: int) -> None:
     iam.hold("DeleteAccessKey")
     with Terminal(server, "lease", "revoke", "-prefix", aws.path, columns=columns) as terminal:
         terminal.wait_for("0/3")
@@ -94,7 +65,7 @@ def test_the_bar_fits_the_terminal(server: Node, aws: Mount, iam: GatedAws, colu
     assert "3/3" in lines[-1] and max(map(len, lines)) < columns
 
 
-def test_after_an_interruption_the_server_goes_on_and_can_be_watched_again(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_after_an_interruption_the_server_goes_on_and_can_be_watched_again(server: Node, aws: Mount, iam: StrictIam) -> None:
     iam.hold("DeleteAccessKey")
     with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
         terminal.wait_for("0/3 ended")
@@ -104,10 +75,10 @@ def test_after_an_interruption_the_server_goes_on_and_can_be_watched_again(serve
     with Terminal(server, *text.splitlines()[-1].split()[1:]) as terminal:
         terminal.wait_for("0/3 ended")
         iam.hold()
-        assert terminal.finish()[0] == 0 and not iam.moto.users()
+        assert terminal.finish()[0] == 0 and not iam.users()
 
 
-def test_leases_that_keep_failing_end_the_command_with_their_error(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_leases_that_keep_failing_end_the_command_with_their_error(server: Node, aws: Mount, iam: StrictIam) -> None:
     iam.on("DeleteAccessKey", "AccessDenied", times=1000)
     with Terminal(server, "lease", "revoke", "-prefix", aws.path) as terminal:
         status, text = terminal.finish()
@@ -116,7 +87,7 @@ def test_leases_that_keep_failing_end_the_command_with_their_error(server: Node,
     server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
 
 
-def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, iam: GatedAws) -> None:
+def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, iam: StrictIam) -> None:
     three_users(cluster.root, iam, "aws")
     iam.hold("DeleteAccessKey")
     with Terminal(cluster.leader(), "lease", "revoke", "-prefix", "aws", token=cluster.root_token) as terminal:
@@ -127,26 +98,26 @@ def test_the_bar_survives_the_death_of_the_node_that_it_asks(cluster: Cluster, i
     assert status == 0 and "reconnecting" in text and "3/3 ended" in text
 
 
-def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_a_whole_id_as_the_prefix_is_revoked_but_not_reported_as_done(server: Node, aws: Mount, iam: StrictIam) -> None:
     lease_id = aws.creds().ok(200).lease_id
     with Terminal(server, "lease", "revoke", "-prefix", lease_id) as terminal:
         assert terminal.finish() == (0, "Revoking 1 lease.\n" + QUEUED)
-    wait_for("its user is gone", lambda: len(iam.moto.users()) == 3 and not aws.is_leased(lease_id))
+    wait_for("its user is gone", lambda: len(iam.users()) == 3 and not aws.is_leased(lease_id))
     server.root.write(f"sys/leases/revoke-force/{aws.path}").ok(204)
 
 
-def test_without_a_terminal_the_command_only_queues(server: Node, aws: Mount, iam: GatedAws) -> None:
+def test_without_a_terminal_the_command_only_queues(server: Node, aws: Mount, iam: StrictIam) -> None:
     iam.hold("DeleteAccessKey")
     done = server.cli("lease", "revoke", "-prefix", aws.path, token=server.keys.root_token)
     assert (done.returncode, done.stdout, done.stderr) == (0, QUEUED, "Revoking 3 leases.\n")
     iam.hold()
-    assert server.cli("lease", "watch", aws.path, token=server.keys.root_token).returncode == 0 and not iam.moto.users()
+    assert server.cli("lease", "watch", aws.path, token=server.keys.root_token).returncode == 0 and not iam.users()
 
 
 @pytest.mark.parametrize("policy, uses, options", [(REVOKE, 0, []), (REVOKE + LIST, 1, []), (REVOKE + LIST, 5, []),
                                                    (REVOKE + LIST, 0, ["-detach"])],
                          ids=["may not list", "one use", "five uses", "detach"])
-def test_a_revocation_that_is_not_to_be_watched_is_only_queued(server: Node, aws: Mount, iam: GatedAws, policy_token: Callable[..., Client],
+def test_a_revocation_that_is_not_to_be_watched_is_only_queued(server: Node, aws: Mount, iam: StrictIam, policy_token: Callable[..., Client],
                                                                policy: str, uses: int, options: list[str]) -> None:
     iam.hold("DeleteAccessKey")
     with Terminal(server, "lease", "revoke", "-prefix", *options, aws.path, token=policy_token(policy, num_uses=uses).token) as terminal:

@@ -4,13 +4,12 @@ import gzip
 import json
 import os
 import re
-import socket
 import subprocess
-import threading
 
 import pytest
 
 from lib import settings
+from lib.web import Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -73,17 +72,9 @@ def test_another_program_s_snapshot_is_called_what_it_is(ready, bao, tmp_path):
 
 def test_a_save_that_broke_off_begins_anew(ready, tmp_path):
     whole = ready.root.read("sys/storage/raft/snapshot").ok(200).raw
-
-    def answer(listener):
-        for part in (whole[:len(whole) // 2], whole):
-            connection, _ = listener.accept()
-            with connection:
-                connection.recv(65536)
-                connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % len(whole) + part)
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=answer, args=[listener], daemon=True).start()
-        address = f"-address=http://127.0.0.1:{listener.getsockname()[1]}"
+    parts = [whole[:len(whole) // 2], whole]
+    with Service({"/v1/sys/storage/raft/snapshot": lambda _: (200, parts.pop(0), {"Content-Length": str(len(whole))})}) as service:
+        address = f"-address={service.url}"
         done = run(ready, *SNAPSHOT, "save", address, tmp_path / "x", env={"COFFER_MAX_RETRIES": "1"})
     assert (done.returncode, done.stderr) == (0, "") and (tmp_path / "x").read_bytes() == whole
 

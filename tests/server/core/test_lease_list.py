@@ -6,11 +6,10 @@ from collections.abc import Callable
 import pytest
 from server.secrets.test_aws import Mount
 
-from lib.aws_faults import FaultyAws
 from lib.client import Client
-from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 PolicyToken = Callable[..., Client]
@@ -65,13 +64,12 @@ def test_a_cursor_stays_valid_when_its_lease_is_gone(root: Client, unique: str) 
     assert ids(root, unique) == []
 
 
-def test_the_command_filters_by_prefix_role_and_state(server: Node, moto: Moto, unique: str) -> None:
-    faults = FaultyAws(moto)
-    aws = Mount(server.root, moto, unique, faults.url)
+def test_the_command_filters_by_prefix_role_and_state(server: Node, iam: StrictIam, unique: str) -> None:
+    aws = Mount(server.root, iam, unique)
     for role in "web", "db":
         aws.role(role).ok(204)
     web, db, failing = (aws.creds(role).ok(200).lease_id for role in ("web", "db", "db"))
-    faults.on("DeleteAccessKey", "AccessDenied", times=1000)
+    iam.on("DeleteAccessKey", "AccessDenied", times=1000)
     server.root.write("sys/leases/revoke", lease_id=failing, sync=False).ok(202)
     [lease] = wait_for("it fails", lambda: listed(server, "-state=failing", unique))
     assert (lease["lease_id"], lease["role"], lease["locked_out"]) == (failing, "db", False)
@@ -82,7 +80,6 @@ def test_the_command_filters_by_prefix_role_and_state(server: Node, moto: Moto, 
     assert table[0].split() == ["Lease", "ID", "Role", "State", "Expires", "Error"]
     assert sorted(line.split()[:3] for line in table[2:]) == sorted([[db, "db", "active"], [failing, "db", "failing"]])
     server.root.write(f"sys/leases/revoke-force/{unique}").ok(204)
-    faults.stop()
 
 
 def test_tokens_are_listed_with_their_role(server: Node, root: Client, unique: str) -> None:

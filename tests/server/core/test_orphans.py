@@ -7,13 +7,12 @@ from collections.abc import Iterator
 import pytest
 from server.secrets.test_aws import EC2_ONLY
 
-from lib.aws_faults import FaultyAws
 from lib.client import Answer, Client
 from lib.databases import KINDS, PASSWORD, Database, MariaDB
-from lib.endless_iam import EndlessIam
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 from lib.tenants import ONE_SHARE, administrator, create_sealable
 
 pytestmark = pytest.mark.coffer_only
@@ -185,20 +184,19 @@ def test_the_iam_user_of_another_mount_is_not_deleted(own: Node, moto: Moto) -> 
     assert len(moto.iam.list_access_keys(UserName=name)["AccessKeyMetadata"]) == 2
 
 
-def test_the_user_of_a_request_in_flight_is_no_orphan(own: Node, moto: Moto) -> None:
-    aws, faults = Aws(moto), FaultyAws(moto)
-    aws.url = faults.url
+def test_the_user_of_a_request_in_flight_is_no_orphan(own: Node, moto: Moto, faulty_moto: StrictIam) -> None:
+    aws = Aws(moto)
+    aws.url = faulty_moto.url
     aws.mount(own.root, "m")
-    faults.on("CreateAccessKey", "hang")
+    faulty_moto.on("CreateAccessKey", "hang")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         asking = pool.submit(own.root.read, "m/creds/reader")
-        wait_for("the request hangs", lambda: faults.count("CreateAccessKey"))
+        wait_for("the request hangs", lambda: faulty_moto.count("CreateAccessKey"))
         [name] = moto.users()
         assert orphans(own.root, "m") == set()
         delete(own.root, "m", name).refused(400, "has a lease")
-        faults.release()
+        faulty_moto.release()
         asking.result().ok(200)
-    faults.stop()
 
 
 @pytest.mark.parametrize("template", [
@@ -234,8 +232,8 @@ def test_a_tenant_gets_no_reason_from_another_tenant_and_still_spares_its_users(
     aws.create("payroll-prod")
     aws.static_role(a, "m", "payroll-prod")
     a.write("sys/namespaces/own", seal=ONE_SHARE).ok(200)
-    with EndlessIam(total=0) as empty:
-        empty.mount(b, "payroll-{{random 4}}")
+    with StrictIam(latency=0) as empty:
+        empty.mount(b, username_template="payroll-{{random 4}}")
         assert delete(b, "aws", "payroll-prod", "payroll-none").ok(200).data["not_found"] == ["payroll-prod", "payroll-none"]
     aws.mount(b, "shared", username_template="payroll-{{random 4}}")
     assert delete(b, "shared", "payroll-prod").errors == ['nothing was deleted: "payroll-prod" is no orphan']

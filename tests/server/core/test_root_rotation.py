@@ -11,7 +11,6 @@ from server.auth import test_aws_auth
 from server.secrets import test_aws, test_database
 from server.secrets.test_aws import own_keys
 
-from lib.aws_faults import FaultyAws
 from lib.certs import Authority
 from lib.client import Answer, Client, NoAnswer
 from lib.databases import KINDS, PostgreSQL
@@ -20,6 +19,7 @@ from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
 from lib.slapd import BASE, PASSWORD, SERVICE, Slapd
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 DAY = 86400
@@ -142,19 +142,16 @@ def test_the_key_of_the_auth_method_is_rotated_on_request_and_when_due(server: N
     assert own_keys(moto) == {second} != {first}
 
 
-def test_a_new_key_is_stored_only_once_iam_accepts_it(nodes, moto: Moto) -> None:
-    faults, node = FaultyAws(moto), nodes.node()
+def test_a_new_key_is_stored_only_once_iam_accepts_it(nodes, moto: Moto, faulty_moto: StrictIam) -> None:
+    node = nodes.node()
     node.start()
-    try:
-        test_aws.Mount(node.ready().root, moto, "aws", faults.url)
-        faults.on("GetUser", "pass")
-        faults.on("GetUser", "InvalidClientTokenId")
-        faults.on("GetUser", "AccessDenied")
-        node.root.write("aws/config/rotate-root").refused(400, "trying the new access key: AccessDenied")
-        wait_for("the new key is deleted", lambda: own_keys(moto) == {moto.access_key})
-        assert node.root.read("aws/config/root").data["access_key"] == moto.access_key
-    finally:
-        faults.stop()
+    test_aws.Mount(node.ready().root, moto, "aws", faulty_moto.url)
+    faulty_moto.on("GetUser", "pass")
+    faulty_moto.on("GetUser", "InvalidClientTokenId")
+    faulty_moto.on("GetUser", "AccessDenied")
+    node.root.write("aws/config/rotate-root").refused(400, "trying the new access key: AccessDenied")
+    wait_for("the new key is deleted", lambda: own_keys(moto) == {moto.access_key})
+    assert node.root.read("aws/config/root").data["access_key"] == moto.access_key
 
 
 @pytest.mark.parametrize("point", ["aws.before_root_key", "aws.after_create_key", "aws.after_store_root_key"])

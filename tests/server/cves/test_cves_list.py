@@ -2,14 +2,13 @@
 """cves.md is complete and true; and the mistakes that only the sources can show."""
 import pathlib
 import re
-import socket
-import ssl
-import threading
 
 import pytest
 
 from lib import settings
 from lib.certs import Authority
+from lib.web import Service
+from lib.wire import server_tls
 
 pytestmark = pytest.mark.coffer_only
 
@@ -138,46 +137,15 @@ def test_shamir_s_arithmetic_has_no_table_and_no_branch_on_secrets():
 
 # ---- TLS to the outside ----
 
-class Impostor(threading.Thread):
-    """Listens with a certificate that nobody has reason to believe, and keeps what it is told."""
-
-    def __init__(self, folder):
-        super().__init__(daemon=True)
-        authority = Authority(folder)
-        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.context.load_cert_chain(*authority.issue("impostor"))
-        self.socket = socket.create_server(("127.0.0.1", 0))
-        self.calls, self.heard = 0, b""
-        self.start()
-
-    @property
-    def url(self):
-        return f"https://127.0.0.1:{self.socket.getsockname()[1]}"
-
-    def run(self):
-        while True:
-            try:
-                plain, _ = self.socket.accept()
-            except OSError:
-                return
-            self.calls += 1
-            try:
-                with self.context.wrap_socket(plain, server_side=True) as tls:
-                    tls.settimeout(2)
-                    self.heard += tls.recv(4096)
-            except OSError:
-                pass
-
-
 @pytest.mark.cve("N-086")
 def test_an_aws_whose_certificate_nobody_signed_is_told_nothing(root, unique, tmp_path):
-    impostor = Impostor(tmp_path)
+    impostor = Service(tls=server_tls(*Authority(tmp_path).issue("impostor")))
     root.write(f"sys/mounts/{unique}", type="aws").ok(204)
     root.write(f"{unique}/config/root", access_key="AKIAIMPOSTORTEST", secret_key="x" * 40, region="us-east-1", max_retries=0,
                iam_endpoint=impostor.url, sts_endpoint=impostor.url).ok(204)
     root.write(f"{unique}/roles/r", credential_type="iam_user", policy_arns="arn:aws:iam::aws:policy/ReadOnlyAccess").ok(204)
     answer = root.read(f"{unique}/creds/r")
-    impostor.socket.close()
+    impostor.close()
     assert answer.status >= 400 and "certificate" in str(answer.errors).lower(), answer
-    assert impostor.calls > 0 and impostor.heard == b""
+    assert impostor.connections > 0 and not impostor.asked
     root.write(f"sys/leases/revoke-force/{unique}").ok()

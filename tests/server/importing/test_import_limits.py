@@ -188,7 +188,7 @@ def move(shared_nodes: Any) -> Iterator[Move]:
     try:
         yield Move(started(shared_nodes.node(cls=Bao)), started(shared_nodes.node()), provider, database)
     finally:
-        provider.stop()
+        provider.close()
         database.close()
 
 

@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from lib.client import Client
-from lib.endless_iam import EndlessIam
 from lib.events import MAY_SUBSCRIBE, RawSubscriber, Subscriber, metadata, refusal, subscribe_rule
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import NAMESPACE, Production
+from lib.strict_iam import StrictIam
 from lib.tenants import administrator
 
 pytestmark = pytest.mark.coffer_only
@@ -146,8 +146,8 @@ def test_the_largest_body_fits_into_the_budget(root: Client, unique: str) -> Non
                                                            ("user{{random 8}}", 413, "request memory budget exceeded")])
 def test_a_search_for_orphans_keeps_only_matches_and_ends(small: Node, unique: str, template: str, status: int, error: str) -> None:
     admin = administrator(small.root, unique)
-    with EndlessIam(total=25_000) as iam:
-        iam.mount(admin, template)
+    with StrictIam(latency=0, synthetic_users=25_000) as iam:
+        iam.mount(admin, username_template=template)
         admin.read("aws/orphans").refused(status, error)
 
 
@@ -156,8 +156,8 @@ def test_a_large_list_of_orphans_is_forwarded_whole(shared_production: Productio
     """Such a request is audited and answered by the thread that has called IAM."""
     shared_production.admin.write(f"sys/namespaces/{unique}").ok()
     admin = shared_production.at_standby(shared_production.admin.within(f"{NAMESPACE}/{unique}"))
-    with EndlessIam(total=3000) as iam:
-        iam.mount(admin)
+    with StrictIam(latency=0, synthetic_users=3000) as iam:
+        iam.mount(admin, username_template="user{{random 8}}")
         assert admin.read("aws/orphans").ok(200).data["usernames"] == [f"user{number:08}" for number in range(3000)]
 
 

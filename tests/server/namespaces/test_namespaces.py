@@ -9,9 +9,9 @@ import pytest
 from server.secrets.test_aws import Mount
 
 from lib.authenticator import App
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 
@@ -47,7 +47,7 @@ def test_a_lease_is_revoked_where_it_was_made_whoever_names_it(root: Client, tea
 
 @pytest.mark.parametrize("has_seal", [False, True])
 def test_leases_that_cannot_be_revoked_are_listed_in_their_namespace_and_above_whoever_else_looks(
-        team: Client, moto, has_seal: bool) -> None:
+        team: Client, iam: StrictIam, has_seal: bool) -> None:
     made = team.write("sys/namespaces/own", **({"seal": 'seal "shamir" { shares = 1 threshold = 1 }'} if has_seal else {})).ok(200)
     if has_seal:
         team.write("sys/namespaces/own/unseal", key=made.data["key_shares"][0]).ok(200)
@@ -58,22 +58,18 @@ def test_leases_that_cannot_be_revoked_are_listed_in_their_namespace_and_above_w
         data = client.read("sys/leases", type="irrevocable", include_child_namespaces=str(below).lower()).ok(200).data
         return [(one["lease_id"], one["mount_id"]) for one in data["leases"]]
 
-    faults = FaultyAws(moto)
-    try:
-        aws = Mount(own, moto, "aws", faults.url)
-        aws.role().ok(204)
-        lease, accessor = aws.creds().ok(200).lease_id, own.read("sys/mounts/aws").ok(200).data["accessor"]
-        faults.is_down = True
-        for _ in range(6):
-            own.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400)
-        assert listed(other, False) == listed(other, True) == listed(team, False) == []
-        assert listed(own, False) == listed(team, True) == [(lease, accessor)]
-        assert team.read("sys/leases/count", type="irrevocable", include_child_namespaces="true").ok(200).data["counts"] == {accessor: 1}
-        faults.is_down = False
-        team.write("sys/leases/tidy").ok(202)
-        wait_for("it is revoked", lambda: listed(own, False) == [] and moto.users() == set(), timeout=10)
-    finally:
-        faults.stop()
+    aws = Mount(own, iam, "aws")
+    aws.role().ok(204)
+    lease, accessor = aws.creds().ok(200).lease_id, own.read("sys/mounts/aws").ok(200).data["accessor"]
+    iam.is_down = True
+    for _ in range(6):
+        own.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400)
+    assert listed(other, False) == listed(other, True) == listed(team, False) == []
+    assert listed(own, False) == listed(team, True) == [(lease, accessor)]
+    assert team.read("sys/leases/count", type="irrevocable", include_child_namespaces="true").ok(200).data["counts"] == {accessor: 1}
+    iam.is_down = False
+    team.write("sys/leases/tidy").ok(202)
+    wait_for("it is revoked", lambda: listed(own, False) == [] and iam.users() == set(), timeout=10)
 
 
 def test_deleting_a_namespace_revokes_all_that_it_has_given_out(root: Client, team: Client, moto) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from server.auth.test_aws_auth import OTHER, FalseSts, signed
-from server.secrets.test_acme import ADDRESS, Web
+from server.secrets.test_acme import ADDRESS
 
 from lib import addresses, slapd
 from lib.acme import Account
@@ -16,6 +16,7 @@ from lib.client import Answer, Client
 from lib.dns import NameServer
 from lib.node import Node
 from lib.tenants import administrator
+from lib.web import Service
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
@@ -41,14 +42,6 @@ def tenants(server: Node) -> dict[str, Client]:
 
 # ---- ACME ----
 
-class CountingWeb(Web):
-    connections = 0
-
-    def verify_request(self, *_: object) -> bool:
-        self.connections += 1
-        return True
-
-
 @pytest.fixture
 def names(tmp_path: pathlib.Path) -> Iterator[NameServer]:
     """It is on loopback, and resolves every name to ADDRESS."""
@@ -67,8 +60,8 @@ def validate(tenant: Client, mount: str, names: NameServer, kind: str) -> tuple[
     tenant.write(f"{mount}/config/acme", enabled=True, dns_resolver=names.where).ok()
     account = Account(f"{url}/acme/directory", tenant.ca_file).register()
     challenge = account.order("www.example.test")[1][kind]
-    files = {f"/.well-known/acme-challenge/{challenge['token']}": f"{challenge['token']}.{account.thumbprint}"}
-    with CountingWeb(ADDRESS, files, port=443 if kind == "tls-alpn-01" else 80) as web:
+    files = {f"/.well-known/acme-challenge/{challenge['token']}": f"{challenge['token']}.{account.thumbprint}".encode()}
+    with Service(files, host=ADDRESS, port=443 if kind == "tls-alpn-01" else 80) as web:
         return account.post(challenge["url"], {}).json(), web.connections
 
 
@@ -126,8 +119,7 @@ def sts() -> Iterator[FalseSts]:
         "GetRole": f"<GetRoleResponse><GetRoleResult><Role><Arn>arn:aws:iam::{OTHER}:role/apps/shop</Arn><RoleId>AROA1</RoleId></Role>"
                    "</GetRoleResult></GetRoleResponse>"}
     yield made
-    made.shutdown()
-    made.server_close()
+    made.close()
 
 
 def session_of_login(client: Client, mount: str, sts: FalseSts, offered: str) -> str:

@@ -2,19 +2,17 @@
 """The administrator of a namespace cannot reach into another one, nor shake off what was set above."""
 import base64
 import concurrent.futures
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
 from server.secrets.test_aws import Mount
 
 from lib.authenticator import App
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.moto import Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam
 from lib.tenants import administrator, below, create_sealable
 
 pytestmark = pytest.mark.coffer_only
@@ -83,9 +81,9 @@ def test_the_root_token_of_a_namespace_sees_no_mounts_outside(root: Client, a: C
     assert "sys/" in own.read("sys/internal/ui/mounts").ok(200).data["secret"]
 
 
-def test_the_holder_of_a_lease_is_not_shown_below_its_namespace(root: Client, a: Client, moto: Moto) -> None:
+def test_the_holder_of_a_lease_is_not_shown_below_its_namespace(root: Client, a: Client, iam: StrictIam) -> None:
     operator = root.write("auth/token/create", display_name="operator", meta={"ticket": "private"}).ok(200).auth["client_token"]
-    aws = Mount(root.within(a.namespace, operator), moto, "aws")
+    aws = Mount(root.within(a.namespace, operator), iam, "aws")
     aws.role().ok(204)
     lease = aws.creds().ok(200).lease_id
     assert not {"meta", "display_name", "entity_id"} & set(a.write("sys/leases/lookup", lease_id=lease).ok(200).data)
@@ -238,37 +236,30 @@ def test_the_metadata_of_namespaces_counts_as_storage(root: Client, a: Client) -
 
 # ---- Deleting ----
 
-@pytest.fixture
-def faults(moto: Moto) -> Iterator[FaultyAws]:
-    made = FaultyAws(moto)
-    yield made
-    made.stop()
-
-
-def child_with_lease(tenant: Client, faults: FaultyAws) -> None:
+def child_with_lease(tenant: Client, iam: StrictIam) -> None:
     tenant.write("sys/namespaces/c").ok(200)
-    aws = Mount(below(tenant, "c"), faults.moto, "aws", faults.url)
-    aws.configure(faults.url, max_retries=0)
+    aws = Mount(below(tenant, "c"), iam, "aws")
+    aws.configure(iam.url, max_retries=0)
     aws.role().ok(204)
     aws.creds().ok(200)
-    faults.calls.clear()
+    iam.arrived.clear()
 
 
-def test_deleting_a_namespace_many_times_does_not_take_the_threads_of_others(a: Client, b: Client, faults: FaultyAws) -> None:
-    child_with_lease(a, faults)
-    faults.on("*", "hang", times=1000)
+def test_deleting_a_namespace_many_times_does_not_take_the_threads_of_others(a: Client, b: Client, iam: StrictIam) -> None:
+    child_with_lease(a, iam)
+    iam.on("*", "hang", times=1000)
     for _ in range(70):  # more than there are threads
         a.request("DELETE", "sys/namespaces/c", timeout=5).ok(200)
     b.request("POST", "sys/namespaces/other", timeout=5).ok(200)
-    assert wait_for("it has begun", lambda: faults.calls) and a.read("sys/namespaces/c").data["tainted"]
-    faults.rules.clear()
-    faults.release()
+    assert wait_for("it has begun", lambda: iam.arrived) and a.read("sys/namespaces/c").data["tainted"]
+    iam.faults.clear()
+    iam.release()
     wait_for("it is deleted", lambda: a.delete("sys/namespaces/c").warnings, timeout=30, every=0.3)
 
 
-def test_a_deletion_that_is_stuck_says_why_and_can_be_forced(root: Client, a: Client, faults: FaultyAws, policy_token: Any) -> None:
-    child_with_lease(a, faults)
-    faults.on("*", "AccessDenied", times=1000)
+def test_a_deletion_that_is_stuck_says_why_and_can_be_forced(root: Client, a: Client, iam: StrictIam, policy_token: Any) -> None:
+    child_with_lease(a, iam)
+    iam.on("*", "AccessDenied", times=1000)
     a.delete("sys/namespaces/c").ok(200)
     assert "AccessDenied" in wait_for("it says why", lambda: a.read("sys/namespaces/c").data.get("deletion_error"), timeout=5)
     without_sudo = policy_token(f'path "{a.namespace}/*" {{ capabilities = ["delete"] }}').within(a.namespace)

@@ -4,13 +4,13 @@ https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/ h
 import json
 import time
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler
 from typing import Any
 
 import pytest
 
 from lib.pod import PodApi, is_account
 from lib.process import wait_for
+from lib.web import Request
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
@@ -26,7 +26,7 @@ class Cluster(PodApi):
         self.is_down = False
         self.refused_at: list[float] = []
 
-    def patch(self, request: BaseHTTPRequestHandler) -> tuple[int, dict[str, Any]]:
+    def patch(self, request: Request) -> tuple[int, dict[str, Any]]:
         if self.is_down:
             self.refused_at.append(time.monotonic())
             return 503, {"kind": "Status", "message": "try later"}

@@ -4,19 +4,18 @@ import base64
 import contextlib
 import datetime
 import hashlib
-import http.server
 import json
 import os
 import re
 import socket
 import ssl
-import threading
 
 import pytest
 
 from lib import settings
-from lib.process import wait_for
+from lib.process import Process, wait_for
 from lib.aws_metadata import Metadata
+from lib.web import Request, Response, Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -321,40 +320,31 @@ def test_a_bucket_with_dots_is_asked_for_in_the_path_where_tls_would_not_know_it
     assert asked == ["localhost"]
 
 
-class Sink(http.server.BaseHTTPRequestHandler):
+class Sink(Service):
     """Takes objects, whole or in parts, a portion at a time; looks at the sums, and at the server's memory meanwhile."""
-    timeout = 60
 
-    def log_message(self, *_):
-        pass
+    keep_alive = True
 
-    def do_PUT(self):
-        server, left = self.server, int(self.headers["Content-Length"])
-        sha256, md5 = hashlib.sha256(), hashlib.md5()
-        if self.headers.get("Expect"):
-            self.send_response_only(100)
-            self.end_headers()
-        server.length += left
-        while left > 0:
-            portion = self.rfile.read(min(left, 1 << 20))
-            sha256.update(portion)
-            md5.update(portion)
-            left -= len(portion)
-            server.memory.append(server.process.memory_kb("RssAnon"))
-        server.fits.append(sha256.hexdigest() == self.headers["x-amz-content-sha256"]
-                           and base64.b64encode(md5.digest()).decode() == self.headers["Content-MD5"])
-        self.answer("")
+    def __init__(self, process: Process) -> None:
+        super().__init__()
+        self.process, self.memory, self.fits, self.length = process, [process.memory_kb("RssAnon")], [], 0
 
-    def do_POST(self):
-        self.rfile.read(int(self.headers["Content-Length"]))
-        self.answer("<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>")
+    def read_body(self, request: Request) -> bytes:
+        body, length = bytearray(), int(request.headers.get("Content-Length", 0))
+        while portion := request.rfile.read(min(length - len(body), 1 << 20)):
+            body += portion
+            self.memory.append(self.process.memory_kb("RssAnon"))
+        return bytes(body)
 
-    def answer(self, text):
-        self.send_response(200)
-        self.send_header("ETag", '"e"')
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
+    def respond(self, request: Request) -> Response:
+        if request.command == "POST":
+            return 200, b"<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>"
+        if request.command != "PUT":
+            return 501, b""
+        self.length += len(request.body)
+        self.fits.append(hashlib.sha256(request.body).hexdigest() == request.headers["x-amz-content-sha256"]
+                         and base64.b64encode(hashlib.md5(request.body).digest()).decode() == request.headers["Content-MD5"])
+        return 200, b"", {"ETag": '"e"'}
 
 
 NO_SCRUB = "bug.no_scrub=error,bug.no_log_scrub=error"  # its buffers would count as the upload's
@@ -370,18 +360,11 @@ def test_a_snapshot_goes_to_s3_from_the_disk_in_little_memory_with_its_checksums
     saving.restart()  # or the store flushes these writes during the upload, which takes as much memory again
     saving.unseal()
     saving.wait_active()
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Sink) as sink:
-        sink.process, sink.memory, sink.fits, sink.length = saving.process, [saving.process.memory_kb("RssAnon")], [], 0
-        thread = threading.Thread(target=sink.serve_forever)
-        thread.start()
-        try:
-            saving.root.write(f"{CONFIG}/s3", storage_type="aws-s3", interval="1h", aws_s3_bucket="backups",
-                              aws_s3_endpoint=f"http://127.0.0.1:{sink.server_port}", aws_s3_force_path_style=True,
-                              aws_access_key_id="key", aws_secret_access_key="secret").ok(204)
-            wait_for("it is there", lambda: status(saving, "s3")["last_snapshot_url"], timeout=60)
-        finally:
-            sink.shutdown()
-            thread.join()
+    with Sink(saving.process) as sink:
+        saving.root.write(f"{CONFIG}/s3", storage_type="aws-s3", interval="1h", aws_s3_bucket="backups",
+                          aws_s3_endpoint=sink.url, aws_s3_force_path_style=True,
+                          aws_access_key_id="key", aws_secret_access_key="secret").ok(204)
+        wait_for("it is there", lambda: status(saving, "s3")["last_snapshot_url"], timeout=60)
     assert all(sink.fits) and len(sink.fits) >= parts and sink.length > 40 << 20 and len(sink.memory) > 40
     if settings.PATIENCE == 1:  # a sanitizer keeps what was freed
         assert max(sink.memory) - sink.memory[0] < 12 << 10

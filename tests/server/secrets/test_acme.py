@@ -3,13 +3,10 @@
 import concurrent.futures
 import datetime
 import hashlib
-import http.server
 import os
 import pathlib
-import ssl
 import subprocess
 import sys
-import threading
 import time
 import types
 
@@ -24,6 +21,8 @@ from lib.acme import Account, b64
 from lib.client import Client
 from lib.dns import NameServer
 from lib.process import wait_for
+from lib.web import Service
+from lib.wire import server_tls
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
 
@@ -85,28 +84,6 @@ def csr_for(*names, subject=()):
     return b64(made.public_bytes(serialization.Encoding.DER))
 
 
-class Web(http.server.ThreadingHTTPServer):
-    """Port 80 or 443 of a host. files: what is at which path, or the address that it leads on to."""
-
-    def __init__(self, address, files=None, port=80):
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                text = (files or {}).get(self.path)
-                self.send_response(404 if text is None else 302 if text.startswith("http") else 200)
-                self.send_header("Location", text or "")
-                self.end_headers()
-                self.wfile.write((text or "").encode())
-
-            def log_message(self, *_):
-                pass
-        super().__init__((address, port), Handler)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
-
-
 def test_the_servers_environment_can_require_bindings_of_all_accounts(nodes):
     node = nodes.node(env={"COFFER_DISABLE_PUBLIC_ACME": "false"})
     node.start()
@@ -149,11 +126,9 @@ def test_a_host_proves_itself_in_the_handshake_of_tls(pki, account, tmp_path):
     pem = tmp_path / "proof.pem"
     pem.write_bytes(certificate.public_bytes(serialization.Encoding.PEM) + key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(pem)
+    context = server_tls(pem)
     context.set_alpn_protocols(["acme-tls/1"])
-    with Web(ADDRESS, port=443) as web:
-        web.socket = context.wrap_socket(web.socket, server_side=True)
+    with Service(host=ADDRESS, port=443, tls=context):
         assert account.post(challenges["tls-alpn-01"]["url"], {}).json()["status"] == "valid"
     assert account.post(order["url"]).json()["status"] == "ready"
 
@@ -162,7 +137,7 @@ def proved(account, name):
     """An order for a name, which was proved."""
     order, challenges = account.order(name)
     token = challenges["http-01"]["token"]
-    with Web(ADDRESS, {f"/.well-known/acme-challenge/{token}": f"{token}.{account.thumbprint}"}):
+    with Service({f"/.well-known/acme-challenge/{token}": f"{token}.{account.thumbprint}".encode()}, host=ADDRESS, port=80):
         answer = account.post(challenges["http-01"]["url"], {}).json()
     assert answer["status"] == "valid", answer
     return order
@@ -195,7 +170,7 @@ def test_of_a_csr_s_subject_nothing_is_taken_but_the_name_that_was_proved(accoun
 def test_without_a_proof_there_is_no_certificate(account):
     order, challenges = account.order("no.example.test")
     assert account.post(order["finalize"], {"csr": csr_for("no.example.test")}).json()["type"].endswith(":orderNotReady")
-    with Web(ADDRESS, {f"/.well-known/acme-challenge/{challenges['http-01']['token']}": "wrong"}):
+    with Service({f"/.well-known/acme-challenge/{challenges['http-01']['token']}": b"wrong"}, host=ADDRESS, port=80):
         assert account.post(challenges["http-01"]["url"], {}).json()["status"] == "invalid"
     assert account.post(order["url"]).json()["status"] == "invalid"
 
@@ -207,19 +182,10 @@ def test_nobody_has_the_server_ask_itself_or_what_only_it_can_reach(server, pki,
     assert "does not go to" in account.post(challenges["http-01"]["url"], {}).json()["error"]["detail"]
     pki.names.address = ADDRESS
     _, challenges = account.order("redirected.example.test")
-    asked = []
     path = f"/.well-known/acme-challenge/{challenges['http-01']['token']}"
-
-    class Trap(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            asked.append(self.path)
-    trap = http.server.HTTPServer(("127.0.0.1", 0), Trap)
-    threading.Thread(target=trap.serve_forever, daemon=True).start()
-    with Web(ADDRESS, {path: f"http://127.0.0.1:{trap.server_port}/"}):
+    with Service() as trap, Service({path: lambda _: (302, b"", {"Location": f"{trap.url}/"})}, host=ADDRESS, port=80):
         assert account.post(challenges["http-01"]["url"], {}).json()["status"] == "invalid"
-    trap.shutdown()
-    trap.server_close()
-    assert asked == []
+    assert trap.asked == []
 
 
 def test_a_request_is_good_once_and_where_it_was_meant_for(account):

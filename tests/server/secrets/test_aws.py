@@ -13,7 +13,6 @@ from lib.moto import ALLOW_ALL
 from lib.process import wait_for
 from lib.watch import Watch
 
-from lib.aws_faults import FaultyAws
 from lib.aws_metadata import Metadata
 
 EC2_ONLY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["ec2:*"], "Resource": ["*"]}]}
@@ -73,10 +72,8 @@ def aws(root, moto, unique):
 
 
 @pytest.fixture
-def faults(moto):
-    made = FaultyAws(moto)
-    yield made
-    made.stop()
+def faults(faulty_moto):
+    return faulty_moto
 
 
 @pytest.fixture
@@ -403,9 +400,9 @@ def test_a_revocation_calls_no_more_than_it_needs_since_aws_limits_calls(aws, fa
     aws.configure(faults.url)
     aws.role().ok(204)
     answer = aws.creds().ok(200)
-    before = len(faults.calls)
+    before = len(faults.arrived)
     aws.root.write("sys/leases/revoke", lease_id=answer.lease_id, sync=True).ok(204)
-    assert faults.calls[before:] == ["DeleteAccessKey", "DeleteUserPolicy", "DeleteUser"]
+    assert faults.arrived[before:] == ["DeleteAccessKey", "DeleteUserPolicy", "DeleteUser"]
 
 
 def test_a_user_that_somebody_deleted_is_no_trouble(aws):

@@ -2,11 +2,10 @@
 """How long IAM users live, and the order in which they end."""
 import json
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import pytest
 
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.iam_roles import allows
 from lib.moto import ALLOW_ALL
@@ -20,12 +19,6 @@ ALLOW, DENY = "arn:aws:iam::aws:policy/Allow", "arn:aws:iam::aws:policy/Deny"
 MANAGED = {ALLOW: ALLOW_ALL, DENY: NO_DELETING}
 GUARDED_ROLES = [{"policy_document": NO_DELETING, "policy_arns": [ALLOW], "expires_in_aws": True},
                  {"policy_document": ALLOW_ALL, "policy_arns": [DENY]}, {"policy_arns": [DENY, ALLOW]}]
-
-
-@pytest.fixture
-def iam() -> Iterator[StrictIam]:
-    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
-        yield made
 
 
 def mount(root: Client, path: str, config: dict[str, object], **role: object) -> None:
@@ -134,17 +127,15 @@ def test_a_revocation_overtakes_the_rotations_that_are_due(nodes: object, iam: S
 
 @pytest.mark.quick
 def test_failed_revocations_are_retried_as_soon_as_their_target_issues_again(root: Client, unique: str, iam: StrictIam) -> None:
-    network = FaultyAws(iam)
     root.write(f"sys/namespaces/{unique}").ok()
     tenant = root.within(unique)
-    mount(tenant, "aws", iam.root_config(iam_endpoint=network.url, max_retries=0))
+    mount(tenant, "aws", iam.root_config(max_retries=0))
     answer = tenant.read("aws/creds/r").ok(200)
-    network.is_down = True
+    iam.is_down = True
     tenant.write("sys/leases/revoke", lease_id=answer.lease_id, sync=False).ok(202)
     wait_for("the revocation fails", lambda: "revoke_error" in tenant.write("sys/leases/lookup", lease_id=answer.lease_id).data)
     for _ in range(10):  # the next attempt is then minutes away
         tenant.write("sys/leases/revoke", lease_id=answer.lease_id).refused(400)
-    network.is_down = False
+    iam.is_down = False
     tenant.read("aws/creds/r").ok(200)
     wait_for("the key is dead", lambda: answer.data["access_key"] not in iam.live_keys(), timeout=30)
-    network.stop()

@@ -8,11 +8,11 @@ import pytest
 from server.core.test_root_rotation import DAY, due_in_s, restart, started
 from server.secrets.test_aws import DEAD, Mount, Stays, own_keys
 
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.moto import Moto
 from lib.process import wait_for
 from lib.production import Production
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 
@@ -47,18 +47,14 @@ def test_overlapping_rotations_on_request_end_a_leaked_key_and_leave_working_one
     assert own_keys(moto) == {admin.read("aws/config/root").data["access_key"]}
 
 
-def test_a_static_key_is_handed_out_only_once_iam_accepts_it(root: Client, moto: Moto, unique: str) -> None:
-    faults = FaultyAws(moto)
-    try:
-        user = Stays(Mount(root, moto, unique, faults.url), n_keys=0)
-        user.take_care().ok(200)
-        before = user.key()
-        for answer in ("pass", "InvalidClientTokenId", "SignatureDoesNotMatch"):
-            faults.on("GetUser", answer)
-        root.write(f"{unique}/rotate-role/r").refused(400, "trying the new access key: SignatureDoesNotMatch")
-        assert user.key() == before and user.ids() == {before["access_key"]}
-    finally:
-        faults.stop()
+def test_a_static_key_is_handed_out_only_once_iam_accepts_it(root: Client, moto: Moto, faulty_moto: StrictIam, unique: str) -> None:
+    user = Stays(Mount(root, moto, unique, faulty_moto.url), n_keys=0)
+    user.take_care().ok(200)
+    before = user.key()
+    for answer in ("pass", "InvalidClientTokenId", "SignatureDoesNotMatch"):
+        faulty_moto.on("GetUser", answer)
+    root.write(f"{unique}/rotate-role/r").refused(400, "trying the new access key: SignatureDoesNotMatch")
+    assert user.key() == before and user.ids() == {before["access_key"]}
 
 
 def test_a_static_key_stays_while_automatic_rotation_is_off(nodes: Any, moto: Moto) -> None:

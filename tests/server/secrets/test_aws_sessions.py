@@ -5,7 +5,6 @@ import contextlib
 import datetime
 import re
 import time
-from collections.abc import Iterator
 
 import pytest
 
@@ -25,12 +24,6 @@ pytestmark = pytest.mark.coffer_only
 OTHER_ACCOUNT = "210987654321"
 MAY_DENY = {"PutRolePolicy", "DeleteRolePolicy"}
 TWO_NAMES = '{{if eq .Type "STS"}}sess-{{random 20}}{{else}}user-{{random 20}}{{end}}'
-
-
-@pytest.fixture
-def iam() -> Iterator[StrictIam]:
-    with StrictIam(latency=0, visible_within=0, least_privileges=True) as made:
-        yield made
 
 
 @pytest.fixture
@@ -193,7 +186,7 @@ def test_a_call_is_not_repeated_before_its_retry_after(admin: Client, unique: st
     def throttle(request: object) -> tuple:
         times.append(time.monotonic())
         pause = {1: "1", 3: "600"}.get(len(times))
-        return (429, b"", {"Retry-After": pause}) if pause else iam.serve(request.path, request.headers, request.body)
+        return (429, b"", {"Retry-After": pause}) if pause else iam.respond(request)
 
     times: list[float] = []
     with contextlib.closing(Service({"/": throttle})) as sts:

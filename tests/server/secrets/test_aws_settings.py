@@ -8,31 +8,31 @@ from collections.abc import Iterator
 import pytest
 from server.secrets.test_aws import ANY_POLICY, EC2_ONLY, TRUST, Mount, Stays
 
-from lib.aws_faults import FaultyAws
 from lib.client import Client
 from lib.moto import Moto
 from lib.node import Node
+from lib.strict_iam import StrictIam
+from lib.web import Request, Response
 
 pytestmark = pytest.mark.coffer_only
 
 
-class Recorder(FaultyAws):
+class Recorder(StrictIam):
     """Notes how calls are signed, and percent-encodes policy documents as IAM does."""
 
     signature = ""
 
-    def _forward(self, request, body: bytes) -> tuple[int, bytes]:
+    def forward(self, request: Request) -> Response:
         self.signature = request.headers["Authorization"]
-        status, answer = super()._forward(request, body)
+        status, answer, headers = super().forward(request)
         return status, re.sub(rb"(?s)(?<=<PolicyDocument>)\s*\{.*(?=</PolicyDocument>)",
-                              lambda found: urllib.parse.quote(found[0].replace(b"&#34;", b'"').replace(b"&quot;", b'"')).encode(), answer)
+                              lambda found: urllib.parse.quote(found[0].replace(b"&#34;", b'"').replace(b"&quot;", b'"')).encode(), answer), headers
 
 
 @pytest.fixture
 def wire(moto: Moto) -> Iterator[Recorder]:
-    made = Recorder(moto)
-    yield made
-    made.stop()
+    with Recorder(latency=0, upstream=moto) as made:
+        yield made
 
 
 @pytest.fixture

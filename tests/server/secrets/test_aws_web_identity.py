@@ -16,23 +16,25 @@ from joserfc.errors import JoseError
 from joserfc.jwk import KeySet
 from server.secrets.test_aws import EC2_ONLY, TRUST
 
-from lib.aws_faults import REFUSED, FaultyAws
 from lib.client import Answer, Client
+from lib.iam_account import Refusal
 from lib.moto import ALLOW_ALL, Moto
 from lib.node import Node
 from lib.process import wait_for
+from lib.strict_iam import StrictIam, error_response
 from lib.tenants import administrator
+from lib.web import Request, Response
 
 pytestmark = pytest.mark.coffer_only
 ACTION, AUDIENCE = "AssumeRoleWithWebIdentity", "sts.amazonaws.com"
 PAGE = (pathlib.Path(__file__).parents[3] / "docs/using/secrets/aws.md").read_text()
 
 
-class VerifyingSts(FaultyAws):
+class VerifyingSts(StrictIam):
     """In front of moto, which takes any token: checks it as STS does, against one provider and the page's trust policy."""
 
     def __init__(self, moto: Moto, node: Node) -> None:
-        super().__init__(moto)
+        super().__init__(latency=0, upstream=moto)
         self.ca_file, self.origin = str(node.authority.ca_file), node.address
         self.provider, self.conditions = "", {}
         self.claims: dict[str, Any] = {}  # of the last token that was accepted
@@ -67,15 +69,15 @@ class VerifyingSts(FaultyAws):
         self.claims = claims
         return None
 
-    def _forward(self, request, body: bytes) -> tuple[int, bytes]:
-        form = urllib.parse.parse_qs(body.decode())
+    def forward(self, request: Request) -> Response:
+        form = urllib.parse.parse_qs(request.body.decode())
         if form["Action"] != [ACTION]:
-            return super()._forward(request, body)
+            return super().forward(request)
         if code := self.refusal(form["WebIdentityToken"][0]):
-            return 400, REFUSED % code.encode()
-        status, answer = super()._forward(request, body)
+            return error_response(Refusal(400, code, "Not now"))
+        status, answer, headers = super().forward(request)
         self.secret_keys.append(answer.partition(b"<SecretAccessKey>")[2].partition(b"<")[0])
-        return status, answer
+        return status, answer, headers
 
 
 @pytest.fixture
@@ -88,9 +90,8 @@ def issuer(nodes) -> Node:
 
 @pytest.fixture
 def sts(moto: Moto, issuer: Node) -> Iterator[VerifyingSts]:
-    made = VerifyingSts(moto, issuer)
-    yield made
-    made.stop()
+    with VerifyingSts(moto, issuer) as made:
+        yield made
 
 
 def settings_for(sts: VerifyingSts) -> dict[str, str]:
