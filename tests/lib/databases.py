@@ -9,6 +9,7 @@ import pathlib
 import pwd
 import re
 import shutil
+import socket
 import subprocess
 import tempfile
 
@@ -16,6 +17,7 @@ from . import conda, settings
 from .process import Process, wait_for
 
 PASSWORD = "first-Password.1"
+_templates: dict[str, tempfile.TemporaryDirectory] = {}  # by the program that made them; deleted when this process ends
 
 
 def _program(name, folder):
@@ -90,9 +92,24 @@ class Database:
     def once(self, *words):
         subprocess.run(self.words(*words), check=True, capture_output=True, cwd=self.folder)
 
+    def initialise(self, program: str, *words: str) -> None:
+        """Has a program create data/. That is most of a server's cost, so later servers get a copy of its first result."""
+        if program in _templates:
+            subprocess.run(["cp", "-a", f"{_templates[program].name}/data", self.folder], check=True)
+            return
+        self.once(program, *words)
+        template = tempfile.TemporaryDirectory(prefix=f"coffer-{self.kind}-template-")
+        subprocess.run(["cp", "-a", self.folder / "data", template.name], check=True)
+        _templates[program] = template
+
     def start(self):
         self.process = Process(self.words(*self.server()), self.folder / "log", {}, cwd=self.folder)
-        wait_for(f"{self.kind} answers", lambda: self.may("admin", PASSWORD) or self.process.check(), timeout=60)
+        wait_for(f"{self.kind} answers", lambda: self._listens() and self.may("admin", PASSWORD) or self.process.check(), timeout=60)
+
+    def _listens(self) -> bool:
+        """Much cheaper than starting a client."""
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def stop(self):
         if self.process:
@@ -129,7 +146,7 @@ class PostgreSQL(Database):
     def make(self):
         (self.folder / "password").write_text(PASSWORD)
         (self.folder / "password").chmod(0o644)
-        self.once(_program("initdb", self._bin), "-D", "data", "-U", "admin", "--pwfile=password", "-A", "scram-sha-256", "-N")
+        self.initialise(_program("initdb", self._bin), "-D", "data", "-U", "admin", "--pwfile=password", "-A", "scram-sha-256", "-N")
 
     def server(self):
         return [_program("postgres", self._bin), "-D", "data", "-p", str(self.port), "-k", "", "-c", "fsync=off",
@@ -170,6 +187,7 @@ class NewerPostgreSQL(PostgreSQL):
 class MariaDB(Database):
     kind, plugin = "mariadb", "mysql-database-plugin"
     connection_admin = "CONNECTION ADMIN"
+    _small_log = "--innodb-log-file-size=8M"  # instead of 96 MB to copy
     creation = "CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON mysql.* TO '{{name}}'@'%';"
     shop = "CREATE DATABASE shop; CREATE TABLE shop.orders (n int)"
     least_rights = on_the_page(r"^-- MariaDB\n(.*?)^```")
@@ -190,12 +208,12 @@ class MariaDB(Database):
 
     def make(self):
         self.write_first_statements()
-        self.once(_program("mariadb-install-db", "/usr/bin"), *self.folder_options(),
-                  "--skip-test-db", "--auth-root-authentication-method=normal")
+        self.initialise(_program("mariadb-install-db", "/usr/bin"), *self.folder_options(), self._small_log,
+                        "--skip-test-db", "--auth-root-authentication-method=normal")
 
     def server(self):
         first = [] if self.process else [f"--init-file={self.folder}/first.sql"]
-        return [_program("mariadbd", "/usr/sbin"), *self.folder_options(), f"--port={self.port}",
+        return [_program("mariadbd", "/usr/sbin"), *self.folder_options(), self._small_log, f"--port={self.port}",
                 "--bind-address=127.0.0.1,127.0.0.2", f"--socket={self.folder}/socket", "--skip-name-resolve", *first,
                 *(f"--ssl-{name}={file}" for name, file in zip(("ca", "cert", "key"), self.tls or ())),
                 *([] if self.tls else ["--skip-ssl"])]  # from 11.4 on it makes itself a certificate
