@@ -205,25 +205,20 @@ static void large_bodies(void **state)
     assert_non_null(strstr(out, too_large));
 }
 
-/* Says the text one byte at a time, every 50 ms; returns after how long the server has ended it. */
-static long long trickle(const char *before, const char *text)
+/* Sends the text one byte at a time, every 50 ms. The server must end it before the last one, but not at once. */
+static void assert_cut_off(const char *before, const char *text)
 {
-    int fd = client_connect(21202);
     long long start = now_ms();
+    int fd = client_connect(21202);
     client_send(fd, before);
     for (const char *p = text; *p != '\0' && !client_is_closed(fd, 50); p++) {
         char byte[2] = {*p, '\0'};
+        assert_true(p[1] != '\0');
         client_send(fd, byte);
     }
-    bool is_closed = client_is_closed(fd, 2000);
+    assert_true(client_is_closed(fd, 9000)); /* less than any default limit */
+    assert_true(now_ms() - start >= 150);
     close(fd);
-    return is_closed ? now_ms() - start : -1;
-}
-
-static void assert_ended(long long ms)
-{
-    if (ms < 150 || ms > 2500)
-        fail_msg("ended after %lld ms", ms);
 }
 
 static void slow_writers(void **state)
@@ -235,10 +230,10 @@ static void slow_writers(void **state)
     struct http_server *server = server_start("127.0.0.1:21202");
     http_limits.first_ms = http_limits.head_ms = http_limits.body_ms = 10000;
     snprintf(long_head, sizeof long_head, "GET /now HTTP/1.1\r\nHost: a\r\nX: %s%s\r\n\r\n", dots, dots);
-    snprintf(long_body, sizeof long_body, "%s%s%s", dots, dots, dots);
-    assert_ended(trickle("", ""));
-    assert_ended(trickle("", long_head));
-    assert_ended(trickle("PUT /now HTTP/1.1\r\nHost: a\r\nContent-Length: 500\r\n\r\n", long_body));
+    snprintf(long_body, sizeof long_body, "%s%s", dots, dots);
+    assert_cut_off("", "");
+    assert_cut_off("", long_head);
+    assert_cut_off("PUT /now HTTP/1.1\r\nHost: a\r\nContent-Length: 500\r\n\r\n", long_body);
     (void)http_server_stop(server, 0, 1000);
 }
 
@@ -311,9 +306,9 @@ static void stopping(void **state)
     client_read(idle, out, sizeof out, 1, 1000);
     client_send(busy, "GET /later HTTP/1.1\r\nHost: a\r\n\r\n");
     usleep(10000);
-    long long start = now_ms();
-    (void)http_server_stop(server, 0, 5000);
-    assert_true(now_ms() - start < 2000);
+    alarm(60); /* it must wait neither for the hour nor for the idle connection */
+    assert_true(http_server_stop(server, 0, 3600 * 1000));
+    alarm(0);
     client_read(busy, out, sizeof out, SIZE_MAX, 1000);
     assert_non_null(strstr(out, "later"));
     assert_true(client_is_closed(idle, 100));

@@ -3,8 +3,8 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <cmocka.h>
 
 #include "api/gateway/params.h"
@@ -135,6 +135,14 @@ static void form_bodies(void **state)
     assert_body_refused(FORM "2", "a=1", "failed to decode JSON input: ");
 }
 
+static size_t allocated;
+
+static void *counting_malloc(size_t size)
+{
+    allocated += size;
+    return malloc(size);
+}
+
 /* 32 MB, as much as anybody may send. */
 static void a_name_that_repeats(void **state)
 {
@@ -148,9 +156,10 @@ static void a_name_that_repeats(void **state)
     pair[sizeof pair - 1] = '\0';
     for (int i = 0; i < URL_PAIRS_MAX; i++)
         buf_puts(&form, pair);
-    clock_t began = clock();
+    json_set_alloc_funcs(counting_malloc, free);
     assert_int_equal(params_read_body(FORM, buf_str(&form), form.len, &data, &err), OK);
-    assert_true(clock() - began < 10 * CLOCKS_PER_SEC);
+    json_set_alloc_funcs(malloc, free);
+    assert_in_range(allocated, form.len / 2, 3 * form.len); /* the text is not copied again for each value */
     assert_int_equal(json_string_length(json_object_get(data, "a")), URL_PAIRS_MAX * (sizeof pair - 3) - 1);
     json_decref(data);
     buf_close(&form);

@@ -2,7 +2,6 @@
 #include "fixture.h"
 
 #include <stdio.h>
-#include <time.h>
 
 /* ---- Reading and writing ---- */
 
@@ -583,9 +582,24 @@ static void test_neighbours_deleted(void **state)
         assert_int_equal(commit(f, txns[i]), OK);
 }
 
+static size_t n_steps;
+
+int __real_store_view_next(struct store_view *view, const unsigned char *dir, const unsigned char *after,
+                           unsigned char *ret_key);
+int __wrap_store_view_next(struct store_view *view, const unsigned char *dir, const unsigned char *after,
+                           unsigned char *ret_key);
+
+int __wrap_store_view_next(struct store_view *view, const unsigned char *dir, const unsigned char *after,
+                           unsigned char *ret_key)
+{
+    n_steps++;
+    return __real_store_view_next(view, dir, after, ret_key);
+}
+
+/* A search for a remaining sibling looks through all writes, so only a few deletions may need one. */
 static void test_many_deleted(void **state)
 {
-    enum { MANY = 100000 };
+    enum { MANY = 10000 };
     struct fixture *f = *state;
     char path[32];
     struct txn *txn = begin(f);
@@ -595,12 +609,14 @@ static void test_many_deleted(void **state)
     }
     assert_int_equal(commit(f, txn), OK);
     txn = begin(f);
-    clock_t began = clock();
+    size_t n_searches = 0;
     for (int i = 0; i < MANY; i++) {
+        n_steps = 0;
         snprintf(path, sizeof path, "many/%d", i);
         assert_int_equal(txn_delete(txn, path), OK);
+        n_searches += n_steps > 0;
     }
-    assert_true(clock() - began < 10 * CLOCKS_PER_SEC);
+    assert_in_range(n_searches, 1, MANY / 100);
     assert_string_equal(names_in(txn, ""), "");
     txn_free(txn);
 }

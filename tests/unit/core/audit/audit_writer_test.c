@@ -140,6 +140,11 @@ static void test_failing(void **state)
     audit_writer_stop(*state);
 }
 
+static void note_code(void *arg, const struct err *result)
+{
+    *(int *)arg = result->code;
+}
+
 static void test_hanging(void **state)
 {
     struct err err = {0};
@@ -147,10 +152,13 @@ static void test_hanging(void **state)
     int64_t since_ms = clock_steady_ms();
     assert_int_equal(audit_writer_put(*state, "x\n", 2, &err), ERR_TIMEOUT);
     assert_true(clock_steady_ms() - since_ms >= BOUND_MS);
-    since_ms = clock_steady_ms();
-    for (int i = 0; i < 1000; i++)
-        assert_int_equal(audit_writer_put(*state, "x\n", 2, &err), ERR_TIMEOUT);
-    assert_true(clock_steady_ms() - since_ms < 1000 * BOUND_MS); /* nobody waits a second time */
+    for (int i = 0; i < 1000; i++) { /* nobody waits a second time: the result is there when the call returns */
+        struct buf line = BUF_INIT;
+        int code = OK;
+        buf_puts(&line, "x\n");
+        audit_writer_submit(*state, &line, note_code, &code);
+        assert_int_equal(code, ERR_TIMEOUT);
+    }
     assert_int_equal(read_flag(&device.n_written), 0);
     set(false, false);
     while (audit_writer_put(*state, "x\n", 2, &err) != OK)

@@ -2,6 +2,7 @@
 coffer_unit_test(raft_identity ONE_THREAD SOURCES test_identity.c fixture.c LINK coffer_raft_net)
 coffer_unit_test(raft_protocol ONE_THREAD SOURCES test_protocol.c LINK coffer_raft_net)
 coffer_unit_test(raft_net SOURCES test_net.c fixture.c proxy.c LINK coffer_raft_net)
+target_link_options(test_raft_net PRIVATE -Wl,--wrap=backoff_jitter_ms)
 coffer_unit_test(raft_net_hostile SOURCES test_hostile.c fixture.c LINK coffer_raft_net)
 coffer_unit_test(raft_net_silent SOURCES test_silent.c fixture.c LINK coffer_raft_net)
 coffer_unit_test(raft_net_snapshot SOURCES test_snapshot.c fixture.c proxy.c LINK coffer_raft_net)

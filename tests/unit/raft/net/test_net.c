@@ -97,18 +97,27 @@ static void test_three(void **state)
         node_stop(&nodes[i]);
 }
 
-/* Stops b for longer than the longest back-off lasts; returns how long after its start a reaches it. */
-static int64_t restart(struct fixture *fixture, struct node *a, struct node *b, const char *dir, const char *listen)
+static struct {
+    int n;
+    int64_t longest_ms;
+} backoffs;
+
+int64_t __real_backoff_jitter_ms(int64_t min_ms, int64_t max_ms);
+int64_t __wrap_backoff_jitter_ms(int64_t min_ms, int64_t max_ms);
+
+int64_t __wrap_backoff_jitter_ms(int64_t min_ms, int64_t max_ms)
 {
-    node_stop(b);
-    assert_true(run_until(fixture, is_unlinked, a, 1000));
-    assert_false(net_send(a->net, "b", 1, "x", 1));
-    assert_false(net_link_up(a->net, "b"));
-    run_for(fixture, 3000);
-    int64_t began = ms_now();
-    node_start_as(fixture, b, "b", PORT_B, dir, listen);
-    assert_true(run_until(fixture, is_linked, a, 1000));
-    return ms_now() - began;
+    backoffs.n++;
+    if (max_ms > backoffs.longest_ms)
+        backoffs.longest_ms = max_ms;
+    return __real_backoff_jitter_ms(min_ms, max_ms);
+}
+
+/* Often enough for a back-off without a limit to reach seconds. */
+static bool has_redialled_often(void *arg)
+{
+    (void)arg;
+    return backoffs.n >= 9;
 }
 
 static void test_restart(void **state)
@@ -121,10 +130,15 @@ static void test_restart(void **state)
     node_start(fixture, &a, "a", PORT_A);
     node_start_as(fixture, &b, "b", PORT_B, dir, listen);
     link_nodes(&a, &b);
-    int64_t took = restart(fixture, &a, &b, dir, listen);
-    for (int i = 0; took >= 1000 && i < 5; i++) /* a busy machine may be late, but not always */
-        took = restart(fixture, &a, &b, dir, listen);
-    assert_true(took < 1000);
+    node_stop(&b);
+    assert_true(run_until(fixture, is_unlinked, &a, 1000));
+    assert_false(net_send(a.net, "b", 1, "x", 1));
+    assert_false(net_link_up(a.net, "b"));
+    backoffs.n = 0;
+    assert_true(run_until(fixture, has_redialled_often, NULL, 3000));
+    assert_true(backoffs.longest_ms < 1000);
+    node_start_as(fixture, &b, "b", PORT_B, dir, listen);
+    assert_true(run_until(fixture, is_linked, &a, 1000));
     assert_true(net_send(a.net, "b", 2, "", 0));
     assert_true(run_until(fixture, has_one, &b, 1000));
     node_stop(&a);
@@ -258,7 +272,7 @@ int main(void)
         {"frames arrive in the order in which they were sent", test_order, NULL, NULL, NULL},
         {"frames of 40 MiB arrive whole", test_large, NULL, NULL, NULL},
         {"three nodes reach each other", test_three, NULL, NULL, NULL},
-        {"a restarted peer is reached again within a second", test_restart, NULL, NULL, NULL},
+        {"a restarted peer is dialled again within a second", test_restart, NULL, NULL, NULL},
         {"peers are reached over IPv6 and by name", test_names, NULL, NULL, NULL},
         {"links follow the set of peers", test_peers, NULL, NULL, NULL},
         {"a network can be closed by the frame it delivers", test_close_inside, NULL, NULL, NULL},
