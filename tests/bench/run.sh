@@ -5,7 +5,8 @@
 #   sh tests/bench/run.sh                 throughput, latency, memory and failover
 #   sh tests/bench/run.sh NAME            another benchmark, such as cpu or instructions
 #   sh tests/bench/run.sh [NAME] --help   its options
-#   sh tests/bench/run.sh all             all of them; only this writes the figures into the docs
+#   sh tests/bench/run.sh bounds          the tests' bounds on time, memory and CPU; takes pytest's options
+#   sh tests/bench/run.sh all             all benchmarks; only this writes the figures into the docs
 set -eu
 cd "$(dirname "$0")/../.."
 TOP=$PWD
@@ -13,6 +14,15 @@ VENV=$TOP/build/venv
 
 sh deploy/install-deps.sh test
 sh deploy/make-venv.sh "$VENV" tests/requirements.txt
+if [ "${1:-}" = bounds ]; then # these need the failpoints of the test build
+    shift
+    if [ -z "${COFFER_BIN:-}" ]; then
+        cmake --preset test >build/test.configure.log
+        cmake --build --preset test --target coffer faults -- --quiet
+        export COFFER_BIN="$TOP/build/test/coffer"
+    fi
+    exec "$VENV/bin/python" -m pytest -c tests/pytest.ini --measure tests/server tests/cluster "$@"
+fi
 case " $* " in *" --binary"[\ =]*) is_named=yes ;; *) is_named=${COFFER_BIN:-} ;; esac
 if [ -z "$is_named" ]; then
     cmake --preset release -DCOFFER_TESTS=OFF >build/release.configure.log

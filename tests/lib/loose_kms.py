@@ -18,12 +18,15 @@ class LooseKms:
     def __init__(self):
         self.instead = {}  # {action: what is answered in the place of the right thing}
         self.hanging = set()  # actions that are not answered as long as they are in it
+        self.held = []  # the connections of such calls
         self.tokens = set()  # that came with a call
         self.service = Service({"/": self._answer})
 
     def _answer(self, request):
         action, body = request.headers["X-Amz-Target"].removeprefix("TrentService."), json.loads(request.body)
         self.tokens.add(request.headers.get("X-Amz-Security-Token"))
+        if action in self.hanging:
+            self.held.append(request.connection)
         while action in self.hanging:
             time.sleep(0.05)
         if action in self.instead:

@@ -2,6 +2,7 @@
 """TCP servers: the base of all stand-ins, and a proxy that keeps what passes and can stop letting it pass."""
 import contextlib
 import pathlib
+import select
 import selectors
 import socket
 import ssl
@@ -19,6 +20,13 @@ def server_tls(certificate: pathlib.Path, key: pathlib.Path | None = None, clien
         context.verify_mode = ssl.CERT_REQUIRED
         context.load_verify_locations(clients)
     return context
+
+
+def has_hung_up(connection: socket.socket) -> bool:
+    """Whether the other end has closed it, even if data is left to read."""
+    poll = select.poll()
+    poll.register(connection, select.POLLRDHUP)
+    return bool(poll.poll(0))
 
 
 class Listener:
@@ -42,6 +50,10 @@ class Listener:
     @property
     def open_connections(self) -> int:
         return len(self._open)
+
+    def has_lost_a_client(self) -> bool:
+        """Whether one has given up waiting. For use while handle() holds them all."""
+        return any(map(has_hung_up, self._open.copy()))
 
     def close(self) -> None:
         _shut_down(self._socket)

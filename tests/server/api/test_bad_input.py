@@ -74,10 +74,11 @@ def test_what_is_no_json_object_is_refused(root, kv, body):
     pytest.param(b'{"a":' + b"[" * 5_000 + b"]" * 5_000 + b"}", marks=pytest.mark.coffer_only),
 ], ids=["objects", "lists", "closed objects", "closed lists"])
 @pytest.mark.cve("N-101")
-def test_a_depth_bomb_is_refused_quickly(root, kv, bomb):
+def test_a_depth_bomb_is_refused_quickly(root, kv, bomb, measuring):
     watch = Watch()
     assert root.request("POST", f"{kv}/a", raw=bomb).status in (400, 413)
-    assert watch.seconds() < 5
+    if measuring:
+        assert watch.seconds() < 5
 
 
 def test_a_number_of_a_million_digits_is_no_trouble(root, kv):
@@ -104,11 +105,12 @@ def test_who_shows_no_good_token_is_refused_amid_a_large_body(server, kv, path, 
 
 
 @pytest.mark.cve("N-101")
-def test_a_million_keys_cost_no_more_than_they_weigh(server, root, kv):
+def test_a_million_keys_cost_no_more_than_they_weigh(server, root, kv, measuring):
     before = server.process.memory_kb()
     body = b"{" + b",".join(b'"k%d":""' % number for number in range(1_000_000)) + b"}"
     assert root.request("POST", f"{kv}/a", raw=body).status < 500
-    assert server.process.memory_kb() - before < 600_000
+    if measuring:
+        assert server.process.memory_kb() - before < 600_000
 
 
 @pytest.mark.cve("N-108")
@@ -286,10 +288,11 @@ def test_slow_clients_do_not_slow_the_others(server):
     try:
         for raw in slow:
             raw.send(b"POST /v1/sys/unseal HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n{")
-        watch = Watch()
         for _ in range(20):
             server.client().read("sys/health").ok(200)
-        assert watch.seconds() < 5
+        for raw in slow:  # none had to time out for that
+            raw.send(b"}".rjust(999))
+            assert b" 400 " in raw.receive()
     finally:
         for raw in slow:
             raw.__exit__()
@@ -312,7 +315,7 @@ def test_a_client_that_leaves_early_takes_nothing_along(server, root, kv):
     ("sys/storage/raft/bootstrap/answer", {"server_id": "n", "answer": "AAAA", "cluster_addr": "127.0.0.1:1"}),
 ])
 @pytest.mark.coffer_only
-def test_a_flood_without_a_token_makes_nothing_grow(server, path, body):
+def test_a_flood_without_a_token_makes_nothing_grow(server, path, body, measuring):
     client = server.client()
     client.write(path, **body)
     wait_for("the log has made its spare file", lambda: len(list(server.data_dir.rglob("log/*.log"))) >= 2)
@@ -320,7 +323,8 @@ def test_a_flood_without_a_token_makes_nothing_grow(server, path, body):
     for number in range(400):
         answer = client.write(path, **{key: value if key != "server_id" else f"n{number}" for key, value in body.items()})
         assert answer.status < 500 or answer.status == 503, answer
-    assert server.process.memory_kb() - memory < 20_000 * settings.PATIENCE  # sanitizers keep what was freed for a while
+    if measuring:
+        assert server.process.memory_kb() - memory < 20_000 * settings.PATIENCE  # sanitizers keep what was freed for a while
     assert disk_use(server.data_dir) - disk < 100_000
     assert log_entries(server) - entries < 40
     assert "n399" not in str(server.root.read("sys/storage/raft/configuration").data)

@@ -133,7 +133,7 @@ def test_large_bodies_of_one_connection_arrive_whole(server, pause):
             answers += more
 
 
-def test_who_has_no_token_costs_no_more_than_a_login(server, root, unique):
+def test_who_has_no_token_costs_no_more_than_a_login(server, root, unique, measuring):
     root.write(f"sys/auth/{unique}", type="approle").ok(204)
     root.write(f"auth/{unique}/role/app").ok(204)
     login = json.dumps({"role_id": root.read(f"auth/{unique}/role/app/role-id").data["role_id"],
@@ -142,11 +142,12 @@ def test_who_has_no_token_costs_no_more_than_a_login(server, root, unique):
 
     def cost(status, body, token=None, path=f"auth/{unique}/login"):
         before = server.process.cpu_seconds()
-        for _ in range(200):
+        for _ in range(200 if measuring else 1):
             stranger.request("POST", path, raw=body, headers={"X-Vault-Token": token} if token else {}).refused(status) \
                 if status != 200 else stranger.request("POST", path, raw=body).ok(200)
         return server.process.cpu_seconds() - before
     values = json.dumps({f"{number:04}": "" for number in range(9990)})
     of_login = cost(200, login)
-    assert cost(413, values) <= 1.5 * of_login
-    assert cost(403, values, "hvs.none", "sys/capabilities-self") <= 1.5 * of_login
+    of_refusals = cost(413, values), cost(403, values, "hvs.none", "sys/capabilities-self")
+    if measuring:
+        assert max(of_refusals) <= 1.5 * of_login

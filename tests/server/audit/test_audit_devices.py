@@ -167,7 +167,7 @@ def write_much(node):
     return watch.seconds(), answer
 
 
-def test_a_device_that_hangs_delays_once_and_for_no_longer_than_its_bound(ready):
+def test_a_device_that_hangs_delays_once_and_for_no_longer_than_its_bound(ready, measuring):
     ready.enable_audit()
     usual, _ = write_much(ready)
     with sink() as end:  # connects, and never reads
@@ -178,8 +178,9 @@ def test_a_device_that_hangs_delays_once_and_for_no_longer_than_its_bound(ready)
         watch = Watch()
         for _ in range(20):
             ready.root.read("kv/none").refused(404)
-        assert watch.seconds() < 5 * settings.PATIENCE, "it waits for the hanging device each time"
-        assert took < 6 * settings.PATIENCE + 5 * usual
+        if measuring:
+            assert watch.seconds() < 5 * settings.PATIENCE, "it waits for the hanging device each time"
+            assert took < 6 * settings.PATIENCE + 5 * usual
     ready.root.delete("sys/audit/far").ok(204)
 
 

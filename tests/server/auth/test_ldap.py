@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The ldap login, with a real directory. What OpenBao says of it is in ldap_openbao.json: 2.6 is the last that has this login."""
+import concurrent.futures
 import errno
 import json
 import os
 import pathlib
 import socket
-import time
 from urllib.parse import quote
 
 import hvac
@@ -17,6 +17,7 @@ from lib.certs import Authority
 from lib.client import Client
 from lib.node import Node
 from lib.slapd import BASE, PASSWORD, SERVICE, Slapd
+from lib.wire import has_hung_up
 
 PEOPLE = ["ann", "bob", "carl"]
 RECORDED = pathlib.Path(__file__).with_name("ldap_openbao.json")
@@ -320,11 +321,14 @@ def test_a_directory_that_needs_a_newer_version_of_tls_gets_no_password(authorit
 
 
 def test_a_directory_that_is_silent_is_given_up(server, root, mount):
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        root.write(f"{mount}/config", url=f"ldaps://127.0.0.1:{silent.getsockname()[1]}", connection_timeout=1).ok(204)
-        begun = time.monotonic()
-        login(server, mount, "ann").refused(502, "error connecting to host")
-        assert time.monotonic() - begun < 10
+    """A login that began earlier, with a longer timeout, still waits then."""
+    with concurrent.futures.ThreadPoolExecutor() as pool, socket.create_server(("127.0.0.1", 0)) as silent:
+        root.write(f"{mount}/config", url=f"ldaps://127.0.0.1:{silent.getsockname()[1]}", connection_timeout=25).ok(204)
+        pool.submit(login, server, mount, "bob")
+        with silent.accept()[0] as earlier:
+            root.write(f"{mount}/config", connection_timeout=1).ok(204)
+            login(server, mount, "ann").refused(502, "error connecting to host")
+            assert not has_hung_up(earlier)
 
 
 def test_a_time_of_0_is_no_limit(server, root, mount, directory):

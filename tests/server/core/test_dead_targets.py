@@ -9,6 +9,7 @@ import time
 import pytest
 
 from lib.process import wait_for
+from lib.wire import has_hung_up
 
 pytestmark = pytest.mark.coffer_only
 
@@ -32,13 +33,14 @@ def node(nodes):
 
 @contextlib.contextmanager
 def all_wait(node, hole, ask):
-    """Many ask for what is in the hole; within, they all wait."""
+    """Many ask for what is in the hole; within, they all wait. Yields the first connection."""
     with concurrent.futures.ThreadPoolExecutor(WAITING) as asking:
         for number in range(WAITING):
             asking.submit(ask, number)
         try:
             wait_for("all of them wait", lambda: len(node.root.read("sys/in-flight-req").ok(200).json) > WAITING, timeout=10)
-            yield
+            with hole.accept()[0] as first:
+                yield first
         finally:
             hole.close()
 
@@ -49,11 +51,11 @@ def test_a_dead_database_holds_up_no_other_mount_and_no_operator(node, hole):
     node.root.write("kv/a", x="1").ok(204)
     url = f"postgresql://{{{{username}}}}:{{{{password}}}}@127.0.0.1:{hole.getsockname()[1]}/postgres?sslmode=disable"
     config = {"plugin_name": "postgresql-database-plugin", "connection_url": url, "username": "a", "password": "b"}
-    quick = node.client(node.keys.root_token, timeout=3)
-    with all_wait(node, hole, lambda number: node.root.write(f"database/config/db{number}", **config)):
-        assert quick.read("kv", scan="true").ok(200).data == {"keys": ["a"]}
-        quick.read("sys/seal-status").ok(200)
-        quick.write("sys/seal").ok(204)
+    with all_wait(node, hole, lambda number: node.root.write(f"database/config/db{number}", **config)) as first:
+        assert node.root.read("kv", scan="true").ok(200).data == {"keys": ["a"]}
+        node.root.read("sys/seal-status").ok(200)
+        node.root.write("sys/seal").ok(204)
+        assert not has_hung_up(first)
 
 
 def test_a_dead_directory_holds_up_no_other_login(node, hole):
@@ -61,15 +63,16 @@ def test_a_dead_directory_holds_up_no_other_login(node, hole):
         node.root.write(f"sys/auth/{kind}", type=kind).ok(204)
     node.root.write("auth/ldap/config", url=f"ldap://127.0.0.1:{hole.getsockname()[1]}", userdn="ou=people").ok(204)
     node.root.write("auth/userpass/users/ann", password="pw").ok(204)
-    with all_wait(node, hole, lambda number: node.client().write(f"auth/ldap/login/user{number}", password="pw")):
-        node.client(timeout=3).write("auth/userpass/login/ann", password="pw").ok(200)
+    with all_wait(node, hole, lambda number: node.client().write(f"auth/ldap/login/user{number}", password="pw")) as first:
+        node.client().write("auth/userpass/login/ann", password="pw").ok(200)
+        assert not has_hung_up(first)
 
 
 @pytest.fixture
 def in_silence(tmp_path):
     """The beginning of a command line whose name server takes questions and says nothing."""
     here, there = "127.53.53.53", tmp_path / "resolv.conf"
-    there.write_text(f"nameserver {here}\noptions timeout:30 attempts:1\n")
+    there.write_text(f"nameserver {here}\noptions timeout:30 attempts:5\n")  # longer than a client or a stop waits
     launcher = ["unshare", "--mount", "sh", "-c", f'mount --bind {there} "$(readlink -f /etc/resolv.conf)" && exec "$@"', "sh"]
     if subprocess.run([*launcher, "true"], capture_output=True).returncode:
         pytest.skip("nothing can be mounted here")
@@ -79,7 +82,7 @@ def in_silence(tmp_path):
 
 
 @pytest.mark.needs_root
-def test_a_dead_name_server_holds_up_a_call_no_longer_than_a_dead_service_and_no_stop(nodes, in_silence):
+def test_a_dead_name_server_holds_up_a_call_no_longer_than_a_dead_service_and_no_stop(nodes, in_silence, measuring):
     node = nodes.node(launcher=in_silence)
     node.start()
     node.ready()
@@ -87,11 +90,12 @@ def test_a_dead_name_server_holds_up_a_call_no_longer_than_a_dead_service_and_no
     start = time.monotonic()
     node.root.write("auth/jwt/config", jwks_url="http://keys.example.com/").refused(400, "cannot reach")
     node.stop()
-    assert time.monotonic() - start < 15
+    if measuring:
+        assert time.monotonic() - start < 15
 
 
 @pytest.mark.needs_root
-def test_a_dead_name_server_holds_up_a_database_no_longer_than_a_dead_one(nodes, in_silence):
+def test_a_dead_name_server_holds_up_a_database_no_longer_than_a_dead_one(nodes, in_silence, measuring):
     node = nodes.node(launcher=in_silence)
     node.start()
     node.ready()
@@ -106,4 +110,5 @@ def test_a_dead_name_server_holds_up_a_database_no_longer_than_a_dead_one(nodes,
     with concurrent.futures.ThreadPoolExecutor(2) as people:
         for answer in people.map(configure, urls):
             answer.refused(400, "no name server knows the address of db.example.com")
-    assert time.monotonic() - start < 20
+    if measuring:
+        assert time.monotonic() - start < 20

@@ -31,28 +31,31 @@ def peak(node, ask):
     return (node.process.memory_kb("VmHWM") - before) << 10, answer
 
 
-def test_a_long_list_takes_no_more_memory_than_three_times_its_answer(crowded):
+def test_a_long_list_takes_no_more_memory_than_three_times_its_answer(crowded, measuring):
     crowded.root.list("kv/many", limit=1).ok(200)  # the state's pages are mapped by now
     grown, answer = peak(crowded, lambda: crowded.root.list("kv/many"))
     assert answer.data["keys"] == NAMES
-    assert grown <= 3 * len(answer.raw)
+    if measuring:
+        assert grown <= 3 * len(answer.raw)
 
 
-def test_of_a_long_list_a_filter_leaves_what_its_asker_may_read(crowded):
+def test_of_a_long_list_a_filter_leaves_what_its_asker_may_read(crowded, measuring):
     crowded.root.write("sys/policies/acl/some", policy="""
         path "kv/*" { capabilities = ["list"] list_scan_response_keys_filter_path = "{{ .path }}{{ .key }}" }
         path "kv/many/000*" { capabilities = ["read"] }""").ok(204)
     client = crowded.client(crowded.root.write("auth/token/create", policies="some").ok(200).auth["client_token"])
     grown, answer = peak(crowded, lambda: client.list("kv/many"))
     assert answer.data["keys"] == NAMES[:1000]
-    assert grown <= 3 * MANY * LONG
+    if measuring:
+        assert grown <= 3 * MANY * LONG
 
 
-def test_a_page_of_a_long_list_takes_memory_for_no_more_than_the_page(crowded):
+def test_a_page_of_a_long_list_takes_memory_for_no_more_than_the_page(crowded, measuring):
     crowded.root.list("kv/many", limit=1).ok(200)
     grown, answer = peak(crowded, lambda: crowded.root.list("kv/many", after=NAMES[4999], limit=100))
     assert answer.data["keys"] == NAMES[5000:5100]
-    assert grown <= 1 << 20
+    if measuring:
+        assert grown <= 1 << 20
 
 
 @pytest.mark.coffer_only

@@ -201,6 +201,7 @@ def test_hvac_writes_and_reads_policies(server, unique):
 
 
 @pytest.mark.coffer_only
+@pytest.mark.measure
 def test_what_policies_were_before_they_were_changed_takes_no_memory_for_long(nodes):
     node = nodes.node()
     node.start()

@@ -50,6 +50,13 @@ def work_for(server, userpass, names):
 
 
 @pytest.mark.cve("N-001")
+def test_a_password_is_hashed_for_nobody_too(server, userpass):
+    """No machine hashes one in 10 ms, and a refusal without a hash takes less than one."""
+    assert work_for(server, userpass, [f"unknown-{number}" for number in range(8)]) >= 8 * 0.01
+
+
+@pytest.mark.cve("N-001")
+@pytest.mark.measure
 def test_a_refusal_takes_as_long_for_a_user_as_for_nobody(server, userpass):
     for _ in range(5):  # the server has other work, too; a missing hash is a factor of a hundred
         alice = work_for(server, userpass, ["alice"] * 8)
@@ -122,7 +129,7 @@ def test_a_role_is_one_in_whatever_case_it_is_written(server, root, approle):
 
 @pytest.mark.cve("N-112")
 @pytest.mark.parametrize("size", [5_000, 2_000_000])
-def test_ids_and_names_of_any_length_are_refused_quickly(server, root, userpass, approle, size):
+def test_ids_and_names_of_any_length_are_refused_quickly(server, root, userpass, approle, size, measuring):
     long, client = "x" * size, server.client()
     watch = Watch()
     for body in ({"role_id": long, "secret_id": "y"}, {"role_id": "y", "secret_id": long}, {"role_id": long, "secret_id": long}):
@@ -130,7 +137,8 @@ def test_ids_and_names_of_any_length_are_refused_quickly(server, root, userpass,
     assert 400 <= client.write(f"{userpass}/login/alice", password=long).status < 500
     make_role(root, approle, "app")
     assert root.write(f"{approle}/role/app/custom-secret-id", secret_id=long).status >= 400  # nothing so long is ever looked for
-    assert watch.seconds() < 5 * settings.PATIENCE
+    if measuring:
+        assert watch.seconds() < 5 * settings.PATIENCE
     status, _ = ask(server, "POST", f"/v1/{userpass}/login/{'n' * min(size, 100_000)}", body=b'{"password":"x"}')
     assert status is None or 400 <= status < 500
 
@@ -183,22 +191,25 @@ def test_a_login_in_headers_reaches_logins_and_nothing_else(server, root, path, 
 @pytest.mark.cve("N-035")
 @pytest.mark.parametrize("size", [8193, 100_000, 1 << 20])
 @pytest.mark.parametrize("header", ["X-Vault-Token: ", "Authorization: Bearer "])
-def test_a_token_of_any_length_is_refused_quickly(server, size, header):
+def test_a_token_of_any_length_is_refused_quickly(server, size, header, measuring):
     watch = Watch()
     status, answer = ask(server, "GET", "/v1/auth/token/lookup-self", headers=[header + "t" * size])
     assert status is None or 400 <= status < 500, answer[:200]
-    assert watch.seconds() < 5 * settings.PATIENCE
+    if measuring:
+        assert watch.seconds() < 5 * settings.PATIENCE
 
 
 @pytest.mark.cve("N-087")
 def test_a_token_renewed_to_the_last_moment_ends_all_the_same(server, root):
     auth = root.write("auth/token/create", policies=["default"], ttl="2s", explicit_max_ttl="4s").ok(200).auth
     client, began = server.client(auth["client_token"]), time.monotonic()
+    asked = began
     while (answer := client.write("auth/token/renew-self", increment="1h")).status == 200:
         assert answer.auth["lease_duration"] <= 4
-        assert time.monotonic() - began < 6 * settings.PATIENCE, "it lives on"
+        assert asked - began < 6, "it lives on"
         told = client.read("auth/token/lookup-self")
         assert told.status == 403 or told.data["expire_time"] is not None
+        asked = time.monotonic()
     assert time.monotonic() - began > 2
     wait_for("it has ended", lambda: client.read("auth/token/lookup-self").status == 403, timeout=5)
 

@@ -11,6 +11,7 @@ import tarfile
 import pytest
 
 from lib import settings
+from lib.holds import Hold, holdable
 from lib.process import wait_for
 from lib.raw import Raw, ask, status_of
 from lib.watch import Watch
@@ -154,7 +155,7 @@ def is_meant(answer):
 @pytest.mark.parametrize("path", ["sys/health", "sys/unseal", "sys/seal-status", "sys/init", "K/a", "no/such/mount", "auth/token/create",
                                   "sys/storage/raft/snapshot", "sys/storage/raft/snapshot-force", "sys/storage/raft/bootstrap/challenge"])
 @pytest.mark.parametrize("length", ["Transfer-Encoding: chunked", f"Content-Length: {10 << 30}"])
-def test_a_body_without_end_costs_no_memory(server, kv, path, length):
+def test_a_body_without_end_costs_no_memory(server, kv, path, length, measuring):
     memory, chunk = server.process.memory_kb(), b"x" * 65536
     piece = b"10000\r\n" + chunk + b"\r\n" if "chunked" in length else chunk
     with Raw(server.port, server.authority.ca_file, timeout=10) as raw:
@@ -165,7 +166,8 @@ def test_a_body_without_end_costs_no_memory(server, kv, path, length):
             answer = answered(raw)
     assert sent < 200 << 20, "it takes it all"
     assert answer in (None, b"") or 400 <= status_of(answer) < 500, answer
-    assert server.process.memory_kb() - memory < 64 << 10
+    if measuring:
+        assert server.process.memory_kb() - memory < 64 << 10
 
 
 def answered(raw):
@@ -187,18 +189,19 @@ def answered(raw):
     b"{" + b",".join(b'"a":1' for _ in range(200_000)) + b"}", b'{"n":1e999999}', b'{"n":-1e-999999}', b'{"n":' + b"1" * 400 + b"}",
     b'{"a":"' + b"\\u0000" * 100_000 + b'"}', b'{"a":[' + b"null," * 500_000 + b"null]}",
 ], ids=["objects", "nested duplicates", "duplicates", "huge", "tiny", "long number", "NULs", "nulls"])
-def test_a_body_that_weighs_little_does_not_cost_much(server, root, kv, body):
+def test_a_body_that_weighs_little_does_not_cost_much(server, root, kv, body, measuring):
     memory, watch = server.process.memory_kb(), Watch()
     for _ in range(3):
         assert root.request("POST", f"{kv}/b", raw=body).status in (204, 400, 413)
-    assert watch.seconds() < 10 * settings.PATIENCE
-    if settings.SERVER == "coffer":
+    if measuring:
+        assert watch.seconds() < 10 * settings.PATIENCE
+    if measuring and settings.SERVER == "coffer":
         assert server.process.memory_kb() - memory < 200 << 10
 
 
 @pytest.mark.cve("N-102")
 @pytest.mark.coffer_only
-def test_whoever_is_over_the_limit_is_refused_before_the_body_is_looked_at(server, root, kv):
+def test_whoever_is_over_the_limit_is_refused_before_the_body_is_looked_at(server, root, kv, measuring):
     root.request("POST", f"sys/quotas/rate-limit/{kv}", body={"path": kv, "rate": 1, "interval": "3600s"}).ok(204)
     try:
         root.read(f"{kv}/a").ok(200)
@@ -208,7 +211,8 @@ def test_whoever_is_over_the_limit_is_refused_before_the_body_is_looked_at(serve
         before = server.process.cpu_seconds()
         for _ in range(10):
             root.request("POST", f"{kv}/a", raw=heavy).refused(429)
-        assert server.process.cpu_seconds() - before < 1.5 * settings.PATIENCE  # ten parses of it would take longer
+        if measuring:
+            assert server.process.cpu_seconds() - before < 1.5 * settings.PATIENCE  # ten parses of it would take longer
     finally:
         root.delete(f"sys/quotas/rate-limit/{kv}").ok(204)
 
@@ -216,7 +220,7 @@ def test_whoever_is_over_the_limit_is_refused_before_the_body_is_looked_at(serve
 @pytest.mark.cve("N-111")
 @pytest.mark.coffer_only
 @pytest.mark.parametrize("name", ["meta.json", "state.bin", "SHA256SUMS"])
-def test_a_snapshot_that_swells_when_it_is_unpacked_is_refused(server, name):
+def test_a_snapshot_that_swells_when_it_is_unpacked_is_refused(server, name, measuring):
     packed, zeros = io.BytesIO(), gzip.compress(bytes(50 << 20), 1)
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as tar:
         entry = tarfile.TarInfo(name)
@@ -226,7 +230,8 @@ def test_a_snapshot_that_swells_when_it_is_unpacked_is_refused(server, name):
     for path in ("snapshot", "snapshot-force", "snapshot-verify"):
         server.root.request("POST", f"sys/storage/raft/{path}", raw=packed.getvalue()).refused(400)
         server.root.request("POST", f"sys/storage/raft/{path}", raw=zeros).refused(400)
-    assert server.process.memory_kb() - memory < 64 << 10
+    if measuring:
+        assert server.process.memory_kb() - memory < 64 << 10
     assert disk_use(server.data_dir) - disk < 64 << 20
 
 
@@ -261,7 +266,7 @@ def test_http_2_is_not_offered(server):
 @pytest.mark.cve("N-119")
 @pytest.mark.coffer_only
 @pytest.mark.parametrize("port", ["cluster_port", "port"])
-def test_connections_that_come_and_go_cost_nothing(server, port):
+def test_connections_that_come_and_go_cost_nothing(server, port, measuring):
     number = getattr(server, port)
 
     def come_and_go(times):
@@ -276,13 +281,15 @@ def test_connections_that_come_and_go_cost_nothing(server, port):
     memory, files = server.process.memory_kb(), server.process.open_files()
     come_and_go(3000)
     wait_for("the descriptors are closed", lambda: server.process.open_files() <= files + 10, timeout=20)
-    assert server.process.memory_kb() - memory < 8 << 10
+    if measuring:
+        assert server.process.memory_kb() - memory < 8 << 10
 
 
 # ---- Many ----
 
 @pytest.mark.cve("N-051")
 @pytest.mark.coffer_only
+@pytest.mark.measure
 def test_deciding_by_policies_leaves_no_memory_behind(nodes):
     server = nodes.node()  # of its own: on a shared one, what other tests left to do takes memory too
     server.start()
@@ -309,6 +316,22 @@ def test_deciding_by_policies_leaves_no_memory_behind(nodes):
 
 @pytest.mark.cve("N-110")
 @pytest.mark.coffer_only
+def test_requests_are_answered_while_a_thousand_tokens_are_being_ended(nodes):
+    node = nodes.node(env=holdable("expiry.before_tokens"))
+    node.start()
+    root = node.ready().root
+    with Hold(node, "expiry.before_tokens") as hold:
+        for _ in range(1000):
+            root.write("auth/token/create", policies=["default"], ttl="1s").ok(200)
+        hold.wait()
+        root.write("cubbyhole/a", x="1").ok(204)
+        root.read("cubbyhole/a").ok(200)
+    wait_for("they have ended", lambda: len(root.list("auth/token/accessors").data["keys"]) == 1, timeout=60)
+
+
+@pytest.mark.cve("N-110")
+@pytest.mark.coffer_only
+@pytest.mark.measure
 def test_a_thousand_tokens_that_end_together_do_not_keep_others_waiting(server, root, kv):
     before = len(root.list("auth/token/accessors").data["keys"])
     for _ in range(1000):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The memory that a node holds when it is idle."""
+import pytest
+
 from lib.bulk import write_all
 from lib.node import Coffer
 from lib.process import wait_for
@@ -8,6 +10,7 @@ WRITES = 70_000  # about 55 MB in memory; small ones, because they fragment the 
 CACHES_KB = 22 << 10  # what may stay in use, as for the newest log entries
 
 
+@pytest.mark.measure
 def test_a_node_returns_the_memory_of_a_burst_of_writes(server: Coffer) -> None:
     server.root.write("sys/mounts/kv", type="kv").ok(204)
     limit_kb = server.process.memory_kb("RssAnon") + CACHES_KB

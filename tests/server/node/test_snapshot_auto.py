@@ -12,7 +12,6 @@ import ssl
 
 import pytest
 
-from lib import settings
 from lib.process import Process, wait_for
 from lib.aws_metadata import Metadata
 from lib.web import Request, Response, Service
@@ -351,7 +350,7 @@ NO_SCRUB = "bug.no_scrub=error,bug.no_log_scrub=error"  # its buffers would coun
 
 
 @pytest.mark.parametrize("failpoints, parts", [("", 1), ("s3.small_parts=error", 10)])
-def test_a_snapshot_goes_to_s3_from_the_disk_in_little_memory_with_its_checksums(nodes, failpoints, parts):
+def test_a_snapshot_goes_to_s3_from_the_disk_in_little_memory_with_its_checksums(nodes, failpoints, parts, measuring):
     saving = nodes.node(env={"COFFER_FAILPOINTS": f"{NO_SCRUB},{failpoints}"})
     saving.start()
     saving.ready().root.write("sys/mounts/kv", type="kv").ok(204)
@@ -366,7 +365,7 @@ def test_a_snapshot_goes_to_s3_from_the_disk_in_little_memory_with_its_checksums
                           aws_access_key_id="key", aws_secret_access_key="secret").ok(204)
         wait_for("it is there", lambda: status(saving, "s3")["last_snapshot_url"], timeout=60)
     assert all(sink.fits) and len(sink.fits) >= parts and sink.length > 40 << 20 and len(sink.memory) > 40
-    if settings.PATIENCE == 1:  # a sanitizer keeps what was freed
+    if measuring:
         assert max(sink.memory) - sink.memory[0] < 12 << 10
 
 

@@ -10,6 +10,7 @@ from lib.ceremony import begin
 from lib.loose_kms import LooseKms
 from lib.moto import REGION
 from lib.process import wait_for
+from lib.wire import has_hung_up
 
 pytestmark = pytest.mark.coffer_only
 
@@ -181,10 +182,10 @@ def test_while_kms_hangs_everything_else_is_answered(nodes, loose_kms, action):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         rekey = pool.submit(node.api, "PUT", "sys/rekey/update", keys.root_token, key=keys.shares[0], nonce=nonce)
         wait_for("the share is taken", lambda: not node.root.read("sys/rekey/init").ok(200).json["started"])
-        quick = node.client(keys.root_token, timeout=3)
-        assert quick.read("sys/seal-status").ok(200).json["sealed"] is False
-        quick.write("sys/seal").ok(204)
-        assert not rekey.done()
+        call = wait_for("KMS is called", lambda: loose_kms.held)[0]
+        assert node.root.read("sys/seal-status").ok(200).json["sealed"] is False
+        node.root.write("sys/seal").ok(204)
+        assert not rekey.done() and not has_hung_up(call)
         loose_kms.hanging.clear()
         assert rekey.result().status != 200
 
@@ -195,7 +196,8 @@ def test_while_kms_hangs_a_sealed_node_says_that_it_is_sealed(nodes, loose_kms):
     initialise(node)
     loose_kms.hanging.add("Decrypt")
     node.restart()
-    assert node.client(timeout=3).read("sys/seal-status").ok(200).json["sealed"] is True
+    call = wait_for("KMS is called", lambda: loose_kms.held)[-1]
+    assert node.status()["sealed"] is True and not has_hung_up(call)
     loose_kms.hanging.clear()
     wait_open(node)
 

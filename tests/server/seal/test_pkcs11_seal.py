@@ -127,7 +127,7 @@ def test_while_the_hsm_hangs_everything_else_is_answered(node, hsm):
     os.mkfifo(hsm.settings)
     pipe = os.open(hsm.settings, os.O_RDWR)
     node.start()
-    assert node.client(timeout=3).read("sys/seal-status").ok(200).json["sealed"] is True
+    assert node.status()["sealed"] is True and "the HSM did not respond" not in node.process.text()
     node.process.signal(signal.SIGTERM)
     assert node.process.wait(6) == 0, "it ends without the HSM's answer"
     node.env["COFFER_FAILPOINTS"] = "seal.hsm_soon=error"

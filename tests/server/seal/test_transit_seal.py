@@ -79,7 +79,7 @@ def test_while_the_other_server_is_sealed_it_stays_so_and_says_why(nodes, tmp_pa
     wait_open(node)
 
 
-def test_while_the_other_server_hangs_it_says_that_it_is_sealed(nodes, tmp_path):
+def test_while_the_other_server_hangs_it_says_that_it_is_sealed(nodes, tmp_path, measuring):
     keeper = nodes.node()
     keeper.start()
     keys = TransitSeal(keeper.ready(), tmp_path)
@@ -88,7 +88,7 @@ def test_while_the_other_server_hangs_it_says_that_it_is_sealed(nodes, tmp_path)
     initialise(node)
     keeper.process.pause()
     node.restart()
-    assert node.client(timeout=3).read("sys/seal-status").ok(200).json["sealed"] is True
+    assert node.client(timeout=3 if measuring else 60).read("sys/seal-status").ok(200).json["sealed"] is True
     keeper.process.resume()
     wait_open(node)
 

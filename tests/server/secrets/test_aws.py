@@ -315,7 +315,7 @@ def test_a_revoked_key_is_dead_and_its_user_gone(root, aws):
 
 
 @pytest.mark.cve("N-089")
-def test_a_lease_ends_on_time_and_not_before(aws):
+def test_a_lease_ends_on_time_and_not_before(aws, measuring):
     aws.lease_times("3s")
     aws.role().ok(204)
     asked = time.monotonic()
@@ -323,10 +323,11 @@ def test_a_lease_ends_on_time_and_not_before(aws):
     watch = Watch()
     assert answer.json["lease_duration"] == 3
     while time.monotonic() < asked + 2.9:
-        assert aws.moto.users()
+        assert aws.moto.users() or time.monotonic() >= asked + 2.9
         time.sleep(0.1)
     aws.wait_gone()
-    assert watch.seconds() < 7
+    if measuring:
+        assert watch.seconds() < 7
     assert aws.ec2(answer) == DEAD
     wait_for("its lease is gone", lambda: not aws.is_leased(answer.lease_id))
 
@@ -474,11 +475,11 @@ def test_a_policy_that_aws_refuses_is_said_so_and_leaves_nothing(aws):
     assert aws.moto.users() == set() and aws.leases() == []
 
 
-def test_a_group_that_does_not_exist_is_said_so_and_leaves_nothing(aws):
+def test_a_group_that_does_not_exist_is_said_so_and_leaves_nothing(aws, faults):
+    aws.configure(faults.url)
     aws.role(credential_type="iam_user", iam_groups=["nobody"]).ok(204)
-    watch = Watch()
     aws.creds().refused(400, "Error adding the user to a group: NoSuchEntity: ")
-    assert watch.seconds() < 5, "a wrong group is not waited for"
+    assert faults.count("AddUserToGroup") == 1, "a wrong group is not waited for"
     assert aws.moto.users() == set() and aws.leases() == []
 
 
@@ -696,11 +697,10 @@ def test_an_account_that_is_dead_delays_no_other(root, moto, unique, faulty, fau
     mine = other.creds().ok(200)
     faults.on("*", "hang", times=10000, seconds=30)
     root.write(f"sys/leases/revoke-prefix/{faulty.path}", sync=False).ok(202)
-    time.sleep(1)
-    watch = Watch()
+    wait_for("its calls hang", lambda: faults.count("DeleteAccessKey") >= 4)
     root.write("sys/leases/revoke", lease_id=mine.lease_id, sync=False).ok(202)
     wait_for("the other account's lease has ended", lambda: not other.is_leased(mine.lease_id))
-    assert watch.seconds() < 5
+    assert not faults.has_lost_a_client(), "it had to wait until a call timed out"
     assert other.ec2(mine) == DEAD  # the first call to EC2 has moto think for seconds
     faults.release()
     root.write(f"sys/leases/revoke-force/{faulty.path}").ok(204)

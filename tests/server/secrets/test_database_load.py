@@ -13,6 +13,7 @@ from lib.cluster import Cluster
 from lib.databases import KINDS, PASSWORD, Database, PostgreSQL
 from lib.node import Node
 from lib.process import wait_for
+from lib.wire import has_hung_up
 
 pytestmark = pytest.mark.coffer_only
 with_postgresql = pytest.mark.parametrize("database", [PostgreSQL], indirect=True, ids=["postgresql"])
@@ -256,8 +257,10 @@ def test_a_tenant_whose_databases_hang_does_not_delay_the_revocations_of_others(
                          **config).ok()
         [user] = names(create(node.root, unique, n=1))
         tenant.write(f"sys/leases/revoke-prefix/{unique}-a", sync=False).ok(202)
-        node.root.write(f"sys/leases/revoke-prefix/{unique}", sync=False).ok(202)
-        wait_for("the other's user is gone", lambda: user not in database.users(), timeout=4)
+        with hole.accept()[0] as first:
+            node.root.write(f"sys/leases/revoke-prefix/{unique}", sync=False).ok(202)
+            wait_for("the other's user is gone", lambda: user not in database.users())
+            assert not has_hung_up(first)
 
 
 # ---- When Coffer is gone ----

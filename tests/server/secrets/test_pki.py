@@ -852,6 +852,7 @@ def test_tidying_up_ends_when_it_is_cancelled_and_can_be_begun_anew(nodes):
 
 @pytest.mark.cve("N-071")
 @pytest.mark.serial
+@pytest.mark.measure
 def test_how_many_certificates_there_are_does_not_matter_to_a_start(node):
     node.ready()
     node.root.write("sys/mounts/pki", type="pki").ok(204)

@@ -437,10 +437,10 @@ def test_a_key_is_restored_with_all_its_versions_however_many(root, transit):
     assert root.write(f"{transit}/decrypt/b", ciphertext=last).ok(200).data["plaintext"] == TEXT
 
 
-def test_a_key_costs_the_same_however_often_it_was_rotated(server, root, transit):
+def test_a_key_costs_the_same_however_often_it_was_rotated(server, root, transit, measuring):
     def cpu_of_using(name):
         before = server.process.cpu_seconds()
-        for _ in range(300):
+        for _ in range(300 if measuring else 1):
             root.write(f"{transit}/encrypt/{name}", plaintext=b64(b"x")).ok(200)
         return server.process.cpu_seconds() - before
     new_key(root, f"{transit}/keys/young", exportable=True, allow_plaintext_backup=True)
@@ -449,7 +449,9 @@ def test_a_key_costs_the_same_however_often_it_was_rotated(server, root, transit
     policy.update(latest_version=1000, archive_version=1000, keys={str(n): policy["keys"]["1"] for n in range(1, 1001)})
     archive.extend(archive[-1] for _ in range(999))
     root.write(f"{transit}/restore/old", backup=b64(json.dumps(backup).encode())).ok(204)
-    assert cpu_of_using("old") < 2 * cpu_of_using("young") + 0.3
+    old, young = cpu_of_using("old"), cpu_of_using("young")
+    if measuring:
+        assert old < 2 * young + 0.3
 
 
 def test_a_key_that_was_stored_in_one_piece_is_used_rotated_and_taken_apart(nodes):
