@@ -12,7 +12,7 @@ from . import released, settings
 from .certs import Authority
 from .cluster import Cluster
 from .moto import Moto
-from .node import Bao, node_class
+from .node import Bao, Node, node_class
 from .production import CONFIG, LISTENER, Production
 from .strict_iam import StrictIam
 
@@ -139,6 +139,14 @@ def server(shared_nodes):
     made = shared_nodes.node()
     made.start()
     return made.ready()
+
+
+@pytest.fixture(scope="module")
+def uninitialised(shared_nodes: _Nodes) -> Node:
+    """One server for a whole module, for requests that must not initialise it."""
+    made = shared_nodes.node()
+    made.start()
+    return made
 
 
 @pytest.fixture(scope="module")

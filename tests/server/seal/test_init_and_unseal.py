@@ -44,9 +44,9 @@ def test_initialising_twice_is_refused(node):
 
 @pytest.mark.parametrize("shares, threshold", [
     (0, 0), (1, 2), (2, 1), (3, 4), (256, 3), (2 ** 32 + 1, 2 ** 32 + 1), (-1, 1), (5, 0), (5, -3)])
-def test_impossible_numbers_of_shares_are_refused(node, shares, threshold):
-    node.api("PUT", "sys/init", secret_shares=shares, secret_threshold=threshold).refused(400)
-    assert node.api("GET", "sys/init").json == {"initialized": False}
+def test_impossible_numbers_of_shares_are_refused(uninitialised, shares, threshold):
+    uninitialised.api("PUT", "sys/init", secret_shares=shares, secret_threshold=threshold).refused(400)
+    assert uninitialised.api("GET", "sys/init").json == {"initialized": False}
 
 
 def test_recovery_shares_do_not_go_with_shamir(node):

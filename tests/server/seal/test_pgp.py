@@ -133,12 +133,12 @@ DAMAGED = "error parsing given PGP key"
     (["one", "-----BEGIN PGP PUBLIC KEY BLOCK-----"], f"{DAMAGED}: "),
     (["one", "-----BEGIN PGP MESSAGE-----\n\nwcBM\n-----END PGP MESSAGE-----\n"], f"{DAMAGED}: "),
 ])
-def test_what_is_no_list_of_keys_is_refused_and_nothing_is_made(ann, node, keys, text):
+def test_what_is_no_list_of_keys_is_refused_and_nothing_is_made(ann, uninitialised, keys, text):
     given = [ann.text if key == "one" else key for key in keys]
-    node.api("PUT", "sys/init", secret_shares=2, secret_threshold=2, pgp_keys=given).refused(400, text)
-    assert node.api("GET", "sys/init").json == {"initialized": False}
-    node.api("PUT", "sys/init", secret_shares=1, secret_threshold=1, root_token_pgp_key="!").refused(400, "byte 0")
-    assert node.api("GET", "sys/init").json == {"initialized": False}
+    uninitialised.api("PUT", "sys/init", secret_shares=2, secret_threshold=2, pgp_keys=given).refused(400, text)
+    assert uninitialised.api("GET", "sys/init").json == {"initialized": False}
+    uninitialised.api("PUT", "sys/init", secret_shares=1, secret_threshold=1, root_token_pgp_key="!").refused(400, "byte 0")
+    assert uninitialised.api("GET", "sys/init").json == {"initialized": False}
 
 
 def test_a_key_cut_off_anywhere_is_refused(ann, node):
@@ -188,11 +188,11 @@ HEAD = b"\x04" + struct.pack(">I", 1600000000)
     (packet(13, b"x"), "it is not a PGP public key"),
     (packet(6, HEAD + b"\x01" + number(2048))[:-1], "it is damaged"),
 ])
-def test_a_key_that_is_made_to_cost_much_is_refused_before_it_is_read(node, key, text):
-    node.api("PUT", "sys/init", secret_shares=1, secret_threshold=1,
-             pgp_keys=[base64.b64encode(key).decode()]).refused(400, f"{DAMAGED}: ")
-    node.api("PUT", "sys/init", secret_shares=1, secret_threshold=1,
-             root_token_pgp_key=base64.b64encode(key).decode()).refused(400, text)
+def test_a_key_that_is_made_to_cost_much_is_refused_before_it_is_read(uninitialised, key, text):
+    uninitialised.api("PUT", "sys/init", secret_shares=1, secret_threshold=1,
+                      pgp_keys=[base64.b64encode(key).decode()]).refused(400, f"{DAMAGED}: ")
+    uninitialised.api("PUT", "sys/init", secret_shares=1, secret_threshold=1,
+                      root_token_pgp_key=base64.b64encode(key).decode()).refused(400, text)
 
 
 # ---- Rekeying ----
@@ -387,11 +387,11 @@ def test_the_command_line_initialises_with_recovery_keys_encrypted(people, files
     ("two", "more than one key found in file"),
     ("private", "contains a private key, which was not sent"),
 ])
-def test_the_command_line_says_what_is_wrong_with_a_file(files, node, name, text):
+def test_the_command_line_says_what_is_wrong_with_a_file(files, uninitialised, name, text):
     path = name if name.startswith("keybase:") else files / name
-    done = node.cli("operator", "init", "-n=1", "-t=1", f"-pgp-keys={path}")
+    done = uninitialised.cli("operator", "init", "-n=1", "-t=1", f"-pgp-keys={path}")
     assert done.returncode == 1 and text in done.stderr, done.stdout + done.stderr
-    assert node.api("GET", "sys/init").json == {"initialized": False}
+    assert uninitialised.api("GET", "sys/init").json == {"initialized": False}
 
 
 def test_the_command_line_rekeys_with_a_backup_and_makes_a_root_token(people, ann, files, open_node):

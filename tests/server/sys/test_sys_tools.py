@@ -13,11 +13,6 @@ from lib.process import wait_for
 pytestmark = [pytest.mark.quick, pytest.mark.serial]
 
 
-@pytest.fixture
-def root(node):
-    return node.ready().root
-
-
 # ---- sys/tools ----
 
 def test_random_bytes_are_as_many_as_asked_and_never_the_same(root):
