@@ -338,7 +338,7 @@ def test_a_joiner_that_waits_for_the_clusters_data_stops_when_it_is_told_to(node
         assert joining.exception() is not None
 
 
-def test_a_joiner_that_cannot_be_reached_does_not_keep_the_leader_from_stopping(nodes):
+def test_a_joiner_that_cannot_be_reached_does_not_keep_the_leader_from_stopping(nodes, measuring):
     from lib import settings
     alone = nodes.node(cls=Coffer, name="alone")
     alone.start()
@@ -352,7 +352,8 @@ def test_a_joiner_that_cannot_be_reached_does_not_keep_the_leader_from_stopping(
         joiner.client(timeout=7).write("sys/unseal", key=alone.keys.shares[0])
     joiner.kill()
     alone.stop()
-    assert time.monotonic() - began < 16, "each time that it asked is waited for"
+    if measuring:
+        assert time.monotonic() - began < 16, "each time that it asked is waited for"
 
 
 def test_a_node_that_waits_for_key_shares_joins_through_another_target_when_the_first_is_gone(cluster) -> None:

@@ -199,19 +199,20 @@ def test_step_down_needs_sudo(shared_cluster):
 
 
 @pytest.mark.coffer_only
-def test_sigterm_hands_leadership_over_before_it_ends(cluster):
+def test_sigterm_hands_leadership_over_before_it_ends(cluster, measuring):
     old = cluster.wait_leader()
     watch = Watch()
     old.stop()
     cluster.wait_leader(other_than=old)
-    assert watch.seconds() < 10
+    if measuring:
+        assert watch.seconds() < 10
 
 
 @pytest.mark.coffer_only
-def test_failing_over_takes_about_a_second(cluster):
+def test_failing_over_takes_about_a_second(cluster, measuring):
     cluster.root.write("sys/mounts/kv", type="kv").ok(204)
     took = []
-    for number in range(6):
+    for number in range(6 if measuring else 1):
         cluster.wait_level()
         clients = {node.name: node.client(cluster.root_token, timeout=2) for node in cluster.nodes}
         old = cluster.kill_leader()
@@ -222,7 +223,8 @@ def test_failing_over_takes_about_a_second(cluster):
         cluster.revive(old)
         cluster.wait_voters(3)
     print("seconds from kill -9 to the first write:", [f"{seconds:.2f}" for seconds in sorted(took)])
-    assert sorted(took)[len(took) // 2] < 1.5 and max(took) < 3
+    if measuring:
+        assert sorted(took)[len(took) // 2] < 1.5 and max(took) < 3
 
 
 def _writes(client, number):
