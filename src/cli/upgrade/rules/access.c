@@ -138,6 +138,10 @@ const struct upgrade_rule upgrade_access_rules[] = {
      .from = FROM_A63F8F64 | FROM_A40FF679,
      .change = "A request whose token has `num_uses` gets 403 if the token is revoked or expires while the request "
                "waits for a database, AWS or a plugin. It used to be carried out."},
+    {.id = "revocation-read-error",
+     .from = UP_TO_A40FF679,
+     .change = "A revocation that cannot read the mount table fails, and the lease stays. The lease used to be "
+               "deleted while its credential still worked."},
     {.id = "jwt-failed-refresh",
      .from = UP_TO_A40FF679,
      .change = "After a failed fetch, the keys of a JWT issuer are fetched again within a minute. A withdrawn key used "

@@ -90,6 +90,8 @@ static int mark(struct request *req, void *arg)
     int rc = lease_get(req, attempt->id, &lease);
     if (rc == ERR_INVALID)
         return drop_stale_entry(req, attempt);
+    if (rc == OK && req->mounts == NULL) /* an unreadable table must not look like a mount that is gone */
+        rc = mount_table_get(req, &req->mounts);
     if (rc != OK)
         return rc;
     if (attempt->entry != NULL && strcmp(attempt->entry, expiry_entry_path(req, lease->filed_s, 'l', lease->uid)) != 0)
