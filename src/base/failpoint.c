@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static atomic_int hits[64]; /* one for each entry of the list, in its order */
@@ -21,6 +22,15 @@ static void hold(const char *file)
         usleep(10000);
 }
 
+static bool count_down(const char *file)
+{
+    char path[4096];
+    struct stat status;
+    snprintf(path, sizeof path, "%.*s", (int)strcspn(file, ",@"), file);
+    return stat(path, &status) == 0 && status.st_size > 0 && truncate(path, status.st_size - 1) == 0 &&
+           status.st_size == 1;
+}
+
 static bool act(const char *action)
 {
     if (strncmp(action, "kill", 4) == 0)
@@ -31,6 +41,8 @@ static bool act(const char *action)
         usleep((useconds_t)atoi(action + 6) * 1000);
     else if (strncmp(action, "hold:", 5) == 0)
         hold(action + 5);
+    else if (strncmp(action, "countdown:", 10) == 0)
+        return count_down(action + 10);
     else
         return strncmp(action, "error", 5) == 0;
     return false;

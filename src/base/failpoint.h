@@ -5,7 +5,8 @@
  * Built only with -DCOFFER_FAILPOINTS=ON (presets test, asan, tsan); a release has none. The environment names them:
  * COFFER_FAILPOINTS="aws.after_create_user=kill,raft.before_append=sleep:500,log.append=error@3"
  * kill: SIGKILL to itself; stop: SIGSTOP; sleep:MS; hold:FILE: waits while that file is there, and makes it one byte
- * long; error: failpoint() returns true; @N: at the Nth time only.
+ * long; error: failpoint() returns true; countdown:FILE: shortens that file by a byte, and returns true for its last;
+ * @N: at the Nth time only.
  * Those whose name begins with "bug." are mistakes that the chaos suite must notice: run.py --self-test
  * (tests/cluster).
  */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/budget.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "storage/txn/batch_private.h"
 #include "storage/txn/kept.h"
@@ -130,14 +131,14 @@ static int put_below_root(struct txn *txn, struct path *path)
 int txn_path(struct txn *txn, const char *text, struct path *ret_path)
 {
     bool is_whole = text[0] == '/';
-    int rc = path_parse(text + is_whole, ret_path);
+    int rc = failpoint("txn.access") ? ERR_IO : path_parse(text + is_whole, ret_path);
     return rc != OK || is_whole || txn->root[0] == '\0' ? rc : put_below_root(txn, ret_path);
 }
 
 int txn_path_dir(struct txn *txn, const char *text, struct path *ret_path)
 {
     bool is_whole = text[0] == '/';
-    int rc = path_parse_dir(text + is_whole, ret_path);
+    int rc = failpoint("txn.access") ? ERR_IO : path_parse_dir(text + is_whole, ret_path);
     return rc != OK || is_whole || txn->root[0] == '\0' ? rc : put_below_root(txn, ret_path);
 }
 

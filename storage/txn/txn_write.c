@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "base/json_text.h"
 #include "storage/txn/batch_private.h"
 #include "storage/txn/txn_private.h"
@@ -131,7 +132,7 @@ static int put_with_markers(struct txn *txn, struct path path, const void *data,
 int txn_put_text(struct txn *txn, const char *path_text, const struct buf *text)
 {
     struct path path;
-    int rc = txn_path(txn, path_text, &path);
+    int rc = failpoint("txn.write") ? ERR_IO : txn_path(txn, path_text, &path);
     return rc == OK ? put_with_markers(txn, path, text->data, text->len) : rc;
 }
 
@@ -275,7 +276,7 @@ int txn_delete(struct txn *txn, const char *path_text)
 {
     struct path path;
     bool removed = false;
-    int rc = txn_path(txn, path_text, &path);
+    int rc = failpoint("txn.write") ? ERR_IO : txn_path(txn, path_text, &path);
     if (rc == OK)
         rc = txn_remove(txn, path, &removed);
     struct write *last = removed ? txn->last : NULL;

@@ -4,20 +4,16 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from guards.team import HOUR, Team
+from guards.team import FAILPOINTS, HOUR, Team
 
-from lib.holds import holdable
 from lib.incident import ALLOW_EC2
 from lib.node import Node
 from lib.strict_iam import StrictIam
 
-HOLDS = holdable("aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "lease.before_commit_active",
-                 "expiry.before_walk", "request.after_commit", "revoke.before")
-
 
 @pytest.fixture(scope="module")
 def server(shared_nodes: Any) -> Node:
-    node = shared_nodes.node(env=HOLDS, faults=True)
+    node = shared_nodes.node(env=FAILPOINTS, faults=True)
     node.start()
     node.ready().enable_audit()
     return node

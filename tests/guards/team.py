@@ -2,14 +2,20 @@
 """A namespace on the shared server, with a secret, logins, and SSH one-time passwords as cheap leases."""
 import base64
 import json
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.client import Answer, Client
+from lib.holds import holdable
 from lib.node import Node
 from lib.process import wait_for
 from lib.tenants import administrator
 
 SECRET = {"password": "canary-4f1c"}
 HOUR = 3600
+FAILPOINTS = holdable("aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "lease.before_commit_active",
+                      "expiry.before_walk", "request.after_commit", "revoke.before")
+FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=countdown:txn.access,txn.write=countdown:txn.write"
 
 
 def rule(path: str, capabilities: str, more: str = "") -> str:
@@ -30,6 +36,11 @@ def child(parent: Client, **options: object) -> Client:
 
 def lease(holder: Client) -> Answer:
     return holder.write("ssh/creds/otp", ip="127.0.0.1").ok(200)
+
+
+def many(count: int, make: Callable[[Client], object], client: Client) -> None:
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(make, [client] * count))
 
 
 def inline_login(role: str) -> dict[str, str]:
@@ -70,6 +81,9 @@ class Team:
     def wait_revoked(self, issued: Answer) -> None:
         wait_for("the lease is gone", lambda: not self.has(issued), every=0.01)
         self.anonymous.write("ssh/verify", otp=issued.data["key"]).refused(400)
+
+    def wait_empty(self, prefix: str) -> None:
+        wait_for(f"{prefix} has no leases", lambda: self.admin.list(f"sys/leases/lookup/{prefix}/").status == 404, timeout=30)
 
     def pass_time(self, seconds: int) -> None:
         self.node.faults.skip(seconds)

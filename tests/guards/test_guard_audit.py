@@ -30,3 +30,19 @@ def test_a_secret_is_withheld_if_no_device_takes_the_entry_of_the_response(team:
         assert (last["type"], last["request"]["path"]) == ("request", "kv/a")
         team.node.faults.fail("write", errno.EIO, "audit.log")
     assert SECRET["password"].encode() not in asked.result().refused(500).raw
+
+
+def test_a_request_has_one_entry_before_it_and_one_after_it_and_neither_has_a_secret(team: Team) -> None:
+    for client, path, status in (team.admin, "kv/a", 200), (team.anonymous, "kv/a", 403), (team.admin, "none/a", 404):
+        before = len(team.node.audit_entries())
+        client.read(path).ok(status)
+        entries = team.node.audit_entries()[before:]
+        assert [(entry["type"], entry["request"]["path"]) for entry in entries] == [("request", path), ("response", path)]
+        assert bool(entries[1].get("error")) == (status != 200)
+        assert SECRET["password"] not in str(entries) and team.admin.token not in str(entries)
+
+
+def test_the_headers_to_record_are_limited_in_length_and_number(server: Node) -> None:
+    headers = "sys/config/auditing/request-headers"
+    server.root.write(f"{headers}/{'x' * 129}").refused(400, "128 bytes")
+    assert [server.root.write(f"{headers}/x-{number}").status for number in (*range(101), 0)] == [204] * 100 + [400, 204]

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What has expired stops working, whether or not the expiry worker has reached it."""
 import pytest
-from guards.team import HOUR, Team, child, lease, works
+from guards.team import HOUR, Team, child, lease, many, works
 
 from lib.holds import Hold
 from lib.process import wait_for
@@ -44,3 +44,36 @@ def test_a_lease_ends_when_its_token_expires(team: Team, kind: str) -> None:
     issued = lease(child(team.admin, ttl=300, type=kind))
     team.pass_time(302)
     team.wait_revoked(issued)
+
+
+def test_a_token_is_refused_once_its_parent_has_expired(team: Team) -> None:
+    grandchild = child(child(child(team.admin, ttl=300), ttl=HOUR), ttl=HOUR)
+    with Hold(team.node, "expiry.before_tokens"):
+        team.pass_time(302)
+        assert not works(grandchild)
+
+
+def test_renewals_extend_a_lease_up_to_its_maximum_and_no_further(team: Team, iam: StrictIam) -> None:
+    lease_id = team.admin.read("aws/creds/user").ok(200).lease_id
+    for passed in range(3000, 3 * HOUR, 3000):
+        team.pass_time(3000)
+        granted = team.admin.write("sys/leases/renew", lease_id=lease_id).ok(200).json["lease_duration"]
+        assert iam.live_keys() and granted <= min(HOUR, 3 * HOUR - passed)
+    team.pass_time(granted + 2)
+    wait_for("the key is deleted", lambda: not iam.live_keys())
+
+
+def test_each_request_takes_one_use_of_a_token_and_the_last_use_gets_no_lease(team: Team, iam: StrictIam) -> None:
+    client = child(team.admin, num_uses=5)
+    for path, status, left in ("aws/creds/user", 200, 4), ("aws/creds/none", 400, 3), ("kv/none", 404, 2), ("kv/a", 200, 1):
+        client.read(path).ok(status)
+        assert team.admin.write("auth/token/lookup", token=client.token).ok(200).data["num_uses"] == left
+    client.read("aws/creds/user").refused(400, "one use left")
+    assert not works(client)
+    wait_for("the key is deleted", lambda: not iam.live_keys())
+
+
+def test_more_leases_than_the_worker_takes_at_once_all_expire(team: Team) -> None:
+    many(1100, lease, team.admin)
+    team.pass_time(HOUR + 2)
+    team.wait_empty("ssh")

@@ -2,10 +2,11 @@
 """Nothing leads out of a namespace."""
 from typing import Any
 
-from guards.team import Team, inline_login, lease, rule, works
+from guards.team import Team, child, inline_login, lease, rule, works
 
 from lib import settings
 from lib.client import Answer, Client
+from lib.tenants import below, create_sealable
 
 
 def test_a_token_works_below_its_namespace_but_not_above_or_beside_it(team: Team) -> None:
@@ -44,3 +45,17 @@ def test_an_inline_login_stays_below_the_namespace_of_its_listener(nodes: Any) -
     for namespace in "outer", "/outer/", "..":
         read("outsider", namespace).refused(404, "namespace not found")
     read("insider", "/").ok(200)
+
+
+def test_a_lease_in_a_sealed_namespace_is_revoked_on_unsealing_if_its_token_was_meanwhile(team: Team) -> None:
+    share = create_sealable(team.root, "own")
+    inner, holder = Team(team.node, below(team.root, "own"), "inner"), child(team.admin)
+    descendant = child(holder.within(inner.name), policies=["admin"])
+    leases, kept = [lease(holder.within(inner.name)), lease(descendant)], lease(inner.admin)
+    team.root.write("sys/namespaces/own/seal").ok()
+    holder.write("auth/token/revoke-self").ok()
+    team.root.write("sys/namespaces/own/unseal", key=share).ok()
+    assert not works(descendant)
+    for issued in leases:
+        inner.wait_revoked(issued)
+    assert inner.has(kept)

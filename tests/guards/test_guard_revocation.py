@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A revocation takes effect when it is acknowledged, even for requests that are under way."""
 import pytest
-from guards.team import Team, about, child, lease, works
+from guards.team import Team, about, child, lease, many, works
 
 from lib.holds import Hold
 from lib.process import wait_for
@@ -40,6 +40,16 @@ def test_no_lease_is_begun_for_a_token_that_was_revoked_meanwhile(team: Team, ia
     assert not iam.live_keys()
 
 
+def test_no_lease_is_begun_for_a_token_that_was_revoked_with_its_last_use_meanwhile(team: Team, iam: StrictIam) -> None:
+    """Such a request is authenticated no second time, so only the check of the lease's owner stops it."""
+    client = child(team.admin, num_uses=2)
+    with Hold(team.node, "aws.before_intent") as hold:
+        asked = hold.catch(client.read, "aws/creds/user")
+        client.write("auth/token/revoke-self").ok(204)
+    asked.result().refused(403)
+    assert not iam.live_keys()
+
+
 def test_no_lease_is_activated_for_an_entity_that_was_revoked_meanwhile(team: Team, iam: StrictIam) -> None:
     ann = team.log_in("ann")
     with Hold(team.node, "entity_sweep.before_page"):
@@ -48,3 +58,35 @@ def test_no_lease_is_activated_for_an_entity_that_was_revoked_meanwhile(team: Te
             team.admin.write(f"identity/entity/id/{about(ann)['entity_id']}/revoke").ok(202)
         asked.result().refused(403)
     wait_for("the key is deleted", lambda: not iam.live_keys())
+
+
+def test_a_lease_whose_revocation_is_queued_cannot_be_renewed(team: Team, iam: StrictIam) -> None:
+    lease_id = team.admin.read("aws/creds/user").ok(200).lease_id
+    with Hold(team.node, "revoke.before"):
+        team.admin.write("sys/leases/revoke", lease_id=lease_id, sync=False).ok()
+        team.admin.write("sys/leases/renew", lease_id=lease_id).refused(400, "lease expired")
+    wait_for("the key is deleted", lambda: not iam.live_keys())
+
+
+@pytest.mark.parametrize("by", ["token", "prefix"])
+def test_more_leases_than_fit_into_a_transaction_are_all_revoked(team: Team, by: str) -> None:
+    holder = child(team.admin)
+    many(300, lease, holder)
+    holder.write("auth/token/revoke-self" if by == "token" else "sys/leases/revoke-prefix/ssh", sync=False).ok()
+    team.wait_empty("ssh")
+
+
+def test_more_children_than_fit_into_a_transaction_all_lose_their_leases(team: Team) -> None:
+    parent = child(team.admin)
+    many(140, lambda holder: lease(child(holder)), parent)
+    parent.write("auth/token/revoke-self").ok()
+    team.wait_empty("ssh")
+    team.wait_empty("auth/token/create")
+
+
+@pytest.mark.parametrize("sync", [True, False])
+def test_a_prefix_that_is_a_lease_id_revokes_that_lease_alone(team: Team, sync: bool) -> None:
+    issued, other = lease(team.admin), lease(team.admin)
+    team.admin.write(f"sys/leases/revoke-prefix/{issued.lease_id}", sync=sync).ok()
+    team.wait_revoked(issued)
+    assert team.has(other)

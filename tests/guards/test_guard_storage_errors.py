@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An error of the store grants nothing, and is not reported as success. Each access of an operation fails in turn."""
+import contextlib
+import functools
+import itertools
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+from guards.team import FAILPOINTS, HOUR, SECRET, Team, about, child, lease, rule, works
+
+from lib.client import Answer, Client
+from lib.holds import Hold
+
+WRAP = {"X-Vault-Wrap-TTL": "1h"}
+Request = Callable[[], Answer]
+
+
+def each_failure(team: Team, place: str = "txn.access") -> Iterator[contextlib.AbstractContextManager[None]]:
+    """Within the nth context, the nth access fails. The last context is the one that had fewer accesses."""
+    file, unused = team.node.folder / place, 0
+
+    @contextlib.contextmanager
+    def failing(nth: int) -> Iterator[None]:
+        nonlocal unused
+        file.write_bytes(bytes(nth))
+        try:
+            yield
+        finally:
+            unused = file.stat().st_size
+            file.unlink()
+
+    for nth in itertools.count(1):
+        yield failing(nth)
+        if unused:
+            assert nth > 1, "nothing has failed"
+            return
+
+
+@contextlib.contextmanager
+def idle(team: Team) -> Iterator[None]:
+    """Holds the expiry worker, so that the accesses are those of the request."""
+    with Hold(team.node, "expiry.before_walk") as worker:
+        team.pass_time(0)
+        worker.wait()
+        yield
+
+
+@pytest.fixture
+def idle_worker(team: Team) -> Iterator[None]:
+    with idle(team):
+        yield
+
+
+def post(client: Client, path: str, /, **body: object) -> Request:
+    return functools.partial(client.write, path, **body)
+
+
+def busy_token(team: Team, **options: object) -> Client:
+    holder = child(team.admin, **options)
+    holder.write("cubbyhole/a", **SECRET).ok()
+    lease(holder)
+    if not options:
+        child(holder)
+    return holder
+
+
+def wrapped(team: Team) -> str:
+    return team.admin.request("GET", "kv/a", headers=WRAP).ok(200).json["wrap_info"]["token"]
+
+
+def login(team: Team) -> Request:
+    team.log_in("ann")
+    return post(team.anonymous, "auth/approle/login", role_id="ann")
+
+
+WRITES: dict[str, Callable[[Team], Request]] = {
+    "log in": login,
+    "create a token": lambda team: post(team.admin, "auth/token/create"),
+    "choose a token": lambda team: post(team.node.root, "auth/token/create", id=team.name, policies=["default"]),
+    "renew a token": lambda team: post(child(team.admin, ttl=HOUR), "auth/token/renew-self", increment=2 * HOUR),
+    "revoke a token": lambda team: post(busy_token(team), "auth/token/revoke-self"),
+    "orphan children": lambda team: post(team.admin, "auth/token/revoke-orphan", token=busy_token(team).token),
+    "use a token up": lambda team: post(busy_token(team, num_uses=3), "kv/a", **SECRET),
+    "wrap": lambda team: functools.partial(team.admin.request, "GET", "kv/a", headers=WRAP),
+    "rewrap": lambda team: post(team.admin, "sys/wrapping/rewrap", token=wrapped(team)),
+    "unwrap": lambda team: post(team.admin, "sys/wrapping/unwrap", token=wrapped(team)),
+    "write a policy": lambda team: post(team.admin, "sys/policies/acl/new", policy=rule("a", "read")),
+    "delete a policy": lambda team: functools.partial(team.admin.delete, f"sys/policies/acl/{team.policy(rule('a', 'read'))}"),
+    "issue a lease": lambda team: post(team.admin, "ssh/creds/otp", ip="127.0.0.1"),
+    "queue a revocation": lambda team: post(team.admin, "sys/leases/revoke", lease_id=lease(team.admin).lease_id, sync=False),
+    "revoke a lease": lambda team: post(team.admin, "sys/leases/revoke", lease_id=lease(team.admin).lease_id, sync=True),
+}
+
+
+def test_a_request_fails_if_any_of_its_writes_does(nodes: Any) -> None:
+    node = nodes.node(env=FAILPOINTS)  # of its own: the worker must not be busy with what other tests have left
+    with Hold(node, "expiry.before_walk"):
+        node.start()
+        team = Team(node, node.ready().root, "team")
+        for name, prepare in WRITES.items():
+            statuses = []
+            for failure in each_failure(team, "txn.write"):
+                request = prepare(team)
+                with failure:
+                    statuses.append(request().status)
+            assert min(statuses[:-1]) >= 400 > statuses[-1], (name, statuses)
+
+
+def denied_by_group(team: Team) -> Client:
+    ann = team.log_in("ann")
+    team.admin.write("identity/group/name/g", member_entity_ids=[about(ann)["entity_id"]], policies=[team.policy(rule("kv/a", "deny"))]).ok()
+    return ann
+
+
+def denied_by_template(team: Team) -> Client:
+    bob = team.log_in("bob", token_policies=["admin", team.policy(rule("kv/{{identity.entity.name}}", "deny"))])
+    team.admin.write(f"identity/entity/id/{about(bob)['entity_id']}", name="a").ok()
+    return bob
+
+
+def denied_by_policy(team: Team) -> Client:
+    return team.with_policies(rule("kv/*", "read"), rule("kv/a", "deny"))
+
+
+def of_revoked_parent(team: Team) -> Client:
+    parent = child(team.admin)
+    grandchild = child(child(parent), type="batch")
+    parent.write("auth/token/revoke-self").ok()
+    return grandchild
+
+
+def of_revoked_entity(team: Team) -> Client:
+    eve = team.log_in("eve", token_type="batch")
+    entity = f"identity/entity/id/{about(eve)['entity_id']}"
+    team.admin.write(f"{entity}/revoke").ok()
+    team.admin.write(entity, disabled=False).ok()
+    return eve
+
+
+@pytest.mark.usefixtures("idle_worker")
+@pytest.mark.parametrize("prepare", [denied_by_policy, denied_by_group, denied_by_template, of_revoked_parent, of_revoked_entity])
+def test_a_failed_read_lets_nobody_in_then_or_afterwards(team: Team, prepare: Callable[[Team], Client]) -> None:
+    for failure in each_failure(team):
+        client = prepare(team)
+        with failure:
+            client.read("kv/a").ok(403, 500)
+        client.read("kv/a").refused(403)
+
+
+@pytest.mark.usefixtures("idle_worker")
+@pytest.mark.parametrize("route", ["revoke", "revoke-prefix"])
+def test_a_lease_is_neither_forgotten_nor_reported_revoked_while_its_secret_works(team: Team, route: str) -> None:
+    for failure in each_failure(team):
+        issued = lease(team.admin)
+        revoke = post(team.admin, f"sys/leases/{route}/{issued.lease_id if route == 'revoke' else 'ssh'}", sync=True)
+        with failure:
+            answer = revoke()
+        if answer.status >= 400:
+            revoke().ok()
+        team.anonymous.write("ssh/verify", otp=issued.data["key"]).refused(400)
+
+
+@pytest.mark.parametrize("field", ["token", "accessor"])
+def test_a_token_that_is_reported_revoked_is_refused_and_loses_all_its_leases(team: Team, field: str) -> None:
+    with idle(team):
+        for failure in each_failure(team):
+            holder = child(team.admin)
+            lease(holder)
+            lease(child(holder))
+            revoke = post(team.admin, "auth/token/revoke", token=holder.token) if field == "token" else \
+                post(team.admin, "auth/token/revoke-accessor", accessor=about(holder)["accessor"])
+            with failure:
+                answer = revoke()
+            if answer.status >= 400:
+                revoke().ok()
+            assert not works(holder)
+    team.wait_empty("ssh")
