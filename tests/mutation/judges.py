@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Knows which tests reach which mutants, and looks for a test that catches one."""
+import collections
+import hashlib
+import itertools
+import json
+import subprocess
+from collections.abc import Iterator
+
+from .mutants import Mutant
+from .program import PYTEST, Program, Result
+from .targets import TOP, UNIT_TESTS, WORK
+
+START_S = 0.5  # what a test is taken to cost besides its own duration
+
+
+def file_of(test: str) -> str:
+    return test.partition("::")[0]
+
+
+def quick_tests() -> list[str]:
+    """The judges that tests/run.sh runs without arguments."""
+    listed = subprocess.check_output([*PYTEST, "--collect-only", "@tests/guards/suite.txt"], text=True)
+    return UNIT_TESTS + [line for line in listed.splitlines() if "::" in line]
+
+
+def measure(program: Program, file: str, keep: bool) -> list[Result]:
+    """The coverage of each test in a file. It is cached until the file changes or, without `keep`, a condition does."""
+    if file in UNIT_TESTS:
+        return program.run([file])
+    cache = WORK / "coverage" / f"{file}.json"
+    tests = hashlib.sha256((TOP / "tests" / file).read_bytes()).hexdigest()
+    mutants = sorted(mutant.name for mutant in program.mutants)
+    known = json.loads(cache.read_text()) if cache.exists() else {}
+    if known.get("tests") != tests or not (keep or known["mutants"] == mutants):
+        print("measuring", file)
+        known = {"tests": tests, "mutants": mutants, "results": program.run([file])}
+        cache.parent.mkdir(parents=True, exist_ok=True)
+        cache.write_text(json.dumps(known))
+    return [Result(*row) for row in known["results"]]
+
+
+def _first_failure(program: Program, tests: list[str], mutant: Mutant | None) -> str | None:
+    return next((result.test for result in program.run(tests, mutant) if result.outcome == "failed"), None)
+
+
+def confirmed_failure(program: Program, tests: list[str], mutant: Mutant) -> str | None:
+    """A test that fails twice with the mutant, and passes without it."""
+    while tests and (failed := _first_failure(program, tests, mutant)):
+        if _first_failure(program, [failed], mutant) and not _first_failure(program, [failed], None):
+            return failed
+        print(f"  not confirmed: {failed}")
+        tests = tests[tests.index(failed) + 1:]
+    return None
+
+
+class Judges:
+    def __init__(self, program: Program, coverage: list[Result]) -> None:
+        self.program = program
+        self.reaching: dict[str, list[Result]] = collections.defaultdict(list)
+        for result in coverage:
+            for name in result.reached if result.outcome == "passed" else ():
+                self.reaching[name].append(result)
+
+    def _nearest_first(self, mutant: Mutant) -> list[Result]:
+        """A test is near if it takes branches of the mutant's function, or at least of its file, that few others take."""
+        nearness: dict[str, float] = collections.defaultdict(float)
+        for other in self.program.mutants:
+            for result in self.reaching[other.name] if other.file == mutant.file else ():
+                nearness[result.test] += (10 if other.function == mutant.function else 1) / len(self.reaching[other.name])
+        return sorted(self.reaching[mutant.name], key=lambda result: -nearness[result.test] / (result.seconds + START_S))
+
+    def _batches(self, mutant: Mutant, seconds: float) -> Iterator[list[str]]:
+        """Tests of one file run together, so that they share their servers."""
+        results = self._nearest_first(mutant)
+        yield from ([result.test] for result in results if result.test in UNIT_TESTS)
+        results = [result for result in results if result.test not in UNIT_TESTS]
+        starts = itertools.accumulate((result.seconds + START_S for result in results), initial=0)
+        tests = [result.test for result, start in zip(results, starts) if start < seconds]
+        files = [file_of(test) for test in tests]
+        yield sorted(tests, key=lambda test: files.index(file_of(test)))
+
+    def catch(self, mutant: Mutant, seconds: float) -> str | None:
+        failures = (confirmed_failure(self.program, tests, mutant) for tests in self._batches(mutant, seconds))
+        return next(filter(None, failures), None)
