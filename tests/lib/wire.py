@@ -84,6 +84,21 @@ class Listener:
         self._open.remove(connection)
 
 
+class Hole(Listener):
+    """Takes connections and says nothing."""
+
+    def __init__(self) -> None:
+        self._closed = threading.Event()
+        super().__init__()
+
+    def handle(self, _: socket.socket) -> None:
+        self._closed.wait()
+
+    def close(self) -> None:
+        super().close()
+        self._closed.set()
+
+
 def _shut_down(end: socket.socket) -> None:
     """Unlike close(), this wakes a thread that waits on it."""
     with contextlib.suppress(OSError):

@@ -9,7 +9,7 @@ import time
 import pytest
 
 from lib.process import wait_for
-from lib.wire import has_hung_up
+from lib.wire import Hole
 
 pytestmark = pytest.mark.coffer_only
 
@@ -18,8 +18,7 @@ WAITING = 100  # more than there are threads
 
 @pytest.fixture
 def hole():
-    """Takes connections and says nothing."""
-    with socket.create_server(("127.0.0.1", 0), backlog=4 * WAITING) as server:
+    with Hole() as server:
         yield server
 
 
@@ -33,14 +32,14 @@ def node(nodes):
 
 @contextlib.contextmanager
 def all_wait(node, hole, ask):
-    """Many ask for what is in the hole; within, they all wait. Yields the first connection."""
+    """Many ask for what is in the hole; within, they all wait."""
     with concurrent.futures.ThreadPoolExecutor(WAITING) as asking:
         for number in range(WAITING):
             asking.submit(ask, number)
         try:
             wait_for("all of them wait", lambda: len(node.root.read("sys/in-flight-req").ok(200).json) > WAITING, timeout=10)
-            with hole.accept()[0] as first:
-                yield first
+            yield
+            assert not hole.has_lost_a_client(), "it had to wait until a call timed out"
         finally:
             hole.close()
 
@@ -49,23 +48,21 @@ def test_a_dead_database_holds_up_no_other_mount_and_no_operator(node, hole):
     node.root.write("sys/mounts/database", type="database").ok(204)
     node.root.write("sys/mounts/kv", type="kv").ok(204)
     node.root.write("kv/a", x="1").ok(204)
-    url = f"postgresql://{{{{username}}}}:{{{{password}}}}@127.0.0.1:{hole.getsockname()[1]}/postgres?sslmode=disable"
+    url = f"postgresql://{{{{username}}}}:{{{{password}}}}@127.0.0.1:{hole.port}/postgres?sslmode=disable"
     config = {"plugin_name": "postgresql-database-plugin", "connection_url": url, "username": "a", "password": "b"}
-    with all_wait(node, hole, lambda number: node.root.write(f"database/config/db{number}", **config)) as first:
+    with all_wait(node, hole, lambda number: node.root.write(f"database/config/db{number}", **config)):
         assert node.root.read("kv", scan="true").ok(200).data == {"keys": ["a"]}
         node.root.read("sys/seal-status").ok(200)
         node.root.write("sys/seal").ok(204)
-        assert not has_hung_up(first)
 
 
 def test_a_dead_directory_holds_up_no_other_login(node, hole):
     for kind in "ldap", "userpass":
         node.root.write(f"sys/auth/{kind}", type=kind).ok(204)
-    node.root.write("auth/ldap/config", url=f"ldap://127.0.0.1:{hole.getsockname()[1]}", userdn="ou=people").ok(204)
+    node.root.write("auth/ldap/config", url=f"ldap://127.0.0.1:{hole.port}", userdn="ou=people").ok(204)
     node.root.write("auth/userpass/users/ann", password="pw").ok(204)
-    with all_wait(node, hole, lambda number: node.client().write(f"auth/ldap/login/user{number}", password="pw")) as first:
+    with all_wait(node, hole, lambda number: node.client().write(f"auth/ldap/login/user{number}", password="pw")):
         node.client().write("auth/userpass/login/ann", password="pw").ok(200)
-        assert not has_hung_up(first)
 
 
 @pytest.fixture

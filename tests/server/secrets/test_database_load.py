@@ -13,7 +13,7 @@ from lib.cluster import Cluster
 from lib.databases import KINDS, PASSWORD, Database, PostgreSQL
 from lib.node import Node
 from lib.process import wait_for
-from lib.wire import has_hung_up
+from lib.wire import Hole
 
 pytestmark = pytest.mark.coffer_only
 with_postgresql = pytest.mark.parametrize("database", [PostgreSQL], indirect=True, ids=["postgresql"])
@@ -246,21 +246,21 @@ def test_a_tenant_whose_databases_hang_does_not_delay_the_revocations_of_others(
     tenant = node.root.within("a")
     configure(node.root, unique, database)
     configure(tenant, f"{unique}-a", database)
-    with socket.create_server(("127.0.0.1", 0)) as hole:
+    with Hole() as hole:
         for number in range(24):
             config = {"plugin_name": database.plugin, "username": "admin", "password": PASSWORD, "allowed_roles": "*",
                       "verify_connection": False, "max_idle_connections": -1}
             tenant.write(f"{unique}-a/config/db{number}", connection_url=database.url, **config).ok(204)
             tenant.write(f"{unique}-a/roles/app", db_name=f"db{number}", creation_statements="SELECT 1").ok(204)
             create(tenant, f"{unique}-a", n=4)
-            tenant.write(f"{unique}-a/config/db{number}", connection_url=database.url.replace(str(database.port), str(hole.getsockname()[1])),
+            tenant.write(f"{unique}-a/config/db{number}", connection_url=database.url.replace(str(database.port), str(hole.port)),
                          **config).ok()
         [user] = names(create(node.root, unique, n=1))
         tenant.write(f"sys/leases/revoke-prefix/{unique}-a", sync=False).ok(202)
-        with hole.accept()[0] as first:
-            node.root.write(f"sys/leases/revoke-prefix/{unique}", sync=False).ok(202)
-            wait_for("the other's user is gone", lambda: user not in database.users())
-            assert not has_hung_up(first)
+        wait_for("its revocations hang", lambda: hole.connections)
+        node.root.write(f"sys/leases/revoke-prefix/{unique}", sync=False).ok(202)
+        wait_for("the other's user is gone", lambda: user not in database.users())
+        assert not hole.has_lost_a_client(), "it had to wait until a call timed out"
 
 
 # ---- When Coffer is gone ----
