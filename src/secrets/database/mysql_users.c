@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mysql_users.c — MariaDB and MySQL: locking users out and dropping them. A user has an account for each host. */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/wait.h"
 #include "secrets/database/mysql_private.h"
 
 #define SYNTAX_ERROR   1064
@@ -223,7 +223,7 @@ int mysql_end_sessions(struct sql_connection *connection, const struct sql_user 
     while ((rc = kill_sessions(connection, user->name, err)) == OK) {
         if (clock_steady_ms() >= until_ms)
             return err_set(err, ERR_UPSTREAM, "a session has not ended yet");
-        usleep(SQL_SESSION_POLL_US);
+        wait_pause(SQL_SESSION_POLL_MS);
     }
     return rc == ERR_NOTFOUND ? OK : rc;
 }

@@ -5,9 +5,9 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/wait.h"
 #include "base/secret.h"
 #include "secrets/database/postgresql_private.h"
 
@@ -21,7 +21,7 @@
 #define ACTIVE_TRANSACTION     "25001"
 #define INVALID_TERMINATION    "2D000"
 #define CLASS_PLPGSQL          "P0"
-#define CONFLICT_PAUSE_US_MAX  20000
+#define CONFLICT_PAUSE_MS_MAX  20
 
 /* ---- Statements ---- */
 
@@ -196,7 +196,7 @@ int postgresql_run(struct sql_connection *connection, const char *text, struct e
         if (!may_repeat(connection, text) || clock_steady_ms() >= until_ms)
             return err->code = ERR_UPSTREAM;
         random_bytes(&random, sizeof random);
-        usleep(random % CONFLICT_PAUSE_US_MAX);
+        wait_pause(random % CONFLICT_PAUSE_MS_MAX);
     }
     return rc;
 }

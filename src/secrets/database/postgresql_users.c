@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* postgresql_users.c — PostgreSQL: finding users and locking them out. */
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/wait.h"
 #include "base/json.h"
 #include "secrets/database/postgresql_catalog.h"
 #include "secrets/database/postgresql_private.h"
@@ -77,7 +77,7 @@ int postgresql_end_sessions(struct sql_connection *connection, const struct sql_
         rc = postgresql_run_for(connection, terminate, user, err);
         if (rc != OK)
             return rc;
-        usleep(SQL_SESSION_POLL_US);
+        wait_pause(SQL_SESSION_POLL_MS);
     } while (clock_steady_ms() < until_ms);
     return err_set(err, ERR_UPSTREAM, "a session has not ended yet");
 }

@@ -21,7 +21,7 @@
 #define SQL_RESULT_TOO_LARGE "the database's result is larger than 32 MiB"
 /* How long to wait for sessions that were told to end, and how often to look. */
 #define SQL_SESSION_END_MS  5000
-#define SQL_SESSION_POLL_US 2000
+#define SQL_SESSION_POLL_MS 2
 
 struct sql_connection;
 
