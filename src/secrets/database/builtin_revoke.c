@@ -121,7 +121,8 @@ static int run_statements(struct database *database, const struct leased_user *u
     json_t *statements =
         json_pack("[s*]", may_keep_login(database->req, user->statements) ? NULL : database->sql->limit_lock_wait);
     json_array_extend(statements, (json_t *)user->statements);
-    rc = statements_run(database, statements, &(struct statement_values){user->name, "", 0}, err);
+    const struct sql_user first = accounts_get(user->accounts, 0);
+    rc = statements_run_to_revoke(database, statements, user->name, &first, err);
     json_decref(statements);
     if (rc == ERR_UPSTREAM && before == SQL_USER_ABSENT && was_dropped_before(database, user, err))
         rc = OK;

@@ -121,6 +121,10 @@ struct statement_values {
 int statements_run(const struct database *database, const json_t *statements, const struct statement_values *values,
                    struct err *err) MUST_CHECK;
 
+/* The same for revocation statements. If they are denied, it tries again with the privileges of this account. */
+int statements_run_to_revoke(const struct database *database, const json_t *statements, const char *username,
+                             const struct sql_user *account, struct err *err) MUST_CHECK;
+
 /* For the error of a plugin that was given these statements: takes the password out of it. */
 void statements_conceal_as_if_run(struct err *err, const json_t *statements, const struct statement_values *values);
 

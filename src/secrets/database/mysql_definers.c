@@ -19,7 +19,7 @@ static const struct {
     const char *query;
     enum mysql_defines kind;
 } sources[] = {
-    {DEFINERS("events"), MYSQL_DEFINES_EVENTS},
+    {DEFINERS("events") " WHERE status <> 'DISABLED'", MYSQL_DEFINES_EVENTS},
     {DEFINERS("views"), MYSQL_DEFINES_OBJECTS},
     {DEFINERS("routines"), MYSQL_DEFINES_OBJECTS},
     {DEFINERS("triggers"), MYSQL_DEFINES_OBJECTS},

@@ -175,7 +175,7 @@ static int kill_session(struct sql_connection *connection, const json_t *id, str
     if (rc == OK || my.mysql_errno(connection->mysql) == NO_SUCH_THREAD)
         return OK;
     return is_denied && rc != ERR_TIMEOUT
-               ? err_set(err, ERR_DENIED, "his open session needs CONNECTION ADMIN to be ended")
+               ? err_set(err, ERR_DENIED, "an open session needs CONNECTION ADMIN to be ended")
                : rc;
 }
 
@@ -219,7 +219,7 @@ int mysql_end_sessions(struct sql_connection *connection, const struct sql_user 
     int rc = mysql_run(connection, "SELECT 1 FROM information_schema.innodb_trx LIMIT 1", err);
     connection->sees_sessions = rc == OK;
     if (rc == ERR_DENIED)
-        return err_set(err, rc, "his open sessions cannot be looked for without PROCESS");
+        return err_set(err, rc, "open sessions cannot be looked for without PROCESS");
     while ((rc = kill_sessions(connection, user->name, err)) == OK) {
         if (clock_steady_ms() >= until_ms)
             return err_set(err, ERR_UPSTREAM, "a session has not ended yet");
@@ -253,8 +253,42 @@ static int keep_definer(const struct sql_user *user, struct err *err)
 {
     return err_set(err, ERR_EXISTS,
                    "the user %s is locked out but not dropped: it is the definer of views or stored programs. Give "
-                   "them another DEFINER, and then drop it",
+                   "them another DEFINER, and then drop it. Events that Coffer's login may not see run on until then",
                    user->name);
+}
+
+/* Without access to role_edges: all that Coffer's login can have granted. */
+static int list_roles(struct sql_connection *connection, const char *username, json_t *roles, struct err *err)
+{
+    int rc = select_for(
+        connection,
+        "SELECT CONCAT(QUOTE(from_user), '@', QUOTE(from_host)) FROM mysql.role_edges WHERE to_user = '{{name}}'",
+        username, roles, err);
+    if (rc != ERR_DENIED)
+        return rc;
+    return select_for(connection,
+                      "SELECT CONCAT(QUOTE(role_name), '@', QUOTE(role_host)) FROM information_schema.applicable_roles "
+                      "WHERE is_grantable = 'YES'",
+                      username, roles, err);
+}
+
+/* REVOKE ALL leaves roles, and an event runs with those too. */
+static int revoke_everything(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    json_t *roles = json_array();
+    struct buf text = BUF_INIT;
+    buf_puts(&text, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}; SET DEFAULT ROLE NONE TO {{it}}");
+    int rc = list_roles(connection, user->name, roles, err);
+    for (size_t i = 0; i < json_array_size(roles); i++) {
+        const char *role = json_string_value(json_array_get(roles, i));
+        if (!sql_has_place(role, "it")) /* it would be filled in, and end the quoted name */
+            buf_printf(&text, "; REVOKE %s FROM {{it}}", role);
+    }
+    if (rc == OK)
+        rc = run_for_accounts(connection, buf_str(&text), user, err);
+    buf_close(&text);
+    json_decref(roles);
+    return rc;
 }
 
 /* MySQL refuses to drop a definer, which then loses its privileges instead. ERR_EXISTS in that case. */
@@ -263,7 +297,7 @@ static int drop_or_revoke(struct sql_connection *connection, const struct sql_us
     int rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
     if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
         return rc;
-    rc = run_for_accounts(connection, "REVOKE ALL PRIVILEGES, GRANT OPTION FROM {{it}}", user, err);
+    rc = revoke_everything(connection, user, err);
     return rc == OK
                ? err_set(err, ERR_EXISTS,
                          "the user %s is locked out but not dropped, and has lost its privileges: " DEFINITIONS_FAIL,

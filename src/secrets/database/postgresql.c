@@ -216,8 +216,9 @@ static int reset_pg(struct sql_connection *connection, struct err *err)
 /* It is on during recovery, too. FOR UPDATE keeps a proxy that balances reads from sending it to a replica. */
 static int check_primary(struct sql_connection *connection, struct err *err)
 {
-    int rc = run_once(connection, "SELECT pg_catalog.current_setting('transaction_read_only') FOR UPDATE", err);
-    if (rc != OK || strcmp(connection->value, "off") == 0)
+    int rc = run_once(connection, "SELECT 1 WHERE pg_catalog.current_setting('transaction_read_only')::bool FOR UPDATE",
+                      err);
+    if (rc != OK || !connection->has_row)
         return rc;
     connection->has_failed = true;
     return err_set(err, ERR_UPSTREAM, SQL_NOT_PRIMARY);
@@ -287,6 +288,7 @@ const struct sql_driver sql_postgresql = {
     .name_catalog = name_catalog_pg,
     .name_login = postgresql_name_login,
     .run = postgresql_run,
+    .run_as_member = postgresql_run_as_member,
     .hash_password = hash_password_pg,
     .each_user = each_user_pg,
     .limit_lock_wait = POSTGRESQL_LIMIT_LOCK_WAIT,

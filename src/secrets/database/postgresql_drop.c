@@ -5,6 +5,8 @@
  * Its objects go to an heir. It stays if they would then run with other privileges, or if others hold rights that it
  * has granted.
  */
+#include <string.h>
+
 #include "base/clock.h"
 #include "secrets/database/postgresql_catalog.h"
 #include "secrets/database/postgresql_private.h"
@@ -67,6 +69,11 @@ static const char owns_code[] =
     "   WHERE conrelid = c.oid AND (confupdtype IN ('c', 'n', 'd') OR confdeltype IN ('c', 'n', 'd'))))"
     " LIMIT 1";
 
+/* Its members use its tables as their owner. */
+static const char has_members[] =
+    "SELECT FROM pg_auth_members WHERE roleid = " USER_OID
+    " AND pg_has_role(member, roleid, 'USAGE') AND NOT pg_has_role(member, " HEIR ", 'USAGE') LIMIT 1";
+
 /* Grants end with their grantor. And Coffer's login administers the roles that a user has created only through it. */
 static const char is_grantor[] =
     "SELECT WHERE EXISTS (SELECT FROM " PRIVILEGES " WHERE p.grantor = d.refobjid AND p.grantee <> p.grantor)"
@@ -104,15 +111,24 @@ static const char drop_with_privileges[] =
     WITH_PRIVILEGES_OF("SELECT " USER_OID ", format('REASSIGN OWNED BY %1$I TO %2$I; DROP OWNED BY %1$I', {{name}}, " HEIR ")")
     ";" DROP_ROLE;
 
-/* DROP OWNED revokes ALL in the name of one grantor. That misses other grantors, and fails if it holds only a part. */
+/*
+ * DROP OWNED revokes ALL in the name of one grantor. That misses other grantors, and fails if it holds only a part.
+ * A grantor that uses the schema as a member of Coffer's login is none while that has joined it, so it is lent USAGE.
+ */
 static const char revoke_as_grantors[] = WITH_PRIVILEGES_OF(
-    "SELECT CASE WHEN NOT pg_has_role(p.grantor, CASE WHEN " IS_16_OR_LATER " THEN 'SET' ELSE 'MEMBER' END)"
-    "  THEN p.grantor END,"
-    " format('SET LOCAL ROLE %s; %s; SET LOCAL ROLE %I', p.grantor::regrole,"
-    "  string_agg(format('REVOKE %s %s ON %s FROM %I CASCADE', p.privilege_type,"
-    "   (SELECT format('(%I)', attname) FROM pg_attribute WHERE attrelid = d.objid AND attnum = d.objsubid),"
-    "   " OBJECT_IN_GRANT ", {{name}}), ';'), current_user)"
-    " FROM " PRIVILEGES " WHERE p.grantee = d.refobjid AND p.grantor <> p.grantee GROUP BY p.grantor");
+    "SELECT CASE WHEN NOT pg_has_role(g.grantor, CASE WHEN " IS_16_OR_LATER " THEN 'SET' ELSE 'MEMBER' END)"
+    "  THEN g.grantor END,"
+    " concat_ws(';', 'GRANT USAGE ON SCHEMA ' || quote_ident(lent.nspname) || ' TO ' || g.grantor,"
+    "  format('SET LOCAL ROLE %s; %s; SET LOCAL ROLE %I', g.grantor, g.revokes, current_user),"
+    "  'REVOKE USAGE ON SCHEMA ' || quote_ident(lent.nspname) || ' FROM ' || g.grantor)"
+    " FROM (SELECT p.grantor::regrole, (pg_identify_object(d.classid, d.objid, 0)).schema,"
+    "   string_agg(format('REVOKE %s %s ON %s FROM %I CASCADE', p.privilege_type,"
+    "    (SELECT format('(%I)', attname) FROM pg_attribute WHERE attrelid = d.objid AND attnum = d.objsubid),"
+    "    " OBJECT_IN_GRANT ", {{name}}), ';') AS revokes"
+    "  FROM " PRIVILEGES " WHERE p.grantee = d.refobjid AND p.grantor <> p.grantee GROUP BY 1, 2) g"
+    " LEFT JOIN pg_namespace lent ON lent.oid = to_regnamespace(g.schema) AND NOT pg_has_role(g.grantor, 'MEMBER')"
+    "  AND pg_has_role(g.grantor, current_user, 'USAGE') AND has_schema_privilege(lent.oid, 'USAGE WITH GRANT OPTION')"
+    "  AND NOT EXISTS (SELECT FROM aclexplode(lent.nspacl) WHERE grantee = g.grantor)");
 
 /* GRANT ... ON ALL TABLES fails if there is one that Coffer's login has no privilege on. */
 static const char grant_to_coffer[] = WITH_PRIVILEGES_OF(
@@ -121,6 +137,25 @@ static const char grant_to_coffer[] = WITH_PRIVILEGES_OF(
     "  WHEN 'pg_class'::regclass THEN has_table_privilege(d.objid, 'SELECT WITH GRANT OPTION')"
     "  WHEN 'pg_proc'::regclass THEN has_function_privilege(d.objid, 'EXECUTE WITH GRANT OPTION')"
     "  WHEN 'pg_namespace'::regclass THEN has_schema_privilege(d.objid, 'USAGE WITH GRANT OPTION') END");
+
+/* These enclose a role's own statements, which may commit. So what must be undone is a setting of the session. */
+static const char join_user[] =
+    "DO $coffer$ DECLARE path pg_catalog.text := pg_catalog.current_setting('search_path'); BEGIN " SAFE_SEARCH_PATH
+    " DECLARE " JOIN_VARIABLES " BEGIN target := " USER_OID ";" JOIN_TARGET
+    "  PERFORM set_config('coffer.undo_grants', undo_grants, false), set_config('coffer.undo_inherit', undo_inherit, false),"
+    "   set_config('coffer.tables', ARRAY(SELECT c.oid FROM " OWNED_TABLES_AND_VIEWS ")::text, false);"
+    "  PERFORM set_config('search_path', path, true);"
+    " END; "
+    "END $coffer$;";
+
+static const char leave_user[] =
+    "\n;" SAFE_SEARCH_PATH "DO $coffer$ BEGIN"
+    " IF EXISTS (SELECT unnest(current_setting('coffer.tables')::oid[]) EXCEPT SELECT oid FROM pg_class) THEN"
+    "  RAISE 'permission denied to drop objects: reassign the tables of the user first';"
+    " END IF;"
+    " EXECUTE concat(CASE WHEN " USER_OID " IS NOT NULL THEN current_setting('coffer.undo_grants') END,"
+    "  current_setting('coffer.undo_inherit'), 'RESET coffer.tables'); "
+    "END $coffer$";
 /* clang-format on */
 
 /* ERR_EXISTS if the query returns a row. */
@@ -165,6 +200,18 @@ static int stay_able_to_grant(struct sql_connection *connection, const struct sq
     return rc == OK && connection->has_row ? postgresql_keep_user(connection, user, err) : rc;
 }
 
+static int check_coffer_may_inherit(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = keep_if(connection, owns_code, user,
+                     "it owns objects that run with their owner's privileges, such as functions or views. Reassign "
+                     "them, and set object_owner in the role",
+                     err);
+    if (rc != OK)
+        return rc;
+    return keep_if(connection, has_members, user,
+                   "its members would lose its tables. Reassign them, and set object_owner in the role", err);
+}
+
 static int hand_over_objects(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int rc = postgresql_run_for(connection, owns_objects, user, err);
@@ -173,10 +220,7 @@ static int hand_over_objects(struct sql_connection *connection, const struct sql
     if (user->owner[0] != '\0')
         rc = stay_able_to_grant(connection, user, err);
     else
-        rc = keep_if(connection, owns_code, user,
-                     "it owns objects that run with their owner's privileges, such as functions or views. Reassign "
-                     "them, and set object_owner in the role",
-                     err);
+        rc = check_coffer_may_inherit(connection, user, err);
     return rc == OK ? reassign(connection, user, err) : rc;
 }
 
@@ -205,6 +249,24 @@ int postgresql_drop_user(struct sql_connection *connection, const struct sql_use
                      "are wanted again as another role, and then drop it",
                      err);
     return rc == OK ? revoke_and_drop(connection, user, err) : rc;
+}
+
+/* leave_user cannot take back what the statements have committed, so those get no power over tables. */
+int postgresql_run_as_member(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                             struct err *err)
+{
+    int rc = postgresql_run_for(connection, is_grantor, user, err);
+    if (rc == OK && !connection->has_row && strcasestr(text, "COMMIT") != NULL)
+        rc = postgresql_run_for(connection, owns_objects, user, err);
+    if (rc != OK || connection->has_row)
+        return rc != OK ? rc : ERR_DENIED;
+    struct buf all = BUF_INIT;
+    postgresql_fill(connection, join_user, user, &all);
+    buf_puts(&all, text);
+    postgresql_fill(connection, leave_user, user, &all);
+    rc = postgresql_run(connection, buf_str(&all), err);
+    buf_close(&all);
+    return rc;
 }
 
 int postgresql_keep_user(struct sql_connection *connection, const struct sql_user *user, struct err *err)

@@ -79,6 +79,9 @@ int postgresql_run(struct sql_connection *connection, const char *text, struct e
 /* The same for the driver's own SQL, with the user's {{name}}, {{oid}} and {{owner}}. */
 int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
                        struct err *err);
+/* Appends SQL with those values. */
+void postgresql_fill(const struct sql_connection *connection, const char *text, const struct sql_user *user,
+                     struct buf *ret);
 /* Whether the last statements ended with this SQLSTATE. */
 bool postgresql_failed_with(const struct sql_connection *connection, const char *state);
 
@@ -86,6 +89,8 @@ bool postgresql_failed_with(const struct sql_connection *connection, const char 
 int postgresql_inspect_user(struct sql_connection *connection, const struct sql_user *user,
                             enum sql_user_state *ret_state, struct err *err);
 int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err);
+int postgresql_run_as_member(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                             struct err *err);
 int postgresql_keep_user(struct sql_connection *connection, const struct sql_user *user, struct err *err);
 int postgresql_find_user(struct sql_connection *connection, const char *username, enum sql_user_state *ret_state,
                          struct err *err);

@@ -11,6 +11,7 @@
 /* clang-format off */
 /* The view pg_stat_activity takes longer to plan than its function takes to run. */
 #define FROM_SESSIONS " FROM pg_stat_get_activity(NULL) WHERE usesysid = {{oid}}"
+#define FROM_NAMELESS_SESSIONS " FROM pg_stat_activity WHERE usename IS NULL AND usesysid > 0"
 
 static const char terminate[] = WITH_PRIVILEGES_OF(
     "SELECT CASE WHEN NOT pg_has_role('pg_signal_backend', 'USAGE') THEN " USER_OID " END,"
@@ -30,17 +31,22 @@ static void put_value(struct buf *buf, const char *value, char quote)
     buf_puts(buf, "'");
 }
 
-/* With this search_path, no function or operator of a user's can take the place of a built-in one. */
-int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
-                       struct err *err)
+void postgresql_fill(const struct sql_connection *connection, const char *text, const struct sql_user *user,
+                     struct buf *ret)
 {
     const struct sql_place places[] = {
         {"name", user->name}, {"oid", json_str(connection->oids, user->name, "0")}, {"owner", user->owner}, {0}};
+    sql_fill(text, places, put_value, ret);
+}
+
+int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                       struct err *err)
+{
     struct buf filled = BUF_INIT;
     if (pq.PQtransactionStatus(connection->pg) != PQTRANS_IDLE) /* what a role's statements left open must not count */
         buf_puts(&filled, "ROLLBACK;");
-    buf_puts(&filled, "SET LOCAL search_path = pg_catalog, pg_temp;");
-    sql_fill(text, places, put_value, &filled);
+    buf_puts(&filled, SAFE_SEARCH_PATH);
+    postgresql_fill(connection, text, user, &filled);
     int rc = postgresql_run(connection, buf_str(&filled), err);
     buf_close(&filled);
     return rc;
@@ -66,9 +72,22 @@ int postgresql_find_user(struct sql_connection *connection, const char *username
     return postgresql_inspect_user(connection, &(struct sql_user){.name = username}, ret_state, err);
 }
 
+/* Once somebody else has dropped the user, nothing shows whose these sessions are. With SET ROLE they still work. */
+static int check_nameless_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err)
+{
+    int rc = postgresql_run_for(connection, "SELECT" FROM_NAMELESS_SESSIONS " LIMIT 1", user, err);
+    if (rc != OK || !connection->has_row)
+        return rc;
+    return err_set(err, ERR_DENIED,
+                   "the user was gone already, and dropped users still have sessions. End them with "
+                   "SELECT pg_terminate_backend(pid)" FROM_NAMELESS_SESSIONS);
+}
+
 /* pg_terminate_backend() only sends a signal. */
 int postgresql_end_sessions(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
+    if (json_object_get(connection->oids, user->name) == NULL)
+        return check_nameless_sessions(connection, user, err);
     int64_t until_ms = clock_steady_ms() + SQL_SESSION_END_MS;
     do {
         int rc = postgresql_run_for(connection, "SELECT true" FROM_SESSIONS " LIMIT 1", user, err);

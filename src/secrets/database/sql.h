@@ -95,6 +95,12 @@ struct sql_driver {
      * nothing but names; ERR_TIMEOUT: nobody knows.
      */
     int (*run)(struct sql_connection *connection, const char *text, struct err *err);
+    /*
+     * run() with the privileges of a user, for statements that revoke it. It refuses if the user's tables or grants
+     * would be lost. NULL: no statement needs them.
+     */
+    int (*run_as_member)(struct sql_connection *connection, const char *text, const struct sql_user *user,
+                         struct err *err);
     /* Appends what the database keeps of a password, and takes in its place. NULL: it wants the password. */
     int (*hash_password)(struct sql_connection *connection, const char *username, const char *password, struct buf *ret,
                          struct err *err);

@@ -207,3 +207,22 @@ int statements_run(const struct database *database, const json_t *statements, co
     buf_close(&hash);
     return rc;
 }
+
+int statements_run_to_revoke(const struct database *database, const json_t *statements, const char *username,
+                             const struct sql_user *account, struct err *err)
+{
+    const struct sql_driver *sql = database->sql;
+    const struct statement_values values = {username, "", 0};
+    int rc = run(database, statements, &values, err);
+    if (rc != ERR_UPSTREAM || sql->run_as_member == NULL ||
+        sql->last_failure(database->connection, username) != SQL_DENIED)
+        return rc;
+    struct buf text = BUF_INIT;
+    struct err second = {0};
+    fill_all(statements, &values, sql_put_quoted, &text);
+    rc = sql->run_as_member(database->connection, buf_str(&text), account, &second);
+    buf_close(&text);
+    if (rc == ERR_DENIED) /* the first error names the privilege that the statements lack */
+        return ERR_UPSTREAM;
+    return rc == OK ? OK : err_set(err, rc, "%s", err_text(&second));
+}

@@ -113,9 +113,12 @@ static int show_staged(struct request *req, void *arg)
 {
     struct static_change *change = arg;
     int rc = static_change_reload(req, change);
-    if (rc != OK || !database_static_is_unfinished(change->role) || json_flag(change->role, "next_is_shown", false))
+    if (rc != OK || !database_static_is_unfinished(change->role))
         return rc;
     json_object_set_new(change->role, "next_is_shown", json_true());
+    if (change->attempt.skips_trials && switches_user(change) && !change->attempt.is_refused &&
+        !change->database.is_pooled)
+        json_object_set_new(change->role, "skips_trials", json_true());
     return save(req, change);
 }
 
@@ -128,8 +131,8 @@ static void set_current(struct request *req, struct static_change *change)
     json_object_set_new(role, "uses_alternate", json_boolean(change->is_alternate));
     json_object_set_new(role, "is_unverified", json_boolean(change->attempt.is_unverified));
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    if (change->attempt.skips_trials)
-        json_object_set_new(role, "skips_trials", json_true());
+    if (change->attempt.skips_trials || !change->attempt.is_unverified)
+        json_object_set_new(role, "skips_trials", json_boolean(change->attempt.is_unverified && !must_verify(role)));
     event_if_ok(req, OK, "database/static-creds-create", "static-creds/", change->name);
 }
 
@@ -173,8 +176,9 @@ static bool wants_trials(const struct static_change *change)
 {
     if (change->database.is_pooled && change->attempt.is_refused)
         return false;
-    return must_verify(change->role) || (json_flag(change->role, "verify_password", true) &&
-                                         !json_flag(change->role, "skips_trials", change->attempt.skips_trials));
+    return must_verify(change->role) ||
+           (json_flag(change->role, "verify_password", true) && !json_flag(change->role, "skips_trials", false) &&
+            !change->attempt.skips_trials);
 }
 
 /* Clients must not be moved from a user that gets in to one that is kept out. */
@@ -236,6 +240,12 @@ static bool allows_unverified(struct request *req, void *arg)
 
 /* ---- Rotating ---- */
 
+/* A retry would only add failed logins, perhaps to another account's. */
+static bool awaits_operator(const struct static_change *change)
+{
+    return must_verify(change->role) && switches_user(change) && json_flag(change->role, "skips_trials", false);
+}
+
 /* Without a login to tell what a refusal has left, a key stays staged until the database accepts one. */
 static int run_steps(struct request *req, struct static_change *change)
 {
@@ -251,7 +261,9 @@ static int run_steps(struct request *req, struct static_change *change)
     const struct err cause = req->err;
     (void)!rotation_transact(req, is_void ? discard : show_staged, change);
     req->err = cause;
-    return rc;
+    if (is_void || change->is_gone || !database_static_is_unfinished(change->role) || awaits_operator(change))
+        return rc;
+    return fail(req, rc, "%.400s. The server retries this rotation by itself", err_text(&cause));
 }
 
 static int choose_password(struct request *req, struct static_change *change)
@@ -263,15 +275,26 @@ static int choose_password(struct request *req, struct static_change *change)
     return rc;
 }
 
+/* Repeating MySQL's RETAIN CURRENT PASSWORD would push out the password that applications have. */
+static int run_steps_unless_applied(struct request *req, struct static_change *change)
+{
+    if (!key_pair_is_key(change->attempt.password) && try_new(req, change) == OK)
+        return rotation_transact(req, activate, change);
+    int rc = connect_anew(req, change);
+    return rc == OK ? run_steps(req, change) : rc;
+}
+
 /* It connects first, so that a database that is down leaves nothing to finish. */
 static int attempt(struct request *req, struct static_change *change, bool resumes)
 {
     const char *staged = json_str(change->role, "next_password", NULL);
     change->attempt = (struct static_attempt){.password = staged, .displaced = staged, .is_resumed = resumes};
     int rc = resumes ? OK : choose_password(req, change);
-    if (rc == OK)
-        rc = connect_anew(req, change);
-    return rc == OK ? run_steps(req, change) : rc;
+    if (rc != OK || (rc = connect_anew(req, change)) != OK)
+        return rc;
+    return resumes && statements_contain(json_list_at(change->role, "rotation_statements"), "RETAIN")
+               ? run_steps_unless_applied(req, change)
+               : run_steps(req, change);
 }
 
 static bool is_alternate_next(const json_t *role)
@@ -291,6 +314,9 @@ int static_change_rotate(struct request *req, void *arg)
     change->is_alternate = !change->is_new && is_alternate_next(change->role);
     if (!database_static_is_unfinished(change->role))
         return attempt(req, change, false);
+    if (req->is_internal && awaits_operator(change))
+        return fail(req, ERR_INVALID, "the new password of %s does not log in: run rotate-role once that is mended",
+                    username_of(change));
     bool wants_unseen = !req->is_internal && json_flag(change->role, "next_is_shown", false);
     int rc = attempt(req, change, true);
     return (rc == OK ? wants_unseen : change->attempt.is_refused) ? attempt(req, change, false) : rc;

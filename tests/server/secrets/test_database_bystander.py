@@ -78,7 +78,7 @@ class Scene:
 
     def add_user(self, role: str) -> None:
         user = self.issue(role)
-        for action, probe in self.random.sample(self.actions, self.random.randint(0, 4)):
+        for action, probe in self.random.sample(self.actions, self.random.randint(0, len(self.actions))):
             own = f"{self.name}_{len(self.probes)}"
             peer = self.users[0].name if self.users else self.sql("@_svc")
             done = self.database.ask(user.name, user.password, self.sql(action).replace("#", own).replace("PEER", peer))
@@ -164,7 +164,7 @@ class Scene:
     def play(self) -> None:
         self.set_up()
         self.add_static_role()
-        switches = self.random.random() < 0.4
+        switches = self.random.random() < 0.25
         if switches:
             self.servers.fall_behind()
         for role in ["reader", "migrator", "migrator"] + ["migrator"] * switches:

@@ -127,6 +127,12 @@ def test_what_a_user_has_granted_outlives_its_lease(mount: Mount, postgresql: Da
     assert postgresql.do("SELECT tableowner FROM pg_tables WHERE tablename = 't'") == ["app"]
 
 
+def test_a_member_of_a_user_keeps_its_tables(mount: Mount, postgresql: Database) -> None:
+    name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE app ROLE svc").user()
+    assert postgresql.may(name, password, "CREATE TABLE t ()")
+    assert "its members" in mount.revoke(lease) and postgresql.may("svc", PASSWORD, "SELECT * FROM t")
+
+
 def test_coffers_login_still_administers_a_role_that_a_user_has_created(mount: Mount, postgresql: Database) -> None:
     name, password, lease = mount.connect(postgresql).role(PG_USER + " CREATEROLE").user()
     assert postgresql.may(name, password, "CREATE ROLE made LOGIN")
@@ -196,6 +202,30 @@ def test_statements_that_only_lock_a_user_end_its_sessions(mount: Mount, postgre
         assert "Warning" not in revoke_with_session(mount, database, user)
 
 
+@pytest.mark.parametrize("inherit", ["INHERIT", "NOINHERIT"])
+@pytest.mark.parametrize("last", ['DROP ROLE "{{name}}"', 'ALTER ROLE "{{name}}" NOLOGIN -- it stays'])
+def test_statements_may_reassign_a_users_tables_but_not_drop_them(mount: Mount, postgresql: Database, inherit: str, last: str) -> None:
+    postgresql.do(f"ALTER ROLE hosted {inherit}")
+    dropping = 'SELECT FROM orders; DROP OWNED BY "{{name}}";' + last
+    name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE app", revocation_statements=dropping).user()
+    assert postgresql.may(name, password, CASCADING)
+    mount.client.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, "permission denied to drop objects")
+    mount.role(PG_USER, revocation_statements='REASSIGN OWNED BY "{{name}}" TO app;' + dropping).revoke(lease)
+    assert postgresql.do("SELECT tableowner FROM pg_tables WHERE tablename = 't'") == ["app"]
+    assert not postgresql.do(f"SELECT 1 FROM pg_roles WHERE rolname = '{name}' AND pg_has_role('hosted', oid, 'USAGE')")
+    assert postgresql.do("SELECT rolinherit FROM pg_roles WHERE rolname = 'hosted'") == ["t" if inherit == "INHERIT" else "f"]
+
+
+def test_the_session_of_a_user_that_was_dropped_by_hand_is_reported(mount: Mount, postgresql: Database) -> None:
+    name, password, lease = mount.connect(postgresql).role(PG_USER + ' IN ROLE app; ALTER ROLE "{{name}}" SET ROLE app').user()
+    with postgresql.session(name, password) as session:
+        assert session.ask("SELECT 7") == "7"
+        postgresql.do(f'DROP ROLE "{name}"')
+        warning = mount.client.write("sys/leases/revoke", lease_id=lease, sync=True).ok(204).headers["X-Coffer-Warning"]
+        postgresql.do(warning.partition("End them with")[2].replace("(pid)", "(pid, 30000)"))
+        assert session.ask("SELECT 8") is None
+
+
 def test_a_lock_that_is_only_mentioned_does_not_count(mount: Mount, mysql: Database) -> None:
     lease = mount.connect(mysql).role(MY_USER, revocation_statements="SELECT 'ACCOUNT LOCK'").user()[2]
     assert "still exists" in mount.revoke(lease)
@@ -241,6 +271,8 @@ def test_a_user_that_was_dropped_by_hand_counts_as_revoked_although_the_function
     node.root.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, "unknown user")
 
 
+# ---- Events ----
+
 def test_the_triggers_of_a_user_with_an_event_are_named_beforehand_and_afterwards(mount: Mount, mysql: Database) -> None:
     creation = MY_MIGRATOR + "; GRANT TRIGGER ON shop.* TO '{{name}}'@'%'"
     written = mount.connect(mysql).client.write(f"{mount.path}/roles/app", db_name="db", creation_statements=creation).ok(204)
@@ -248,3 +280,20 @@ def test_the_triggers_of_a_user_with_an_event_are_named_beforehand_and_afterward
     assert mysql.may(name, password, "CREATE TRIGGER shop.t AFTER DELETE ON shop.orders FOR EACH ROW SET @n = 1;"
                                      "CREATE EVENT shop.e ON SCHEDULE EVERY 1 HOUR DO SELECT 1")
     assert "triggers" in mount.revoke(lease) and "REVOKE EVENT" in written.headers["X-Coffer-Warning"]
+
+
+def test_an_event_stops_although_its_definer_has_its_privileges_from_a_role(mount: Mount, mysql: Database) -> None:
+    mysql.do("CREATE ROLE writer; GRANT ALL ON shop.* TO writer; GRANT writer TO hosted, blind WITH ADMIN OPTION")
+    for login in "hosted", "blind":
+        name, password, lease = mount.connect(mysql, login).role(MY_USER + "; GRANT writer TO '{{name}}'@'%'").user()
+        assert mysql.may(name, password, f"SET ROLE writer; CREATE EVENT shop.{login} ON SCHEDULE EVERY 1 HOUR DO SELECT 1")
+        mount.revoke(lease)
+        assert "writer" not in mysql.ask("admin", PASSWORD, f"SHOW GRANTS FOR '{name}'").stdout
+
+
+def test_a_disabled_event_does_not_cost_a_trigger_its_definer(mount: Mount, mysql: Database) -> None:
+    name, password, lease = mount.connect(mysql).role(MY_MIGRATOR + "; GRANT TRIGGER ON shop.* TO '{{name}}'@'%'").user()
+    assert mysql.may(name, password, "CREATE TRIGGER shop.kept AFTER INSERT ON shop.orders FOR EACH ROW SET @n = 1;"
+                                     "CREATE EVENT shop.off ON SCHEDULE EVERY 1 HOUR DISABLE DO SELECT 1")
+    mount.revoke(lease)
+    assert mysql.may("admin", PASSWORD, "INSERT INTO shop.orders VALUES (1)")

@@ -289,6 +289,30 @@ def test_trial_logins_do_not_pile_up_at_another_account(admin: Client, mariadb: 
     assert refused_logins() - before == failures
 
 
+def test_a_second_user_whose_password_is_called_wrong_is_not_tried_again_and_again(server: Node, mariadb: Database, unique: str) -> None:
+    mount = Mount(server.root, unique, mariadb)
+    mount.static_role(alternate_username=(second := mount.second_user())).ok(204)
+    mariadb.do(f"CREATE USER {second}@'127.0.0.1' IDENTIFIED BY 'its own'")
+    mount.write("rotate-role/app").refused(400, "cannot log in")
+    wait_for("the timer has given up", lambda: "run rotate-role once" in server.process.text())
+    mariadb.do(f"DROP USER {second}@'127.0.0.1'")
+    mount.write("rotate-role/app").ok(204)
+    assert mount.static()[0] == second and mariadb.may(*mount.static())
+
+
+def test_an_interrupted_rotation_that_retains_the_current_password_is_not_repeated(nodes: Any, mariadb: Database, unique: str) -> None:
+    node = started(nodes, "database.after_static_rotate=kill")
+    mount = Mount(node.root, unique, mariadb)
+    mount.static_role(rotation_statements="ALTER USER '{{name}}' IDENTIFIED BY '{{password}}' /*!80014 RETAIN CURRENT PASSWORD */").ok(204)
+    first = mount.static()
+    with pytest.raises(NoAnswer):
+        mount.write("rotate-role/app")
+    changes = mariadb.do("SHOW GLOBAL STATUS LIKE 'Com_alter_user'")
+    revive(node)
+    wait_for("it is finished", lambda: mount.static() != first)
+    assert mariadb.may(*mount.static()) and mariadb.do("SHOW GLOBAL STATUS LIKE 'Com_alter_user'") == changes
+
+
 def test_an_interrupted_rotation_is_survived_in_any_language(nodes: Any) -> None:
     with contextlib.closing(GermanPostgreSQL()) as database:
         assert "fehlgeschlagen" in database.ask("admin", "wrong", "SELECT 1").stderr

@@ -104,18 +104,19 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .from = UP_TO_A40FF679,
      .change = "Nothing is issued, renewed, rotated or revoked on a replica or a read-only server. A privileged MySQL "
                "login wrote there, and a revocation could succeed while the user went on working at the primary.",
-     .advice = "Check that `connection_url` leads to the primary. If the database has had a switchover, run `coffer "
-               "lease orphans`.",
+     .advice = "Check that `connection_url` leads to the primary, and turn `default_transaction_read_only` off there "
+               "if it is on. If the database has had a switchover, run `coffer lease orphans`.",
      .page = "using/secrets/database.md#replicas-and-poolers",
      .mount = "database",
      .path = "config/",
      .affects = detect_builtin_database},
     {.id = "database-grantors",
      .from = UP_TO_A40FF679,
-     .change = "A revoked PostgreSQL user now stays, locked, if it has used a grant option or, from PostgreSQL 16, "
-               "created or granted a role: others lost those rights. It also stays if its foreign keys would fail "
-               "under Coffer's login. Ending a session no longer changes memberships. Users are dropped although "
-               "Coffer's login is `NOINHERIT`, or several roles have granted them privileges.",
+     .change =
+         "A revoked PostgreSQL user now stays, locked, if it has used a grant option or, from PostgreSQL 16, created "
+         "or granted a role: others lost those rights. It also stays if its foreign keys would fail under Coffer's "
+         "login, or its members would lose its tables. Ending a session no longer changes memberships. Users are "
+         "dropped although Coffer's login is `NOINHERIT`, or several roles have granted them privileges.",
      .advice = "Revoke the memberships in former users that Coffer's login still has.",
      .page = "using/secrets/database.md#what-the-user-has-created",
      .mount = "database",
@@ -134,11 +135,13 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .affects = detect_postgresql},
     {.id = "database-statements-checked",
      .from = UP_TO_A40FF679,
-     .change = "If `revocation_statements` lock a user, or a function in them drops it, its open sessions now end too. "
-               "If they fail, the user is locked out. A function's own error about a user that is gone no longer keeps "
-               "the lease.",
+     .change = "If `revocation_statements` lock a user, or a function in them drops it, its open sessions now end too, "
+               "or are reported. In PostgreSQL, statements such as `REASSIGN OWNED` got the user's privileges only if "
+               "it had a session. They now always do, unless its tables or grants would be lost. If they fail, the "
+               "user is locked out. A function's own error about a user that is gone no longer keeps the lease.",
      .advice = "If sessions are meant to outlive their lease, set `VALID UNTIL` or another password instead of locking "
-               "the user.",
+               "the user. Statements that are to drop its tables without a superuser must begin with `GRANT "
+               "\"{{name}}\" TO CURRENT_USER`.",
      .page = "using/secrets/database.md#what-happens-when-a-lease-ends",
      .mount = "database",
      .path = "roles/",
@@ -146,7 +149,8 @@ const struct upgrade_rule upgrade_database_rules[] = {
     {.id = "database-mysql-sessions",
      .from = UP_TO_A40FF679,
      .change = "If Coffer's MySQL login may not see or end sessions, a user is dropped and its lease ends, with a "
-               "warning. The revocation failed at every try.",
+               "warning. The revocation failed at every try. The definer of an event also loses its roles, with which "
+               "the event ran on; disabled events no longer count.",
      .advice = "Grant `PROCESS` and `CONNECTION ADMIN`, so that sessions end.",
      .page = "using/secrets/database.md#mariadb-and-mysql",
      .mount = "database",
