@@ -34,9 +34,6 @@ function(coffer_unit_test name)
     if(NOT COFFER_SANITIZE) # it is compiled more often than it runs
         target_compile_options(test_${name} PRIVATE -O1)
     endif()
-    if(COFFER_FUZZ) # no fuzz target links it, and the coverage counters slow it down
-        target_compile_options(test_${name} PRIVATE -fno-sanitize=fuzzer-no-link)
-    endif()
     add_test(NAME ${name} COMMAND test_${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS unit)
     if(ARG_ONE_THREAD)

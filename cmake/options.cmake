@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Compiler settings that hold for all of our code.
 option(COFFER_TESTS "Build the unit tests" ON)
-option(COFFER_FUZZ "Build the fuzz targets (clang)" OFF)
+option(COFFER_FUZZ "Build the fuzz targets (clang); only the fuzz preset adds the coverage that guides them" OFF)
 option(COFFER_FAILPOINTS "Build in the places where tests inject faults" OFF)
 option(COFFER_PORTABLE "Link in all libraries but glibc and OpenSSL, for any distribution (deploy/release.sh)" OFF)
 option(COFFER_PINNED "Compile the libraries of deploy/sources.txt even if the system has them, as portable and sanitizer builds do" OFF)
@@ -34,12 +34,9 @@ add_compile_options("SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_S
 if(COFFER_PORTABLE) # and the same bytes in whatever folder it is built
     add_compile_options("-ffile-prefix-map=${CMAKE_SOURCE_DIR}=." "-ffile-prefix-map=${CMAKE_BINARY_DIR}=build" "-ffile-prefix-map=${CMAKE_PREFIX_PATH}=libraries")
 endif()
-# A header instead of a flag: files without failpoints are compiled alike for tests and releases, so ccache shares them.
+# A header instead of a flag: files without failpoints are compiled alike with and without them, so that a cache can share them.
 file(CONFIGURE OUTPUT generated/base/build_options.h CONTENT "#cmakedefine COFFER_FAILPOINTS\n")
 add_compile_options("SHELL:-iquote ${CMAKE_BINARY_DIR}/generated")
-if(COFFER_FUZZ)
-    add_compile_options(-fsanitize=fuzzer-no-link)
-endif()
 if(COFFER_SANITIZE)
     add_compile_options(-fsanitize=${COFFER_SANITIZE} -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${COFFER_SANITIZE})

@@ -4,11 +4,14 @@
 # ruff for Python, gofmt and go vet, Biome (from npm) for the web UI's scripts, actionlint for workflows; and mypy,
 # but not for tests.
 #
-#   sh tests/lint.sh COMMIT            once build/test and build/venv are there
+#   sh tests/lint.sh COMMIT [CLEAN]    once build/test and build/venv are there
+#
+# clang-tidy takes minutes. If it has passed at the commit CLEAN, it looks only at what has changed since.
 # shellcheck disable=SC2329 # check() calls the linters' functions by name
 set -u
 cd "$(dirname "$0")/.." || exit
 OLD=$1
+CLEAN=${2:-$1}
 BIN=build/venv/bin
 STATUS=0
 
@@ -46,6 +49,13 @@ tidy() {
         --extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=mode=shallow,max-nodes=20000
 }
 
+# The new C files that have changed, or that include a header which has.
+changed_c() {
+    changed=$(git diff --name-only "$CLEAN" -- '*.c' '*.h')
+    includers=$(echo "$changed" | sed -n 's|^src/||; s|.*\.h$|"&"|p' | grep -rlF -f - --include='*.c' api raft src storage tests)
+    new '*.c' | grep -Fx -e "$changed" -e "$includers"
+}
+
 shell_scripts() {
     { new '*.sh' && git grep -lE '^#!(/bin/sh|/usr/bin/env bash)' -- ':!*.md' ':!*.py' | grep -Fx "$ADDED"; } | sort -u
 }
@@ -62,7 +72,7 @@ go_vet() {
 
 ADDED=$(added)
 check "$(new '*.c' '*.h')" "$BIN/clang-format" --dry-run --Werror
-check "$(new '*.c')" tidy
+check "$(changed_c)" tidy
 check "$(new '*.py')" "$BIN/ruff" check --config tests/ruff.toml
 check "$(new '*.py' ':!tests')" "$BIN/mypy" --strict
 check "$(shell_scripts)" "$BIN/shellcheck" -x

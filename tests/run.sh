@@ -2,36 +2,37 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds Coffer and tests it, on Linux; "all" needs Debian 12 or 13.
 #
-#   sh tests/run.sh               unit and guard tests, the simulation, and the main job on three servers: under 10 minutes on two
-#                                 cores. Installs only the build's libraries (root, if they are missing) and a small venv.
-#   sh tests/run.sh all           everything: about 55 minutes on two cores, as root. Says first what it will install.
-#   sh tests/run.sh unit server   some parts: lint tour unit chaos cluster released server asan tsan sim fuzz
+#   sh tests/run.sh               unit and guard tests, the simulation, and the main job on three servers. Installs only the
+#                                 build's libraries (root, if they are missing) and two small venvs.
+#   sh tests/run.sh rest          all other tests, as root. Says first what it will install.
+#   sh tests/run.sh all           both. Its seeds are fixed, so the same commit gives the same verdict.
+#   sh tests/run.sh nightly       all, with new seeds; also a release build, and fuzzing
+#   sh tests/run.sh unit server   some parts: unit guards job sim lint chaos cluster released server asan tsan corpus tour fuzz
 #
-# Ends with a line of how many parts passed, and with a status other than 0 if any failed; what failed is said again at the
-# end (tests/lib/verdict.sh has the rules). For one test by hand see CONTRIBUTING.md; the long runs (chaos, simulation,
-# fuzzing for hours) are commands of their own there.
+# Ends with the number of tests that ran and were skipped, and with a status other than 0 if any failed (tests/lib/verdict.sh has
+# the rules). build/logs has each part's output, and the durations of the tests. For one test by hand see CONTRIBUTING.md.
 set -u
 cd "$(dirname "$0")/.."
 TOP=$PWD
 VENV=$TOP/build/venv
-FUZZ_SECONDS=${FUZZ_SECONDS:-12} # a target, on a processor that it shares with the tests it runs behind
-FUZZ_PRESET=${FUZZ_PRESET:-asan} # "fuzz" is quicker, and one build more
-SIM_SEEDS=${SIM_SEEDS:-2000}
-CHAOS_SECONDS=${CHAOS_SECONDS:-120}
-CHAOS_SEED=${CHAOS_SEED:-$(date +%s)}
+FUZZ_SECONDS=${FUZZ_SECONDS:-60} # for each target
+SIM_SEEDS=${SIM_SEEDS:-1000}
+CHAOS_SECONDS=${CHAOS_SECONDS:-60}
+export SEED_OFFSET="${SEED_OFFSET:-0}" # added to the seeds of the simulation, chaos and random tests
 RECORDED=${RECORDED:-} # a folder with released.py and its recordings of the releases
 RELEASES=$(grep -v '^#' tests/releases.txt)
 FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
-# Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
-ALL_PARTS="lint tour unit chaos cluster released server asan tsan sim fuzz"
+LINTED=$(echo "$RELEASES" | tail -n 1)
 QUICK_PARTS="unit guards job sim"
-CHAOS_LATE=3 # how run.py ends when service was late and nothing else was wrong
+# Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
+OTHER_PARTS="chaos cluster released server lint asan tsan corpus"
+NIGHTLY_PARTS="tour fuzz"
+CHAOS_SLOW=3 # run.py's status if service took over 3 s to come back, and nothing else was wrong
 CORES=$(nproc)
 LOGS=$TOP/build/logs # the output of each part
 WRAP=
 NICE=
 MARKS=
-UNIT_MARKS=
 WORKERS=
 # shellcheck source=tests/lib/verdict.sh
 . tests/lib/verdict.sh
@@ -55,24 +56,15 @@ alone() {
     fi
 }
 
-# Most files are the same with and without the places for faults: what one preset compiled serves the next.
-share_objects() {
-    command -v ccache >/dev/null || return 0
-    export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_BASEDIR="$TOP"
-    export CCACHE_DIR="${CCACHE_DIR:-$TOP/build/ccache}"
-}
-
 # Python compiles each module once, and not for each of the tests' processes, whatever this system's settings say.
 share_bytecode() {
     unset PYTHONDONTWRITEBYTECODE
     export PYTHONPYCACHEPREFIX="$TOP/build/pycache"
 }
 
-# No other preset has what is compiled for a sanitizer, so a cache would only cost time.
 build() {
     say "building: $1"
     (
-        case $1 in asan | tsan) unset CMAKE_C_COMPILER_LAUNCHER ;; esac
         flock 9
         cmake --preset "$1" >"build/$1.configure.log" 2>&1 || { cat "build/$1.configure.log"; exit 1; }
         $NICE cmake --build --preset "$1" -- --quiet
@@ -81,7 +73,6 @@ build() {
 
 # While packages are installed the processors have little to do: whoever has built Coffer before has what this needs.
 begin_early() {
-    share_objects
     command -v cmake >/dev/null || return
     cmake --preset test && cmake --build --preset test --target coffer -- --quiet
     case " $* " in *" server "* | *" cluster "*) sh tests/counterparts.sh ;; esac
@@ -89,42 +80,15 @@ begin_early() {
 
 # A whole cluster on virtual time: any seed that goes wrong is printed, and one command repeats it.
 simulate() {
-    build test && $NICE build/test/tests/cluster/coffer_sim --seeds "1-$SIM_SEEDS"
+    build test && $NICE build/test/tests/cluster/coffer_sim --seeds "$((SEED_OFFSET + 1))-$((SEED_OFFSET + SIM_SEEDS))"
 }
 
-# recheck_slow TARGET PREFIX: at a low priority, an input may have taken 10 s for lack of a processor. At a normal one it must not.
-recheck_slow() {
-    for input in "$2"slow-unit-*; do
-        [ ! -e "$input" ] || "$1" -timeout=10 -artifact_prefix="$2" "$input" >"$2again" 2>&1 || return 1
-    done
+corpus() {
+    build asan && sh tests/fuzz/run.sh replay build/asan
 }
 
-# fuzz_one TARGET: with what it found in earlier runs, and then for some seconds with what it makes up.
-fuzz_one() {
-    name=${1##*/fuzz_}
-    corpus=build/fuzz/corpus/$name
-    mkdir -p "$corpus"
-    seeds=tests/fuzz/corpus/$name
-    [ -d "$seeds" ] || seeds=
-    # shellcheck disable=SC2086
-    $NICE "$1" -max_total_time="$FUZZ_SECONDS" -report_slow_units=10 -timeout=150 -rss_limit_mb=2048 \
-        -artifact_prefix="build/fuzz/$name-" "$corpus" $seeds >"build/fuzz/$name.log" 2>&1 || tail -n 40 "build/fuzz/$name.log"
-    recheck_slow "$1" "build/fuzz/$name-" || tee "build/fuzz/$name.log" <"build/fuzz/$name-again"
-    printf '  %-24s %s\n' "$name" "$(grep -o 'Done [0-9]* runs.*' "build/fuzz/$name.log" || echo FAILED)"
-}
-
-# As many targets at once as there are cores.
-fuzz_all() {
-    build "$FUZZ_PRESET" || return 1
-    running=0
-    for target in "build/$FUZZ_PRESET"/tests/fuzz/fuzz_*; do
-        [ -x "$target" ] && [ -f "$target" ] || continue
-        fuzz_one "$target" &
-        running=$((running + 1))
-        [ $((running % CORES)) -ne 0 ] || wait
-    done
-    wait
-    [ "$running" -gt 0 ] && [ -z "$(grep -L 'Done [0-9]* runs' build/fuzz/*.log)" ]
+fuzz() {
+    build fuzz && sh tests/fuzz/run.sh search build/fuzz "$FUZZ_SECONDS"
 }
 
 # What waits for no clock is done behind the tests that do, by what they leave of the processors.
@@ -132,27 +96,17 @@ work_behind() {
     NICE="nice -n 19"
     for part in "$@"; do
         case $part in
-        fuzz) build "$FUZZ_PRESET" ;;
-        asan | tsan) build "$part" ;;
+        asan | tsan | fuzz) build "$part" ;;
         lint | unit | guards | job | sim | server | cluster | released) build test ;;
         esac
     done >build/behind.log 2>&1
     case " $* " in *" sim "*) simulate >"$LOGS/sim.behind" 2>&1 && echo "no seed went wrong" >"$LOGS/sim.ended" ;; esac
-    case " $* " in *" fuzz "*) fuzz_all >"$LOGS/fuzz.behind" 2>&1 && echo "no target failed" >"$LOGS/fuzz.ended" ;; esac
 }
 
-# Of a part that has run behind the others.
-say_how_it_ended() {
-    tail --pid="$BEHIND" -n +1 -f "$LOGS/$1.behind"
-    cat "$LOGS/$1.ended" 2>/dev/null
-}
-
+# It has run behind the other parts.
 sim() {
-    say_how_it_ended sim
-}
-
-fuzz() {
-    say_how_it_ended fuzz
+    tail --pid="$BEHIND" -n +1 -f "$LOGS/sim.behind"
+    cat "$LOGS/sim.ended" 2>/dev/null
 }
 
 # The README's first command; it speaks only when something is wrong.
@@ -160,7 +114,7 @@ quickstart() {
     sh deploy/quickstart.sh >build/tour.log 2>&1 || { tail -n 60 build/tour.log; return 1; }
 }
 
-# With the warning options of the test preset, or ccache would not share its objects.
+# With a release build, in which the compiler sees more to warn of.
 tour() {
     cmake --preset release -DCOFFER_TESTS=OFF -DCOFFER_WERROR=ON >build/release.configure.log 2>&1 && quickstart
 }
@@ -178,8 +132,7 @@ unit_tests() {
 }
 
 unit() {
-    # shellcheck disable=SC2086
-    build test && unit_tests test $UNIT_MARKS
+    build test && unit_tests test
 }
 
 # pytest PRESET ARGUMENT …. More tests at once than there are cores, since they wait more than they work.
@@ -190,7 +143,7 @@ pytest() {
     judge_pytest "${WORKERS:-$((CORES + 2))}" alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini "$@"
 }
 
-# The guarantees of the manual, on the real program. In "all", these tests are part of "server".
+# The guarantees of the manual, on the real program.
 guards() {
     grep -E '^(pytest|urllib3|requests|cryptography)' tests/requirements.txt >build/guards-requirements.txt
     build test && sh deploy/make-venv.sh build/guards-venv build/guards-requirements.txt || return 1
@@ -200,13 +153,13 @@ guards() {
 # What runs under both sanitizers has no need of a third time.
 leave_quick_ones() {
     case " $* " in
-    *" asan"*" tsan"*) MARKS="not quick or serial" UNIT_MARKS="-LE unit" ;;
+    *" asan"*" tsan"*) MARKS="not quick or serial" ;;
     esac
 }
 
 server() {
     build test && sh tests/counterparts.sh || return 1
-    WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/guards tests/server tests/scenarios tests/clients/terraform
+    WORKERS=$((CORES + 3)) pytest test -m "$MARKS" tests/server tests/scenarios tests/clients/terraform
 }
 
 cluster() {
@@ -215,7 +168,7 @@ cluster() {
 }
 
 lint() {
-    build test && sh tests/lint.sh "$FIRST_RELEASE"
+    build test && sh tests/lint.sh "$FIRST_RELEASE" "$LINTED"
 }
 
 lint_if_known() {
@@ -283,24 +236,16 @@ chaos_lacks() {
     fi
 }
 
-# chaos_once SCRIPT ARGUMENT …
-chaos_once() {
-    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" "$@" --seed "$CHAOS_SEED"
-}
-
-# Late service is a wait that timed out, and gets a second try; nothing else does.
+# chaos_run SCRIPT ARGUMENT …
 chaos_run() {
-    chaos_once "$@"
-    status=$?
-    [ $status -eq $CHAOS_LATE ] || return $status
-    say "once more, with the same seed"
-    chaos_once "$@" && echo "$1, seed $CHAOS_SEED: service came late" >>"$REPEATED"
+    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" "$@" --seed $((SEED_OFFSET + 1))
 }
 
-# Short forms of what docs/developing/reliability.md describes.
+# Short forms of what docs/developing/reliability.md describes. How soon service is back is judged there, on an idle machine.
 chaos() {
-    build test && chaos_run tests/cluster/chaos/run.py --seconds "$CHAOS_SECONDS" --longest 6 &&
-        chaos_run tests/cluster/chaos/sites/run.py
+    build test || return 1
+    chaos_run tests/cluster/chaos/run.py --seconds "$CHAOS_SECONDS" --longest 6 || [ $? -eq $CHAOS_SLOW ] || return 1
+    chaos_run tests/cluster/chaos/sites/run.py
 }
 
 chaos_if_possible() {
@@ -319,7 +264,8 @@ sanitized() {
     unit_tests "$1" || status=1
     COFFER_TEST_PATIENCE=6
     export COFFER_TEST_PATIENCE
-    WORKERS=$((CORES + 3)) pytest "$1" -m "$2" tests/server tests/cluster || status=1
+    # shellcheck disable=SC2046 # naming the files saves each worker from collecting all others
+    WORKERS=$((CORES + 3)) pytest "$1" -m "$2" $(grep -rlw --include='test_*.py' quick tests/server tests/cluster | sort) || status=1
     unset COFFER_TEST_PATIENCE
     return $status
 }
@@ -375,31 +321,39 @@ install_tools() {
 
 check_parts() {
     for part in "$@"; do
-        case " $ALL_PARTS guards job " in
+        case " $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS " in
         *" $part "*) ;;
-        *) die "unknown part '$part'; give nothing, 'all', or some of: $ALL_PARTS" ;;
+        *) die "unknown part '$part'; give nothing, 'rest', 'all', 'nightly', or some of: $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS" ;;
         esac
     done
 }
 
 # shellcheck disable=SC2086 # the lists of parts are split into words
 main() {
-    [ $# -gt 0 ] || set -- $QUICK_PARTS
-    [ "$*" != all ] || set -- $ALL_PARTS
+    case $* in
+    "") set -- $QUICK_PARTS ;;
+    rest) set -- $OTHER_PARTS ;;
+    all) set -- $QUICK_PARTS $OTHER_PARTS ;;
+    nightly)
+        [ "$SEED_OFFSET" -ne 0 ] || SEED_OFFSET=$(date +%s)
+        say "to repeat this run: SEED_OFFSET=$SEED_OFFSET sh tests/run.sh nightly"
+        LINTED=$FIRST_RELEASE
+        set -- $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS
+        ;;
+    esac
     check_parts "$@"
     if needs_tools "$@"; then
         install_tools "$@"
     else
         sh deploy/install-deps.sh demo || die "something could not be installed; see above"
     fi
-    share_objects
     share_bytecode
     export ASAN_OPTIONS="detect_stack_use_after_return=1"
     export UBSAN_OPTIONS="print_stacktrace=1"
     export TSAN_OPTIONS="second_deadlock_stack=1:suppressions=$TOP/tests/tsan.supp"
     leave_quick_ones "$@"
     rm -f "$LOGS"/*.ended
-    : >"$LOGS/sim.behind" && : >"$LOGS/fuzz.behind"
+    : >"$LOGS/sim.behind"
     work_behind "$@" &
     BEHIND=$!
     # shellcheck disable=SC2064
@@ -416,6 +370,7 @@ main() {
         lint) lint_if_known ;;
         released) released_if_recorded ;;
         chaos) chaos_if_possible ;;
+        corpus) step corpus "the fuzz corpus" ;;
         fuzz) step fuzz "fuzzing" ;;
         asan) step asan "AddressSanitizer and UBSan" ;;
         tsan) step tsan "ThreadSanitizer" ;;

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: sh tests/run.sh
 
-  all:
+  nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     strategy:
       fail-fast: false
@@ -39,7 +39,7 @@ jobs:
       image: debian:${{ matrix.debian }}
       # The tests make network namespaces and mount file systems; an init process reaps the servers that they kill.
       options: --privileged --init
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - name: Install what the checkout and the clients of other projects need
         run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git curl bzip2
@@ -55,9 +55,11 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-      - run: sh tests/run.sh all
+      - run: sh tests/run.sh nightly
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: logs-${{ matrix.debian }}
-          path: build/logs
+          path: |
+            build/logs
+            build/fuzz/findings

@@ -5,7 +5,6 @@ The seed chooses each client's requests and the order of the faults, but not the
 """
 import concurrent.futures
 import contextlib
-import os
 import pathlib
 import random
 import signal
@@ -19,9 +18,10 @@ from server.secrets.test_database_rotation import Mount
 from lib.client import Answer, NoAnswer
 from lib.databases import KINDS, Database
 from lib.process import wait_for
+from lib.seeds import seeds
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.long]
-FIRST, _, LAST = os.environ.get("COFFER_OVERLAP_SEEDS", "2").partition("-")
+SEEDS = seeds("OVERLAP", "2")
 POINTS = ["before_rotate", "after_rotate", "after_static_rotate"]
 CLIENTS = 4
 PATIENCE_S = 90
@@ -124,7 +124,7 @@ class Run:
         wait_for("the static password logs in", lambda: self.database.may(*self.mount.static("single")), PATIENCE_S, 0.5)
 
 
-@pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_live_credentials_log_in_and_ended_ones_do_not(nodes: Any, tmp_path: pathlib.Path, seed: int) -> None:
     rng = random.Random(seed)
     with contextlib.closing(KINDS[seed % len(KINDS)]()) as database:

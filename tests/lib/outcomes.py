@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tells tests/lib/verdict.sh why tests did not pass. With --outcomes=FILE, it appends a line for each:
+"""Tells tests/lib/verdict.sh how tests ended. With --outcomes=FILE, it appends these lines:
 
-    timeout TEST      a wait of the harness timed out
+    ran TEST
+    took SECONDS TEST for its set-up, its body and its clean-up
+    timeout TEST      a wait timed out while its fixtures were set up; a wait in the test itself is an assertion
     wrong TEST        any other failure
     skip REASON
 """
@@ -21,7 +23,7 @@ def _is_timeout(error: BaseException | None) -> bool:
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(call: pytest.CallInfo) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
-    report.timed_out = call.excinfo is not None and _is_timeout(call.excinfo.value)
+    report.timed_out = call.when == "setup" and call.excinfo is not None and _is_timeout(call.excinfo.value)
     return report
 
 
@@ -30,6 +32,10 @@ class _Recorder:
         self.file = file
 
     def pytest_runtest_logreport(self, report: pytest.TestReport | pytest.CollectReport) -> None:
+        if report.when != "collect":
+            self._append("took", f"{report.duration:.2f} {report.nodeid}")
+        if report.when == "call" and not report.skipped:
+            self._append("ran", report.nodeid)
         if report.failed:
             self._append("timeout" if getattr(report, "timed_out", False) else "wrong", report.nodeid)
         elif report.skipped:
@@ -44,7 +50,7 @@ class _Recorder:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--outcomes", type=pathlib.Path, help="append the failures and skips to this file")
+    parser.addoption("--outcomes", type=pathlib.Path, help="append how each test ended to this file")
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -19,7 +19,7 @@ class Crashed(AssertionError):
 
 
 class WaitTimeout(AssertionError):
-    """The one failure that a busy machine excuses, so that the test gets a second try (outcomes.py)."""
+    """In the set-up of a fixture, the one failure after which a test gets a second try (outcomes.py)."""
 
 
 def wait_for(what, condition, timeout=15.0, every=0.05):

@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Decides whether a run of tests/run.sh has passed. The caller sets TOP and LOGS.
 #
-# Any failure fails the run, with one exception: a test in which only a wait of the harness timed out is repeated once, alone.
+# Any failure fails the run, with one exception: if a wait timed out in a fixture, so that the test never began, it is tried
+# once more, alone.
 # Skips are counted by reason. If CI is set, a reason that is not in tests/skips.txt fails the run.
 REPEATED=$LOGS/repeated # the tests that passed at their second try
 SKIPS=$LOGS/skips       # the reason of each skip
+RAN=$LOGS/ran           # a line for each test that ran
 REPEATS_MAX=10          # more timeouts than these are not a busy machine's doing
 CRASHED='Sanitizer:|runtime error:|Assertion .* failed|failed with exception|was ended by SIG'
 PASSED=0
@@ -14,6 +16,8 @@ STARTED=$(date +%s)
 mkdir -p "$LOGS"
 : >"$REPEATED"
 : >"$SKIPS"
+: >"$RAN"
+: >"$LOGS/durations"
 
 say() {
     printf '\n==== %4d s  %s\n' "$(($(date +%s) - STARTED))" "$*"
@@ -21,6 +25,7 @@ say() {
 
 # step PART TITLE: runs the function PART, keeps its output, and records its result.
 step() {
+    PART=$1
     say "$2"
     echo 1 >"$LOGS/status" # in case the function ends its shell
     { "$1" 2>&1; echo $? >"$LOGS/status"; } | tee "$LOGS/$1.log"
@@ -34,7 +39,7 @@ step() {
 
 # leave_out PART WHAT-IT-NEEDS
 leave_out() {
-    say "$1 is LEFT OUT: it needs $2"
+    say "$1 is SKIPPED: it needs $2"
     echo "the part $1 needs $2" >>"$SKIPS"
 }
 
@@ -45,6 +50,10 @@ judge_ctest() {
     "$@" --test-dir "$folder" --output-on-failure --no-tests=error
     result=$?
     sed -n 's/^\[  SKIPPED \] \([^ ]*\)$/the unit test \1/p' "$folder/Testing/Temporary/LastTest.log" | sort -u >>"$SKIPS"
+    # Each case of a cmocka program counts, and any other program as one.
+    awk '/^Command: / { has_cases = 0 } /^\[ RUN +\]/ { has_cases = 1; is_open = 1 }
+        /^\[ +(OK|FAILED|SKIPPED) +\]/ { if (is_open && $2 != "SKIPPED") print; is_open = 0 }
+        /^Test (Passed|Failed)/ && !has_cases' "$folder/Testing/Temporary/LastTest.log" >>"$RAN"
     return $result
 }
 
@@ -53,6 +62,8 @@ record_pytest() {
     "$@" -o "cache_dir=$LOGS/pytest" "--outcomes=$LOGS/outcomes"
     result=$?
     sed -n 's/^skip //p' "$LOGS/outcomes" >>"$SKIPS"
+    sed -n 's/^ran //p' "$LOGS/outcomes" >>"$RAN"
+    sed -n "s/^took /$PART /p" "$LOGS/outcomes" >>"$LOGS/durations"
     return $result
 }
 
@@ -65,7 +76,7 @@ judge_pytest() {
     [ $? -eq 1 ] && ! grep -q '^wrong ' "$LOGS/outcomes" || return 1 # another status is a failure of pytest itself
     late=$(sed -n 's/^timeout //p' "$LOGS/outcomes" | sort -u)
     [ -n "$late" ] && [ "$(echo "$late" | wc -l)" -le "$REPEATS_MAX" ] || return 1
-    say "a wait timed out; once more, alone: $late"
+    say "a fixture timed out; once more, alone: $late"
     record_pytest "$@" --last-failed --last-failed-no-failures none && echo "$late" >>"$REPEATED"
 }
 
@@ -90,9 +101,10 @@ summary() {
     [ -z "${CI:-}" ] || step unlisted_skips "skips that are not in tests/skips.txt"
     show_failures
     say "done"
-    [ ! -s "$REPEATED" ] || { echo "passed alone, after a wait had timed out:" && sed 's/^/  /' "$REPEATED"; }
+    [ ! -s "$REPEATED" ] || { echo "passed alone, after a fixture had timed out:" && sed 's/^/  /' "$REPEATED"; }
     [ ! -s "$SKIPS" ] || { echo "skipped:" && sort "$SKIPS" | uniq -c; }
     [ -z "$FAILED_PARTS" ] || printf 'failed:%s\n' "$FAILED_PARTS"
     printf 'parts: %d passed, %d failed\n' "$PASSED" "$(echo "$FAILED_PARTS" | wc -w)"
+    printf 'tests: %d ran, %d skipped\n' "$(wc -l <"$RAN")" "$(wc -l <"$SKIPS")"
     [ -z "$FAILED_PARTS" ]
 }

@@ -21,7 +21,13 @@ def crash():
 def time_out():
     wait_for("nothing", bool, timeout=0)
 
-def test_planted(request):
+@pytest.fixture
+def slow_once():
+    if os.path.exists("slow"):
+        os.remove("slow")
+        time_out()
+
+def test_planted(request, slow_once):
     if not os.path.exists("tried"):
         pathlib.Path("tried").touch()
         {first_try}
@@ -45,16 +51,19 @@ def run_pytest(folder: pathlib.Path, first_try: str, ci: str = "true") -> subpro
     "request.addfinalizer(crash); time_out()",
     "try: assert False\n        finally: time_out()",
     "os._exit(1)",
-], ids=["wrong result", "hung stop after a timeout", "timeout after a wrong result", "dead worker"])
+    "time_out()",
+], ids=["wrong result", "hung stop after a timeout", "timeout after a wrong result", "dead worker", "awaited result"])
 def test_a_test_that_fails_once_fails_the_run(tmp_path: pathlib.Path, first_try: str) -> None:
     done = run_pytest(tmp_path, first_try, ci="")
     assert (tmp_path / "tried").exists()
     assert done.returncode == 1 and "failed: planted" in done.stdout
 
 
-def test_a_wait_that_timed_out_once_is_repeated_and_named(tmp_path: pathlib.Path) -> None:
-    done = run_pytest(tmp_path, "time_out()")
-    assert done.returncode == 0 and "after a wait had timed out:\n  test_planted.py::test_planted" in done.stdout
+def test_a_test_whose_fixture_timed_out_once_is_repeated_and_named(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "slow").touch()
+    done = run_pytest(tmp_path, "pass")
+    assert done.stdout.endswith("tests: 1 ran, 0 skipped\n")
+    assert done.returncode == 0 and "after a fixture had timed out:\n  test_planted.py::test_planted" in done.stdout
 
 
 @pytest.mark.parametrize(("ci", "status"), [("true", 1), ("", 0)])
@@ -65,11 +74,11 @@ def test_a_missing_counterpart_is_counted_and_fails_the_run_in_ci(tmp_path: path
 
 def test_a_listed_skip_is_counted_and_passes_in_ci(tmp_path: pathlib.Path) -> None:
     done = run_pytest(tmp_path, "pytest.skip('root may write everywhere')")
-    assert done.returncode == 0 and "1 root may write everywhere" in done.stdout
+    assert done.returncode == 0 and "1 root may write everywhere" in done.stdout and done.stdout.endswith("0 ran, 1 skipped\n")
 
 
 @pytest.mark.parametrize(("program", "ending"), [
-    ("true", "parts: 2 passed, 0 failed"),
+    ("true", "parts: 2 passed, 0 failed\ntests: 1 ran, 0 skipped"),
     ("test -e tried || { touch tried && kill -ABRT $$; }", "failed: planted"),
     ("echo '[  SKIPPED ] a_case'", "failed: unlisted_skips"),
 ])

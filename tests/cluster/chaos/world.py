@@ -30,6 +30,7 @@ DISK_MB = 256
 SPARE = "spare"  # a host without a node
 BUILT = settings.TOP / "build"
 SERVED_WITHIN_S = 3
+GIVE_UP_S = 60
 LATE = "service again within 3 s of healing"
 
 
@@ -235,8 +236,10 @@ class World:
 
     def wait_served(self):
         """Until a write through any node succeeds; a violation when that takes longer than it may. Returns how long."""
-        took = self.time_to_write()
-        if took > SERVED_WITHIN_S * settings.PATIENCE:
+        took = self.time_to_write(limit=GIVE_UP_S)
+        if took >= GIVE_UP_S:
+            self.violated("service comes back after healing", f"there was none for {took:.0f} s")
+        elif took > SERVED_WITHIN_S * settings.PATIENCE:
             self.violated(LATE, f"it took {took:.1f} s")
         return took
 

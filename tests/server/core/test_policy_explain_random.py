@@ -4,17 +4,17 @@
 COFFER_EXPLAIN_SEEDS=1-200 runs more seeds.
 """
 import json
-import os
 import random
 from typing import Any, NamedTuple
 
 import pytest
 
 from lib.client import Client
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
 
-FIRST, LAST = map(int, os.environ.get("COFFER_EXPLAIN_SEEDS", "1-4").split("-"))
+SEEDS = seeds("EXPLAIN", "1-4")
 POLICIES = ["p0", "p1", "p2", "p3", "p4"]
 NAMES = ["a", "b", "C"]
 TEMPLATES = ["{{identity.entity.name}}", "{{identity.entity.metadata.team}}", "{{identity.groups.names.g0.metadata.team}}"]
@@ -107,7 +107,7 @@ def check(root: Client, login: Login, question: Question, principals: list[dict[
     return allowed
 
 
-@pytest.mark.parametrize("seed", range(FIRST, LAST + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_explain_agrees_with_real_requests_and_who_can_misses_nobody(root: Client, seed: int) -> None:
     rng, parent, child = random.Random(seed), f"seed{seed}", f"seed{seed}/child"
     root.write(f"sys/namespaces/{parent}").ok()

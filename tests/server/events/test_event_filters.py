@@ -2,7 +2,6 @@
 """Filters select what go-bexpr selects. For more of them: COFFER_FILTER_SEEDS=1-50."""
 import dataclasses
 import json
-import os
 import subprocess
 
 import pytest
@@ -11,10 +10,11 @@ from lib.feed import MARK, Feed, Told, mount_marks
 from lib.node import Node
 from lib.plugin_programs import program
 from lib.random_filters import Filters
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
 
-FIRST_SEED, LAST_SEED = map(int, os.environ.get("COFFER_FILTER_SEEDS", "1-1").split("-"))
+SEEDS = seeds("FILTER", "1")
 VALID, DAMAGED = 150, 50
 LONG = "a" * 200
 
@@ -58,7 +58,7 @@ def judged_by_go(history: History, filters: list[str]) -> list[list[str] | None]
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
-@pytest.mark.parametrize("seed", range(FIRST_SEED, LAST_SEED + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_random_filters_select_what_go_bexpr_selects(history: History, seed: int) -> None:
     maker = Filters(seed, history.values())
     valid, damaged = [maker.valid() for _ in range(VALID)], [maker.damaged() for _ in range(DAMAGED)]

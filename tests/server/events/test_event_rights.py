@@ -7,7 +7,6 @@ import contextlib
 import dataclasses
 import fnmatch
 import json
-import os
 import random
 
 import pytest
@@ -15,10 +14,11 @@ import pytest
 from lib import policy_model
 from lib.client import Client
 from lib.events import MAY_SUBSCRIBE, Subscriber, subscribe_rule, whole_path
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
 
-FIRST_SEED, LAST_SEED = map(int, os.environ.get("COFFER_EVENT_SEEDS", "1-3").split("-"))
+SEEDS = seeds("EVENT", "1-3")
 NAMESPACES = ["", "a/", "a/b/", "ab/"]
 KEYS = ["x", "xy", "x/y", "y"]
 WRITE, PATCH = "kv-v2/data-write", "kv-v2/data-patch"
@@ -99,7 +99,7 @@ def change_everything(root: Client) -> list[Change]:
     return changes
 
 
-@pytest.mark.parametrize("seed", range(FIRST_SEED, LAST_SEED + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_a_subscriber_gets_exactly_the_events_that_the_model_allows(root: Client, seed: int) -> None:
     chance, seen = random.Random(seed), 0
     listeners = [Listener(f"s{seed}-{number}", chance.choice(NAMESPACES[:2] + NAMESPACES), chance.choice(["kv*", "*/data-*", WRITE]),

@@ -4,7 +4,6 @@
 COFFER_EVENT_SEEDS=1-200 tries more seeds than the usual one.
 """
 import contextlib
-import os
 import random
 from collections.abc import Callable
 
@@ -15,10 +14,11 @@ from lib.client import Client
 from lib.events import MAY_SUBSCRIBE, Subscriber, last_event_id, metadata, subscribe_rule
 from lib.process import wait_for
 from lib.production import Production
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
 
-FIRST_SEED, LAST_SEED = map(int, os.environ.get("COFFER_EVENT_SEEDS", "1-1").split("-"))
+SEEDS = seeds("EVENT", "1")
 
 
 def move_mount(admin: Client, source: str, destination: str) -> None:
@@ -81,7 +81,7 @@ def change_mount(admin: Client, chance: random.Random, mounts: list[str], free: 
     wait_for("it is upgraded", lambda: admin.read(f"{mounts[-1]}/data/a").status == 200)
 
 
-@pytest.mark.parametrize("seed", range(FIRST_SEED, LAST_SEED + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_a_subscriber_that_reads_only_when_it_is_told_always_has_the_right_value(shared_production: Production, seed: int) -> None:
     admin, chance = shared_production.admin, random.Random(seed)
     mounts, free, marker = [f"x{seed}", f"y{seed}"], [f"z{seed}"], f"marker{seed}/data/m"

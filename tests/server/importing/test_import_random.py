@@ -5,7 +5,6 @@
 """
 import dataclasses
 import itertools
-import os
 import random
 from collections.abc import Iterator
 from typing import Any
@@ -16,10 +15,11 @@ from server.importing.test_import_limits import report_of, run_import, save
 from lib.client import Answer
 from lib.node import Bao, Node
 from lib.random_tenants import NAME, PEOPLE, RATES, SECRETS, Holder, Tenant, add_rate_limits, add_tenants
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
 
-FIRST, _, LAST = os.environ.get("COFFER_IMPORT_SEEDS", "1-2").partition("-")
+SEEDS = seeds("IMPORT", "1-2")
 REQUESTS_PER_HOLDER = 14
 BEHIND_PROXY = 'x_forwarded_for_authorized_addrs = "127.0.0.1"\n x_forwarded_for_reject_not_present = false'
 BODIES = ({"x": "one"}, {"x": "two"}, {"x": "three"}, {"y": "one"}, {"x": "one", "y": "two"})
@@ -171,7 +171,7 @@ def observe(node: Node, requests: list[Request], namespaces: list[str]) -> tuple
     return grants, {namespace + path: clients.passed_of_burst(namespace + path) for namespace in namespaces for path in RATED}
 
 
-@pytest.mark.parametrize("seed", range(int(FIRST), int(LAST or FIRST) + 1))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(nodes: Any, seed: int) -> None:
     dice = random.Random(seed)
     bao, coffer = nodes.node(cls=Bao, listener_extra=BEHIND_PROXY), nodes.node(listener_extra=BEHIND_PROXY)

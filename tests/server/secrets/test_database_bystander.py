@@ -19,10 +19,10 @@ from lib.databases import PASSWORD, Database, PgBouncer, Session
 from lib.process import wait_for
 from lib.production import Production
 from lib.replicated import Replicated, ReplicatedMySQL, ReplicatedPostgreSQL
+from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
-FIRST, _, LAST = os.environ.get("COFFER_BYSTANDER_SEEDS", "5-8").partition("-")
-SEEDS = range(int(FIRST), int(LAST or FIRST) + 1)
+SEEDS = seeds("BYSTANDER", "5-8")
 
 
 @dataclasses.dataclass

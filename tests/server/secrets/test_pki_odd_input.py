@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Odd names, constraints and CSRs are refused, or give a certificate that Go and Python's cryptography parse.
 
-COFFER_PKI_SEEDS=100 tries more of them.
+COFFER_PKI_SEEDS=0-100 tries more of them.
 """
 import base64
 import json
-import os
 import random
 import subprocess
 from pathlib import Path
@@ -19,6 +18,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat,
 
 from lib.client import Answer, Client
 from lib.node import Node
+from lib.seeds import seeds
 
 pytestmark = [pytest.mark.coffer_only, pytest.mark.filterwarnings("ignore:.*(length must be|Country names)")]
 
@@ -160,7 +160,7 @@ def signed_of(ca: Client, seed: int, rounds: int) -> list[Answer]:
     return signed
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("COFFER_PKI_SEEDS", "2"))))
+@pytest.mark.parametrize("seed", seeds("PKI", "0-1"))
 def test_odd_input_is_refused_or_parsed_by_go_and_python(ca: Client, seed: int) -> None:
     check_with_go(signed_of(ca, seed, 150))
 
