@@ -7,9 +7,9 @@
  * store looks the same in both cases, so the last use is noted here.
  */
 #include <pthread.h>
-#include <string.h>
 #include <sys/queue.h>
 
+#include "base/secret.h"
 #include "core/engine/denial.h"
 #include "core/pipeline/request_private.h"
 #include "core/records/token/token.h"
@@ -30,7 +30,7 @@ int request_count_use(struct request *req)
         return rc;
     pthread_mutex_lock(&mutex);
     for (struct taken_use *use = LIST_FIRST(&uses); use != NULL; use = LIST_NEXT(use, link))
-        use->is_used_up |= strcmp(use->token_hash, req->token->hash) == 0;
+        use->is_used_up |= secret_equal_str(use->token_hash, req->token->hash);
     pthread_mutex_unlock(&mutex);
     return OK;
 }
