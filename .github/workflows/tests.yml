@@ -56,6 +56,8 @@ jobs:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
       - run: sh tests/run.sh nightly
+      - run: sh tests/bench/run.sh bounds
+        if: ${{ !cancelled() }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:
