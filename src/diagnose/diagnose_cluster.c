@@ -27,6 +27,7 @@ static json_t *get(const char *address, const char *path, const char *token)
     const struct http_settings settings = {.skip_verify = token == NULL,
                                            .ca_cert = env_get("CACERT"),
                                            .ca_pem = env_get("CACERT_BYTES"),
+                                           .redirects_max = token == NULL ? 1 : 0, /* from a standby */
                                            .timeout_ms = TIMEOUT_MS};
     char url[700];
     struct buf header = BUF_INIT;
