@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_core_records SOURCES
-    audit/audit.c audit/audit_data.c audit/audit_entry.c audit/audit_hash.c audit/audit_headers.c audit/audit_preview.c audit/audit_store.c audit/audit_writer.c
+    audit/audit.c audit/audit_data.c audit/audit_entry.c audit/audit_hash.c audit/audit_headers.c audit/audit_keys.c audit/audit_preview.c audit/audit_store.c audit/audit_writer.c
     browser/cors.c browser/ui_headers.c
     credential/credential.c credential/credential_walk.c credential/entity_sweep.c
     event/event.c event/event_backfill.c event/event_record.c event/event_timer.c

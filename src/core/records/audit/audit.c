@@ -160,7 +160,7 @@ static int sync_with(struct audit *audit, struct txn *txn, const json_t *wanted)
         return rc;
     rc = audit_header_rules_load(txn, &header_rules);
     if (rc == OK)
-        rc = audit_table_add_unstored(audit->core, table, wanted);
+        rc = audit_table_add_unstored(audit->core, txn, table, wanted);
     if (rc == OK)
         take_over(audit, table, header_rules, txn_index(txn));
     json_decref(header_rules);

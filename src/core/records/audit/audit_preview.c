@@ -1,13 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* audit_preview.c — the configuration's devices at a secondary site, which cannot store them before its promotion. */
-#include <string.h>
-
-#include "base/encoding.h"
 #include "base/json.h"
-#include "base/secret.h"
 #include "core/context/core_private.h"
 #include "core/records/audit/audit_private.h"
-#include "storage/barrier/barrier.h"
 
 /* A new reference, without a salt. */
 static json_t *settings_of(const json_t *device)
@@ -64,32 +59,17 @@ int audit_probe(struct core *core, const char *path, const json_t *settings, str
     return rc == OK ? OK : err_wrap(err, "the audit device %s", path);
 }
 
-/* The salt is derived, so that all nodes hash alike. */
-static int add_unstored(struct core *core, json_t *table, const char *path, const json_t *wanted)
-{
-    unsigned char salt[32];
-    char hex[2 * sizeof salt + 1];
-    int rc = barrier_mac(core->barrier, "audit salt", path, strlen(path), salt);
-    if (rc != OK)
-        return rc;
-    json_t *record = settings_of(wanted);
-    hex_encode(salt, sizeof salt, hex);
-    json_object_set_new(record, "salt", json_string(hex));
-    json_object_set_new(table, path, record);
-    secret_wipe(salt, sizeof salt);
-    secret_wipe(hex, sizeof hex);
-    return OK;
-}
-
-int audit_table_add_unstored(struct core *core, json_t *table, const json_t *wanted)
+int audit_table_add_unstored(struct core *core, struct txn *txn, json_t *table, const json_t *wanted)
 {
     const char *path;
     json_t *device;
     int rc = OK;
     json_object_foreach((json_t *)wanted, path, device)
     {
-        if (rc == OK && json_object_get(table, path) == NULL)
-            rc = add_unstored(core, table, path, device);
+        if (rc != OK || json_object_get(table, path) != NULL)
+            continue;
+        json_object_set_new(table, path, settings_of(device));
+        rc = audit_key_assign(core, txn, path, json_object_get(table, path));
     }
     return rc;
 }

@@ -25,6 +25,12 @@ int audit_check_device(struct request *req, const json_t *table, const char *pat
 /* state: as in audit_writer_start(). Waits. */
 int audit_write_test(const struct audit_device *device, const json_t *options, void *state, struct err *err) MUST_CHECK;
 /* Adds records for those of `wanted` (or NULL) that the table lacks. ERR_SEALED. */
-int audit_table_add_unstored(struct core *core, json_t *table, const json_t *wanted) MUST_CHECK;
+int audit_table_add_unstored(struct core *core, struct txn *txn, json_t *table, const json_t *wanted) MUST_CHECK;
+
+/* audit_keys.c: {path: {salt}} of removed devices, as a new reference; adding one; setting a configured device's salt.
+ */
+int audit_keys_load(struct txn *txn, json_t **ret_keys) MUST_CHECK;
+int audit_key_keep(struct txn *txn, const char *path, const json_t *device) MUST_CHECK;
+int audit_key_assign(struct core *core, struct txn *txn, const char *path, json_t *device) MUST_CHECK;
 
 #endif

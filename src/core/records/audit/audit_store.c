@@ -11,6 +11,7 @@
 #include "core/records/audit/audit_private.h"
 #include "core/records/audit/audit_writer.h"
 #include "core/context/core_private.h"
+#include "core/records/site/site_record.h"
 #include "storage/txn/txn.h"
 
 #define TABLE_PATH "core/audit"
@@ -236,7 +237,12 @@ int audit_disable(struct request *req, const char *path)
 
 /* ---- Of the configuration ---- */
 
-static void remove_former(json_t *table, const json_t *wanted)
+static bool is_replicated(const struct request *req)
+{
+    return site_current_mode(req->core) != SITE_DISABLED;
+}
+
+static int remove_former(struct request *req, json_t *table, const json_t *wanted)
 {
     const char *path;
     json_t *record;
@@ -245,9 +251,13 @@ static void remove_former(json_t *table, const json_t *wanted)
     {
         if (!is_configured(record) || json_object_get(wanted, path) != NULL)
             continue;
+        int rc = is_replicated(req) ? audit_key_keep(req->txn, path, record) : OK;
+        if (rc != OK)
+            return rc;
         log_info("audit", "disabled the audit device %s, which is no longer in the configuration", path);
         json_object_del(table, path);
     }
+    return OK;
 }
 
 static bool is_as_wanted(const json_t *record, const json_t *wanted)
@@ -264,6 +274,8 @@ static int take_wanted(struct request *req, json_t *table, const char *path, con
 {
     const json_t *present = json_object_get(table, path);
     int rc = present == NULL ? add_device(req, table, path, wanted) : OK;
+    if (rc == OK && present == NULL && is_replicated(req))
+        rc = audit_key_assign(req->core, req->txn, path, json_object_get(table, path));
     if (rc != OK)
         err_wrap(&req->err, "the audit device %s of the configuration", path);
     else if (present != NULL && !is_as_wanted(present, wanted))
@@ -284,7 +296,7 @@ int audit_follow_config(struct request *req, const json_t *wanted)
     if (rc != OK)
         return rc;
     json_t *before = json_deep_copy(table);
-    remove_former(table, wanted);
+    rc = remove_former(req, table, wanted);
     json_object_foreach((json_t *)wanted, path, device)
     {
         if (rc == OK)
@@ -322,6 +334,8 @@ int audit_hash(struct request *req, const char *path, const char *input, const c
 {
     json_t *table;
     int rc = load(req, &table);
+    if (rc == OK && json_object_get(table, path) == NULL && (rc = audit_keys_load(req->txn, &table)) == OK)
+        request_own(req, table);
     if (rc != OK)
         return rc;
     const json_t *record = json_object_get(table, path);
