@@ -104,6 +104,7 @@ static void redact_site(json_t *site)
     size_t i;
     json_string_set(json_object_get(site, "api_address"), "");
     json_array_clear(json_list_at(site, "api_addresses"));
+    json_string_set(json_object_get(site, "call_error"), "the details are redacted on this listener");
     json_array_foreach(json_list_at(site, "promotion_problems"), i, item)
     {
         json_string_set(json_object_get(item, "message"), "the details are redacted on this listener");

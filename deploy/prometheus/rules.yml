@@ -122,6 +122,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Two sites serve as the primary, and their data is diverging."
+      - alert: CofferRevocationOnHold
+        expr: max by (secondary) (coffer_site_awaited) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Expired credentials stay alive: the primary has not heard from {{ $labels.secondary }} since an outage.
+            If that site was not promoted, run coffer operator raft quarantine revoke.
       - alert: CofferSecondaryLeaderless
         expr: count by (coffer_site) (vault_core_replication_dr_secondary == 1) unless on (coffer_site) coffer_site_connected
         for: 1m

@@ -23,6 +23,7 @@
 #include "plugin_mount/call.h"
 
 #define ROUND_MS 60000
+#define HELD_MS  250
 #define THREADS  16
 
 struct worker {
@@ -62,7 +63,8 @@ static int roll_back(struct request *req, void *arg)
 {
     const struct job *job = arg;
     struct plugin_instance *instance;
-    if (req->mount->is_tainted || quarantine_is_of_promotion(req)) /* some plugins rotate as soon as they start */
+    bool is_held = quarantine_is_of_promotion(req) || quarantine_awaits_sites(req->core);
+    if (req->mount->is_tainted || is_held) /* some plugins rotate as soon as they start */
         return OK;
     int rc = backend_acquire(req, &instance);
     if (rc == OK) {
@@ -130,6 +132,8 @@ static void run_round(struct worker *worker, bool is_first)
 static int64_t work(void *arg)
 {
     struct worker *worker = arg;
+    if (!worker->has_run && quarantine_awaits_sites(worker->core))
+        return HELD_MS; /* most such waits end at once, and the plugins should start then */
     run_round(worker, !worker->has_run);
     worker->has_run = true;
     return failpoint("plugin.roll_back_often") ? 300 : ROUND_MS;

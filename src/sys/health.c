@@ -136,7 +136,7 @@ int sys_health(struct request *req)
     if (cluster_is_damaged(core_cluster(req->core)))
         json_object_set_new(data, "state_damaged", json_true());
     watchdog_describe(req->core, data);
-    if (!is_sealed && quarantine_of_state(req->core) != 0)
+    if (!is_sealed && quarantine_is_on(req->core))
         json_object_set_new(data, "quarantine", json_true());
     if (!is_sealed) {
         json_t *status = seal_cluster(req->core);

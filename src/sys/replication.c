@@ -63,7 +63,7 @@ const struct field sys_promote_fields[] = {
 int sys_replication_dr_status(struct request *req)
 {
     json_t *status;
-    int rc = site_status(req->core, &status, &req->err);
+    int rc = site_status_for(req, &status);
     if (rc == OK)
         reply_data(req, status);
     return rc;
@@ -73,7 +73,7 @@ int sys_replication_dr_status(struct request *req)
 int sys_replication_status(struct request *req)
 {
     json_t *status;
-    int rc = site_status(req->core, &status, &req->err);
+    int rc = site_status_for(req, &status);
     if (rc == OK)
         reply_data(req, json_pack("{s:s, s:o, s:{s:s}}", "mode", json_str(status, "mode", ""), "dr", status,
                                   "performance", "mode", "disabled"));

@@ -18,9 +18,10 @@ static void add_secondary(json_t *list, enum metric_id id, const json_t *seconda
 {
     bool is_connected = has(secondary, "connection_status", "connected") || has(secondary, "connection_state", "ready");
     const double values[METRICS] = {
-        [M_SITE_CONNECTED] = is_connected && !json_flag(secondary, "handed_over", false),
+        [M_SITE_CONNECTED] = is_connected && json_object_get(secondary, "site_to_promote") == NULL,
         [M_SITE_LAG] = (double)json_int(secondary, "lag_ms", -1) / 1000,
         [M_SITE_DATA_AGE] = (double)json_int(secondary, "data_age_ms", -1) / 1000,
+        [M_SITE_AWAITED] = json_flag(secondary, "awaited", false) ? 1 : -1,
         [M_SITE_PROBLEMS] = (double)json_array_size(json_list_at(secondary, "promotion_problems")),
     };
     const char *name = json_str(secondary, "secondary_id", json_str(secondary, "node_id", ""));

@@ -168,6 +168,9 @@ const struct metric_def metrics_table[METRICS] = {
                     "How long the latest changes took to reach it. Grows while it is disconnected. " LEADERS},
     [M_SITE_DATA_AGE] = {"coffer.site.data_age_seconds", METRIC_GAUGE, "secondary",
                          "How many seconds of writes a forced promotion could lose. " LEADERS},
+    [M_SITE_AWAITED] = {"coffer.site.awaited", METRIC_GAUGE, "secondary",
+                        "1 while the primary revokes and rotates nothing by itself, because this site has not answered "
+                        "since an outage. Otherwise absent."},
     [M_SITE_PROBLEMS] = {"coffer.site.promotion_problems", METRIC_GAUGE, "secondary",
                          "Problems that would hinder its promotion. " LEADERS},
 };

@@ -91,6 +91,7 @@ enum metric_id {
     M_SITE_CONNECTED,
     M_SITE_LAG,
     M_SITE_DATA_AGE,
+    M_SITE_AWAITED,
     M_SITE_PROBLEMS,
     METRICS
 };

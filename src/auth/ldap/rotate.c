@@ -194,5 +194,6 @@ int ldap_finish_rotation(struct request *req)
 {
     json_t *config;
     int rc = ldap_config_load(req, &config);
-    return rc == OK && json_object_get(config, "next_bindpass") != NULL ? ldap_rotate_root(req) : rc;
+    bool is_unfinished = rc == OK && json_object_get(config, "next_bindpass") != NULL;
+    return is_unfinished && !rotation_repair_is_held(req) ? ldap_rotate_root(req) : rc;
 }

@@ -72,7 +72,7 @@ static void put_version_rows(const json_t *seal, struct table *table)
     put_if_set(table, "Site", strcmp(site, "secondary") == 0 ? "secondary: serves no secrets" : site);
     if (json_flag(seal, "quarantine", false))
         table_row(table, "Quarantine",
-                  *site != '\0' ? "since a restore or a forced promotion: see operator raft quarantine"
+                  *site != '\0' ? "since a restore, an outage or a forced promotion: see operator raft quarantine"
                                 : "since a restore: see operator raft quarantine");
     if (json_flag(seal, "disk_slow", false))
         table_row(table, "Disk", "slow: see the log of this node");

@@ -268,7 +268,8 @@ const struct command snapshot_commands[] = {
     {"operator raft quarantine", quarantine_list, "Show the leases quarantined by a restore", "",
      "After a restore, leases that have expired since the snapshot was taken are not revoked automatically, because "
      "they may have been renewed in the meantime. They stay in quarantine until you revoke or extend them.\n\n"
-     "A site's forced promotion begins a quarantine too, which also holds automatic rotation.\n\n"
+     "A site's forced promotion begins a quarantine too, which also holds automatic rotation. So does a "
+     "primary's outage, until its secondaries have answered.\n\n"
      "$ coffer operator raft quarantine\n",
      NULL, 0, 0, COMMAND_FIELD},
     {"operator raft quarantine revoke", quarantine_revoke, "Revoke the leases quarantined by a restore", "",

@@ -118,6 +118,21 @@ bool endpoint_poll(struct endpoint *site)
     return true;
 }
 
+bool endpoint_probe(struct endpoint *site, const char *address, bool has_certificate)
+{
+    struct endpoint probe;
+    open_endpoint(&probe, &site->cli);
+    json_object_set_new(probe.cli.options, "address", json_string_nocheck(address));
+    json_object_del(probe.cli.options, "agent-address");
+    if (!has_certificate) {
+        json_object_del(probe.cli.options, "client-cert");
+        json_object_del(probe.cli.options, "client-key");
+    }
+    bool works = endpoint_poll(&probe);
+    close_endpoint(&probe);
+    return works;
+}
+
 /* A site that has never responded gets one attempt for each address, unless it is electing a leader. */
 static bool poll_until(struct endpoint *site, int64_t deadline_ms)
 {
@@ -191,4 +206,13 @@ bool endpoint_follows(const struct endpoint *site, const struct endpoint *primar
 bool endpoint_is_streaming(const struct endpoint *site)
 {
     return endpoint_has(site, "state", "stream-wals") && endpoint_has(site, "connection_state", "ready");
+}
+
+bool endpoint_has_problem(const struct endpoint *site, const char *kind)
+{
+    const json_t *problems = json_list_at(site->status, "promotion_problems");
+    for (size_t i = 0; i < json_array_size(problems); i++)
+        if (strcmp(json_str(json_array_get(problems, i), "kind", ""), kind) == 0)
+            return true;
+    return false;
 }

@@ -45,5 +45,8 @@ const json_t *endpoint_primary(const struct endpoint *site);
 const json_t *endpoint_find_secondary(const struct endpoint *site, const char *member, const char *value);
 bool endpoint_follows(const struct endpoint *site, const struct endpoint *primary);
 bool endpoint_is_streaming(const struct endpoint *site);
+bool endpoint_has_problem(const struct endpoint *site, const char *kind);
+/* Whether a new connection to this address of the site works, with or without this command's client certificate. */
+bool endpoint_probe(struct endpoint *site, const char *address, bool has_certificate);
 
 #endif

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* join.c — `coffer operator site join`: a new cluster, or a former primary, becomes a secondary. */
+#include <openssl/evp.h>
 #include <string.h>
 
+#include "base/encoding.h"
 #include "base/env.h"
 #include "cli/client/api.h"
 #include "cli/data_args.h"
@@ -58,19 +60,48 @@ static int start_with_activation_token(struct follow_plan *plan)
     return follow_plan_start(plan);
 }
 
-/* Joining again would restart a copy. But it is the way to get a new copy, name or link. */
+/* A server of version 2.2 does not tell. */
+static bool has_other_ca(const struct follow_plan *plan, bool if_unknown)
+{
+    const char *stored = json_str(endpoint_primary(plan->secondary), "ca_sha256", NULL);
+    const char *pem = json_str(plan->body, "ca_cert", "");
+    unsigned char digest[32] = {0};
+    char given[2 * sizeof digest + 1];
+    EVP_Digest(pem, strlen(pem), digest, NULL, EVP_sha256(), NULL);
+    hex_encode(digest, sizeof digest, given);
+    return *pem != '\0' && (stored != NULL ? strcmp(stored, given) != 0 : if_unknown);
+}
+
+/* Joining again would restart a copy. But it is the way to get a new copy, name, CA or link. */
 static bool has_joined(const struct follow_plan *plan)
 {
     struct endpoint *own = plan->secondary;
-    const json_t *problems = json_list_at(own->status, "promotion_problems");
-    for (size_t i = 0; endpoint_is_streaming(own) && i < json_array_size(problems); i++)
-        if (strcmp(json_str(json_array_get(problems, i), "kind", ""), "digest") == 0)
-            return false;
-    return endpoint_follows(own, plan->primary) &&
-           endpoint_find_secondary(plan->primary, "site_id", own->site_id) != NULL &&
-           endpoint_has(own, "secondary_id", plan->name) &&
-           (json_map_at(own->status, "copy") != NULL ||
-            (endpoint_is_streaming(own) && !option_is_set(&own->cli, "link")));
+    bool is_copying = json_map_at(own->status, "copy") != NULL;
+    if (!endpoint_follows(own, plan->primary) || !endpoint_has(own, "secondary_id", plan->name) ||
+        endpoint_find_secondary(plan->primary, "site_id", own->site_id) == NULL ||
+        (option_is_set(&own->cli, "primary-ca-cert") && has_other_ca(plan, !is_copying)))
+        return false;
+    return is_copying ||
+           (endpoint_is_streaming(own) && !endpoint_has_problem(own, "digest") && !option_is_set(&own->cli, "link"));
+}
+
+static int report_joined(const struct follow_plan *plan)
+{
+    if (has_other_ca(plan, false))
+        fputs("WARNING! The site keeps other CA certificates than this command's. To replace them, give "
+              "-primary-ca-cert.\n",
+              stderr);
+    return cli_success(&plan->primary->cli, "The site has already joined this primary.");
+}
+
+/* With the addresses swapped, the cluster that should join would stay a primary. */
+static void undo_enable(struct endpoint *primary)
+{
+    json_t *reply;
+    if (endpoint_poll(primary) && json_array_size(json_list_at(primary->status, "secondaries")) == 0 &&
+        !endpoint_write(primary, "primary/disable", json_object(), NULL, &reply))
+        fprintf(stderr, "%s is now a primary. To undo that, write to its " DR_PATH "primary/disable.\n",
+                endpoint_address(primary));
 }
 
 static int start_with_primary(struct follow_plan *plan)
@@ -80,13 +111,17 @@ static int start_with_primary(struct follow_plan *plan)
     if (endpoint_has(primary, "mode", "secondary"))
         return cli_refuse("%s is a secondary site. Only a primary can be joined.", endpoint_address(primary));
     if (has_joined(plan))
-        return cli_success(&primary->cli, "The site has already joined this primary.");
+        return report_joined(plan);
     int code = set_primary_token(plan->secondary, primary);
     if (code != EXIT_OK)
         return code;
+    bool was_disabled = endpoint_has(primary, "mode", "disabled");
     if (!endpoint_write(primary, "primary/enable", json_object(), "primary", &reply))
         return cli_fail(&primary->cli, "Error enabling replication at the primary");
-    return follow_plan_start(plan);
+    code = follow_plan_start(plan);
+    if (code != EXIT_OK && was_disabled)
+        undo_enable(primary);
+    return code;
 }
 
 /* ---- The command ---- */
@@ -109,7 +144,8 @@ static int check_not_primary(struct endpoint *own, const struct endpoint *primar
     if (!endpoint_has(own, "mode", "primary"))
         return EXIT_OK;
     return cli_refuse("%s is a primary site, and -address must be the site that joins. If another site has replaced "
-                      "it, demote it first with " DR_PATH "primary/demote.",
+                      "it, demote it first with " DR_PATH
+                      "primary/demote. If it became a primary by mistake, use primary/disable.",
                       endpoint_address(own));
 }
 

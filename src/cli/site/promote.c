@@ -33,9 +33,11 @@ static void print_consequences(struct endpoint *site, bool is_forced)
     else
         fputs("The primary has handed over to this site, so no data is lost.\n", stderr);
     site_print_problems(site);
-    if (is_forced && endpoint_is_streaming(site))
+    if (!is_forced || json_object_get(site->status, "other_primary") != NULL) /* a problem has named it */
+        return;
+    if (endpoint_is_streaming(site) && !endpoint_has_problem(site, "primary") && !endpoint_has_problem(site, "lag"))
         fputs("The primary still responds. \"coffer operator site switch\" would lose nothing.\n", stderr);
-    else if (is_forced)
+    else
         fputs("If the primary is running but cannot be reached, both sites will serve.\n", stderr);
 }
 

@@ -19,16 +19,26 @@ const char *site_format_ms(struct cli *cli, int64_t ms)
     return cli_printf(cli, "%s", text);
 }
 
-static size_t put_problems(struct cli *cli, const json_t *secondary, struct table *table)
+static size_t put_list(struct cli *cli, const char *title, const json_t *problems, struct table *table)
 {
-    const json_t *problems = json_list_at(secondary, "promotion_problems"), *problem;
+    const json_t *problem;
     size_t i;
     json_array_foreach(problems, i, problem)
     {
-        table_row(table, cli_printf(cli, "Problem (%s)", json_str(problem, "kind", "")),
+        table_row(table, cli_printf(cli, "%s (%s)", title, json_str(problem, "kind", "")),
                   json_str(problem, "message", ""));
     }
     return json_array_size(problems);
+}
+
+/* Returns the number of problems. Warnings do not hinder a promotion. */
+static size_t put_problems(struct cli *cli, const json_t *secondary, struct table *table)
+{
+    const char *call_error = json_str(secondary, "call_error", NULL);
+    if (call_error != NULL)
+        table_row(table, "Warning (link)", cli_printf(cli, "the primary cannot call this site: %s", call_error));
+    put_list(cli, "Warning", json_list_at(secondary, "switch_problems"), table);
+    return put_list(cli, "Problem", json_list_at(secondary, "promotion_problems"), table);
 }
 
 void site_print_problems(struct endpoint *site)

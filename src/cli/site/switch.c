@@ -66,13 +66,23 @@ static int connect_to_peer(struct switchover *s)
 
 /* ---- Checks before the demotion ---- */
 
-static bool has_problems(struct endpoint *site)
+static bool is_ignored(struct endpoint *site, const char *kind)
 {
-    const json_t *problems = json_list_at(site->status, "promotion_problems");
+    return json_list_has(option_list(&site->cli, "ignore"), kind);
+}
+
+static bool has_problems_in(struct endpoint *site, const char *list)
+{
+    const json_t *problems = json_list_at(site->status, list);
     for (size_t i = 0; i < json_array_size(problems); i++)
-        if (!json_list_has(option_list(&site->cli, "ignore"), json_str(json_array_get(problems, i), "kind", "")))
+        if (!is_ignored(site, json_str(json_array_get(problems, i), "kind", "")))
             return true;
     return false;
+}
+
+static bool has_problems(struct endpoint *site)
+{
+    return has_problems_in(site, "promotion_problems") || has_problems_in(site, "switch_problems");
 }
 
 /* Catching up first keeps the pause short, and brings a new token to the secondary. */
@@ -91,6 +101,45 @@ static int check_secondary(struct switchover *s)
     if (has_problems(s->to))
         return cli_refuse("The secondary is not ready. To accept a problem, add -ignore=KIND.");
     return cli_refuse("The secondary has not caught up with the primary.");
+}
+
+/* The successor does not know that site, and would not go on waiting for it. */
+static int check_not_waiting(struct switchover *s)
+{
+    int code = endpoint_refresh(s->from);
+    const json_t *secondaries = json_list_at(s->from->status, "secondaries");
+    for (size_t i = 0; code == EXIT_OK && i < json_array_size(secondaries); i++) {
+        const json_t *peer = json_array_get(secondaries, i);
+        if (json_flag(peer, "awaited", false) && !endpoint_has(s->to, "site_id", json_str(peer, "site_id", "")) &&
+            !is_ignored(s->to, "quarantine"))
+            code = cli_refuse("The site %s may have been promoted during the primary's outage. If it was not, add "
+                              "-ignore=quarantine.",
+                              json_str(peer, "node_id", ""));
+    }
+    return code;
+}
+
+/* Whether each address that the reversed link would try refuses a client without a certificate. */
+static bool needs_client_certificate(struct switchover *s)
+{
+    const json_t *peer = endpoint_find_secondary(s->from, "site_id", s->to->site_id),
+                 *nodes = json_list_at(peer, "api_addresses");
+    const char *given = json_str(s->plan.body, "primary_api_addr", NULL);
+    if (given != NULL)
+        return !endpoint_probe(s->to, given, false) && endpoint_probe(s->to, given, true);
+    bool works = json_flag(peer, "callable", false) || endpoint_probe(s->to, endpoint_address(s->to), false);
+    for (size_t i = 0; !works && i < json_array_size(nodes); i++)
+        works = endpoint_probe(s->to, cli_text(json_array_get(nodes, i)), false);
+    return !works;
+}
+
+static int check_reversed_link(struct switchover *s)
+{
+    if (!option_is_set(&s->to->cli, "client-cert") || json_object_get(s->plan.body, "client_cert_file") != NULL ||
+        is_ignored(s->to, "link") || !needs_client_certificate(s))
+        return EXIT_OK;
+    return cli_refuse("The secondary requires a client certificate, so the primary could not follow it afterwards. Add "
+                      "-link client_cert_file=FILE -link client_key_file=FILE, with files on the primary's nodes.");
 }
 
 static int check_capability(struct endpoint *site, const char *path, const char *capability)
@@ -137,7 +186,8 @@ static int check(struct switchover *s)
         return cli_refuse(
             "%s has not handed over to this site, so their data may differ. Use \"coffer operator site %s\".",
             endpoint_address(s->from), endpoint_has(s->to, "mode", "primary") ? "join" : "promote");
-    if (check_secondary(s) != EXIT_OK || check_token(s) != EXIT_OK)
+    if (check_secondary(s) != EXIT_OK || check_token(s) != EXIT_OK || check_not_waiting(s) != EXIT_OK ||
+        check_reversed_link(s) != EXIT_OK)
         return cli_refuse("Nothing was changed.");
     if (json_array_size(json_list_at(s->from->status, "secondaries")) > 1)
         fputs("WARNING! The other secondaries must join the new primary afterwards.\n", stderr);
@@ -206,7 +256,8 @@ static const struct {
     {demote, NOBODY_SERVES},
     {await_hand_over, NOBODY_SERVES},
     {promote, NOBODY_SERVES},
-    {reverse_link, "The new primary serves, but has no secondary. Run this command again to finish the switch."},
+    {reverse_link, "The new primary serves, but has no secondary. Run this command again to finish the switch. Add "
+                   "-link if the former primary needs another address, CA or client certificate to reach it."},
 };
 
 static int switch_sites(struct endpoint *to, struct endpoint *from)

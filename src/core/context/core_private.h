@@ -50,6 +50,7 @@ struct core {
     atomic_bool is_initialized;
     atomic_llong active_since_ns;                 /* wall clock */
     atomic_llong promoted_s;                      /* see grace_promoted_s() */
+    atomic_llong waits_from_ms;                   /* see quarantine_awaits_sites(); cluster time, 0: never */
     atomic_bool is_joining;                       /* joining != NULL */
     atomic_int n_requests;                        /* in the pipeline */
     atomic_uint n_commits_begun, n_commits_ended; /* by requests, for the watchdog */

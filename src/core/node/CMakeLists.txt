@@ -15,7 +15,7 @@ coffer_layer(coffer_core_node SOURCES
     seal/seal_peers.c seal/seal_plugin.c seal/seal_reload.c seal/seal_type.c seal/seal_wrap.c seal/shares.c
     site/activation.c site/announce.c site/change.c site/copy.c site/follow.c site/handover.c site/history.c site/join.c site/link.c site/message.c
     site/peers.c site/problems.c site/role.c site/serve.c site/serve_copy.c site/serve_log.c site/site.c site/slice.c site/status.c
-    site/checks.c site/members.c
+    site/announcement.c site/checks.c site/contacts.c site/map.c site/members.c site/outage.c site/promote.c site/state.c site/transitions.c
     snapshot/beside.c snapshot/quarantine.c snapshot/quarantine_recovery.c snapshot/restore.c snapshot/snapshot.c snapshot/snapshot_auto.c
     snapshot/snapshot_auto_work.c snapshot/snapshot_local.c snapshot/snapshot_s3.c snapshot/snapshot_s3_call.c
     LINK coffer_core_pipeline coffer_aws coffer_http_client coffer_archive)

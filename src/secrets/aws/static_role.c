@@ -96,7 +96,7 @@ static int rotate_if_due(struct request *req, void *data)
     if (rc != OK)
         return rc;
     bool is_due = !aws_static_has_key(role) || schedule_timer_s(req, role) == 0;
-    if (is_due && aws_static_has_key(role) && rotation_is_held(req))
+    if (is_due && (aws_static_has_key(role) ? rotation_is_held(req) : rotation_repair_is_held(req)))
         return OK;
     if (is_due && (rc = aws_static_rotate(req, name, role)) == OK)
         rc = aws_static_load(req, name, 0, &role);

@@ -133,7 +133,7 @@ int database_static_revoke(struct request *req, const json_t *data)
     if (rc != OK || json_int(change.role, "number", 0) != json_int(data, "number", 0))
         return rc;
     bool is_due = schedule_timer_s(req, change.role) == 0;
-    if (is_due && !database_static_is_unfinished(change.role) && rotation_is_held(req))
+    if (database_static_is_unfinished(change.role) ? rotation_repair_is_held(req) : is_due && rotation_is_held(req))
         return OK;
     if (is_due || database_static_is_unfinished(change.role))
         rc = with_locks(req, &change, rotate_if_due);

@@ -67,7 +67,7 @@ def test_a_secondary_is_reachable_through_its_own_load_balancer(pair: tuple[Site
 
 def test_diagnose_names_the_role_and_the_problems(pair: tuple[Site, Site]) -> None:
     east, west = pair
-    for node, role in ((east.leader(), "active node"), (west.cluster.nodes[2], "of a secondary site")):
+    for node, role in ((east.leader(), "active node"), *((node, "of a secondary site") for node in west.cluster.nodes)):
         report = " ".join(node.cli("operator", "diagnose", f"-config={node.config_file}").stdout.split())
         assert role in report and "namespace blocks differ" in report
 
@@ -138,6 +138,7 @@ SITUATIONS = {
                             "NobodyActive NodeDown NoPrimary SecondaryDisconnected"),
     "the same without labels": (site_series("", "primary", up=0) | site_series("", "secondary", connected=0), "NodeDown NoPrimary SecondaryDisconnected"),
     "two primaries": (EAST | site_series("west", "primary"), "TwoPrimaries"),
+    "the primary waits after an outage": (site_series("east", "primary", connected=0, awaited=1), "SecondaryDisconnected RevocationOnHold"),
     "the secondary has no leader": (EAST | site_series("west", "secondary"), "SecondaryLeaderless"),
     "the secondary lags": (EAST | site_series("west", "secondary", connected=1, data_age_seconds=60, promotion_problems=1), "SecondaryLags PromotionProblems"),
 }

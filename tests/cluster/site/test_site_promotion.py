@@ -200,7 +200,7 @@ def test_a_second_forced_promotion_builds_on_the_first_and_revives_no_token_that
     west.dr("primary/demote").ok()
     restart_at(west, 15 * HOUR)
     west.leader().client(alive).read("sys/storage/raft/configuration").ok(200)
-    west.dr("secondary/promote").ok(200)
+    west.dr("secondary/promote", force=True).ok(200)
     restart_at(east, 15 * HOUR)
     east.wait_status(mode="secondary")
     east.join(west)

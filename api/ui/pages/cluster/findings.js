@@ -18,7 +18,7 @@ const aboutNodes = ({servers, failure_tolerance: spare}) => [
 ];
 
 /** After a restore the server does not know which credentials live on elsewhere: it holds those that seem to have ended. */
-function aboutRestore({since, leases = [], tokens = 0, forced_promotion: isPromoted}) {
+function aboutRestore({since, leases = [], tokens = 0, forced_promotion: isPromoted, awaits_secondaries: isWaiting}) {
   const choose = (text, what, body, asks) => button(text, async () => {
     await write(`sys/storage/raft/quarantine/${what}`, body).catch(error => {
       if (error.message !== "nothing is in quarantine") throw error;
@@ -27,6 +27,10 @@ function aboutRestore({since, leases = [], tokens = 0, forced_promotion: isPromo
     again();
   }, {asks, needs: `update sys/storage/raft/quarantine/${what}`});
   const count = leases.length + tokens;
+  if (isWaiting) {
+    return [["This site returned from an outage ", when(since)], `Revocation and rotation are on hold until its secondaries answer. Expired credentials and logins in quarantine: ${count}.`,
+      choose("End the quarantine", "revoke", {}, ["Are you sure that no secondary was promoted?", {about: "Otherwise this locks out that site and its users.", verb: "End the quarantine"}])];
+  }
   if (isPromoted) {
     return [["This site was promoted by force ", when(since)], `Automatic rotation is on hold. Expired credentials and logins in quarantine: ${count}.`,
       choose("End the quarantine", "revoke", {}, ["Has the former primary stopped?", {about: "Rotation resumes, and expired credentials are revoked.", verb: "End the quarantine"}])];

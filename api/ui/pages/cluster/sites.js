@@ -6,7 +6,8 @@ import {badge, counted, duration, empty, panel, table} from "../../base/parts.js
 
 const SUBJECTS = {
   audit: "Audit log", clock: "Clocks", copy: "First copy", digest: "Different data", diverged: "Different histories", format: "Versions", lag: "Lag",
-  link: "Connection", members: "Nodes", namespace: "Namespaces", plugin: "Plugins", seal: "Seals", sealed: "Sealed nodes", snapshots: "Scheduled snapshots",
+  link: "Connection", members: "Nodes", namespace: "Namespaces", plugin: "Plugins", primary: "Primary site", quarantine: "Revocation on hold",
+  seal: "Seals", sealed: "Sealed nodes", snapshots: "Scheduled snapshots",
 };
 
 /** null if the listener does not offer it. */

@@ -112,5 +112,28 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
                "and lost.",
      .page = "operating/recovery.md#files-replaced-under-a-running-node"},
+    {.id = "site-outage",
+     .from = FROM_A40FF679,
+     .change = "After an outage, a primary site revokes and rotates nothing by itself until its secondaries have "
+               "answered. It could lock out a promoted secondary and its users.",
+     .advice = "Revoke secondaries that no longer exist, and load the alert `CofferRevocationOnHold`.",
+     .page = "operating/second-site.md#outages-and-cuts"},
+    {.id = "site-roles",
+     .from = FROM_A40FF679,
+     .change = "A promotion that was taken back stops no primary, and repeating it needs `force` unless the former "
+               "primary confirms that nothing is lost. Of two promoted secondaries, the earlier one stops. A secondary "
+               "of a demoted site reports a problem, and a primary that has demoted itself accepts `primary/demote`.",
+     .page = "operating/second-site.md#taking-back-a-promotion"},
+    {.id = "site-switch-checks",
+     .from = FROM_A40FF679,
+     .change = "`operator site switch` stops beforehand if it would seal a namespace, if the reversed link lacks a "
+               "client certificate, or while the primary waits for another secondary. `join` stores a new "
+               "`-primary-ca-cert`, and after a failure disables the replication that it enabled.",
+     .advice = "If a script unseals namespaces after a switch, add `-ignore=namespace-seal`.",
+     .page = "operating/second-site.md#checking"},
+    {.id = "site-audit-keys",
+     .from = FROM_A40FF679,
+     .change = "With replication, the HMAC key of an `audit` stanza outlives its device. Each switch destroyed it.",
+     .page = "operating/second-site.md#checking"},
     {0},
 };

@@ -103,7 +103,7 @@ bool expiry_adopt(struct expiry *expiry, const char *realm, const char *common)
     if (barrier != NULL &&
         request_run_internal(expiry->core, expiry->epoch, lease_take_wishes, (void *)realm, NULL) != OK)
         return false;
-    if (adopted != NULL && json_integer_value(adopted) == opened)
+    if ((adopted != NULL && json_integer_value(adopted) == opened) || quarantine_awaits_sites(expiry->core))
         return true;
     if (!adopt(expiry, common) || !expiry_release(expiry, common))
         return false;

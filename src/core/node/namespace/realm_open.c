@@ -101,6 +101,22 @@ int realm_list_sealed(struct request *req, json_t *paths)
     return rc;
 }
 
+int realm_lacks_keys(struct request *req, bool *ret_lacks)
+{
+    json_t *realms = NULL;
+    bool lacks = false;
+    int rc = realm_list(req, &realms);
+    for (size_t i = 0; rc == OK && !lacks && i < json_array_size(realms); i++) {
+        const char *realm = json_string_value(json_array_get(realms, i));
+        const json_t *record;
+        if (!barrier_realm_is_open(req->core->barrier, realm) && (rc = realm_read_record(req, realm, &record)) == OK)
+            lacks = !json_flag(record, "sealed", true);
+    }
+    if (rc == OK)
+        *ret_lacks = lacks;
+    return rc;
+}
+
 /* ---- Unsealing ---- */
 
 struct change {

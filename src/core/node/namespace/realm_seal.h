@@ -43,6 +43,8 @@ int realm_write_unseal_key(struct request *req, const struct seal_renewal *renew
 int realm_status(struct request *req, const char *realm, json_t **ret_status) MUST_CHECK;
 /* Appends the paths of the namespaces that this node has no keys for, except those below another such one. */
 int realm_list_sealed(struct request *req, json_t *paths) MUST_CHECK;
+/* Whether one was last unsealed, but this node has no keys for it. */
+int realm_lacks_keys(struct request *req, bool *ret_lacks) MUST_CHECK;
 /* Of ROUTE_BLOCKS handlers. Takes one share; opens the realm with the last one that is needed. ERR_INVALID, said. */
 int realm_unseal(struct request *req, const char *realm, const char *share) MUST_CHECK;
 void realm_forget_shares(struct request *req, const char *realm);

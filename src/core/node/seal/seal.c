@@ -314,7 +314,7 @@ json_t *seal_status(struct core *core)
     if (json_array_size(health) > 0)
         json_object_set(status, "seals", health);
     json_decref(health);
-    if (config != NULL && quarantine_of_state(core) != 0)
+    if (config != NULL && quarantine_is_on(core))
         json_object_set_new(status, "quarantine", json_true());
     watchdog_describe(core, status);
     if (cluster_is_slow(core->cluster))

@@ -57,6 +57,18 @@ static bool has(const json_t *link, const char *member, const char *value)
     return strcmp(json_str(link, member, ""), value) == 0;
 }
 
+static size_t count_peers(json_t *links)
+{
+    size_t n = 0;
+    const char *id;
+    json_t *link;
+    json_object_foreach(links, id, link)
+    {
+        n += site_link_is(link, "peer");
+    }
+    return n;
+}
+
 static size_t remove_links(json_t *links, const char *member, const char *value)
 {
     size_t before = json_object_size(links);
@@ -88,11 +100,11 @@ static int add_token(struct site_change *change, void *arg)
     const struct token_order *order = arg;
     json_t *links = json_map_at(change->records.site, "links");
     int64_t now_ms = core_time_ms(change->core);
-    int rc = site_require_mode(change->records.site, SITE_PRIMARY, change->err);
+    int rc = site_allows(&change->records, ON_ADMIT, change->err);
     if (rc != OK)
         return rc;
     remove_old_tokens(links, order->name, now_ms);
-    if (json_object_size(links) >= SITE_LINKS_MAX)
+    if (json_object_size(links) - count_peers(links) >= SITE_LINKS_MAX)
         return err_set(change->err, ERR_INVALID, "a primary has at most %d secondaries and unused activation tokens",
                        SITE_LINKS_MAX);
     json_object_set_new(links, order->link,
@@ -124,15 +136,46 @@ int site_issue_token(struct request *req)
     return rc;
 }
 
-/* A demoted primary still serves its secondaries, so it can revoke them, too. */
+/* A former primary may be the only site that has a link to one of its former secondaries. */
+static bool is_peer(const json_t *site, const char *name)
+{
+    const char *id;
+    json_t *link;
+    json_object_foreach(json_map_at(site, "links"), id, link)
+    {
+        if (site_link_is(link, "peer") && has(link, "name", name))
+            return !has(site_link_find(site, site_upstream_id(site)), "name", name);
+    }
+    return false;
+}
+
+/* The map tells the other sites, which may have links to it too. */
+static void mark_revoked(struct site_change *change, const char *name, struct site_map *map)
+{
+    struct site_info revoked = {.role = ROLE_DISABLED, .changed_ms = core_time_ms(change->core)};
+    const char *id;
+    json_t *link;
+    json_object_foreach(json_map_at(change->records.site, "links"), id, link)
+    {
+        snprintf(revoked.id, sizeof revoked.id, "%s", json_str(link, "site", ""));
+        if (has(link, "name", name))
+            site_map_override(map, revoked);
+    }
+}
+
 static int revoke_links(struct site_change *change, void *req)
 {
-    const json_t *site = change->records.site;
     const char *name = field_str(req, "id", "");
-    int rc = json_object_get(site, "successor") != NULL ? OK : site_require_mode(site, SITE_PRIMARY, change->err);
-    if (rc == OK && remove_links(json_map_at(site, "links"), "name", name) == 0)
-        rc = err_set(change->err, ERR_INVALID, "there is no secondary named \"%.64s\"", name);
-    return rc;
+    struct site_map map;
+    int rc = is_peer(change->records.site, name) ? OK : site_allows(&change->records, ON_REVOKE, change->err);
+    if (rc != OK)
+        return rc;
+    site_map_load(change->core, &change->records, &map);
+    mark_revoked(change, name, &map);
+    if (remove_links(json_map_at(change->records.site, "links"), "name", name) == 0)
+        return err_set(change->err, ERR_INVALID, "there is no secondary named \"%.64s\"", name);
+    site_map_store(change->records.site, &map);
+    return OK;
 }
 
 int site_revoke_secondary(struct request *req)
@@ -142,14 +185,14 @@ int site_revoke_secondary(struct request *req)
 
 /* ---- Using a token ---- */
 
-static int check_token(const struct site_call *call, const json_t *site)
+static int check_token(const struct site_call *call, const struct site_records *records)
 {
-    const json_t *token = site_link_find(site, call->link_id);
+    const json_t *token = site_link_find(records->site, call->link_id);
     if (!site_link_is(token, "token"))
         return fail(call->req, ERR_DENIED, "the activation token was already used");
     if (site_number(token, "expires_ms") <= core_time_ms(call->req->core))
         return fail(call->req, ERR_DENIED, "the activation token has expired");
-    return site_require_mode(site, SITE_PRIMARY, &call->req->err);
+    return site_allows(records, ON_ADMIT, &call->req->err);
 }
 
 static json_t *list_former_links(const json_t *site)
@@ -169,9 +212,11 @@ int serve_hello(struct site_call *call)
 {
     struct site_records records;
     struct site_position position;
-    int rc = check_token(call, call->site);
-    if (rc != OK || (rc = site_records_get(call->req->core, &records, &call->req->err)) != OK)
+    int rc = site_records_get(call->req->core, &records, &call->req->err);
+    if (rc != OK || (rc = check_token(call, &records)) != OK) {
+        site_records_close(&records);
         return rc;
+    }
     site_respond(call, "site", json_string(json_str(call->site, "id", "")));
     site_respond(call, "cluster_id", json_string(json_str(call->site, "cluster_id", "")));
     site_respond(call, "name", json_string(json_str(call->link, "name", "")));
@@ -189,7 +234,7 @@ static int exchange_token(struct site_change *change, void *arg)
     json_t *links = json_map_at(change->records.site, "links");
     const char *id = site_word(call->head, "link", SITE_ID_SIZE), *site = site_word(call->head, "site", SITE_ID_SIZE);
     const char *secret = site_word(call->head, "secret", SITE_SECRET_SIZE), *name = json_str(call->link, "name", "");
-    int rc = check_token(call, change->records.site);
+    int rc = check_token(call, &change->records);
     if (rc != OK)
         return rc;
     const json_t *former = site_link_find(call->site, id);

@@ -1,132 +1,234 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * announce.c — of two primaries, the one that was promoted earlier demotes itself.
+ * announce.c — linked sites exchange their maps. A primary that finds a later promotion in it steps down.
  *
- * A primary keeps announcing its promotion to each site that is not following it, and gets that site's in return. So
- * one working direction is enough. The link secret lies in clear on the disks, so an announcement also needs a MAC
- * under the keyring.
+ * Both ends call, and each call carries both maps. So one working direction is enough.
  */
 #include "base/clock.h"
-#include "base/encoding.h"
 #include "base/log.h"
 #include "core/commit/commit.h"
+#include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
 
 #define SILENCE_MS 1500
-#define ROUND_MS   3000 /* no further address is tried after that */
+#define ROUND_MS   3000 /* before the activation, no further address is tried after that */
 
-static bool sign(struct core *core, const char *link_id, const json_t *promotion, char ret_mac[SITE_HASH_SIZE])
+/* ---- What a site does with an announcement ---- */
+
+/* ERR_CONFLICT: the records have changed since the caller chose between this edit and the next. */
+static int store_map(struct site_change *change, void *heard)
 {
-    unsigned char mac[32];
-    struct buf text = BUF_INIT;
-    buf_put_u64(&text, (uint64_t)site_number(promotion, "generation"));
-    buf_put_u64(&text, (uint64_t)site_number(promotion, "promoted_ms"));
-    buf_puts(&text, link_id);
-    int rc = barrier_mac(core->barrier, "site-promotion", text.data, text.len, mac);
-    if (rc == OK)
-        hex_encode(mac, sizeof mac, ret_mac);
-    buf_close(&text);
-    return rc == OK;
+    struct site_map map;
+    announcement_merge(change->core, &change->records, heard, &map);
+    site_map_store(change->records.site, &map);
+    return site_map_is_superseded(&map) ? ERR_CONFLICT : OK;
 }
 
-/* A new reference; JSON null unless this site is a primary, or has replaced the other one. */
-static json_t *own_promotion(struct core *core, const char *link_id, const json_t *site)
+static int step_down(struct site_change *change, void *heard)
 {
-    char mac[SITE_HASH_SIZE];
-    bool has_replaced = site_link_is(site_link_find(site, link_id), "former");
-    if ((site_mode_of(site) != SITE_PRIMARY && !has_replaced) || !sign(core, link_id, site, mac))
-        return json_null();
-    return json_pack("{s:I, s:I, s:s}", "generation", (json_int_t)site_number(site, "generation"), "promoted_ms",
-                     (json_int_t)site_number(site, "promoted_ms"), "mac", mac);
-}
-
-static bool supersedes(struct core *core, const char *link_id, const json_t *promotion, const json_t *site)
-{
-    char mac[SITE_HASH_SIZE];
-    int64_t ahead = site_number(promotion, "generation") - site_number(site, "generation");
-    if (ahead == 0)
-        ahead = site_number(promotion, "promoted_ms") - site_number(site, "promoted_ms");
-    return site_mode_of(site) == SITE_PRIMARY && ahead > 0 && sign(core, link_id, promotion, mac) &&
-           secret_equal_str(mac, json_str(promotion, "mac", ""));
-}
-
-/* It takes the generation, so that its own next promotion wins. */
-static int yield_to(struct site_change *change, void *promotion)
-{
-    int rc = site_require_mode(change->records.site, SITE_PRIMARY, change->err);
-    if (rc != OK)
-        return rc;
-    site_retire(change, "");
-    json_object_set_new(change->records.site, "generation", json_integer(site_number(promotion, "generation")));
-    return OK;
+    return store_map(change, heard) == ERR_CONFLICT ? site_apply(change, ON_SUPERSEDE, "") : ERR_CONFLICT;
 }
 
 /* The node may have been active in this epoch before it was sealed, so requests from then may still try to commit. */
-static int yield_before_activation(struct core *core, uint64_t epoch, json_t *promotion, struct err *err)
+static int step_down_before_activation(struct core *core, uint64_t epoch, struct announcement *heard, struct err *err)
 {
     commit_pause(core->commit);
-    int rc = site_change(core, epoch, yield_to, promotion, err);
+    int rc = site_change(core, epoch, step_down, heard, err);
     if (rc == OK)
         commit_forbid(core->commit, epoch);
     commit_resume(core->commit);
     return rc;
 }
 
-static int demote_self(struct core *core, uint64_t epoch, json_t *promotion, bool is_serving, struct err *err)
+static int yield(struct core *core, uint64_t epoch, struct announcement *heard, bool is_active, struct err *err)
 {
-    int rc = is_serving ? site_change_role(core, epoch, yield_to, promotion, err)
-                        : yield_before_activation(core, epoch, promotion, err);
+    int rc = is_active ? site_change_role(core, epoch, step_down, heard, err)
+                       : step_down_before_activation(core, epoch, heard, err);
     if (rc == OK)
         log_warn("site", "another site was promoted, so this one serves no secrets any more. It keeps its data until "
                          "\"coffer operator site join\"");
-    return rc == ERR_INVALID ? OK : rc; /* it has heard of it in both directions at once */
+    else if (rc != ERR_CONFLICT && site_epoch(core) == epoch)
+        log_error("site", "another site was promoted, but this one cannot be demoted: %s", err_text(err));
+    return rc;
+}
+
+static int learn(struct core *core, uint64_t epoch, const struct site_records *records, struct announcement *heard,
+                 struct site_map *ret_map, struct err *err)
+{
+    bool has_changed = announcement_merge(core, records, heard, ret_map);
+    if (site_map_is_superseded(ret_map))
+        return yield(core, epoch, heard, true, err);
+    int rc = has_changed ? site_change(core, epoch, store_map, heard, err) : OK;
+    if (rc == OK && has_changed)
+        job_wake(&core->node->site->announce_job); /* to pass it on */
+    return rc;
+}
+
+/* Other sites call every few seconds, and their requests must not pile up while this one cannot write. */
+static int receive(struct site_call *call, const struct site_records *records)
+{
+    struct request *req = call->req;
+    struct site *site = req->core->node->site;
+    struct announcement heard = {call->link_id, call->head};
+    struct site_map map;
+    bool has_changed = announcement_merge(req->core, records, &heard, &map);
+    if (site_map_is_superseded(&map))
+        return yield(req->core, req->epoch, &heard, true, &req->err);
+    if (!has_changed)
+        return OK;
+    pthread_mutex_lock(&site->mutex);
+    json_object_set_new(site->inbox, call->link_id, json_deep_copy(call->head));
+    pthread_mutex_unlock(&site->mutex);
+    job_wake(&site->tick_job);
+    return OK;
+}
+
+void announce_store_received(struct core *core, const struct site_records *records)
+{
+    struct site *site = core->node->site;
+    uint64_t epoch = core_leader_epoch(core);
+    struct site_map map;
+    const char *link_id;
+    if (epoch == 0)
+        return;
+    pthread_mutex_lock(&site->mutex);
+    json_t *inbox = site->inbox, *head;
+    site->inbox = json_object();
+    pthread_mutex_unlock(&site->mutex);
+    json_object_foreach(inbox, link_id, head)
+    {
+        (void)learn(core, epoch, records, &(struct announcement){link_id, head}, &map, &(struct err){0});
+    }
+    json_decref(inbox);
+}
+
+/* A replay can tell nothing new, but must not get the present map. */
+static int answer(struct site_call *call)
+{
+    struct site_records records;
+    int rc = site_records_get(call->req->core, &records, &call->req->err);
+    if (rc == OK && contacts_use_nonce(call))
+        json_object_update_new(call->response.head, announcement_make(call->req->core, &records, call->link_id));
+    else
+        site_respond(call, "stale", json_true());
+    site_records_close(&records);
+    return rc;
 }
 
 int serve_announce(struct site_call *call)
 {
     struct request *req = call->req;
-    json_t *promotion = json_map_at(call->head, "promotion");
-    if (supersedes(req->core, call->link_id, promotion, call->site))
-        return demote_self(req->core, req->epoch, promotion, true, &req->err);
-    site_respond(call, "promotion", own_promotion(req->core, call->link_id, call->site));
-    return OK;
+    struct site_records records;
+    int rc = site_records_get(req->core, &records, &req->err);
+    if (rc == OK)
+        rc = receive(call, &records);
+    site_records_close(&records);
+    return rc == OK || rc == ERR_CONFLICT ? answer(call) : rc;
 }
 
-static bool needs_announcement(struct core *core, const char *link_id, const json_t *link)
+/* ---- Calling ---- */
+
+struct round {
+    struct core *core;
+    uint64_t epoch;
+    int64_t deadline_ms; /* steady clock */
+    struct site_records records;
+};
+
+static int call(const struct round *round, const char *link_id, json_t *head, struct site_message *ret_response,
+                struct err *err)
 {
-    struct peer peer = peers_get(core, link_id);
-    json_decref(peer.problems);
-    return site_link_is(link, "former") || (site_link_is(link, "secondary") && !heartbeat_is_recent(&peer.heartbeat));
+    struct site_link *link =
+        site_link_open(round->core, round->epoch, link_id, site_link_find(round->records.site, link_id), SILENCE_MS);
+    int rc = site_link_call_any(link, head, round->deadline_ms, ret_response, err);
+    if (rc != OK)
+        log_debug("site", "an announcement failed: %s", err_text(err));
+    site_link_close(link);
+    return rc;
 }
 
-/* The other site's promotion if it is the later one, as a new reference; else NULL. */
-static json_t *announce(struct core *core, uint64_t epoch, const json_t *site, const char *link_id, int64_t deadline_ms)
+static int take_answer(const struct round *round, struct announcement *heard, struct contact *contact, struct err *err)
+{
+    struct site_map map;
+    struct site_position end = site_position_read(json_map_at(heard->head, "position"));
+    int rc = learn(round->core, round->epoch, &round->records, heard, &map, err);
+    if (rc == OK && site_map_accepts_answer(&map, site_number(heard->head, "generation")))
+        outage_note_answer(round->core, round->epoch, round->records.site, heard->link_id);
+    contact->confirmed_ms = history_locate(&round->records, &end) ? contact->called_ms : 0;
+    return rc;
+}
+
+static int exchange(const struct round *round, const char *link_id, json_t *head, struct err *err)
 {
     struct site_message response = {0};
-    struct err err = {0};
-    struct site_link *link = site_link_open(core, epoch, link_id, site_link_find(site, link_id), SILENCE_MS);
-    json_t *head = json_pack("{s:s, s:o}", "kind", "announce", "promotion", own_promotion(core, link_id, site));
-    if (site_link_call_any(link, head, deadline_ms, &response, &err) != OK)
-        log_debug("site", "an announcement failed: %s", err_text(&err));
-    json_t *promotion = json_map_at(response.head, "promotion");
-    promotion = supersedes(core, link_id, promotion, site) ? json_incref(promotion) : NULL;
+    struct contact contact = {.called_ms = clock_steady_ms()};
+    int rc = OK;
+    snprintf(contact.link, sizeof contact.link, "%s", link_id);
+    snprintf(contact.told, sizeof contact.told, "%s", json_str(head, "mac", ""));
+    if (!contacts_is_due(round->core, round->records.site, &contact))
+        return OK;
+    contact.failure.code = call(round, link_id, head, &response, &contact.failure);
+    if (contact.failure.code == OK)
+        rc = take_answer(round, &(struct announcement){link_id, response.head}, &contact, err);
+    if (rc == OK && site_epoch(round->core) == round->epoch)
+        contacts_put(round->core, round->records.site, contact);
     site_message_close(&response);
-    json_decref(head);
-    site_link_close(link);
-    return promotion;
+    return OK; /* the other links must get their turn */
 }
 
-int announce_all(struct core *core, uint64_t epoch, const json_t *site, bool is_serving, struct err *err)
+/* Stores nothing else, since nothing may be written before the epoch's history has begun. */
+static int yield_if_superseded(const struct round *round, const char *link_id, json_t *head, struct err *err)
 {
-    int64_t deadline_ms = is_serving ? INT64_MAX : clock_steady_ms() + ROUND_MS;
-    json_t *link, *later = NULL;
+    struct site_message response = {0};
+    struct site_map map;
+    if (!role_serves(site_role_of(&round->records)) || call(round, link_id, head, &response, &(struct err){0}) != OK)
+        return OK;
+    struct announcement heard = {link_id, response.head};
+    announcement_merge(round->core, &round->records, &heard, &map);
+    int rc = site_map_is_superseded(&map) ? yield(round->core, round->epoch, &heard, false, err) : OK;
+    site_message_close(&response);
+    return rc;
+}
+
+typedef int link_visitor(const struct round *round, const char *link_id, json_t *head, struct err *err);
+
+/* The records are read for each link, since the last answer may have changed them. An empty site has other keys. */
+static int visit_link(struct round *round, const char *link_id, link_visitor *visit, struct err *err)
+{
+    int rc = site_records_get(round->core, &round->records, err);
+    if (rc == OK && site_role_of(&round->records) != ROLE_EMPTY) {
+        json_t *head = announcement_make(round->core, &round->records, link_id);
+        rc = visit(round, link_id, head, err);
+        json_decref(head);
+    }
+    site_records_close(&round->records);
+    return rc;
+}
+
+static int visit_links(struct round round, link_visitor *visit, struct err *err)
+{
+    json_t *site = NULL, *link;
     const char *link_id;
+    int rc = site_record_get(round.core, &site, err);
     json_object_foreach(json_map_at(site, "links"), link_id, link)
     {
-        if (later == NULL && needs_announcement(core, link_id, link))
-            later = announce(core, epoch, site, link_id, deadline_ms);
+        if (rc == OK && !site_link_is(link, "token") && site_epoch(round.core) == round.epoch)
+            rc = visit_link(&round, link_id, visit, err);
     }
-    int rc = later != NULL ? demote_self(core, epoch, later, is_serving, err) : OK;
-    json_decref(later);
+    json_decref(site);
     return rc;
+}
+
+int64_t announce_all(void *core)
+{
+    const struct round round = {.core = core, .epoch = core_leader_epoch(core), .deadline_ms = INT64_MAX};
+    if (round.epoch != 0)
+        (void)visit_links(round, exchange, &(struct err){0});
+    return SITE_ANNOUNCE_MS;
+}
+
+int announce_before_activation(struct core *core, uint64_t epoch, struct err *err)
+{
+    const struct round round = {.core = core, .epoch = epoch, .deadline_ms = clock_steady_ms() + ROUND_MS};
+    return visit_links(round, yield_if_superseded, err);
 }

@@ -39,6 +39,11 @@ bool upstream_is_connected(const struct upstream *upstream)
     return heartbeat_is_recent(&upstream->heartbeat) && upstream->failure.code == OK;
 }
 
+bool upstream_is_live(const struct upstream *upstream)
+{
+    return upstream_is_connected(upstream) && !upstream->has_ended;
+}
+
 int64_t upstream_data_age_ms(struct core *core, const struct upstream *upstream, const struct site_position *position)
 {
     int64_t current_ms = upstream->current_ms > position->current_ms ? upstream->current_ms : position->current_ms;
@@ -48,7 +53,7 @@ int64_t upstream_data_age_ms(struct core *core, const struct upstream *upstream,
 
 int64_t upstream_lag_ms(struct core *core, const struct upstream *upstream, const struct site_position *position)
 {
-    bool is_following = upstream_is_connected(upstream) && !upstream->is_copying;
+    bool is_following = upstream_is_live(upstream) && !upstream->is_copying;
     return is_following ? upstream->heartbeat.lag_ms : upstream_data_age_ms(core, upstream, position);
 }
 
@@ -166,6 +171,7 @@ static int take_entries(struct follower *follower, const struct site_records *re
     note_lag(&follower->upstream, response->head);
     follower->upstream.current_ms = position.current_ms;
     bool has_ended = !is_new && position.current_ms == position.time_ms; /* a demoted primary does not hold a fetch */
+    follower->upstream.has_ended = has_ended;
     follower->pause_ms = json_flag(response->head, "more", false) ? 0 : has_ended ? RETRY_MAX_MS / 2 : BATCH_MS;
     return OK;
 }

@@ -15,6 +15,8 @@
 
 /* Begins one at records->state, or where the site was demoted. fork: NULL unless the site is being promoted. */
 void history_begin(struct site_records *records, const struct site_position *fork);
+/* Whether the node that began the last one watches for outages (outage.c), which version 2.2 does not. */
+bool history_is_watched(const struct site_records *records);
 /* False if the position is in none. A position at a fork becomes the same place in this site's log. */
 bool history_locate(const struct site_records *records, struct site_position *position);
 /* Sets position->history by its index. */

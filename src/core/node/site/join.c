@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/format.h"
 #include "base/log.h"
+#include "core/node/cluster/autopilot.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/site/site_private.h"
 #include "core/node/snapshot/snapshot_auto_private.h"
@@ -17,7 +18,7 @@
 
 struct join {
     struct request *req;
-    enum site_mode mode; /* that this site must have */
+    enum site_event event;
     struct site_records records;
     json_t *record; /* of the link to the primary */
     struct site_link *link;
@@ -32,7 +33,7 @@ static int check_mode(struct join *join)
     struct request *req = join->req;
     int rc = site_records_get(req->core, &join->records, &req->err);
     if (rc == OK)
-        rc = site_require_mode(join->records.site, join->mode, &req->err);
+        rc = site_allows(&join->records, join->event, &req->err);
     return rc == OK ? request_require_format(req, FORMAT_2_2, "replication from another site") : rc;
 }
 
@@ -133,7 +134,7 @@ static int find_data(struct request *req, const char **ret_what)
 static int check_replaceable(struct join *join)
 {
     const char *what = "";
-    int rc = join->mode == SITE_DISABLED ? find_data(join->req, &what) : OK;
+    int rc = join->event == ON_JOIN ? find_data(join->req, &what) : OK;
     if (join->records.position.index != 0 &&
         !json_equal(json_object_get(join->records.site, "cluster_id"), json_object_get(join->hello.head, "cluster_id")))
         what = "the data of another primary";
@@ -199,40 +200,42 @@ static int activate(struct join *join)
     return rc;
 }
 
-/* A lost primary may return after this site has handed over to a third one, which it does not know. */
-static void keep_former_links(const struct join *join, json_t *site)
+/* Any earlier link to the new primary goes, and all links to the sites of another one. */
+static void drop_old_links(const struct join *join, json_t *site)
 {
+    bool is_related = json_equal(json_object_get(site, "cluster_id"), json_object_get(join->hello.head, "cluster_id"));
+    json_t *links = json_map_at(site, "links"), *link;
     const char *id;
-    json_t *link;
-    if (!json_equal(json_object_get(join->records.site, "cluster_id"), json_object_get(site, "cluster_id")))
-        return;
-    json_object_foreach(json_map_at(join->records.site, "links"), id, link)
+    void *next;
+    json_object_foreach_safe(links, next, id, link)
     {
-        bool is_upstream = strcmp(id, join->link_id) == 0 ||
-                           json_equal(json_object_get(link, "site"), json_object_get(join->record, "site"));
-        if (site_link_is(link, "former") && !is_upstream)
-            json_object_set(json_map_at(site, "links"), id, link);
+        if (!is_related || json_object_size(links) > SITE_LINKS_MAX ||
+            json_equal(json_object_get(link, "site"), json_object_get(join->record, "site")))
+            json_object_del(links, id);
     }
+    if (!is_related)
+        json_object_del(site, "sites");
 }
 
 static int put_link(struct site_change *change, void *arg)
 {
     struct join *join = arg;
     const json_t *hello = join->hello.head;
+    const char *primary_id = site_word(hello, "site", SITE_ID_SIZE);
     json_t *site = change->records.site;
-    int rc = site_require_mode(site, join->mode, change->err);
-    if (rc != OK || (rc = site_found(change, join->req, SITE_SECONDARY)) != OK)
-        return rc;
     json_object_update_new(
-        join->record, json_pack("{s:s, s:s, s:s, s:o}", "kind", "primary", "name", json_str(hello, "name", ""), "site",
-                                site_word(hello, "site", SITE_ID_SIZE), "addresses", site_read_addresses(hello)));
-    json_object_update_new(site, json_pack("{s:s, s:s, s:I, s:b, s:{s:O}}", "id", join->site_id, "cluster_id",
-                                           json_str(hello, "cluster_id", ""), "generation",
-                                           (json_int_t)site_number(hello, "generation"), "needs_copy", join->needs_copy,
-                                           "links", join->link_id, join->record));
-    keep_former_links(join, site);
-    change->records.position.is_final = false;
-    return OK;
+        site, json_pack("{s:s, s:I}", "id", join->site_id, "generation", (json_int_t)site_number(hello, "generation")));
+    int rc = site_apply(change, join->event, primary_id);
+    if (rc != OK)
+        return rc;
+    json_object_update_new(join->record,
+                           json_pack("{s:s, s:s, s:s, s:o}", "kind", "primary", "name", json_str(hello, "name", ""),
+                                     "site", primary_id, "addresses", site_read_addresses(hello)));
+    drop_old_links(join, site);
+    json_object_set(json_map_at(site, "links"), join->link_id, join->record);
+    json_object_update_new(
+        site, json_pack("{s:s, s:b}", "cluster_id", json_str(hello, "cluster_id", ""), "needs_copy", join->needs_copy));
+    return autopilot_move_to_site(join->req, site);
 }
 
 static int become_secondary(struct join *join)
@@ -249,12 +252,12 @@ static int become_secondary(struct join *join)
     return OK;
 }
 
-static int run(struct request *req, enum site_mode mode)
+static int run(struct request *req, enum site_event event)
 {
     static int (*const steps[])(struct join *) = {check_mode,    read_ca,    read_token,
                                                   say_hello,     check_seal, check_replaceable,
                                                   save_diverged, activate,   become_secondary};
-    struct join join = {.req = req, .mode = mode, .record = json_object()};
+    struct join join = {.req = req, .event = event, .record = json_object()};
     int rc = OK;
     for (size_t i = 0; rc == OK && i < sizeof steps / sizeof steps[0]; i++)
         rc = steps[i](&join);
@@ -267,10 +270,10 @@ static int run(struct request *req, enum site_mode mode)
 
 int site_enable_secondary(struct request *req)
 {
-    return run(req, SITE_DISABLED);
+    return run(req, ON_JOIN);
 }
 
 int site_update_primary(struct request *req)
 {
-    return run(req, SITE_SECONDARY);
+    return run(req, ON_REJOIN);
 }

@@ -49,6 +49,12 @@ json_t *site_read_addresses(const json_t *object)
     return sorted;
 }
 
+const char *site_first_address(const json_t *record)
+{
+    const char *address = json_string_value(json_array_get(json_list_at(record, "addresses"), 0));
+    return json_str(record, "address", address != NULL ? address : "");
+}
+
 json_t *site_own_addresses(struct core *core)
 {
     struct cluster_member members[CLUSTER_MEMBERS_MAX];
@@ -95,7 +101,7 @@ static struct http *open_http(struct site_link *link, const json_t *record)
         .ca_path = json_str(record, "ca_path", NULL),
         .client_cert = json_str(record, "client_cert_file", NULL),
         .client_key = json_str(record, "client_key_file", NULL),
-        .skip_verify = site_link_is(record, "secondary"),
+        .skip_verify = site_link_is(record, "secondary") || site_link_is(record, "peer"),
         .connect_ms = link->silence_ms,
         .timeout_ms = CALL_MS_MAX,
         .body_max = ENTRY_SIZE_MAX + 2 * SITE_HEAD_MAX,

@@ -33,6 +33,8 @@ int site_link_call_any(struct site_link *link, json_t *head, int64_t deadline_ms
 bool site_is_address(const char *text);
 /* The valid ones among the "addresses" of an untrusted object, sorted; a new reference. */
 json_t *site_read_addresses(const json_t *object);
+/* Of one of the site's links, which owns it; or "". */
+const char *site_first_address(const json_t *record);
 /* Those of this cluster's members; a new reference. */
 json_t *site_own_addresses(struct core *core);
 

@@ -70,7 +70,7 @@ bool site_take_note(struct site *site, const char *node_id, const void *note, si
     const char *bytes = note;
     json_t *body = NULL;
     if (len == 0 || bytes[0] != NOTE_FINDINGS)
-        return false;
+        return outage_take_note(site, note, len);
     if (json_parse(bytes + 1, len - 1, &body, NULL) == OK)
         keep_report(site->members, node_id, body);
     json_decref(body);

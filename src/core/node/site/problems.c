@@ -62,6 +62,47 @@ static void add_link_problem(json_t *problems, const json_t *site, const struct 
         problems_add(problems, kind, "%s", err_text(failure));
 }
 
+const char *site_label(const json_t *site, const struct site_map *map, const char *id)
+{
+    const char *link_id, *address = site_map_find(map, id)->address;
+    json_t *link;
+    json_object_foreach(json_map_at(site, "links"), link_id, link)
+    {
+        if (strcmp(json_str(link, "site", ""), id) == 0)
+            address = site_first_address(link);
+    }
+    return strcmp(id, map->sites->id) == 0 ? "this site" : address[0] != '\0' ? address : id;
+}
+
+bool problems_include_primary(const struct site_map *map, const struct upstream *upstream)
+{
+    bool has_tried = upstream->heartbeat.seen_ms != 0 || upstream->failure.code != OK;
+    return role_is_retired(map->sites->role) ||
+           (map->sites->role == ROLE_FOLLOWING && has_tried && !upstream_is_live(upstream));
+}
+
+static void add_primary_problem(json_t *problems, const json_t *site, const struct site_map *map)
+{
+    const struct site_info *rival = site_map_rival(map);
+    const char *candidate = site_map_candidate(map);
+    if (candidate != NULL && site_map_incumbent(map) != NULL)
+        problems_add(problems, "primary", "no site is known to serve. Promote the successor, which is %s",
+                     site_label(site, map, candidate));
+    else if (candidate != NULL)
+        problems_add(problems, "primary",
+                     "no site is known to serve. Promote the one that served last, which is %s. "
+                     "What others wrote during a cut is only in their data",
+                     site_label(site, map, candidate));
+    else if (rival != NULL)
+        problems_add(
+            problems, "primary",
+            "%s serves as the primary, as last heard. Promoting this site would stop it, and lose its writes. %s",
+            site_label(site, map, rival->id),
+            strcmp(map->sites->partner, rival->id) == 0
+                ? "Finish the switch with \"coffer operator site switch\" there, and then switch back"
+                : "Follow it with \"coffer operator site join\"");
+}
+
 /* One problem for each finding, which names the nodes that have it. */
 static void add_node_problems(json_t *problems, struct core *core, const struct upstream *upstream)
 {
@@ -86,10 +127,14 @@ json_t *problems_of_secondary(struct core *core, const struct site_records *reco
 {
     json_t *problems = json_array();
     int64_t lag_ms = upstream_lag_ms(core, upstream, &records->position), skew_ms = upstream->heartbeat.skew_ms;
-    if (records->position.index == 0)
+    struct site_map map;
+    site_map_load(core, records, &map);
+    if (map.sites->role == ROLE_EMPTY)
         problems_add(problems, "copy", "the first copy is not complete");
     if (!records->position.is_final || upstream->failure.code != OK)
         add_link_problem(problems, records->site, &upstream->failure);
+    if (!records->position.is_final && problems_include_primary(&map, upstream))
+        add_primary_problem(problems, records->site, &map);
     if (lag_ms > LAG_MAX_MS)
         problems_add(problems, "lag", "the data is %lld s old", (long long)(lag_ms / 1000));
     if (skew_ms > SITE_SKEW_MAX_MS)

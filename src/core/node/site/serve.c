@@ -17,7 +17,7 @@ static const struct {
     {"hello", "token", serve_hello, false},           {"activate", "token", serve_activate, false},
     {"fetch", "secondary", serve_fetch, true},        {"copy", "secondary", serve_copy, true},
     {"announce", "secondary", serve_announce, false}, {"announce", "former", serve_announce, false},
-    {"announce", "primary", serve_announce, false},
+    {"announce", "primary", serve_announce, false},   {"announce", "peer", serve_announce, false},
 };
 
 void site_respond(struct site_call *call, const char *name, json_t *new_value)
@@ -25,10 +25,15 @@ void site_respond(struct site_call *call, const char *name, json_t *new_value)
     json_object_set_new(call->response.head, name, new_value);
 }
 
-static int ask_to_repeat(struct site_call *call)
+/* Only a secondary sends these, and the nonce shows that it does so now. */
+static int handle_if_fresh(struct site_call *call, int (*handler)(struct site_call *call))
 {
-    site_respond(call, "stale", json_true());
-    return OK;
+    if (!peers_use_nonce(call)) {
+        site_respond(call, "stale", json_true());
+        return OK;
+    }
+    outage_note_answer(call->req->core, call->req->epoch, call->site, call->link_id);
+    return handler(call);
 }
 
 static int dispatch(struct site_call *call)
@@ -36,7 +41,7 @@ static int dispatch(struct site_call *call)
     const char *kind = json_str(call->head, "kind", "");
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
         if (strcmp(kind, requests[i].kind) == 0 && site_link_is(call->link, requests[i].link_kind))
-            return !requests[i].needs_nonce || peers_use_nonce(call) ? requests[i].handler(call) : ask_to_repeat(call);
+            return requests[i].needs_nonce ? handle_if_fresh(call, requests[i].handler) : requests[i].handler(call);
     return fail(call->req, ERR_DENIED, "this link does not allow the request");
 }
 

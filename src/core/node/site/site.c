@@ -13,8 +13,7 @@
 
 #define TICK_MS          1000
 #define TICK_DISABLED_MS 10000
-#define ANNOUNCE_MS      2000
-#define OUTAGE_MS        5000 /* longer than a failover */
+#define TICK_PRIMARY_MS  250 /* a restarted node may lead soon, and must know by then that there was no outage */
 
 uint64_t site_epoch(struct core *core)
 {
@@ -29,32 +28,18 @@ static int64_t use_link(void *arg)
 {
     struct core *core = arg;
     struct site_records records = {0};
-    struct err err = {0};
     uint64_t epoch = site_epoch(core);
-    int64_t pause_ms = ANNOUNCE_MS;
+    int64_t pause_ms = TICK_MS;
     bool leads = epoch != 0 && site_records_get(core, &records, NULL) == OK;
     if (leads && site_upstream_id(records.site) != NULL)
         pause_ms = follow_step(core, epoch, &records);
     else
         follow_end(core->node->site);
-    if (leads && core_epoch(core) == epoch && announce_all(core, epoch, records.site, true, &err) != OK)
-        log_error("site", "another site was promoted, but this one cannot be demoted: %s", err_text(&err));
     site_records_close(&records);
     return pause_ms;
 }
 
 /* ---- On every node ---- */
-
-static bool has_unsealed_leader_elsewhere(struct core *core)
-{
-    struct cluster_member members[CLUSTER_MEMBERS_MAX];
-    uint64_t index;
-    int n = cluster_members(core->cluster, members, &index);
-    for (int i = 0; i < n; i++)
-        if (members[i].leader && !members[i].self && !members[i].sealed && members[i].sealed_for_ms >= 0)
-            return true;
-    return false;
-}
 
 static int sync_audit(struct request *req, void *configured)
 {
@@ -93,47 +78,60 @@ static void tend_secondary(struct core *core)
     snapshot_abandon_old(core, epoch);
 }
 
+static void start_link_jobs(struct core *core)
+{
+    struct site *site = core->node->site;
+    job_start(&site->link_job, "site_link", 0, use_link, core);
+    job_start(&site->announce_job, "site_announce", 0, announce_all, core);
+    site->has_link_jobs = true;
+}
+
 static int64_t tick(void *arg)
 {
+    static const int64_t pauses_ms[] = {
+        [SITE_DISABLED] = TICK_DISABLED_MS, [SITE_PRIMARY] = TICK_PRIMARY_MS, [SITE_SECONDARY] = TICK_MS};
     struct core *core = arg;
-    struct site *site = core->node->site;
-    json_t *record;
-    if (core_leader_epoch(core) != 0 || has_unsealed_leader_elsewhere(core))
-        site->served_ms = clock_steady_ms();
-    if (site_record_get(core, &record, NULL) != OK)
+    struct site_records records;
+    if (site_records_get(core, &records, NULL) != OK)
         return TICK_MS;
-    enum site_mode mode = site_mode_of(record);
-    if (mode != SITE_DISABLED && !site->has_link_job)
-        job_start(&site->link_job, "site_link", 0, use_link, core);
-    site->has_link_job |= mode != SITE_DISABLED;
+    enum site_mode mode = site_mode_of(records.site);
+    peers_review(core, site_epoch(core) != 0 ? records.site : NULL);
+    outage_watch(core, &records);
+    announce_store_received(core, &records);
+    if (mode != SITE_DISABLED && !core->node->site->has_link_jobs)
+        start_link_jobs(core);
     if (mode == SITE_SECONDARY)
         tend_secondary(core);
-    peers_review(core, site_epoch(core) != 0 ? record : NULL);
-    copies_end_unused(site, clock_steady_ms() - SITE_PATIENCE_MS);
-    json_decref(record);
-    return mode != SITE_DISABLED ? TICK_MS : TICK_DISABLED_MS;
+    copies_end_unused(core->node->site, clock_steady_ms() - SITE_PATIENCE_MS);
+    site_records_close(&records);
+    return pauses_ms[mode];
 }
 
 /* ---- Activation ---- */
 
-static int begin_history(struct site_change *change, void *ret_is_secondary)
+struct activation {
+    int64_t now_ms;
+    bool is_secondary;
+};
+
+static int begin_history(struct site_change *change, void *arg)
 {
-    enum site_mode mode = site_mode_of(change->records.site);
-    *(bool *)ret_is_secondary = mode == SITE_SECONDARY;
-    if (mode == SITE_PRIMARY)
+    struct activation *activation = arg;
+    activation->now_ms = core_time_ms(change->core);
+    activation->is_secondary = site_mode_of(change->records.site) == SITE_SECONDARY;
+    if (site_mode_of(change->records.site) == SITE_PRIMARY)
         history_begin(&change->records, NULL);
-    return OK;
+    return outage_has_passed(change->core, activation->now_ms) ? outage_begin_wait(change, NULL) : OK;
 }
 
 /* During an outage, a secondary may have been promoted. A mere failover does not wait for that. */
-static int begin_as_primary(struct core *core, uint64_t epoch, const json_t *record, bool *ret_is_secondary,
-                            struct err *err)
+static int begin_as_primary(struct core *core, uint64_t epoch, struct activation *activation, struct err *err)
 {
     struct site *site = core->node->site;
-    bool had_outage = site->served_ms == 0 || clock_steady_ms() - site->served_ms > OUTAGE_MS;
-    int rc = had_outage ? announce_all(core, epoch, record, false, err) : OK;
+    bool had_outage = outage_has_passed(core, activation->now_ms);
+    int rc = had_outage ? announce_before_activation(core, epoch, err) : OK;
     if (rc == OK && (had_outage || site->begun_epoch != epoch))
-        rc = site_change(core, epoch, begin_history, ret_is_secondary, err);
+        rc = site_change(core, epoch, begin_history, activation, err);
     if (rc == OK)
         site->begun_epoch = epoch;
     return rc;
@@ -145,11 +143,14 @@ int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, 
     int rc = site_record_get(core, &record, err);
     if (rc != OK)
         return rc;
-    *ret_is_secondary = site_mode_of(record) == SITE_SECONDARY && !failpoint("bug.secondary_is_active");
+    struct activation activation = {.now_ms = core_time_ms(core),
+                                    .is_secondary = site_mode_of(record) == SITE_SECONDARY &&
+                                                    !failpoint("bug.secondary_is_active")};
     if (site_mode_of(record) == SITE_PRIMARY)
-        rc = begin_as_primary(core, epoch, record, ret_is_secondary, err);
+        rc = begin_as_primary(core, epoch, &activation, err);
     if (rc == OK)
-        core->node->site->served_ms = clock_steady_ms();
+        outage_note_served(core, activation.now_ms);
+    *ret_is_secondary = activation.is_secondary;
     json_decref(record);
     return rc;
 }
@@ -159,6 +160,7 @@ int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, 
 struct site *site_new(void)
 {
     struct site *site = must_have(calloc(1, sizeof *site));
+    site->inbox = json_object();
     site->members = site_members_new();
     pthread_mutex_init(&site->records_mutex, NULL);
     pthread_mutex_init(&site->mutex, NULL);
@@ -176,6 +178,7 @@ void site_wake(struct core *core)
 {
     job_wake(&core->node->site->tick_job);
     job_wake(&core->node->site->link_job);
+    job_wake(&core->node->site->announce_job);
 }
 
 void site_stop(struct core *core)
@@ -183,6 +186,7 @@ void site_stop(struct core *core)
     job_stop(&core->node->site->tick_job); /* first, since it starts the others */
     site_checks_stop(core->node->site->checks);
     core->node->site->checks = NULL;
+    job_stop(&core->node->site->announce_job);
     job_stop(&core->node->site->link_job);
     follow_end(core->node->site);
 }
@@ -192,6 +196,7 @@ void site_free(struct site *site)
     copies_end_unused(site, INT64_MAX);
     for (size_t i = 0; i < SITE_LINKS_MAX; i++)
         json_decref(site->peers[i].problems);
+    json_decref(site->inbox);
     site_members_free(site->members);
     pthread_mutex_destroy(&site->records_mutex);
     pthread_mutex_destroy(&site->mutex);

@@ -5,6 +5,9 @@
  *   1. A secondary is never active. It revokes, rotates and calls nothing.
  *   2. Everything is copied except the site's own records (core/records/site/site_record.h).
  *   3. Data that only one site has is never discarded without an operator's command.
+ *   4. After an outage, a primary revokes and rotates nothing by itself until its secondaries have answered.
+ *
+ * Begin with transitions.h and map.h, which decide all changes of role.
  *
  * Threads: any. The handlers wait.
  */
@@ -42,8 +45,15 @@ int site_put_restored(struct core *core, const struct site_position *position, s
 /* Stores one member of the site's record; NULL removes it. Waits. */
 int site_set(struct request *req, const char *name, json_t *value) MUST_CHECK;
 
+/* Since when this primary waits for its secondaries, in cluster time; 0 if it does not. Any node. */
+int64_t site_waiting_since_ms(struct core *core);
+/* At an operator's command. Waits. */
+int site_end_wait(struct request *req) MUST_CHECK;
+
 /* The data of sys/replication/dr/status; a new reference. Only the leader knows about the other sites. */
 int site_status(struct core *core, json_t **ret_status, struct err *err) MUST_CHECK;
+/* The same with "switch_problems", which are read in the request's transaction. */
+int site_status_for(struct request *req, json_t **ret_status) MUST_CHECK;
 
 /* ---- The handlers of sys/replication/dr; src/sys/replication.c has their fields ---- */
 
@@ -56,6 +66,6 @@ int site_enable_primary(struct request *req); /* role.c */
 int site_disable_primary(struct request *req);
 int site_disable_secondary(struct request *req);
 int site_demote(struct request *req);
-int site_promote(struct request *req);
+int site_promote(struct request *req); /* promote.c */
 
 #endif

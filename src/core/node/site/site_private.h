@@ -5,7 +5,7 @@
  *     hello, activate   join.c → activation.c      an activation token is checked, then exchanged for a link
  *     copy              copy.c → serve_copy.c      the whole state, slice by slice
  *     fetch             follow.c → serve_log.c     a long poll for the changes after a position
- *     announce          announce.c                 which of two primaries was promoted last
+ *     announce          announce.c                 the roles of all sites
  */
 #ifndef COFFER_CORE_NODE_SITE_SITE_PRIVATE_H
 #define COFFER_CORE_NODE_SITE_SITE_PRIVATE_H
@@ -16,14 +16,21 @@
 #include "core/node/node_private.h"
 #include "core/node/site/checks.h"
 #include "core/node/site/link.h"
+#include "core/node/site/map.h"
 #include "core/node/site/site.h"
 
-#define SITE_LINKS_MAX    16 /* secondaries and unused activation tokens */
-#define SITE_NAME_MAX     64
-#define SITE_BATCH_BYTES  (4u << 20) /* of one response, unless a single entry or record is larger */
-#define SITE_CONNECTED_MS 5000       /* since the last heartbeat */
-#define SITE_PATIENCE_MS  60000      /* how long a silent secondary keeps its copy and its hold on the log */
+#define SITE_LINKS_MAX      16 /* secondaries and unused activation tokens */
+#define SITE_NAME_MAX       64
+#define SITE_BATCH_BYTES    (4u << 20) /* of one response, unless a single entry or record is larger */
+#define SITE_CONNECTED_MS   5000       /* since the last heartbeat */
+#define SITE_PATIENCE_MS    60000      /* how long a silent secondary keeps its copy and its hold on the log */
+#define SITE_ANNOUNCE_MS    2000
+#define SITE_FAILURES_SHOWN 2 /* announcements in a row, since one fails at each election */
 
+#define SITE_FORMER_NAME "former-primary"
+#define SITE_WAITING                                                                                                   \
+    "the primary had an outage, and has no word from %s that it was not promoted. Until then, expired credentials "    \
+    "stay alive and nothing is rotated. If it was not, end the wait with \"coffer operator raft quarantine revoke\""
 #define SITE_NEWER_FORMAT "the primary writes a newer format: upgrade all nodes of this site"
 #define SITE_MALFORMED    "the primary's response is malformed"
 
@@ -42,6 +49,7 @@ struct upstream {
     int64_t current_ms; /* as in the position, where it is stored less often */
     struct err failure; /* of the last attempt. ERR_CONFLICT: diverged; ERR_UNSUPPORTED: a newer format */
     bool is_copying;
+    bool has_ended;       /* the primary responds, but was demoted */
     int64_t confirmed_ms; /* steady clock: when the last fetch was sent, if its position was final; else 0 */
     int64_t copied_records, total_records;
     int64_t compared_slices;
@@ -69,6 +77,17 @@ struct peer {
     json_t *problems;
 };
 
+/* A leader's last announcement on a link. Times are of the steady clock. */
+struct contact {
+    char link[SITE_ID_SIZE];
+    char nonce[SITE_ID_SIZE];  /* that the other site's next announcement must have */
+    char told[SITE_HASH_SIZE]; /* its MAC, which changes with the map */
+    int64_t called_ms;
+    int64_t confirmed_ms; /* the same, if that site has stepped down and this one has all its data; else 0 */
+    struct err failure;
+    int64_t n_failures; /* in a row */
+};
+
 /* The state that a secondary is copying. */
 struct outgoing_copy {
     char link[SITE_ID_SIZE];
@@ -79,9 +98,10 @@ struct outgoing_copy {
 
 struct site {
     struct background_job tick_job;
-    struct background_job link_job; /* follows or announces; started only if replication is enabled */
-    bool has_link_job;
-    _Atomic int64_t served_ms; /* steady clock: when this cluster last had an unsealed leader; 0: never */
+    struct background_job link_job, announce_job; /* started only if replication is enabled */
+    bool has_link_jobs;
+    _Atomic int64_t served_ms; /* cluster time: see outage.c; 0: not known */
+    int64_t reminded_ms;       /* steady clock: when tick_job last logged the wait; 0: there is none */
     uint64_t begun_epoch;      /* has its history; only the lifecycle thread uses it */
     struct follower follower;  /* only link_job uses it */
 
@@ -91,9 +111,11 @@ struct site {
 
     pthread_mutex_t records_mutex; /* site_lock() */
 
-    pthread_mutex_t mutex; /* guards the next three; never held while waiting */
+    pthread_mutex_t mutex; /* guards the next five; never held while waiting */
     struct upstream upstream;
     struct peer peers[SITE_LINKS_MAX];
+    struct contact contacts[SITE_MAP_MAX];
+    json_t *inbox; /* by link: announcements that are not stored yet */
     uint64_t held_index;
 
     pthread_mutex_t copies_mutex;
@@ -120,17 +142,38 @@ int site_change(struct core *core, uint64_t epoch, site_edit *edit, void *arg, s
  */
 int site_change_role(struct core *core, uint64_t epoch, site_edit *edit, void *arg, struct err *err) MUST_CHECK;
 
-/* ---- role.c ---- */
+/* ---- state.c ---- */
 
-/* ERR_INVALID, saying what the site is instead. */
-int site_require_mode(const json_t *site, enum site_mode mode, struct err *err) MUST_CHECK;
-/* Edits: gives the site an ID, a mode and no links; makes a primary a secondary that follows nobody. */
-int site_found(struct site_change *change, struct request *req, enum site_mode mode) MUST_CHECK;
-void site_retire(struct site_change *change, const char *successor);
+enum site_role site_role_of(const struct site_records *records);
+/* ERR_INVALID, saying what the site is instead, if the table refuses the event. */
+int site_allows(const struct site_records *records, enum site_event event, struct err *err) MUST_CHECK;
+/* The only edit that changes the role. partner: as in struct site_info. Errors as above. */
+int site_apply(struct site_change *change, enum site_event event, const char *partner) MUST_CHECK;
+/* The same as a site_edit, for a pointer to an event without a partner. */
+int site_apply_event(struct site_change *change, void *event) MUST_CHECK;
+void site_map_load(struct core *core, const struct site_records *records, struct site_map *ret_map);
+void site_map_store(json_t *site, struct site_map *map);
+/* A new reference; and site_map_merge() for all of an untrusted one. */
+json_t *site_map_json(const struct site_map *map);
+bool site_map_merge_all(struct site_map *map, const json_t *sites);
+
+/* ---- outage.c. Times are cluster time. ---- */
+
+bool outage_has_passed(struct core *core, int64_t now_ms);
+/* A site_edit, which does nothing if there is nobody to wait for. */
+int outage_begin_wait(struct site_change *change, void *arg) MUST_CHECK;
+/* Only if no outage had passed by then, or its wait is stored. */
+void outage_note_served(struct core *core, int64_t now_ms);
+/* The site at the link was not promoted. site: the record from before that was asked. Waits. */
+void outage_note_answer(struct core *core, uint64_t epoch, const json_t *site, const char *link_id);
+int64_t outage_waiting_since_ms(const json_t *site);
+/* At each tick. Waits. */
+void outage_watch(struct core *core, const struct site_records *records);
+bool outage_take_note(struct site *site, const char *note, size_t len);
 
 /* ---- handover.c. since_ms is a time of the steady clock. ---- */
 
-/* Clears position.is_final, unless the demoted site has confirmed it since then. */
+/* Sets position.is_final to whether a promotion would lose nothing, by what other sites have said since then. */
 void handover_verify(struct core *core, struct site_records *records, int64_t since_ms);
 /* Waits a few seconds for that confirmation; if is_urgent, only after a recent one. */
 void handover_await(struct core *core, int64_t since_ms, bool is_urgent);
@@ -195,13 +238,38 @@ int copy_run(struct follower *follower, const struct site_records *records, bool
              struct err *err) MUST_CHECK;
 struct upstream upstream_get(struct core *core);
 bool upstream_is_connected(const struct upstream *upstream);
+/* And the other site serves. */
+bool upstream_is_live(const struct upstream *upstream);
 /* How long ago the secondary last had all that the primary had acknowledged. */
 int64_t upstream_data_age_ms(struct core *core, const struct upstream *upstream, const struct site_position *position);
 /* The same, but while it follows, the delay of the last changes: an idle primary causes no lag. */
 int64_t upstream_lag_ms(struct core *core, const struct upstream *upstream, const struct site_position *position);
 
-/* announce.c: tells each site that is not following. is_serving: false before the activation. Waits. */
-int announce_all(struct core *core, uint64_t epoch, const json_t *site, bool is_serving, struct err *err) MUST_CHECK;
+/* ---- announce.c, announcement.c, contacts.c ---- */
+
+/* The job of an unsealed leader. */
+int64_t announce_all(void *core);
+/* At each tick. Waits. */
+void announce_store_received(struct core *core, const struct site_records *records);
+/* A primary steps down if a site that it can reach at once knows of a later promotion. Waits. */
+int announce_before_activation(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
+
+struct announcement {
+    const char *link_id;
+    const json_t *head; /* untrusted */
+};
+/* A new reference. */
+json_t *announcement_make(struct core *core, const struct site_records *records, const char *link_id);
+/* Loads the map, and adds what is authentic. Returns whether that changed it. */
+bool announcement_merge(struct core *core, const struct site_records *records, const struct announcement *heard,
+                        struct site_map *ret_map);
+
+/* Zeroed if there was none. */
+struct contact contacts_get(struct core *core, const char *link_id);
+void contacts_put(struct core *core, const json_t *record, struct contact contact);
+/* As peers_use_nonce(), whose nonce belongs to the fetches that run at the same time. */
+bool contacts_use_nonce(struct site_call *call);
+bool contacts_is_due(struct core *core, const json_t *site, const struct contact *next);
 
 /* ---- problems.c: what would hinder a promotion, as [{kind, message}]. Anybody may read them. ---- */
 
@@ -209,5 +277,9 @@ void problems_add(json_t *problems, const char *kind, const char *fmt, ...) PRIN
 /* New references. Neither waits. */
 json_t *problems_of_secondary(struct core *core, const struct site_records *records, const struct upstream *upstream);
 json_t *problems_read(const json_t *untrusted);
+/* False while a secondary follows a serving primary: a sealed one hears no announcements, so its map may be old. */
+bool problems_include_primary(const struct site_map *map, const struct upstream *upstream);
+/* How messages name a site: by an address, or else by its ID. Owned by the arguments. */
+const char *site_label(const json_t *site, const struct site_map *map, const char *id);
 
 #endif

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* status.c — sys/replication/dr/status, with Vault's fields first. */
+#include <string.h>
+
 #include "base/clock.h"
+#include "core/node/namespace/realm_seal.h"
 #include "core/node/site/site_private.h"
 
 static json_t *number_as_text(int64_t number)
@@ -25,12 +28,6 @@ static json_t *describe_peer(const char *name, const char *address, bool is_conn
     return peer;
 }
 
-static const char *first_address(const json_t *link)
-{
-    const char *address = json_string_value(json_array_get(json_list_at(link, "addresses"), 0));
-    return json_str(link, "address", address != NULL ? address : "");
-}
-
 static json_t *describe_copy(json_int_t records, json_int_t total)
 {
     return json_pack("{s:I, s:I}", "records", records, "total", total);
@@ -47,22 +44,46 @@ static void add_progress(json_t *secondary, const struct peer *peer)
         json_object_set_new(secondary, "copy", describe_copy(peer->copied_records, peer->total_records));
 }
 
+static void add_link_problems(json_t *problems, const json_t *link, bool is_connected)
+{
+    const char *name = json_str(link, "name", "");
+    if (!is_connected)
+        problems_add(problems, "link",
+                     "the site is not following this primary. If it is gone for good, write id=%s to "
+                     "sys/replication/dr/primary/revoke-secondary",
+                     name);
+    if (site_number(link, "awaited_ms") != 0)
+        problems_add(problems, "quarantine", SITE_WAITING, name);
+}
+
+/* No problem, since the secondary's own calls are enough. But a returning primary then serves until the next one. */
+static void add_contact(json_t *secondary, const struct contact *contact)
+{
+    if (contact->called_ms != 0)
+        json_object_set_new(secondary, "callable", json_boolean(contact->n_failures == 0));
+    if (contact->n_failures >= SITE_FAILURES_SHOWN)
+        json_object_set_new(secondary, "call_error", json_string(err_text(&contact->failure)));
+}
+
 static json_t *describe_secondary(struct core *core, const char *link_id, const json_t *link)
 {
     struct peer peer = peers_get(core, link_id);
     bool is_connected = heartbeat_is_recent(&peer.heartbeat);
     json_t *problems = peer.problems != NULL ? peer.problems : json_array();
-    if (!is_connected) {
+    const struct contact contact = contacts_get(core, link_id);
+    if (!is_connected)
         peer.heartbeat.lag_ms += clock_steady_ms() - peer.heartbeat.seen_ms;
-        problems_add(problems, "link", "the site is not following this primary");
-    }
-    json_t *secondary = describe_peer(json_str(link, "name", ""), first_address(link), is_connected, &peer.heartbeat);
+    add_link_problems(problems, link, is_connected);
+    json_t *secondary =
+        describe_peer(json_str(link, "name", ""), site_first_address(link), is_connected, &peer.heartbeat);
     json_object_update_new(
         secondary, json_pack("{s:s, s:I, s:o}", "site_id", json_str(link, "site", ""), "last_remote_wal",
                              (json_int_t)(peer.is_copying ? 0 : peer.position.index), "promotion_problems", problems));
     if (peer.heartbeat.seen_ms != 0)
         add_progress(secondary, &peer);
     json_object_set_new(secondary, "api_addresses", site_read_addresses(link));
+    json_object_set_new(secondary, "awaited", json_boolean(site_number(link, "awaited_ms") != 0));
+    add_contact(secondary, &contact);
     return secondary;
 }
 
@@ -72,7 +93,7 @@ static json_t *status_of_primary(struct core *core, const struct site_records *r
     const char *link_id;
     json_object_foreach(json_map_at(records->site, "links"), link_id, link)
     {
-        if (site_link_is(link, "token"))
+        if (site_link_is(link, "token") || site_link_is(link, "peer"))
             continue;
         json_array_append(names, json_object_get(link, "name"));
         json_array_append_new(secondaries, describe_secondary(core, link_id, link));
@@ -92,16 +113,37 @@ static const char *state_of(const json_t *site, const struct upstream *upstream)
     return upstream->is_copying || json_flag(site, "needs_copy", false) ? "merkle-sync" : "stream-wals";
 }
 
+static json_t *describe_ca(const char *pem)
+{
+    char hash[SITE_HASH_SIZE];
+    site_hash(pem, strlen(pem), hash);
+    return json_string(hash);
+}
+
 static json_t *describe_primaries(const json_t *link, const struct upstream *upstream, int64_t lag_ms)
 {
     struct heartbeat heartbeat = upstream->heartbeat;
     if (link == NULL)
         return json_array();
     heartbeat.lag_ms = lag_ms;
-    const char *address = upstream->address[0] != '\0' ? upstream->address : first_address(link);
+    const char *address = upstream->address[0] != '\0' ? upstream->address : site_first_address(link);
     json_t *primary = describe_peer(json_str(link, "site", ""), address, upstream_is_connected(upstream), &heartbeat);
     json_object_set_new(primary, "api_addresses", site_read_addresses(link));
+    json_object_set_new(primary, "ca_sha256", describe_ca(json_str(link, "ca_cert", "")));
     return json_pack("[o]", primary);
+}
+
+/* The problem "primary", for programs. */
+static json_t *describe_sites(struct core *core, const struct site_records *records, const struct upstream *upstream)
+{
+    struct site_map map;
+    site_map_load(core, records, &map);
+    if (records->position.is_final)
+        return json_pack("{s:s}", "site_to_promote", map.sites->id);
+    if (!problems_include_primary(&map, upstream))
+        return json_object();
+    return json_pack("{s:s*, s:s*}", "site_to_promote", site_map_candidate(&map), "other_primary",
+                     site_map_rival(&map) != NULL ? site_map_serving(&map) : NULL);
 }
 
 static json_t *status_of_secondary(struct core *core, const struct site_records *records)
@@ -123,6 +165,7 @@ static json_t *status_of_secondary(struct core *core, const struct site_records 
     json_object_set(status, "successor", json_object_get(records->site, "successor"));
     json_object_set_new(status, "compared_slices", json_integer(upstream.compared_slices));
     json_object_set_new(status, "promotion_problems", problems_of_secondary(core, records, &upstream));
+    json_object_update_new(status, describe_sites(core, records, &upstream));
     if (upstream.is_copying)
         json_object_set_new(status, "copy", describe_copy(upstream.copied_records, upstream.total_records));
     return status;
@@ -145,5 +188,20 @@ int site_status(struct core *core, json_t **ret_status, struct err *err)
     }
     site_records_close(&records);
     *ret_status = status;
+    return OK;
+}
+
+/* No promotion problem, since nothing can be done about it beforehand, and an alert would fire for ever. */
+int site_status_for(struct request *req, json_t **ret_status)
+{
+    bool is_secondary = site_current_mode(req->core) == SITE_SECONDARY, lacks_keys = false;
+    int rc = is_secondary ? realm_lacks_keys(req, &lacks_keys) : OK;
+    if (rc != OK || (rc = site_status(req->core, ret_status, &req->err)) != OK || !is_secondary)
+        return rc;
+    json_t *problems = json_array();
+    if (lacks_keys)
+        problems_add(problems, "namespace-seal",
+                     "a namespace with its own seal would serve nothing at this site until its key holders unseal it");
+    json_object_set_new(*ret_status, "switch_problems", problems);
     return OK;
 }

@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
+#include "core/node/site/site.h"
 #include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
@@ -65,6 +66,11 @@ int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *
     entry_add_op(entry, &(struct entry_op){.key = key, .value = text.data, .len = text.len});
     buf_close(&text);
     return grace_put_promotion(core, current_ms, entry, err);
+}
+
+bool quarantine_is_on(struct core *core)
+{
+    return quarantine_of_state(core) != 0 || site_waiting_since_ms(core) != 0;
 }
 
 /* ---- What is in it ---- */
@@ -170,20 +176,22 @@ static int gather(struct request *req, const struct due_list *list, size_t limit
 
 int quarantine_list(struct request *req, const char *after, size_t limit, json_t **ret_data)
 {
-    int64_t until_s;
+    int64_t until_s, waiting_s = site_waiting_since_ms(req->core) / 1000;
     char text[40];
     int rc = quarantine_until(req, &until_s);
-    if (rc == OK && until_s == 0)
+    if (rc == OK && until_s == 0 && waiting_s == 0)
         rc = ERR_NOTFOUND;
     if (rc != OK)
         return rc;
     struct due_list *list = due_list_new("/");
     json_t *data = json_object();
     list->is_of_quarantine = true;
-    clock_format_rfc3339(until_s * 1000000000, text, sizeof text);
+    clock_format_rfc3339((until_s != 0 ? until_s : waiting_s) * 1000000000, text, sizeof text);
     json_object_set_new(data, "since", json_string(text));
     if (quarantine_is_of_promotion(req))
         json_object_set_new(data, "forced_promotion", json_true());
+    if (waiting_s != 0)
+        json_object_set_new(data, "awaits_secondaries", json_true());
     if (*after != '\0' && !due_list_seek(list, after))
         rc = fail(req, ERR_INVALID, "after must be a value that an earlier response returned as next");
     if (rc == OK)
@@ -200,16 +208,23 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
 
 /* ---- Ending it ---- */
 
-int quarantine_revoke(struct request *req)
+static int end_it(struct request *req, void *was_waiting)
 {
     int64_t until_s;
     int rc = quarantine_until(req, &until_s);
     if (rc == OK && until_s == 0)
-        return fail(req, ERR_INVALID, "nothing is in quarantine");
+        return *(const bool *)was_waiting ? OK : fail(req, ERR_INVALID, "nothing is in quarantine");
     if (rc == OK)
         rc = txn_delete_clear(req->txn, TXN_CLEAR_QUARANTINE);
     req->expiry_changed = true;
     return rc;
+}
+
+int quarantine_revoke(struct request *req)
+{
+    bool is_waiting = site_waiting_since_ms(req->core) != 0;
+    int rc = is_waiting ? site_end_wait(req) : OK;
+    return rc == OK ? end_it(req, &is_waiting) : rc;
 }
 
 struct extension {
@@ -233,7 +248,7 @@ static int extend_lease(struct request *req, struct extension *extension, const 
         req->err = (struct err){0};
         return OK;
     }
-    if (rc == OK && lease->comes_round && quarantine_is_of_promotion(req))
+    if (rc == OK && lease->comes_round && (quarantine_is_of_promotion(req) || json_flag(lease->record, "held", false)))
         return OK; /* a rotation that was held is due now */
     if (rc == OK && *lease->token != '\0' && token_lookup_hash(req, lease->token, &token) != OK) {
         req->err = (struct err){0};
@@ -297,12 +312,6 @@ static int extend_some(struct request *req, void *arg)
     return rc;
 }
 
-static int end_it(struct request *req, void *arg)
-{
-    (void)arg;
-    return quarantine_revoke(req);
-}
-
 /* Of one realm, or of the cluster. */
 static int extend_in(struct request *req, struct extension *extension, const char *common, struct err *err)
 {
@@ -340,7 +349,20 @@ static int extend_all(struct request *req, struct extension *extension, struct e
         if (rc == OK)
             rc = extend_in(req, extension, json_string_value(common), err);
     }
-    return rc == OK ? request_run_internal(req->core, req->epoch, end_it, NULL, err) : rc;
+    return rc == OK ? request_run_internal(req->core, req->epoch, end_it, &(bool){false}, err) : rc;
+}
+
+static int begin_now(struct request *req, void *arg)
+{
+    (void)arg;
+    return quarantine_begin(req);
+}
+
+/* A wait for the secondaries holds ever more, so it first becomes a quarantine as of now. */
+static int replace_wait(struct request *req)
+{
+    int rc = request_run_internal(req->core, req->epoch, begin_now, NULL, &req->err);
+    return rc == OK ? site_end_wait(req) : rc;
 }
 
 int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
@@ -349,7 +371,9 @@ int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
     struct err err = {0};
     struct extension extension = {.ttl_s = ttl_s};
     int rc = quarantine_until(req, &until_s);
-    if (rc == OK && until_s == 0)
+    if (rc == OK && site_waiting_since_ms(req->core) != 0)
+        rc = replace_wait(req);
+    else if (rc == OK && until_s == 0)
         rc = fail(req, ERR_INVALID, "nothing is in quarantine");
     if (rc != OK)
         return rc;

@@ -10,6 +10,9 @@
  * The record is one in clear, and is put in place by the same entry of the log that ends the restore: so there is no
  * moment at which the restored state is without it. It holds a time and IDs (core/node/namespace/realm_restore.c),
  * nothing secret.
+ *
+ * A primary's wait for its secondaries (quarantine_awaits_sites()) is listed and ended in the same way. It is stored in
+ * the site's record instead, since the secondaries must not inherit it.
  */
 #ifndef COFFER_CORE_QUARANTINE_H
 #define COFFER_CORE_QUARANTINE_H
@@ -37,12 +40,14 @@ int quarantine_begin(struct request *req) MUST_CHECK;
 /* Begins one if this node was recovered with peers.json and no leader has done so. Before it becomes active; waits. */
 int quarantine_after_recovery(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 
+/* Of either kind, for health and status. Any node. */
+bool quarantine_is_on(struct core *core);
 /*
  * What is in quarantine, in the order of its ends. after: a cursor that an earlier call gave, or "". ret_data (a new
  * reference): since, leases, tokens (how many had ended), next (a cursor, when there are more).
  */
 int quarantine_list(struct request *req, const char *after, size_t limit, json_t **ret_data) MUST_CHECK;
-/* What is in it ends now, by the worker; the quarantine is over. */
+/* What is in it ends now, by the worker; the quarantine is over. Waits. */
 int quarantine_revoke(struct request *req) MUST_CHECK;
 /*
  * Leases that are in it get a new end, so many seconds from now, however long they had; then it is over. Those that

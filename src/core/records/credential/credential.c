@@ -60,7 +60,7 @@ static int revoke_lease(struct request *req, const struct credential *credential
 {
     struct lease *lease = credential->lease;
     json_object_set(lease->record, "origin", credential->origin);
-    return lease->state == LEASE_REVOKING ? lease_store(req, lease) : lease_expire_now(req, lease);
+    return lease_is_being_revoked(req, lease) ? lease_store(req, lease) : lease_expire_now(req, lease);
 }
 
 /* ---- What engines store ---- */

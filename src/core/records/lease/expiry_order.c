@@ -68,8 +68,15 @@ int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char
 
 int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid, const char *target)
 {
-    return expiry_file_entry(req, when_s, kind, uid,
-                             json_pack("{s:s*}", "to", strcmp(uid, target) != 0 ? target : NULL));
+    json_t *entry = json_pack("{s:s*}", "to", strcmp(uid, target) != 0 ? target : NULL);
+    return expiry_file_entry(req, when_s, kind, uid, entry);
+}
+
+int expiry_file_token_end(struct request *req, const char *token_hash)
+{
+    json_t *entry = json_object();
+    quarantine_exempt(req, entry);
+    return expiry_file_entry(req, core_time_ms(req->core) / 1000, 't', token_hash, entry);
 }
 
 int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid)
@@ -149,13 +156,33 @@ static enum due_stage stage_of(const json_t *entry)
     return json_flag(entry, "rotation", false) ? STAGE_ROTATE : STAGE_REVOKE;
 }
 
-static int take_entry(struct request *req, struct due_list *list, const char *dir, const char *name, int64_t when_s)
+/* What a walk over the order carries along. */
+struct walk {
+    struct request *req;
+    struct due_list *list;
+    int64_t now_s;
+    int64_t held_s;    /* up to here nothing is gathered */
+    int64_t until_s;   /* quarantine_until() */
+    bool awaits_sites; /* quarantine_awaits_sites() */
+    size_t n_read;     /* entries, also those that were left out */
+    bool is_over;      /* the list is full, or the rest is not due */
+};
+
+static int take_entry(struct walk *walk, const char *dir, const char *name, int64_t when_s)
 {
+    struct request *req = walk->req;
+    struct due_list *list = walk->list;
     json_t *value;
     const char *path = arena_printf(&req->arena, "%s%s", dir, name);
     int rc = txn_get(req->txn, path, &value);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
+    bool is_held = when_s <= walk->until_s || (walk->awaits_sites && quarantine_holds_entry(plain(name)[2], value));
+    walk->n_read++;
+    if (is_held != list->is_of_quarantine) {
+        json_decref(value);
+        return OK;
+    }
     const char *uid = arena_join(&req->arena, name[0] == '~' ? "~" : "", plain(name) + 3, NULL);
     list->items[list->n++] = (struct due){.kind = plain(name)[2],
                                           .entry = must_have(strdup(path)),
@@ -184,15 +211,6 @@ const char *expiry_minute_dir(struct request *req, const char *common, int64_t m
                         (int)(minute % DAY_MINUTES));
 }
 
-/* What a walk over the order carries along. */
-struct walk {
-    struct request *req;
-    struct due_list *list;
-    int64_t now_s;
-    int64_t held_s; /* up to here nothing is gathered */
-    bool is_over;   /* the list is full, or the rest is not due */
-};
-
 static void note_next(struct due_list *list, int64_t next_s)
 {
     if (next_s < list->next_s)
@@ -214,10 +232,10 @@ static int meet_entry(struct walk *walk, int64_t minute_s, const char *dir, cons
     int64_t when_s = minute_s + (plain(name)[0] - '0') * 10 + (plain(name)[1] - '0');
     if (when_s > walk->now_s)
         note_next(list, when_s);
-    else if (when_s > walk->held_s && list->n == DUE_MAX)
+    else if (when_s > walk->held_s && (list->is_of_quarantine ? list->n : walk->n_read) == DUE_MAX)
         list->more = walk->is_over = true;
     else if (when_s > walk->held_s)
-        return take_entry(walk->req, list, dir, name, when_s);
+        return take_entry(walk, dir, name, when_s);
     return OK;
 }
 
@@ -282,9 +300,14 @@ int due_list_fill(struct request *req, void *arg)
     json_t *days, *day;
     size_t i;
     clear(list);
-    int rc = quarantine_until(req, list->is_of_quarantine ? &walk.now_s : &walk.held_s);
+    int rc = quarantine_until(req, &walk.until_s);
     if (rc != OK)
         return rc;
+    walk.awaits_sites = quarantine_awaits_sites(req->core);
+    if (!list->is_of_quarantine)
+        walk.held_s = walk.until_s;
+    else if (!walk.awaits_sites)
+        walk.now_s = walk.until_s;
     int64_t first = walk.held_s / DAY_S > list->day ? walk.held_s / DAY_S : list->day;
     snprintf(from, sizeof from, "%06lld/", (long long)first - 1);
     rc = txn_list(req->txn, arena_join(&req->arena, list->common, EXPIRY_DIR, NULL), first > 0 ? from : NULL,

@@ -144,12 +144,33 @@ const char *lease_queue(struct request *req, const struct lease *lease)
                                  : lease->mount_uuid;
 }
 
-static int put_entry(struct request *req, const struct lease *lease)
+static json_t *entry_of(struct request *req, const struct lease *lease)
 {
     json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
     set_flag(entry, "cleanup", lease->needs_cleanup);
     set_flag(entry, "rotation", lease->comes_round);
-    return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry);
+    set_flag(entry, "requested", json_flag(lease->record, "requested", false));
+    set_flag(entry, "held", json_flag(lease->record, "held", false));
+    return entry;
+}
+
+static int put_entry(struct request *req, const struct lease *lease)
+{
+    return expiry_file_entry(req, lease->filed_s, 'l', lease->uid, entry_of(req, lease));
+}
+
+bool lease_awaits_sites(struct request *req, const struct lease *lease)
+{
+    if (!quarantine_awaits_sites(req->core))
+        return false;
+    json_t *entry = entry_of(req, lease);
+    request_own(req, entry);
+    return quarantine_holds_entry('l', entry);
+}
+
+bool lease_is_being_revoked(struct request *req, const struct lease *lease)
+{
+    return lease->state == LEASE_REVOKING && !lease_awaits_sites(req, lease);
 }
 
 static int file(struct request *req, struct lease *lease, int64_t when_s)
@@ -206,8 +227,9 @@ int lease_refile(struct request *req, struct lease *lease, int64_t when_s)
 
 int lease_quarantine(struct request *req, struct lease *lease)
 {
-    int64_t until_s;
-    int rc = quarantine_until(req, &until_s);
+    int64_t until_s = 0;
+    set_flag(lease->record, "held", true);
+    int rc = quarantine_is_of_promotion(req) ? quarantine_until(req, &until_s) : OK;
     if (rc != OK || (rc = expiry_unfile(req, lease->filed_s, 'l', lease->uid)) != OK)
         return rc;
     lease->filed_s = until_s != 0 ? until_s : lease_now_s(req);
@@ -353,6 +375,8 @@ int lease_mark_revoking(struct request *req, struct lease *lease, int64_t when_s
 int lease_expire_now(struct request *req, struct lease *lease)
 {
     lease->calls++;
+    set_flag(lease->record, "held", false);
+    quarantine_exempt(req, lease->record);
     return lease_mark_revoking(req, lease, core_time_ms(req->core) / 1000);
 }
 

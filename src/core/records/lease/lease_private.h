@@ -49,6 +49,10 @@ int lease_store(struct request *req, struct lease *lease) MUST_CHECK;
 int lease_refile(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
 /* The same, so that it is due when the quarantine ends. */
 int lease_quarantine(struct request *req, struct lease *lease) MUST_CHECK;
+/* Whether the worker must leave it alone: see quarantine_awaits_sites(). */
+bool lease_awaits_sites(struct request *req, const struct lease *lease);
+/* Whether the worker will revoke it without another request. */
+bool lease_is_being_revoked(struct request *req, const struct lease *lease);
 /* Has the engine extend the credential to the lease's present end, as in a renewal. May change its data. Waits. */
 int lease_update_target(struct request *req, struct lease *lease) MUST_CHECK;
 /* Lets it go on without the token that it hangs on, which has ended. */
@@ -202,6 +206,8 @@ const char *expiry_minute_dir(struct request *req, const char *common, int64_t m
 char expiry_entry_kind(const char *name);
 /* What is filed anew during a quarantine is not in it: this time, or the first one after it. */
 int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_when_s) MUST_CHECK;
+/* The worker is to end a token now, or what is left of it. */
+int expiry_file_token_end(struct request *req, const char *token_hash) MUST_CHECK;
 /* Files an entry with more said about it than a target. Takes over the reference. */
 int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value) MUST_CHECK;
 

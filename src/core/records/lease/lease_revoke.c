@@ -82,6 +82,18 @@ static int drop_stale_entry(struct request *req, const struct attempt *attempt)
     return attempt->entry != NULL ? txn_delete(req->txn, attempt->entry) : OK;
 }
 
+static int mark_revoking(struct request *req, const struct attempt *attempt, struct lease *lease)
+{
+    int64_t now_s = lease_now_s(req);
+    if (lease_is_being_revoked(req, lease)) {
+        lease_forecast_warnings(req, lease); /* for a client that asks after it was queued */
+        return OK;
+    }
+    if (!attempt->is_background)
+        json_object_set_new(lease->record, "requested", json_true());
+    return lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
+}
+
 static int mark(struct request *req, void *arg)
 {
     struct attempt *attempt = arg;
@@ -96,6 +108,8 @@ static int mark(struct request *req, void *arg)
         return rc;
     if (attempt->entry != NULL && strcmp(attempt->entry, expiry_entry_path(req, lease->filed_s, 'l', lease->uid)) != 0)
         return drop_stale_entry(req, attempt);
+    if (attempt->is_background && lease_awaits_sites(req, lease))
+        return OK;
     attempt->is_there = true;
     attempt->calls = lease->calls;
     attempt->needs_cleanup = lease->needs_cleanup;
@@ -109,11 +123,7 @@ static int mark(struct request *req, void *arg)
         return OK;
     json_decref(attempt->data);
     attempt->data = json_incref(lease->data);
-    int64_t now_s = lease_now_s(req);
-    if (lease->state == LEASE_REVOKING)
-        lease_forecast_warnings(req, lease); /* for a client that asks after it was queued */
-    else
-        rc = lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
+    rc = mark_revoking(req, attempt, lease);
     attempt->revocation.expires_s = lease->expires_s;
     attempt->revocation.due_s = lease->due_s;
     return rc;
@@ -210,13 +220,24 @@ void lease_come_again(struct request *req, int64_t in_s)
     req->comes_again_s = in_s > 0 ? in_s : 1;
 }
 
+static bool hold_timer_if(struct request *req, bool is_held)
+{
+    if (is_held && req->revocation != NULL) {
+        req->revocation->is_held = true;
+        lease_come_again(req, 0);
+    }
+    return is_held;
+}
+
+bool rotation_repair_is_held(struct request *req)
+{
+    return hold_timer_if(req, quarantine_awaits_sites(req->core));
+}
+
 bool rotation_is_held(struct request *req)
 {
     assert(req->revocation != NULL);
-    req->revocation->is_held = quarantine_is_of_promotion(req);
-    if (req->revocation->is_held)
-        lease_come_again(req, 0);
-    return req->revocation->is_held;
+    return rotation_repair_is_held(req) || hold_timer_if(req, quarantine_is_of_promotion(req));
 }
 
 void lease_not_there(struct request *req)
@@ -255,6 +276,7 @@ static int begin_anew(struct request *req, const struct attempt *attempt, struct
     lease->expires_s = lease_now_s(req) + in_s;
     lease->deadline_s = lease->due_s = lease->attempts = 0;
     lease->error = "";
+    json_object_del(lease->record, "held");
     if (rc == OK && in_s > 0 && attempt->revocation.is_held)
         return lease_quarantine(req, lease);
     return rc == OK ? lease_refile(req, lease, lease->expires_s) : rc;

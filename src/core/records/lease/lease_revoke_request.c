@@ -18,7 +18,7 @@ static int expire(struct request *own, void *id)
     int rc = lease_get(own, id, &lease);
     if (rc != OK)
         return rc == ERR_INVALID ? OK : rc;
-    return lease->state == LEASE_REVOKING ? OK : lease_expire_now(own, lease);
+    return lease_is_being_revoked(own, lease) ? OK : lease_expire_now(own, lease);
 }
 
 /* The credential must not go on working while its request waits, or because that request is refused later. */

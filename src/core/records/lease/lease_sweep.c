@@ -14,6 +14,7 @@
 #include "base/secret.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
@@ -34,7 +35,7 @@ static int end_lease(struct request *req, const char *id)
         req->err = (struct err){0};
         return OK;
     }
-    if (rc != OK || lease->state == LEASE_REVOKING || lease_is_kept(req, lease))
+    if (rc != OK || lease_is_being_revoked(req, lease) || lease_is_kept(req, lease))
         return rc;
     return lease_expire_now(req, lease);
 }
@@ -91,7 +92,9 @@ int lease_file_sweep(struct request *req, const char *root, const char *after)
     (void)namespace_in_path(root, namespace_id);
     bool is_in_realm = namespace_realm(req, namespace_id)[0] != '\0';
     const char *uid = is_in_realm ? arena_join(&req->arena, random, ".", namespace_id, NULL) : random;
-    return expiry_file_entry(req, when_s, 'd', uid, json_pack("{s:s, s:s}", "to", root, "after", after));
+    json_t *entry = json_pack("{s:s, s:s}", "to", root, "after", after);
+    quarantine_exempt(req, entry);
+    return expiry_file_entry(req, when_s, 'd', uid, entry);
 }
 
 struct sweep {
@@ -251,6 +254,7 @@ static int note_progress(struct request *own, void *arg)
     if (!progress->sweep->more)
         return txn_delete(own->txn, entry);
     json_t *value = json_pack("{s:s, s:s}", "to", progress->sweep->root, "after", progress->sweep->after);
+    quarantine_exempt(own, value);
     int rc = txn_put(own->txn, entry, value);
     json_decref(value);
     return rc;

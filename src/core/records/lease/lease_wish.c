@@ -108,7 +108,7 @@ static int take(struct request *req, const char *realm, const char *name)
     else if (name[0] == 'c')
         rc = end_cubbyhole(req, json_str(wished, "in", ""), token_hash, &more);
     else
-        rc = expiry_file(req, core_time_ms(req->core) / 1000, 't', token_hash, token_hash);
+        rc = expiry_file_token_end(req, token_hash);
     req->expiry_changed |= more; /* the rest comes with the next walk */
     return rc == OK && !more ? txn_delete(req->txn, path) : rc;
 }

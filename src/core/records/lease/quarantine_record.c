@@ -51,3 +51,26 @@ int64_t quarantine_of_state(struct core *core)
     txn_free(txn);
     return until_s;
 }
+
+/* ---- A primary's wait for its secondaries ---- */
+
+bool quarantine_awaits_sites(struct core *core)
+{
+    int64_t from_ms = atomic_load(&core->waits_from_ms);
+    return from_ms != 0 && core_time_ms(core) >= from_ms;
+}
+
+/* Timers run until their engine finds a rotation due, since others must go on, such as those that fetch CRLs. */
+bool quarantine_holds_entry(char kind, const json_t *entry)
+{
+    if (json_flag(entry, "rotation", false))
+        return json_flag(entry, "held", false);
+    return (kind == 'l' || kind == 't' || kind == 'd') && !json_flag(entry, "requested", false);
+}
+
+/* Nothing expires during the wait, so whatever the worker ends then follows from a client's request. */
+void quarantine_exempt(struct request *req, json_t *record)
+{
+    if (!req->is_internal || quarantine_awaits_sites(req->core))
+        json_object_set_new(record, "requested", json_true());
+}

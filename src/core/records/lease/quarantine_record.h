@@ -25,4 +25,15 @@ int quarantine_until(struct request *req, int64_t *ret_until_s) MUST_CHECK;
 /* The same, of any node that is initialized, for health and status; also 0 when it cannot be read. */
 int64_t quarantine_of_state(struct core *core);
 
+/*
+ * Whether this primary site has had an outage, and does not know yet that no secondary was promoted meanwhile
+ * (core/node/site/outage.c). Until then the quarantine holds all that falls due, except what clients ask for.
+ * Only for the active node. Ask after finding that something is due: the process may be frozen at any point.
+ */
+bool quarantine_awaits_sites(struct core *core);
+/* Whether that wait holds an entry of the order of expiry. */
+bool quarantine_holds_entry(char kind, const json_t *entry);
+/* Exempts a revocation's entry or lease from that wait, if a client has asked for it. */
+void quarantine_exempt(struct request *req, json_t *record);
+
 #endif

@@ -10,8 +10,11 @@
  *     generation    grows with each promotion; promoted_ms is the time of this site's last one
  *     links         the other sites, by the link's ID: {kind, name, site, secret, addresses}, and settings for TLS.
  *                   kind is "token" (an unused activation token, until expires_ms), "secondary", "primary" (the one
- *                   that this site follows) or "former" (one that it followed until a promotion)
- *     successor     of a demoted primary: the ID of the site that may be promoted without force, or ""
+ *                   that this site follows), "former" (one that it followed until a promotion) or "peer" (any other
+ *                   from before it joined its primary). awaited_ms: it has not answered since the outage that ended
+ * then successor     of a demoted primary: the ID of the site that it handed over to; its own if there was none; "" if
+ *                   a later promotion has replaced it
+ *     sites         the roles of all sites as last heard (core/node/site/map.h)
  *     needs_copy    an operator has allowed a copy to replace this site's data
  *     differs       a digest differed from the primary's
  *     autopilot     its settings

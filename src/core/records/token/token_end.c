@@ -51,7 +51,7 @@ static int remove_records(struct request *req, const struct token *token)
 /* The worker is to clear away what hangs on it. */
 static int leave_to_worker(struct request *req, const struct token *token)
 {
-    return expiry_file(req, core_time_ms(req->core) / 1000, 't', token->hash, token->hash);
+    return expiry_file_token_end(req, token->hash);
 }
 
 int token_remove(struct request *req, const struct token *token)

@@ -1,0 +1,222 @@
+# SPDX-License-Identifier: Apache-2.0
+"""After an outage, a primary changes nothing in a database or cloud by itself until it knows that it is still the primary."""
+import contextlib
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from cluster.site.test_site_commands import run
+from cluster.site.test_site_monitoring import site_metrics
+from cluster.site.test_site_promotion import (
+    HOUR,
+    QUARANTINE,
+    add_static_user,
+    mount_database,
+    new_token,
+    new_user,
+    restart_at,
+    two_sites,
+    with_plugin,
+)
+from server.plugins.test_plugin_engines import seen
+
+from lib import released
+from lib.client import Answer, Client, NoAnswer
+from lib.databases import PASSWORD, PostgreSQL
+from lib.incident import ALLOW_EC2
+from lib.process import wait_for
+from lib.sites import Site
+from lib.strict_iam import StrictIam
+from lib.wired_sites import WiredSite, cut, heal, wired_sites
+
+pytestmark = pytest.mark.coffer_only
+
+COMMAND = "coffer operator raft quarantine revoke"
+OUTAGE_S = 6
+
+
+@pytest.fixture
+def database() -> Iterator[PostgreSQL]:
+    with contextlib.closing(PostgreSQL()) as made:
+        yield made
+
+
+def logs_in(database: PostgreSQL, user: Answer) -> bool:
+    return database.may(user.data["username"], user.data["password"])
+
+
+def wait_dropped(database: PostgreSQL, *users: Answer) -> None:
+    wait_for("the users are dropped", lambda: not {user.data["username"] for user in users} & set(database.users()))
+
+
+def let_worker_pass(client: Client, database: PostgreSQL) -> None:
+    """It has met all that was due earlier once it has done a revocation that a client asks for now."""
+    user = new_user(client, "asked", default_ttl="9h")
+    client.write("sys/leases/revoke", lease_id=user.lease_id, sync=False).ok()
+    wait_dropped(database, user)
+
+
+def is_waiting(site: Site) -> bool:
+    return site.leader().status().get("quarantine", False)
+
+
+@pytest.mark.parametrize("way", ["restart", "thaw", "late restart", "late thaw", "late restart with certificates"])
+def test_a_primary_that_returns_locks_out_neither_the_new_one_nor_its_users(nodes: Any, database: PostgreSQL, way: str) -> None:
+    east, west = wired_sites(nodes, "east", "west", faults=True, has_client_certificates="certificates" in way)
+    mount_database(east.root, database)
+    east.root.write("db/config/db", rotation_period=HOUR).ok()
+    add_static_user(east.root, database, HOUR)
+    token = new_token(east.root, ttl="1h")
+    users = [new_user(east.root, "short", default_ttl="1h") for _ in range(5)] + [new_user(east.node.client(token), "long", default_ttl="9h")]
+    west.wait_level(east)
+    east.node.process.pause() if "thaw" in way else east.node.kill()
+    west.dr("secondary/promote", force=True).ok(200)
+    west.root.write("auth/token/renew", token=token, increment="9h").ok(200)
+    for user in users:
+        west.root.write("sys/leases/renew", lease_id=user.lease_id, increment="9h").ok(200)
+
+    unreachable = [east] if "certificates" in way else [east, west] if "late" in way else []
+    cut(*unreachable)
+    if "thaw" in way:
+        east.node.faults.skip(2 * HOUR)
+        east.node.process.resume()
+    else:
+        restart_at(east, 2 * HOUR)
+    if unreachable:
+        let_worker_pass(east.root, database)
+        heal(*unreachable)
+    east.wait_status(mode="secondary")
+    users += [west.root.read("db/static-creds/app").ok(200), west.root.read("db/creds/short").ok(200)]
+    assert [logs_in(database, user) for user in users] == [True] * 8
+    assert database.may("admin", PASSWORD)
+
+
+@pytest.mark.parametrize("end", ["answer", "revoke", "extend", "revoke-secondary"])
+def test_the_wait_is_reported_and_what_it_held_is_done_when_it_ends(nodes: Any, database: PostgreSQL, end: str) -> None:
+    def done() -> list[bool]:
+        return [not logs_in(database, static), not database.may("admin", PASSWORD), key not in iam.live_keys(), bool(seen(east.root, "plugin", "rollback"))]
+
+    east, west = two_sites(nodes, faults=True, **with_plugin())
+    mount_database(east.root, database)
+    east.root.write("db/config/db", rotation_period=300).ok()
+    add_static_user(east.root, database, 300)
+    east.root.write("sys/mounts/plugin", type="scripted").ok()
+    static, user = east.root.read("db/static-creds/app").ok(200), new_user(east.root, "short", default_ttl=300)
+    with StrictIam(latency=0.01, visible_within=0.05) as iam:
+        east.root.write("sys/mounts/aws", type="aws", config={"default_lease_ttl": "5m"}).ok()
+        east.root.write("aws/config/root", **iam.root_config()).ok()
+        east.root.write("aws/roles/app", credential_type="iam_user", policy_document=ALLOW_EC2).ok()
+        key = east.root.read("aws/creds/app").ok(200).data["access_key"]
+        west.cluster.stop()
+        restart_at(east, 400)
+        let_worker_pass(east.root, database)
+        assert done() == [False] * 4 and logs_in(database, user)
+        held = east.root.read(QUARANTINE).ok(200).data
+        assert (held["awaits_secondaries"], len(held["leases"]), site_metrics(east.root)["awaited"]) == (True, 2, 1)
+        assert COMMAND in run(east.leader(), "status", code=2) and COMMAND in east.leader().process.text()
+
+        if end == "answer":
+            west.cluster.nodes[0].start()  # sealed
+        elif end == "revoke-secondary":
+            east.dr("primary/revoke-secondary", id="west").ok()
+        else:
+            east.root.write(f"{QUARANTINE}/{end}").ok()
+        wait_for("all is done", lambda: done() == [True, True, end != "extend", True] and logs_in(database, user) == (end == "extend"), every=0.2)
+        assert not is_waiting(east)
+
+
+def test_work_that_was_unfinished_at_the_outage_waits_unless_a_client_asks_for_it(nodes: Any, database: PostgreSQL) -> None:
+    east, west = two_sites(nodes, faults=True, env={"COFFER_FAILPOINTS": "database.after_static_rotate=stop"})
+    node = east.leader()
+    mount_database(east.root, database)
+    add_static_user(east.root, database, HOUR)
+    parent = new_token(east.root, ttl="9h")
+    of_child = new_user(node.client(new_token(node.client(parent), ttl="9h")), "long", default_ttl="9h")
+    asked_before, failing, asked_later = (new_user(east.root, name, default_ttl="10m") for name in ("before", "failing", "later"))
+    database.stop()
+    east.root.write("sys/leases/revoke", lease_id=asked_before.lease_id, sync=False).ok()
+    restart_at(east, 700)
+    for user in (failing, asked_later):
+        wait_for("its revocation fails", lambda u=user: "revoke_error" in east.root.write("sys/leases/lookup", lease_id=u.lease_id).data)
+    west.cluster.stop()
+    restart_at(east, 800)
+    database.start()
+
+    def is_interrupted() -> bool:
+        with contextlib.suppress(NoAnswer):
+            node.client(east.cluster.root_token, timeout=1).write("db/rotate-role/app")
+        return node.process.is_paused()
+    wait_for("a rotation is interrupted", is_interrupted)
+    database.do("ALTER ROLE app PASSWORD 'of-west'")
+    node.env.clear()
+    restart_at(east, 2 * HOUR)
+    east.root.write("auth/token/revoke", token=parent).ok()
+    east.root.write("sys/leases/revoke-prefix/db/creds/later", sync=False).ok()
+    wait_dropped(database, asked_before, asked_later, of_child)
+    assert logs_in(database, failing) and database.may("app", "of-west")
+
+
+def test_elections_and_rolling_restarts_are_no_outage_and_do_not_end_the_wait_after_one(nodes: Any, database: PostgreSQL) -> None:
+    production = nodes.production()
+    east, west = Site(production.cluster, "east"), Site(nodes.cluster(1).ready(), "west")
+    mount_database(production.admin, database)
+    east.dr("primary/enable").ok(204)
+    west.join(east)
+    west.cluster.stop()
+    for node in east.cluster.nodes:
+        node.stop()
+        east.cluster.revive(node)
+        east.cluster.hand_over(node)
+    assert not is_waiting(east)
+    wait_dropped(database, new_user(production.at_standby(production.admin), "short", default_ttl="1s"))
+
+    for node in east.cluster.nodes:
+        node.process.pause()
+    time.sleep(OUTAGE_S)
+    for node in east.cluster.nodes:
+        node.process.resume()
+    wait_for("it waits", lambda: is_waiting(east))
+    east.cluster.hand_over(east.cluster.standbys()[0])
+    admin = production.at_standby(production.admin)
+    user = new_user(admin, "short", default_ttl="1s")
+    expiry = time.monotonic() + 3
+    wait_for("a later lease has expired", lambda: time.monotonic() > expiry)
+    let_worker_pass(admin, database)
+    assert user.data["username"] in database.users()
+    east.root.write(f"{QUARANTINE}/revoke").ok()
+    wait_dropped(database, user)
+
+
+def test_a_rolling_upgrade_is_no_outage(nodes: Any) -> None:
+    east, west = two_sites(nodes, 3, binary=released.binary("a40ff679"))
+    west.cluster.stop()
+    for node in [*east.cluster.standbys(), east.leader()]:
+        node.stop()
+        node.binary = node.default_binary()
+        east.cluster.revive(node)
+        east.cluster.wait_level()
+    assert not is_waiting(east)
+
+
+@pytest.mark.quick
+def test_no_site_waits_for_a_lost_primary_and_a_switch_does_not_bypass_a_wait(nodes: Any) -> None:
+    east, west, north = wired_sites(nodes, "east", "west", "north", faults=True)
+    east.node.kill()
+    west.dr("secondary/promote", force=True).ok(200)
+    west.root.write(f"{QUARANTINE}/revoke").ok()
+    restart_at(west, 0)
+    assert not is_waiting(west)
+    west.node.kill()
+    restart_at(east, 0)
+    assert "west may have been promoted" in run(north.node, "switch", code=2)
+
+
+def test_a_secondary_of_the_last_release_ends_the_wait(nodes: Any) -> None:
+    east = WiredSite(nodes, "east", binary=released.binary("a40ff679"))
+    west = WiredSite(nodes, "west", east, binary=released.binary("a40ff679"))
+    cut(east, west)
+    east.node.upgrade()
+    assert is_waiting(east)
+    heal(east)
+    wait_for("the wait ends", lambda: not is_waiting(east))
