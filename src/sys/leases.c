@@ -209,6 +209,16 @@ static int count_page(struct request *own, void *arg)
     return rc;
 }
 
+/* Saves the command line a request, and its token a use, when it looks for a forgotten -prefix. */
+static void reply_is_prefix(struct request *req, const char *id)
+{
+    const char *dir = arena_join(&req->arena, id, "/", NULL);
+    struct count below = {.prefix = dir};
+    if (!sys_lease_is_listable(req, dir) ||
+        request_run_within(req->core, req->epoch, req->namespace->id, count_page, &below, NULL) == OK)
+        reply_header(req, "X-Coffer-Lease-Prefix", below.n > 0 || below.has_more ? "true" : "false");
+}
+
 /* prefix: counted if there is no lease with that ID; or NULL. */
 static void reply_count(struct request *req, const char *id, const char *prefix)
 {
@@ -221,6 +231,8 @@ static void reply_count(struct request *req, const char *id, const char *prefix)
     if (count.n > 0 || prefix == NULL ||
         request_run_within(req->core, req->epoch, req->namespace->id, count_page, &count, NULL) == OK)
         reply_header(req, COUNT_HEADER, arena_printf(&req->arena, "%zu%s", count.n, count.has_more ? "+" : ""));
+    if (count.n == 0 && prefix == NULL)
+        reply_is_prefix(req, id);
 }
 
 /* ---- Revoking ---- */

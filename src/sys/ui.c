@@ -96,21 +96,41 @@ static int enter_below(struct request *req, const char *path, const char **ret_b
     return mount_table_get(req, &req->mounts);
 }
 
-int sys_ui_mounts_read(struct request *req)
+/*
+ * Lets the command line guard against overwriting or deleting by mistake, without spending a token's use. Each answer
+ * is null if the caller may not know it. There are none if a policy filters the list, which only listing can apply.
+ */
+static int add_presence(struct request *req, const struct acl *acl, const struct mount_path *key, json_t *data)
 {
-    struct acl *acl;
-    const char *path = arena_printf(&req->arena, "%s/", capture(req, "path")), *below;
-    if (!has_token(req))
-        return fail(req, ERR_DENIED, "permission denied");
-    int rc = enter_below(req, path, &below);
-    const struct mount *mount = rc == OK ? mount_table_find(req->mounts, path + strlen(below)) : NULL;
-    if (rc == OK)
-        rc = sys_caller_acl(req, &acl);
+    const struct mount *own = req->mount;
+    struct key_presence found;
+    req->mount = key->mount;
+    int rc = key->mount->engine->find_key(req, key->path, &found);
+    req->mount = own;
     if (rc != OK)
         return rc;
-    bool allowed = mount != NULL && acl_touches(acl, request_whole_path(req, mount->path));
-    acl_unref(acl);
-    if (!allowed)
+    const char *path = arena_join(&req->arena, req->namespace->path, key->mount->path, found.path, NULL);
+    struct acl_verdict list = acl_check(acl, OP_LIST, arena_join(&req->arena, path, "/", NULL), NULL);
+    json_t *secret = acl_check(acl, OP_READ, path, NULL).allowed ? json_boolean(found.is_secret) : json_null();
+    json_t *folder = list.allowed ? json_boolean(found.is_folder) : json_null();
+    if (list.names_filter == NULL)
+        json_object_set_new(data, "exists", json_pack("{s:o, s:o}", "secret", secret, "folder", folder));
+    return OK;
+}
+
+static bool asks_for_presence(struct request *req, const struct mount_path *key)
+{
+    const struct mount *mount = key->mount;
+    return strcmp(json_str(request_data(req), "exists", ""), "true") == 0 && mount->engine != NULL &&
+           mount->engine->find_key != NULL && !mount->is_upgrading && !mount->is_tainted && *key->path != '\0' &&
+           key->path[strlen(key->path) - 1] != '/';
+}
+
+/* path ends in an added slash, and begins with `below`. */
+static int reply_mount(struct request *req, const struct acl *acl, const char *path, const char *below)
+{
+    const struct mount *mount = mount_table_find(req->mounts, path + strlen(below));
+    if (mount == NULL || !acl_touches(acl, request_whole_path(req, mount->path)))
         return fail(
             req, ERR_DENIED,
             "preflight capability check returned 403, please ensure client's policies grant access to path \"%s\"",
@@ -118,7 +138,25 @@ int sys_ui_mounts_read(struct request *req)
     json_t *data = mount_info(mount);
     json_object_set_new(data, "path", json_string(arena_join(&req->arena, below, mount_listed_path(mount), NULL)));
     reply_data(req, data);
-    return OK;
+    size_t key_at = strlen(below) + strlen(mount->path);
+    const struct mount_path key = {mount, key_at < strlen(path) ? capture(req, "path") + key_at : ""};
+    return asks_for_presence(req, &key) ? add_presence(req, acl, &key, data) : OK;
+}
+
+int sys_ui_mounts_read(struct request *req)
+{
+    struct acl *acl;
+    const char *path = arena_printf(&req->arena, "%s/", capture(req, "path")), *below;
+    if (!has_token(req))
+        return fail(req, ERR_DENIED, "permission denied");
+    int rc = enter_below(req, path, &below);
+    if (rc == OK)
+        rc = sys_caller_acl(req, &acl);
+    if (rc != OK)
+        return rc;
+    rc = reply_mount(req, acl, path, below);
+    acl_unref(acl);
+    return rc;
 }
 
 /* ---- What the caller may do ---- */

@@ -67,6 +67,14 @@ void api_set_header(struct cli *cli, const char *name, const char *value)
     json_object_set_new(headers, name, json_string(value));
 }
 
+void api_set_optional(struct cli *cli, bool is_optional)
+{
+    if (is_optional)
+        api_set_header(cli, "X-Coffer-Optional", "true");
+    else
+        json_object_del(option_map(cli, "header"), "X-Coffer-Optional");
+}
+
 void api_set_timeout(struct cli *cli, int64_t timeout_ms)
 {
     json_object_set_new(cli->options, "timeout in use", json_integer(timeout_ms));
@@ -344,17 +352,31 @@ int api_call(struct cli *cli, const char *method, const char *path, json_t *quer
     return rc ? rc : parse_body(cli, ret_reply);
 }
 
-int api_preflight(struct cli *cli, const char *path, json_t **ret_reply)
+int api_preflight_query(struct cli *cli, const char *path, json_t *query, json_t **ret_reply)
 {
     json_t *options = cli->options;
     cli->options = json_copy(options);
     json_object_del(cli->options, "output-curl-string");
     json_object_del(cli->options, "output-policy");
     json_object_del(cli->options, "wrap-ttl");
-    int rc = api_call(cli, "GET", path, NULL, NULL, ret_reply);
+    int rc = api_call(cli, "GET", path, query, NULL, ret_reply);
     json_decref(cli->options);
     cli->options = options;
     return rc;
+}
+
+int api_preflight(struct cli *cli, const char *path, json_t **ret_reply)
+{
+    return api_preflight_query(cli, path, NULL, ret_reply);
+}
+
+/* Versions and other fields overlap with those of Vault and OpenBao. An unhealthy node has this one, too. */
+bool api_is_coffer(struct cli *cli)
+{
+    json_t *health;
+    if (api_preflight(cli, "sys/health", &health) != OK)
+        health = cli_keep(cli, json_read(cli->body.data, cli->body.len));
+    return json_object_get(health, "disk_space") != NULL;
 }
 
 /*

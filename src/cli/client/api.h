@@ -31,6 +31,15 @@ int api_post(struct cli *cli, const char *path, json_t *body, json_t **ret_secre
 
 /* A GET that prepares the command's own request. It is really sent, and never wrapped, whatever the options say. */
 int api_preflight(struct cli *cli, const char *path, json_t **ret_reply) MUST_CHECK;
+int api_preflight_query(struct cli *cli, const char *path, json_t *query, json_t **ret_reply) MUST_CHECK;
+
+/*
+ * Marks the following calls as ones that the user did not ask for. On routes with ROUTE_OPTIONAL, Coffer then spends no
+ * use of the token and audits no refusal. Other servers do both.
+ */
+void api_set_optional(struct cli *cli, bool is_optional);
+/* Asks the server, at no cost to the token. */
+bool api_is_coffer(struct cli *cli);
 
 /* As api_call(), but leaves the answer unread in cli->body. */
 int api_fetch(struct cli *cli, const char *method, const char *path, json_t *query, json_t *body) MUST_CHECK;

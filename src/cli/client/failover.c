@@ -35,8 +35,10 @@ void failover_init(struct failover *failover, struct cli *cli)
     json_t *reply, *node;
     size_t i;
     failover_init_single(failover, cli);
+    api_set_optional(cli, true);
     if (!is_direct(cli) || api_call(cli, "GET", "sys/ha-status", NULL, NULL, &reply) != OK)
-        return;
+        reply = NULL;
+    api_set_optional(cli, false);
     json_array_foreach(json_list_at(json_map_at(reply, "data"), "nodes"), i, node)
     {
         failover_add(failover, cli, json_str(node, "api_address", ""));

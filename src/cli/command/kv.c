@@ -21,14 +21,22 @@ static int take_data(struct cli *cli, json_t **ret_data)
     return data_args_take(cli, 1, ret_data) ? EXIT_OK : EXIT_LOCAL;
 }
 
+static bool is_known_secret(struct cli *cli, const struct kv_place *place)
+{
+    const json_t *presence = kv_presence(cli, place);
+    json_t *existing;
+    if (presence != NULL)
+        return json_is_true(json_object_get(presence, "secret"));
+    return api_preflight(cli, kv_path(cli, place, "data"), &existing) == OK;
+}
+
 /* Version 1 of the engine has no check-and-set. At least -cas=0 does not replace a secret that can be seen to exist. */
 static int check_cas_of_version_1(struct cli *cli, const struct kv_place *place, int64_t cas)
 {
     const char *path = kv_path(cli, place, "data");
-    json_t *existing;
     if (place->version > 1 || cas < 0)
         return EXIT_OK;
-    if (cas == 0 && api_preflight(cli, path, &existing) == OK)
+    if (cas == 0 && is_known_secret(cli, place))
         return cli_refuse("Error writing data to %s: the secret exists, and -cas=0 forbids replacing it", path);
     fputs("WARNING! Version 1 of the kv engine has no check-and-set: -cas does not protect this write.\n", stderr);
     return EXIT_OK;

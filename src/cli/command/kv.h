@@ -24,6 +24,11 @@ extern const struct option_def kv_mount_option[];
 int kv_find_place(struct cli *cli, struct kv_place *ret_place) MUST_CHECK;
 /* The same for any argument. */
 int kv_find_place_of(struct cli *cli, const char *argument, struct kv_place *ret_place) MUST_CHECK;
+/*
+ * Whether the place is a "secret" and whether it is a "folder": each true, false, or null if the token may not know.
+ * This spends no use of the token. NULL if the server does not tell.
+ */
+const json_t *kv_presence(struct cli *cli, const struct kv_place *place);
 /* The path to call; `kind` is "data", "metadata", "delete", … and has no meaning for version 1. */
 const char *kv_path(struct cli *cli, const struct kv_place *place, const char *kind);
 /* The fields in the response to a read; borrowed. NULL if there is no secret, or its version is deleted. */

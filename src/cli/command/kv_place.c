@@ -67,6 +67,15 @@ int kv_find_place(struct cli *cli, struct kv_place *ret_place)
     return kv_find_place_of(cli, cli->argc ? cli->argv[0] : "", ret_place);
 }
 
+const json_t *kv_presence(struct cli *cli, const struct kv_place *place)
+{
+    const char *path = cli_printf(cli, "sys/internal/ui/mounts/%s%s", place->mount, place->key);
+    json_t *reply;
+    if (api_preflight_query(cli, path, json_pack("{s:s}", "exists", "true"), &reply) != OK)
+        return NULL;
+    return json_map_at(json_map_at(reply, "data"), "exists");
+}
+
 const char *kv_path(struct cli *cli, const struct kv_place *place, const char *kind)
 {
     if (place->version < 2)

@@ -22,6 +22,14 @@ static bool may_be_secret(struct cli *cli, const struct kv_place *place)
     return api_preflight(cli, kv_path(cli, place, "metadata"), &reply) == OK || cli->status != 404;
 }
 
+static bool is_ambiguous(struct cli *cli, const struct kv_place *place)
+{
+    const json_t *presence = kv_presence(cli, place);
+    if (presence == NULL)
+        return is_known_folder(cli, place) && may_be_secret(cli, place);
+    return json_is_true(json_object_get(presence, "folder")) && !json_is_false(json_object_get(presence, "secret"));
+}
+
 int kv_check_trailing_slash(struct cli *cli, const struct kv_place *place, bool is_permanent)
 {
     if (*place->key == '\0' || !kv_is_folder(place, cli->argv[0]) || option_flag(cli, "output-policy") ||
@@ -29,7 +37,7 @@ int kv_check_trailing_slash(struct cli *cli, const struct kv_place *place, bool 
         return EXIT_OK;
     const char *name = kv_name(cli, place);
     const char *command = is_permanent && place->version > 1 ? "kv metadata delete" : "kv delete";
-    if (is_permanent && is_known_folder(cli, place) && may_be_secret(cli, place))
+    if (is_permanent && is_ambiguous(cli, place))
         return cli_mistake("%s/ is a folder. Nothing was deleted.\n\n"
                            "Hint: \"coffer %s -recursive\" deletes a folder. For the secret %s, leave out the slash.",
                            name, command, name);

@@ -97,7 +97,7 @@ static int revoke_prefix(struct cli *cli, const char *prefix, bool sync)
         return cli_fail(cli, "Error revoking leases with prefix %s", prefix);
     if (print_count(&revoked, sync ? "Revoked" : "Revoking"))
         return EXIT_OK;
-    if (!sync && wants_progress(cli) &&
+    if (!sync && wants_progress(cli) && (revoked.count >= 0 || api_is_coffer(cli)) &&
         lease_watch_queued(cli, prefix, asked_ms, json_list_at(revoked.secret, "warnings"), &code))
         return code;
     if (!sync)
@@ -114,15 +114,24 @@ static bool looks_like_lease_id(const char *id)
            (strspn(slash + 1, letters_and_digits) >= 24 || strspn(slash + 1, "0123456789abcdef-") == 36);
 }
 
+/* The response to the revocation tells; older and other servers have to be asked. */
+static bool is_prefix(struct cli *cli, const char *id)
+{
+    const char *told = http_last_header(cli->http, "X-Coffer-Lease-Prefix");
+    json_t *listed = NULL;
+    if (told != NULL)
+        return strcmp(told, "true") == 0;
+    return api_list(cli, cli_printf(cli, "sys/leases/lookup/%s", id), NULL, &listed) == OK &&
+           json_array_size(json_list_at(json_map_at(listed, "data"), "keys")) > 0;
+}
+
 /* The server reports success for a lease that does not exist, and so for a prefix given without -prefix. */
 static int check_not_prefix(struct cli *cli, const char *id)
 {
-    json_t *listed = NULL;
     if (looks_like_lease_id(id))
         return EXIT_OK;
     const char *hint = cli_printf(cli, "To revoke all leases below it, run: coffer lease revoke -prefix %s", id);
-    if (api_list(cli, cli_printf(cli, "sys/leases/lookup/%s", id), NULL, &listed) == OK &&
-        json_array_size(json_list_at(json_map_at(listed, "data"), "keys")) > 0)
+    if (is_prefix(cli, id))
         return cli_refuse("Nothing was revoked: %s is a prefix of leases, not a lease ID.\n\nHint: %s", id, hint);
     fprintf(stderr, "WARNING! %s does not look like a lease ID. %s\n", id, strchr(id, '/') != NULL ? hint : "");
     return EXIT_OK;

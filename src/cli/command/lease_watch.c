@@ -308,7 +308,9 @@ static int run(struct watch *watch, int *ret_code)
     json_t *report = json_pack("{s:o}", "warnings", watch->warnings);
     interruption_notice = cli_printf(watch->cli, "\nInterrupted. %s", how_to_go_on(watch));
     void (*before)(int) = signal(SIGINT, on_interruption);
+    api_set_optional(watch->cli, watch->has_revoked);
     int rc = count(watch, &first);
+    api_set_optional(watch->cli, false);
     if (rc == OK && watch->has_limited_uses) {
         buf_puts(&watch->cli->failure, "the token has a limited number of uses, and watching would use them up");
         rc = ERR_DENIED;

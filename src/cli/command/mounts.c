@@ -10,6 +10,7 @@
 #include "cli/output/output.h"
 #include "cli/prompt.h"
 #include "cli/output/secret_reply.h"
+#include "cli/help/complete_values.h"
 #include "cli/nearest.h"
 
 struct mount_kind {
@@ -75,23 +76,15 @@ static const char *enabled_type(struct cli *cli)
     return plugin != NULL && strcmp(cli->argv[0], "plugin") == 0 ? plugin : cli->argv[0];
 }
 
-/* Who typed "kvv" is told of "kv", if he may see what there is. The failure that is about to be said stays as it is. */
+/* Of the built-in types only: reading the catalog would spend a use of the token. */
 static void suggest_type(struct cli *cli, const struct mount_kind *kind, const char *type)
 {
-    struct buf failure = cli->failure, body = cli->body;
-    long status = cli->status;
-    json_t *reply = NULL, *name;
-    size_t i;
+    char *types = cli_printf(cli, "%s", kind->is_auth ? BUILTIN_METHODS : BUILTIN_ENGINES);
     struct nearest nearest = nearest_to(type);
-    cli->failure = cli->body = BUF_INIT;
-    if (status == 400 && !api_call(cli, "GET", "sys/plugins/catalog", NULL, NULL, &reply))
-        json_array_foreach(json_list_at(json_map_at(reply, "data"), kind->is_auth ? "auth" : "secret"), i, name)
-            nearest_see(&nearest, cli_text(name));
-    buf_close(&cli->failure);
-    buf_close(&cli->body);
-    cli->failure = failure;
-    cli->body = body;
-    cli->status = status;
+    if (cli->status != 400 || strstr(buf_str(&cli->failure), "not found in the catalog") == NULL)
+        return;
+    while (types != NULL)
+        nearest_see(&nearest, strsep(&types, " "));
     if (nearest.name != NULL && nearest.distance > 0)
         buf_printf(&cli->failure, "\n\nDid you mean \"%s\"?", nearest.name);
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/command/seal_status.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/options.h"
 #include "cli/output/output.h"
 #include "cli/output/secret_reply.h"
 
@@ -158,6 +160,20 @@ static const char *standing(struct cli *cli, const json_t *node)
                       behind == 1 ? "entry" : "entries", contact_ms, seal);
 }
 
+/* Scripts that call "vault" or "bao" search the output for "sealed", and expect one match. */
+static bool wants_nodes(struct cli *cli)
+{
+    const char *field = output_wanted_field(cli), *name = program_invocation_short_name;
+    return field != NULL ? strcmp(field, "nodes") == 0 : strcmp(name, "vault") != 0 && strcmp(name, "bao") != 0;
+}
+
+/* Only the root namespace has the route. */
+static bool is_in_root_namespace(struct cli *cli)
+{
+    const char *given = option_text(cli, "namespace"), *namespace = cli_trim_path(cli, given != NULL ? given : "");
+    return *namespace == '\0' || strcmp(namespace, "root") == 0;
+}
+
 /*
  * How the nodes stand, for those who may know; other servers do not tell it. What is refused is left out: the rest of
  * the status needs no token.
@@ -172,8 +188,10 @@ static void add_nodes(struct cli *cli, json_t *status)
         return;
     /* A standby sends to the active node, and that may be what is broken. */
     api_set_timeout(cli, NODES_TIMEOUT_MS);
-    if (api_read(cli, "sys/storage/raft/configuration", NULL, &secret))
-        return;
+    api_set_optional(cli, true);
+    if (!api_is_coffer(cli) || api_preflight(cli, "sys/storage/raft/configuration", &secret))
+        secret = NULL;
+    api_set_optional(cli, false);
     nodes = json_list_at(json_map_at(json_map_at(secret, "data"), "config"), "servers");
     if (json_object_get(json_array_get(nodes, 0), "behind") != NULL)
         json_object_set(status, "nodes", nodes);
@@ -216,7 +234,8 @@ int seal_status_print(struct cli *cli, const json_t *seal)
     json_t *status = cli_keep(cli, json_copy((json_t *)seal));
     if (add_leader(cli, status))
         return cli_fail(cli, "Error checking leader status");
-    add_nodes(cli, status);
+    if (wants_nodes(cli) && is_in_root_namespace(cli))
+        add_nodes(cli, status);
     return print_status(cli, status, true);
 }
 

@@ -6,9 +6,6 @@
 
 #include "cli/help/complete_server.h"
 
-#define ENGINES "aws database kv kv-v2 pki ssh totp transit"
-#define METHODS "approle aws cert github jwt kubernetes ldap oidc userpass"
-
 struct rule {
     const char *command; /* a pattern of fnmatch() */
     const char *option;  /* NULL: for arguments */
@@ -39,9 +36,9 @@ static const struct rule rules[] = {
     {"policy explain", NULL, "read list scan create update patch delete", NULL, 1},
     {"policy who-can", NULL, "read list scan create update patch delete", NULL, 1},
     {"policy delete", NULL, NULL, complete_policy, 1},
-    {"secrets enable", NULL, ENGINES, NULL, 1},
+    {"secrets enable", NULL, BUILTIN_ENGINES, NULL, 1},
     {"secrets *", NULL, NULL, complete_mount, 1},
-    {"auth enable", NULL, METHODS, NULL, 1},
+    {"auth enable", NULL, BUILTIN_METHODS, NULL, 1},
     {"auth *", NULL, NULL, complete_auth_mount, 1},
     {"audit enable", NULL, "file socket syslog", NULL, 1},
     {"audit disable", NULL, NULL, complete_audit_device, 1},
@@ -51,7 +48,7 @@ static const struct rule rules[] = {
     {"kv get", "format", "table json yaml env", NULL, 0},
     {"*", "format", "table json yaml", NULL, 0},
     {"*", "input-format", "json yaml env", NULL, 0},
-    {"*", "method", "token " METHODS, NULL, 0},
+    {"*", "method", "token " BUILTIN_METHODS, NULL, 0},
     {"*", "namespace", NULL, complete_namespace, 0},
     {"*", "policy", NULL, complete_policy, 0},
     {"kv *", "mount", NULL, complete_mount, 0},

@@ -5,6 +5,9 @@
 
 #include "cli/cli_private.h"
 
+#define BUILTIN_ENGINES "aws database kv kv-v2 pki ssh totp transit"
+#define BUILTIN_METHODS "approle aws cert github jwt kubernetes ldap oidc userpass"
+
 /*
  * cli has the options and arguments that were typed before. Both append candidates to the array `ret`; not all of them
  * begin with `typed`. If the server refuses or does not answer in time, there are none.

@@ -92,6 +92,8 @@ enum route_flag {
     ROUTE_READ_ONLY = 1 << 22, /* an update that changes nothing, and is repeated */
     ROUTE_SECONDARY = 1 << 23, /* a secondary site serves it, too. There, no transaction can commit */
     ROUTE_UNLIMITED = 1 << 24, /* rate limits do not apply */
+    /* Honours X-Coffer-Optional, which keeps refusals out of the audit log: only for reads that return no secret. */
+    ROUTE_OPTIONAL = 1 << 25,
 };
 
 enum field_type {
@@ -192,6 +194,11 @@ struct mount_path {
     const char *path; /* below the mount; canonical */
 };
 
+struct key_presence {
+    const char *path; /* below the mount: reading it would show is_secret, and listing it is_folder */
+    bool is_secret, is_folder;
+};
+
 enum engine_kind { ENGINE_SECRET, ENGINE_AUTH, ENGINE_SYSTEM };
 
 struct engine {
@@ -257,6 +264,8 @@ struct engine {
     /* For sys/kv/move: checks the caller's rights, and moves a secret between two mounts of this engine, or within one.
      */
     int (*move)(struct request *req, const struct mount_path *from, const struct mount_path *to);
+    /* For sys/internal/ui/mounts, which checks the caller's rights: what is stored under a key. */
+    int (*find_key)(struct request *req, const char *key, struct key_presence *ret_presence);
     /* Clears away what has ended by itself, and is no lease: about once an hour, on a thread that may wait. */
     int (*tidy)(struct request *req);
     /* How many secrets are kept here, for metrics; it may look at all of their names. NULL: nobody asks. */

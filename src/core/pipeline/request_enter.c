@@ -211,6 +211,30 @@ enum step_result step_read(struct request *req)
     return NEXT;
 }
 
+/* The client sent it without being asked to, and can do without the answer. */
+static bool is_optional(struct request *req)
+{
+    if (!has_flag(req, ROUTE_OPTIONAL) || req->header_values == NULL)
+        return false;
+    json_t *values = req->header_values(req, "x-coffer-optional");
+    bool is_set = json_list_has(values, "true");
+    json_decref(values);
+    return is_set;
+}
+
+/*
+ * The refusal of an optional request would be a false alarm, and is not audited. So it must not tell anything, either:
+ * it is the same for every token.
+ */
+static enum step_result refused(struct request *req, int rc)
+{
+    if (rc != ERR_DENIED || req->pipeline->is_audited || !is_optional(req))
+        return failed(req, rc);
+    req->pipeline->is_unaudited = true;
+    req->pipeline->denial_header = NULL;
+    return failed(req, fail(req, ERR_DENIED, "permission denied"));
+}
+
 static int take_token(struct request *req)
 {
     int rc = token_lookup(req, req->client_token, &req->token);
@@ -218,6 +242,10 @@ static int take_token(struct request *req)
         rc = operation_token_lookup(req, req->client_token, &req->token);
     if (rc == ERR_DENIED)
         return request_deny(req, "token_invalid");
+    if (rc == OK && req->token->num_uses != 0 && is_optional(req)) {
+        req->token = NULL; /* it keeps its use */
+        return ERR_DENIED;
+    }
     if (rc == OK && req->token->num_uses != 0 && req->epoch == 0)
         return fail(req, ERR_STANDBY,
                     "this node is a standby, and does not accept tokens with a limited number of uses");
@@ -246,7 +274,7 @@ static enum step_result authenticate(struct request *req)
     rc = req->pipeline->use == NULL ? take_token(req) : request_recheck_token(req);
     if (rc == OK)
         rc = request_follow_subject(req);
-    return rc == OK ? NEXT : failed(req, rc);
+    return rc == OK ? NEXT : refused(req, rc);
 }
 
 /*
@@ -418,5 +446,5 @@ enum step_result step_authorize(struct request *req)
         rc = say_no_route(req);
     if (rc == OK)
         rc = wrapping_check(req);
-    return rc == OK ? NEXT : failed(req, rc);
+    return rc == OK ? NEXT : refused(req, rc);
 }

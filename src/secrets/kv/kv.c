@@ -193,6 +193,24 @@ static int count(struct request *req, size_t *ret_n)
     return rc;
 }
 
+static int find_key(struct request *req, const char *key, struct key_presence *ret_presence)
+{
+    bool is_versioned = kv_is_versioned(req->mount);
+    const char *record = arena_join(&req->arena, is_versioned ? "meta/" : "v1/", key, NULL);
+    json_t *names;
+    int found = mount_has(req, record);
+    if (found != OK && found != ERR_NOTFOUND)
+        return found;
+    int rc = mount_list_some(req, arena_join(&req->arena, record, "/", NULL), 1, &names);
+    if (rc != OK)
+        return rc;
+    *ret_presence = (struct key_presence){.path = arena_join(&req->arena, is_versioned ? "metadata/" : "", key, NULL),
+                                          .is_secret = found == OK,
+                                          .is_folder = json_array_size(names) > 0};
+    json_decref(names);
+    return OK;
+}
+
 bool kv_path_is_dir(const char *path)
 {
     return path[0] == '\0' || path[strlen(path) - 1] == '/';
@@ -225,6 +243,7 @@ const struct engine kv_engine = {
     .mounted = mounted,
     .upgrade = kv_upgrade,
     .move = kv_move,
+    .find_key = find_key,
     .count = count,
     .import = &kv_importer,
     .aliases = aliases,

@@ -33,6 +33,14 @@ const struct upgrade_rule upgrade_command_rules[] = {
      .from = UP_TO_A40FF679,
      .change = "`operator validate-config` and `operator diagnose` exit with 1 for TLS versions or key exchanges with "
                "which a listener cannot start. They accepted them."},
+    {.id = "cli-token-uses",
+     .from = UP_TO_A40FF679,
+     .change =
+         "`status` and `operator unseal` spent a use of the token to list the nodes, which destroyed wrapping "
+         "tokens. With a token that has limited uses, no command looks for other nodes any more. Called as `vault` or "
+         "`bao`, the two leave out `nodes`, whose `sealed` was mistaken for the server's.",
+     .advice = "For the nodes, use `coffer status`, `-field=nodes` or `operator raft list-peers`.",
+     .page = "using/command-line.md#cluster-status"},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
      .needs_action = true,
