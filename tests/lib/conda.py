@@ -18,6 +18,7 @@ SETS = {
     "mysql": ("mysql-server=9.6.0",),
     "postgresql": ("postgresql=18.6",),
     "terraform": ("opentofu=1.11.5", "terraform-provider-vault=5.9.0"),
+    "vault": ("vault=1.21.4",),
 }
 
 
