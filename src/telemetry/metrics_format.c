@@ -35,6 +35,12 @@ void metrics_add_labelled(json_t *list, const struct metric_def *def, const char
     json_object_set_new(row, "labels", json_pack("{s:s}", def->label, label_value));
 }
 
+void metrics_label_last(json_t *list, const char *label, const char *value)
+{
+    json_t *row = json_array_get(list, json_array_size(list) - 1);
+    json_object_set_new(json_object_get(row, "labels"), label, json_string(value));
+}
+
 static const char *const quantiles[] = {"0.5", "0.9", "0.99"};
 
 /* {"0.5": ms, …}; NULL when nothing came of late. */
@@ -79,18 +85,20 @@ void metrics_put_name(struct buf *text, const char *name)
         buf_put_u8(text, *name == '.' || *name == '-' ? '_' : (uint8_t)*name);
 }
 
-/* The one label, if any; its value is a name of ours, or escaped. */
 static void put_labels(struct buf *text, const json_t *labels)
 {
-    const char *label;
+    const char *label, *before = "{";
     json_t *value;
     json_object_foreach((json_t *)labels, label, value)
     {
-        buf_printf(text, "{%s=\"", label);
+        buf_printf(text, "%s%s=\"", before, label);
         for (const char *p = json_string_value(value); *p != '\0'; p++)
             buf_printf(text, *p == '"' || *p == '\\' ? "\\%c" : *p == '\n' ? "\\n" : "%c", *p);
-        buf_puts(text, "\"}");
+        buf_puts(text, "\"");
+        before = ",";
     }
+    if (json_object_size(labels) > 0)
+        buf_puts(text, "}");
 }
 
 static void put_head(struct buf *text, const json_t *row)

@@ -29,6 +29,8 @@ struct metric_def {
  * differ in their label, must follow each other. */
 void metrics_add(json_t *list, const struct metric_def *def, double value);
 void metrics_add_labelled(json_t *list, const struct metric_def *def, const char *label_value, double value);
+/* One more label for the last one, which has a label already. */
+void metrics_label_last(json_t *list, const char *label, const char *value);
 void metrics_add_times(json_t *list, const struct metric_def *def, struct metric_times *times);
 
 /* As Prometheus has them: "vault_core_active"; and "gauge", by metric_kind. */

@@ -252,18 +252,27 @@ static void add_handled(json_t *list, struct metrics *metrics)
     }
 }
 
+static void add_responses(json_t *list, enum metric_id id, struct metrics *metrics)
+{
+    char code[12];
+    for (int status = 0; status < METRICS_STATUS_MAX; status++) {
+        uint64_t n = metric_read(&metrics->responses[status]);
+        if (n == 0)
+            continue;
+        snprintf(code, sizeof code, "%d", status);
+        add_labelled(list, id, code, (double)n);
+        if (id == M_STATUS_CODES)
+            metrics_label_last(list, "type", (const char[]){code[0], 'x', 'x', '\0'});
+    }
+}
+
 static void add_requests(json_t *list, struct core *core)
 {
     struct metrics *metrics = core_metrics(core);
-    char code[12];
     add(list, M_CONNECTIONS, (double)core_connections(core));
     add_times(list, M_REQUEST_SECONDS, &metrics->request);
-    for (int status = 0; status < METRICS_STATUS_MAX; status++) {
-        uint64_t n = metric_read(&metrics->responses[status]);
-        snprintf(code, sizeof code, "%d", status);
-        if (n > 0)
-            add_labelled(list, M_RESPONSES, code, (double)n);
-    }
+    add_responses(list, M_RESPONSES, metrics);
+    add_responses(list, M_STATUS_CODES, metrics);
 }
 
 static void add_events(json_t *list, struct core *core)

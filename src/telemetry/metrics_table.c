@@ -37,6 +37,8 @@ const struct metric_def metrics_table[METRICS] = {
     [M_REQUEST_SECONDS] = {"coffer.http.request_seconds", METRIC_TIMES, NULL,
                            "Seconds from receiving a request to its response."},
     [M_RESPONSES] = {"coffer.http.responses_total", METRIC_COUNTER, "code", "Responses by status code."},
+    [M_STATUS_CODES] = {"vault.core.response_status_code", METRIC_COUNTER, "code",
+                        "Responses by status code. The label `type` has its class, such as `5xx`."},
     /* By the names that Prometheus' own libraries use. */
     [M_MEMORY] = {"process_resident_memory_bytes", METRIC_GAUGE, NULL, "Resident memory in bytes."},
     [M_FILES] = {"process_open_fds", METRIC_GAUGE, NULL, "Open file descriptors."},

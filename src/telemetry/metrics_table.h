@@ -19,6 +19,7 @@ enum metric_id {
     M_CONNECTIONS,
     M_REQUEST_SECONDS,
     M_RESPONSES,
+    M_STATUS_CODES,
     M_MEMORY,
     M_FILES,
     M_FILES_MAX,

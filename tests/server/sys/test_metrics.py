@@ -31,7 +31,7 @@ def parse(text):
         if line.startswith("#"):
             assert re.fullmatch(r"# (HELP \w+ .+|TYPE \w+ (gauge|counter|histogram|summary))", line), line
             continue
-        match = re.fullmatch(r'(\w+(?:\{[a-z_]+="[^"]*"\})?) ([-+0-9.e]+)', line)
+        match = re.fullmatch(r'(\w+(?:\{[a-z_]+="[^"]*"(?:,type="\dxx")?\})?) ([-+0-9.e]+)', line)
         assert match, line
         assert match.group(1) not in found, f"{match.group(1)} is there twice"
         found[match.group(1)] = float(match.group(2))
@@ -93,6 +93,14 @@ def test_answers_are_counted_by_their_status(server, root):
     assert counted(403) == before[403] + 1
     assert counted(404) == before[404] + 1
     assert counted(200) > before[200]
+
+
+def test_alerts_made_for_vault_find_the_responses_by_class(root) -> None:
+    root.read("no/such/mount").refused(404)
+    root.write("auth/token/create").ok(200)
+    found = scrape(root)
+    assert found['vault_core_response_status_code{code="404",type="4xx"}'] == found['coffer_http_responses_total{code="404"}']
+    assert found["vault_route_update_auth_token__count"] > 0  # the manual's substitute for vault_token_creation
 
 
 def test_commits_are_counted_and_timed(root, unique):
