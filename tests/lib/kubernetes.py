@@ -2,6 +2,7 @@
 """A cluster's API that says whose a service account's token is, as
 https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-review-v1/ has it."""
 import json
+import ssl
 import time
 
 from joserfc import jwt
@@ -20,9 +21,9 @@ UID = "474b11b5-0f20-4f9d-8ca5-65715ab325e0"
 class Cluster(Service):
     """Knows the tokens that it has made, as long as their accounts are there."""
 
-    def __init__(self) -> None:
+    def __init__(self, tls: ssl.SSLContext | None = None) -> None:
         super().__init__({REVIEWS: self.review, "/api/v1/namespaces/shop": self.namespace,
-                          "/api/v1/namespaces/shop/serviceaccounts/web": self.account})
+                          "/api/v1/namespaces/shop/serviceaccounts/web": self.account}, tls=tls)
         self.annotations = None
         self.key, self.known, self.reviews, self.heeds_audiences = ECKey.generate_key("P-256"), {}, [], True
 

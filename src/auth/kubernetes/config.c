@@ -59,8 +59,6 @@ static int store(struct request *req)
     bool is_alone = field_bool(req, "disable_local_ca_jwt", false);
     if (field_str(req, "kubernetes_host", "")[0] == '\0')
         return fail(req, ERR_INVALID, "no host provided");
-    if (is_alone && ca_pem[0] == '\0')
-        return fail(req, ERR_INVALID, "kubernetes_ca_cert must be given when disable_local_ca_jwt is true");
     json_t *config =
         json_pack("{s:s, s:s, s:s, s:s, s:b, s:b, s:b, s:o}", "kubernetes_host", field_str(req, "kubernetes_host", ""),
                   "kubernetes_ca_cert", ca_pem, "token_reviewer_jwt", field_trimmed(req, "token_reviewer_jwt"),

@@ -8,7 +8,8 @@
 static const struct field config_fields[] = {
     {"kubernetes_host", FIELD_LINE, "The address of the Kubernetes API, such as https://10.0.0.1:6443."},
     {"kubernetes_ca_cert", FIELD_STRING,
-     "The CA certificate to verify the API's certificate with, in PEM. Default: in a pod, the one mounted there."},
+     "The CA certificate to verify the API's certificate with, in PEM. Default: in a pod, the one mounted there; "
+     "otherwise the system's."},
     {"token_reviewer_jwt", FIELD_STRING,
      "The token to authenticate to the API with. Default: in a pod, the pod's own token; otherwise the token that logs "
      "in."},

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The kubernetes login. What each request answers is in scenarios/kubernetes.scenario; here is a cluster's API (lib/kubernetes.py)."""
+import contextlib
 import json
 import re
+import ssl
 import subprocess
 
 import hvac
@@ -34,6 +36,19 @@ def mount(root, unique, kubernetes):
 
 def login(server, mount, token, role="web"):
     return server.client().write(f"{mount}/login", role=role, jwt=token)
+
+
+def test_without_a_ca_the_api_is_verified_with_those_of_the_system(server, nodes, authority, unique) -> None:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*authority.issue("kubernetes"))
+    trusting = nodes.node(env={"SSL_CERT_FILE": str(authority.ca_file)})
+    trusting.start()
+    with contextlib.closing(Cluster(context)) as api:
+        for node in server, trusting.ready():
+            node.root.write(f"sys/auth/{unique}", type="kubernetes").ok(204)
+            node.root.write(f"auth/{unique}/config", kubernetes_host=api.url, disable_local_ca_jwt=True).ok(204)
+            node.root.write(f"auth/{unique}/role/web", bound_service_account_names="web", bound_service_account_namespaces="shop").ok(204)
+            assert (login(node, f"auth/{unique}", api.token("web")).status == 200) == (node is trusting) == bool(api.reviews)
 
 
 def test_a_pod_logs_in_with_hvac(server, root, mount, kubernetes, unique):
