@@ -33,9 +33,6 @@ RUN update-ca-certificates && python3 -m venv /opt/aws && \
 COPY deploy/aws.py /opt/aws/aws.py
 USER aws
 EXPOSE 5000
-# The first four calls are free and make Coffer's own user; from then on signatures and policies count.
-ENV INITIAL_NO_AUTH_ACTION_COUNT=4
-CMD ["/opt/aws/bin/moto_server", "-H", "0.0.0.0", "-p", "5000"]
 
 # ---- The program, and the files of its image. deploy/release.sh brings them along, and leaves this stage out. ----
 FROM ${BASE} AS build
@@ -50,10 +47,10 @@ RUN sh deploy/release/build.sh "$(dpkg --print-architecture)" /build && strip /b
 FROM scratch AS coffer
 COPY --from=build /image /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# For the health check. /dev/shm is writable for any user, even in a read-only container.
+ENV COFFER_LISTENERS_FILE=/dev/shm/coffer-listeners
 USER 8200:8200
 VOLUME /var/lib/coffer
 EXPOSE 8200 8201
-# 0: unsealed, whether active or standing by.
-HEALTHCHECK --interval=5s --timeout=10s --start-period=30s CMD ["coffer", "status"]
+HEALTHCHECK --interval=5s --timeout=10s --start-period=30s CMD ["docker-healthcheck.sh"]
 ENTRYPOINT ["docker-entrypoint.sh"]
-CMD ["server"]

@@ -3,7 +3,7 @@
 #
 #   docker compose -f deploy/docker-compose.yml up -d       until "init" has ended: initialised, unsealed, three voters
 #   docker compose -f deploy/docker-compose.yml run --rm cli                 prints the root token
-#   docker compose -f deploy/docker-compose.yml run --rm cli kv list secret  any command
+#   docker compose -f deploy/docker-compose.yml run --rm cli secrets list    any command
 #
 # From outside: https://127.0.0.1:8200 (the load balancer), http://127.0.0.1:9090 (Prometheus); COFFER_PORT and
 # PROMETHEUS_PORT choose others. docs/operating/docker-compose.md says more.
@@ -101,15 +101,18 @@ services:
     <<: *confined
     image: coffer-aws
     build: {<<: *build, target: aws}
+    command: [/opt/aws/bin/python, /compose/local_aws.py, /run/aws/key, -H, 0.0.0.0, -p, "5000"]
     restart: unless-stopped
     tmpfs: [/tmp]
+    volumes: ["aws:/run/aws", "./compose:/compose:ro"]
+  # Ends when the local AWS is ready.
   aws-init:
     <<: *confined
     image: coffer-aws
-    entrypoint: [sh, /compose/aws.sh]
+    entrypoint: [/opt/aws/bin/python, /opt/aws/aws.py, "http://aws:5000", wait]
     command: []
     tmpfs: [/tmp]
-    volumes: ["aws:/run/aws", "./compose:/compose:ro"]
+    volumes: ["aws:/run/aws"]
     depends_on: [aws]
 
   prometheus:

@@ -224,7 +224,7 @@ make_certificates() {
         cd "$DIR/tls"
         umask 077
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj "/CN=Quickstart CA" \
-            -keyout ca.key -out ca.pem
+            -addext keyUsage=critical,keyCertSign -keyout ca.key -out ca.pem
         openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=127.0.0.1" \
             -keyout server.key -out server.csr
         printf 'subjectAltName=IP:127.0.0.1,DNS:localhost\n' >extensions

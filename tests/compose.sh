@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # The cluster of deploy/docker-compose.yml, really started: the walk-through of a day with AWS credentials through its
-# load balancer, the active node killed, the walk-through again, and the dead node back by itself.
+# load balancer, the active node killed, the walk-through again, and the dead node back by itself. Then "down" and "up",
+# and the image in the place of Vault's.
 #
 #   sh tests/compose.sh           builds, runs, takes everything down again
 #   sh tests/compose.sh --keep    the same, but the cluster stays up
@@ -32,7 +33,15 @@ die() {
 }
 
 compose() {
-    set -- -p "$PROJECT" -f deploy/docker-compose.yml "$@"
+    any_compose -p "$PROJECT" -f deploy/docker-compose.yml "$@"
+}
+
+# One container, from a file that was written for Vault's image.
+single() {
+    any_compose -p "$PROJECT-single" -f "$DIR/single.yml" "$@"
+}
+
+any_compose() {
     if docker compose version >/dev/null 2>&1; then
         docker compose "$@"
     else
@@ -45,6 +54,7 @@ clean_up() {
     trap - EXIT INT TERM
     [ "$status" -eq 0 ] || compose logs --tail=30 >&2 || true
     [ "$KEEP" = yes ] || compose down -v -t 3 >/dev/null 2>&1 || true
+    [ ! -e "$DIR/single.yml" ] || single down -v -t 3 >/dev/null 2>&1 || true
     rm -rf "$DIR"
     exit "$status"
 }
@@ -265,6 +275,56 @@ revive() {
     echo "   healthy: unsealed, and a member"
 }
 
+down_and_up() {
+    set_up_aws
+    say "compose down, with the volumes kept"
+    compose down -t 10 >/dev/null 2>&1
+    COFFER_BUILD=no
+    start
+    compose run --rm -T aws-init >/dev/null 2>&1 || die "the local AWS does not start"
+    get_credentials
+    get_credentials
+}
+
+# ---- In the place of Vault's image ----
+
+FILE_STORAGE='{"storage": {"file": {"path": "/vault/file"}}, "listener": {"tcp": {"address": "0.0.0.0:8200", "tls_disable": true}}}'
+
+# start_single VOLUME VARIABLE: always in a new container, and without a command
+start_single() {
+    printf '%s\n' "services: {vault: {image: coffer, volumes: [$1], environment: ['$2']}}" "volumes: {data: {}}" >"$DIR/single.yml"
+    single up -d --force-recreate >"$DIR/up.log" 2>&1 || die "$(cat "$DIR/up.log")"
+    wait_for 60 "the server answers" in_single read sys/seal-status
+}
+
+in_single() {
+    single exec -T -e VAULT_ADDR=http://127.0.0.1:8200 vault vault "$@"
+}
+
+single_is_healthy() {
+    [ "$(docker inspect -f '{{.State.Health.Status}}' "$(single ps -q vault)")" = healthy ]
+}
+
+keeps_data() {
+    say "a new container, with ${1:-no volume}"
+    start_single "$1" "VAULT_LOCAL_CONFIG=$FILE_STORAGE"
+    in_single operator init -key-shares=1 -key-threshold=1 >"$DIR/output"
+    [ -z "$1" ] || single down >/dev/null 2>&1 # an anonymous volume does not outlive that
+    start_single "$1" "VAULT_LOCAL_CONFIG=$FILE_STORAGE"
+    in_single operator unseal "$(field 'Unseal Key 1:')" >/dev/null || die "the data is gone"
+    wait_for 60 "it is healthy" single_is_healthy
+    single down -v >/dev/null 2>&1
+}
+
+in_place_of_vault() {
+    for volume in '' '"data:/vault"' '"data:/vault/file"'; do
+        keeps_data "$volume"
+    done
+    say "a development server"
+    start_single '' VAULT_DEV_ROOT_TOKEN_ID=root
+    wait_for 60 "it is healthy" single_is_healthy
+}
+
 [ "$(id -u)" -eq 0 ] || die "this needs root"
 docker info >/dev/null 2>&1 || die "Docker does not run here"
 trap clean_up EXIT INT TERM
@@ -280,4 +340,6 @@ kill_active
 walk_through
 revive
 walk_through
+down_and_up
+in_place_of_vault
 say "all of it held"

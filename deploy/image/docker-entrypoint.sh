@@ -4,6 +4,7 @@
 #
 #   server OPTION …     the server, with the configuration in /vault/config, /openbao/config or /etc/coffer
 #   COMMAND …           a command of coffer, or any other program
+#   (nothing)           the server; a development server if VAULT_DEV_ROOT_TOKEN_ID is set, and there is no configuration or data
 #
 # VAULT_LOCAL_CONFIG is JSON or HCL that is added to the configuration. VAULT_REDIRECT_INTERFACE and VAULT_CLUSTER_INTERFACE
 # name the interfaces whose addresses are this node's, with the rest of the URLs in VAULT_API_ADDR and VAULT_CLUSTER_ADDR.
@@ -38,7 +39,61 @@ configurations() {
     printf ' -config=/tmp/coffer'
 }
 
-[ $# -gt 0 ] || set -- server
+# finds PATH… TEST…: a directory that cannot be read counts as a match, one that does not exist does not.
+finds() {
+    find -L "$@" 2>&1 | grep -qv 'No such file or directory$'
+}
+
+has_configuration() {
+    [ -n "$(setting LOCAL_CONFIG)$(setting CONFIG_PATH)${COFFER_CONFIG_PATH:-}" ] ||
+        finds /vault/config /openbao/config /etc/coffer ! -type d ! -name '.*'
+}
+
+# Of Coffer, or of the Raft or file storage of the others.
+has_data() {
+    finds /vault /openbao /var/lib/coffer -name data.mdb -o -name node-id -o -name vault.db -o -name _keyring
+}
+
+# Without the variable, a missing configuration is more likely a mount that was forgotten.
+wants_dev_server() {
+    [ -n "$(setting DEV_ROOT_TOKEN_ID)" ] && ! has_configuration && ! has_data
+}
+
+is_mounted() {
+    cut -d ' ' -f 5 /proc/self/mountinfo | grep -qxF "$1"
+}
+
+# keep_in_volume SERVER NAME: the other images declare /vault/file as a volume, which outlives the container. Doing so here would
+# hide the data of those who have mounted all of /vault. So an unused directory becomes a link into this image's volume.
+keep_in_volume() {
+    dir=/$1/$2 kept=/var/lib/coffer/$1-$2
+    [ ! -L "$dir" ] || return 0
+    if is_mounted "/$1" || is_mounted "$dir" || [ ! -w "/$1" ] || finds "$dir" -mindepth 1; then
+        [ -z "$(ls -A "$kept" 2>/dev/null)" ] || echo "WARNING! The earlier contents of $dir are in $kept, and are not used." >&2
+    elif (umask 077 && mkdir -p "$kept" && rmdir "$dir") 2>/dev/null; then
+        ln -s "$kept" "$dir"
+        chown -h coffer: "$kept" 2>/dev/null || true
+        [ "$PWD" != "$dir" ] || cd "$dir"
+    fi
+}
+
+# A word that is no program goes to coffer too, which explains what to use instead.
+is_for_coffer() {
+    case $1 in
+    -*) true ;;
+    */*) false ;;
+    *) ! command -v "$1" >/dev/null || coffer "$1" -help >/dev/null 2>&1 ;;
+    esac
+}
+
+for name in file data logs; do
+    keep_in_volume vault $name
+    keep_in_volume openbao $name
+done
+if [ $# -eq 0 ]; then
+    set -- server
+    ! wants_dev_server || set -- server -dev
+fi
 api_addr=$(setting API_ADDR)
 [ -n "$api_addr" ] || api_addr=$(setting REDIRECT_ADDR) # as it was called once
 [ -z "$api_addr" ] || export VAULT_API_ADDR="$api_addr"
@@ -48,7 +103,7 @@ if [ "$1" = server ]; then
     shift
     # shellcheck disable=SC2046
     set -- coffer server $(configurations "$@") -dev-listen-address="$(setting DEV_LISTEN_ADDRESS | grep . || echo 0.0.0.0:8200)" "$@"
-elif [ "${1#-}" != "$1" ] || coffer "$1" -help >/dev/null 2>&1; then
+elif is_for_coffer "$1"; then
     set -- coffer "$@"
 fi
 if [ "$(id -u)" -eq 0 ] && [ -z "$(setting SKIP_DROP_ROOT)" ]; then

@@ -13,7 +13,6 @@ ARCHITECTURE=$1 COFFER=$2 NOTICES=$3 ROOT=$4
 SUITE=trixie
 LIBRARIES="libssl3t64 libcrypt1 libpq5 libmariadb3 libldap2 librnp0 liboath0t64 libqrencode4 libidn2-0 libpng16-16t64 libnghttp2-14"
 OTHERS="busybox-static openssl ca-certificates tzdata zlib1g"
-USER_ID=8200
 WORK=$(mktemp -d)
 trap 'rm -rf "$WORK"' EXIT
 
@@ -76,32 +75,14 @@ check_libraries() {
     done
 }
 
-# What the packages' own scripts would have done, and the users: Coffer's, and those as whom the charts of Vault and OpenBao run it.
+# What the packages' own scripts would have done.
 settle() {
     busybox --list | while read -r tool; do
         [ -e "$ROOT/usr/bin/$tool" ] || [ -e "$ROOT/usr/sbin/$tool" ] || ln -s busybox "$ROOT/usr/bin/$tool"
     done
-    mkdir -p "$ROOT/etc/ssl/certs" "$ROOT/root" "$ROOT/proc" "$ROOT/sys" "$ROOT/dev" "$ROOT/usr/local/bin"
+    mkdir -p "$ROOT/etc/ssl/certs" "$ROOT/root" "$ROOT/proc" "$ROOT/sys" "$ROOT/dev"
     cat "$ROOT"/usr/share/ca-certificates/mozilla/*.crt >"$ROOT/etc/ssl/certs/ca-certificates.crt"
-    printf '%s\n' "root:x:0:0:root:/root:/bin/sh" "coffer:x:$USER_ID:$USER_ID::/var/lib/coffer:/bin/false" \
-        "vault:x:100:1000::/home/vault:/bin/false" >"$ROOT/etc/passwd"
-    printf '%s\n' "root:x:0:" "coffer:x:$USER_ID:" "vault:x:1000:" >"$ROOT/etc/group"
     echo "hosts: files dns" >"$ROOT/etc/nsswitch.conf"
-    install -d -m 1777 "$ROOT/tmp"
-}
-
-# Both other servers' directories, too: for their configuration, their data and their logs.
-add_coffer() {
-    install "$COFFER" "$ROOT/usr/bin/coffer"
-    install -D -m 0644 -t "$ROOT/usr/share/doc/coffer" "$NOTICES" "$FILES/../../LICENSE"
-    ln -s coffer "$ROOT/usr/bin/vault"
-    ln -s coffer "$ROOT/usr/bin/bao"
-    install "$FILES/docker-entrypoint.sh" "$ROOT/usr/local/bin/docker-entrypoint.sh"
-    install -d -o $USER_ID -g $USER_ID -m 0700 "$ROOT/var/lib/coffer" "$ROOT/run/coffer"
-    install -d -o $USER_ID -g $USER_ID "$ROOT/run/coffer-tls" "$ROOT/etc/coffer"
-    for server in vault openbao; do
-        install -d -o $USER_ID -g $USER_ID "$ROOT/$server" "$ROOT/$server/config" "$ROOT/$server/file" "$ROOT/$server/data" "$ROOT/$server/logs"
-    done
 }
 
 umask 022
@@ -110,5 +91,6 @@ download
 unpack
 name_release
 settle
-add_coffer
+sh "$FILES/add-coffer.sh" "$COFFER" "$ROOT"
+install -D -m 0644 -t "$ROOT/usr/share/doc/coffer" "$NOTICES" "$FILES/../../LICENSE"
 check_libraries

@@ -21,10 +21,12 @@
 #include "config/config.h"
 #include "core/node/closing.h"
 #include "core/context/core.h"
+#include "core/node/data_dir.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal_reload.h"
 #include "plugin/host.h"
 #include "plugin_mount/plugin_mount.h"
+#include "server/listeners_file.h"
 #include "server/self_init.h"
 #include "server/server_dev.h"
 #include "server/server_notify.h"
@@ -70,20 +72,16 @@ static void find_addresses(struct server *server)
     if (config->cluster_addr != NULL)
         without_scheme(config->cluster_addr, server->cluster_addr, sizeof server->cluster_addr);
     else
-        snprintf(server->cluster_addr, sizeof server->cluster_addr, "%s", server->cluster_listen);
-}
-
-static bool takes_any(const char *address)
-{
-    return address[0] == ':' || strncmp(address, "0.0.0.0:", 8) == 0 || strncmp(address, "[::]:", 5) == 0;
+        snprintf(server->cluster_addr, sizeof server->cluster_addr, "%s%s",
+                 server->cluster_listen[0] == ':' ? "0.0.0.0" : "", server->cluster_listen);
 }
 
 static void warn_of_addresses(const struct server *server)
 {
-    if (takes_any(server->cluster_addr))
+    if (listeners_is_wildcard(server->cluster_addr))
         log_warn("server", "cluster_addr is not set and the listener accepts connections on all addresses, so other "
                            "nodes cannot learn the address of this one. Set cluster_addr");
-    if (server->config->api_addr == NULL && takes_any(strstr(server->api_addr, "://") + 3))
+    if (server->config->api_addr == NULL && listeners_is_wildcard(strstr(server->api_addr, "://") + 3))
         log_warn("server", "api_addr is not set and the listener accepts connections on all addresses, so standbys "
                            "cannot redirect clients to this node. Set api_addr");
 }
@@ -93,7 +91,8 @@ static int find_data_dir(struct server *server, struct err *err)
 {
     if (server->config->storage_path != NULL) {
         snprintf(server->data_dir, sizeof server->data_dir, "%s", server->config->storage_path);
-        return file_make_dir(server->data_dir, 0700, err);
+        int rc = data_dir_check(server->data_dir, err); /* before node-id is written there */
+        return rc == OK ? file_make_dir(server->data_dir, 0700, err) : rc;
     }
     const char *base = getenv("TMPDIR");
     snprintf(server->data_dir, sizeof server->data_dir, "%s/coffer-XXXXXX", base != NULL ? base : "/tmp");
@@ -307,6 +306,7 @@ static void start_telling(struct server *server)
         .dogstatsd_tags = telemetry->dogstatsd_tags,
         .disable_hostname = telemetry->disable_hostname,
     };
+    listeners_file_write(server->config);
     server->metrics = metrics_push_start(server->core, &options);
     if (registration->is_wanted)
         server->registration = registration_start(server->core, &pod);
@@ -336,6 +336,11 @@ static int start(struct server *server, struct err *err)
     find_addresses(server);
     if (!server->options.dev)
         warn_of_addresses(server);
+    if (server->config->storage_path != NULL && data_dir_is_in_container_layer(server->data_dir))
+        log_warn("server",
+                 "%s is in the container's own file system: ALL DATA IS LOST when the container is recreated. Mount a "
+                 "volume there",
+                 server->data_dir);
     fill_core_options(server);
     plugin_host_open(server->config->plugins);
     rc = open_core(server, err);
@@ -351,7 +356,7 @@ static int start(struct server *server, struct err *err)
         tell_next_step(server);
     }
     if (rc == OK && server->options.dev)
-        rc = server_dev_welcome(&server->options, server->api_addr, keys, err);
+        server_dev_welcome(&server->options, server->api_addr, keys);
     json_decref(keys);
     return rc;
 }
@@ -476,6 +481,15 @@ static int check_locked_memory(const struct config *config, struct err *err)
     return OK;
 }
 
+static void print_failure(const struct server *server, const struct err *err)
+{
+    struct err access = {0};
+    fprintf(stderr, "Error: %s\n", err_text(err));
+    if (err->code == ERR_IO && server->data_dir[0] != '\0' && server->config->storage_path != NULL &&
+        data_dir_check_access(server->config->storage_path, &access) != OK)
+        fprintf(stderr, "\nHint: %s\n", err_text(&access));
+}
+
 int server_main(int argc, char **argv, const struct engine *const *engines,
                 const struct audit_device *const *audit_devices)
 {
@@ -501,7 +515,7 @@ int server_main(int argc, char **argv, const struct engine *const *engines,
     if (rc == OK)
         run(&server, &signals);
     else
-        fprintf(stderr, "Error: %s\n", err_text(&err));
+        print_failure(&server, &err);
     server.code = rc == OK ? 0 : 1;
     if (server.config != NULL)
         stop(&server);

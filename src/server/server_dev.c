@@ -15,6 +15,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/log_sink.h"
+#include "config/config_blocks.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
@@ -65,10 +66,21 @@ static void keep_nothing(struct config *config)
     config->storage_path = NULL;
 }
 
+static int set_plugin_dir(struct config *config, const char *dir, struct err *err)
+{
+    free(config->plugin_directory);
+    config->plugin_directory = realpath(dir, NULL);
+    if (config->plugin_directory == NULL)
+        return err_set(err, ERR_INVALID, "-dev-plugin-dir: %s: %s", dir, strerror(errno));
+    return config_finish_plugins(config, err);
+}
+
 int server_dev_config(const struct server_options *options, struct config **ret_config, struct err *err)
 {
     struct config *config = usual_config(options);
     int rc = options->n_configs > 0 ? config_load_over(options->configs, options->n_configs, config, err) : OK;
+    if (rc == OK && options->dev_plugin_dir != NULL)
+        rc = set_plugin_dir(config, options->dev_plugin_dir, err);
     if (rc != OK) {
         config_free(config);
         return rc;
@@ -164,21 +176,19 @@ static int run_with_input(const char *const *args, int input)
 }
 
 /* By the command line itself, as it alone knows where the user has tokens kept. */
-static int store_token(const char *api_addr, const char *token, struct err *err)
+static void store_token(const char *api_addr, const char *token)
 {
     char address[4096];
     const char *const args[] = {"coffer", "login", address, "-no-print", "token=-", "lookup=false", NULL};
     snprintf(address, sizeof address, "-address=%s", api_addr);
     if (getenv("HOME") == NULL)
-        return OK;
+        return;
     int input = memfd_create("token", MFD_CLOEXEC);
     ssize_t n = pwrite(input, token, strlen(token), 0);
     int status = n == (ssize_t)strlen(token) ? run_with_input(args, input) : -1;
     close(input);
-    return status == 0
-               ? OK
-               : err_set(err, ERR_IO,
-                         "cannot store the root token for the command line; use -dev-no-store-token to do without");
+    if (status != 0)
+        log_warn("server", "cannot store the root token for the command line. Set VAULT_TOKEN to it");
 }
 
 int server_dev_prepare(const struct server_options *options, struct core *core, json_t **ret_keys, struct err *err)
@@ -189,14 +199,15 @@ int server_dev_prepare(const struct server_options *options, struct core *core, 
         rc = seal_unseal(core, unseal_key(*ret_keys), false, err);
     if (rc == OK)
         rc = request_run_internal(core, core_epoch(core), mount_secret, (void *)options, err);
+    if (rc == OK && options->dev_plugin_dir != NULL)
+        rc = server_dev_register_plugins(options->dev_plugin_dir, core, json_str(*ret_keys, "root_token", ""), err);
     return rc;
 }
 
-int server_dev_welcome(const struct server_options *options, const char *api_addr, const json_t *keys, struct err *err)
+void server_dev_welcome(const struct server_options *options, const char *api_addr, const json_t *keys)
 {
     const char *token = json_str(keys, "root_token", "");
-    int rc = options->dev_no_store_token ? OK : store_token(api_addr, token, err);
-    if (rc == OK)
-        print_welcome(options, api_addr, unseal_key(keys), token);
-    return rc;
+    if (!options->dev_no_store_token)
+        store_token(api_addr, token);
+    print_welcome(options, api_addr, unseal_key(keys), token);
 }

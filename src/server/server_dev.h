@@ -22,7 +22,9 @@ int server_dev_certify(struct server_options *options, const char *dir, struct c
 int server_dev_prepare(const struct server_options *options, struct core *core, json_t **ret_keys,
                        struct err *err) MUST_CHECK;
 /* Prints what is needed to use it, and stores the root token. */
-int server_dev_welcome(const struct server_options *options, const char *api_addr, const json_t *keys,
-                       struct err *err) MUST_CHECK;
+void server_dev_welcome(const struct server_options *options, const char *api_addr, const json_t *keys);
+
+/* Adds each file of the directory to the catalog, under its name. One that is refused is logged and left out. */
+int server_dev_register_plugins(const char *dir, struct core *core, const char *token, struct err *err) MUST_CHECK;
 
 #endif

@@ -27,6 +27,7 @@ const char server_usage[] =
     "  -dev-listen-address=ADDR   Address of the development server. The default is 127.0.0.1:8200.\n"
     "  -dev-no-store-token        Do not store the root token for the commands that follow.\n"
     "  -dev-kv-v1                 Mount version 1 of the kv engine at secret/, instead of version 2.\n"
+    "  -dev-plugin-dir=PATH       Register the plugins in this directory, which the server must not be able to write.\n"
     "  -dev-tls                   Use TLS, with a newly generated certificate.\n"
     "  -dev-tls-cert-dir=PATH     Directory for its files: vault-ca.pem, vault-cert.pem and vault-key.pem.\n";
 
@@ -98,6 +99,7 @@ int server_options_parse(int argc, char **argv, struct server_options *ret)
         {"dev-listen-address", NULL, &ret->dev_listen_address},
         {"dev-no-store-token", &ret->dev_no_store_token, NULL},
         {"dev-kv-v1", &ret->dev_kv_v1, NULL},
+        {"dev-plugin-dir", NULL, &ret->dev_plugin_dir},
         {"dev-tls", &ret->dev_tls, NULL},
         {"dev-tls-cert-dir", NULL, &ret->dev_tls_cert_dir},
         {"help", &help, NULL},

@@ -17,6 +17,7 @@ struct server_options {
     const char *dev_root_token_id, *dev_listen_address;
     const char *dev_tls_cert_dir; /* NULL: the node's own directory, which ends with it */
     bool dev_no_store_token, dev_kv_v1, dev_tls;
+    const char *dev_plugin_dir;
 };
 
 /* 0: go on; -1: help was printed, end well; else the exit code, and what is wrong was printed. */

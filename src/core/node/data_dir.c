@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/data_dir.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include "base/file.h"
 
@@ -15,16 +20,52 @@ static bool has(const char *dir, const char *name)
 
 int data_dir_check(const char *dir, struct err *err)
 {
-    /* Of their integrated storage, and of their storage "file". */
-    static const char *const theirs[] = {"vault.db", "raft/raft.db", "core/_keyring"};
+    static const struct {
+        const char *file, *advice;
+    } theirs[] = {
+        {"vault.db", "save a snapshot on the other server, and import it"},
+        {"raft/raft.db", "save a snapshot on the other server, and import it"},
+        {"core/_keyring", "stop the other server, copy its file storage to Raft with its \"operator migrate\", and "
+                          "import the resulting vault.db"},
+    };
     for (size_t i = 0; i < sizeof theirs / sizeof theirs[0]; i++)
-        if (has(dir, theirs[i]) && !has(dir, "state/data.mdb"))
+        if (has(dir, theirs[i].file) && !has(dir, "state/data.mdb"))
             return err_set(err, ERR_INVALID,
                            "%s/%s: this directory contains the data of OpenBao or Vault. Use an empty directory. To "
-                           "take over the data, save a snapshot on the other server, and import it with \"coffer "
-                           "operator import\" (docs/operating/migrating.md)",
-                           dir, theirs[i]);
+                           "take over the data, %s with \"coffer operator import\" (docs/operating/migrating.md)",
+                           dir, theirs[i].file, theirs[i].advice);
     return OK;
+}
+
+int data_dir_check_access(const char *dir, struct err *err)
+{
+    unsigned user = geteuid(), group = getegid();
+    struct stat info;
+    if (stat(dir, &info) != 0)
+        return err_set(
+            err, ERR_IO,
+            "the server runs as user %u. To create its directory, run as root: install -d -m 700 -o %u -g %u %s", user,
+            user, group, dir);
+    if (info.st_uid == user || faccessat(AT_FDCWD, dir, R_OK | W_OK | X_OK, AT_EACCESS) == 0 || errno != EACCES)
+        return OK;
+    return err_set(err, ERR_IO,
+                   "%s belongs to user %u, and the server runs as user %u. Run \"chown -R %u:%u %s\" as root; for a "
+                   "container, on the directory that is mounted there.",
+                   dir, (unsigned)info.st_uid, user, user, group, dir);
+}
+
+/* Docker and Podman leave a file. Other runtimes show only by the overlay. */
+static bool is_in_container(void)
+{
+    struct statfs fs;
+    return file_exists("/.dockerenv") || file_exists("/run/.containerenv") ||
+           (statfs("/", &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC);
+}
+
+bool data_dir_is_in_container_layer(const char *dir)
+{
+    struct stat own, root;
+    return is_in_container() && stat(dir, &own) == 0 && stat("/", &root) == 0 && own.st_dev == root.st_dev;
 }
 
 const char *data_dir_network(const char *dir)

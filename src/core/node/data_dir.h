@@ -5,6 +5,8 @@
 #ifndef COFFER_CORE_DATA_DIR_H
 #define COFFER_CORE_DATA_DIR_H
 
+#include <stdbool.h>
+
 #include "base/err.h"
 
 /*
@@ -12,6 +14,10 @@
  * them would look like their loss.
  */
 int data_dir_check(const char *dir, struct err *err) MUST_CHECK;
+/* ERR_IO, with the command that helps, if this user may not create the directory or write to it. */
+int data_dir_check_access(const char *dir, struct err *err) MUST_CHECK;
+/* Whether it is deleted together with the container that this process runs in. */
+bool data_dir_is_in_container_layer(const char *dir);
 /* What a file system is called that is on another machine, where LMDB does not work; NULL: it is none. */
 const char *data_dir_network(const char *dir);
 

@@ -70,6 +70,20 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "`plugin_file_permissions` with `VAULT_ENABLE_FILE_PERMISSIONS_CHECK`. They were ignored.",
      .advice = "If your configuration has one of these, check that you want it.",
      .page = "operating/configuration.md"},
+    {.id = "image-data",
+     .from = UP_TO_A40FF679,
+     .needs_action = true,
+     .change = "The image keeps `/vault/file` and the like in its volume if nothing is mounted there. Older images "
+               "left that data in the container, so replacing the container, also for this upgrade, destroys it.",
+     .advice = "If your data directory is on no volume, stop the container, save the directory with `docker cp`, and "
+               "mount the copy, owned by user 8200.",
+     .page = "operating/deploying.md#container-image"},
+    {.id = "image-start",
+     .from = UP_TO_A40FF679,
+     .change = "The image's health check asks the container's own server before `VAULT_ADDR`. With "
+               "`VAULT_DEV_ROOT_TOKEN_ID` and no command, configuration or data, it starts a development server. "
+               "`server -dev` keeps running if it cannot store its token.",
+     .page = "operating/deploying.md#container-image"},
     {.id = "health-codes",
      .from = UP_TO_A63F8F64,
      .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "

@@ -1,0 +1,27 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# Adds Coffer's own files to a root file system: the program, its scripts, users and directories.
+#
+#   sh deploy/image/add-coffer.sh COFFER DIR
+set -eu
+FILES=$(dirname "$0")
+COFFER=$1 ROOT=$2
+USER_ID=8200
+umask 022
+
+install "$COFFER" "$ROOT/usr/bin/coffer"
+ln -s coffer "$ROOT/usr/bin/vault"
+ln -s coffer "$ROOT/usr/bin/bao"
+install -D -t "$ROOT/usr/local/bin" "$FILES/docker-entrypoint.sh" "$FILES/docker-healthcheck.sh"
+
+install -d -m 1777 "$ROOT/tmp"
+install -d -o $USER_ID -g $USER_ID -m 0700 "$ROOT/var/lib/coffer" "$ROOT/run/coffer"
+install -d -o $USER_ID -g $USER_ID "$ROOT/run/coffer-tls" "$ROOT/etc/coffer"
+for server in vault openbao; do
+    install -d -o $USER_ID -g $USER_ID "$ROOT/$server" "$ROOT/$server/config" "$ROOT/$server/file" "$ROOT/$server/data" "$ROOT/$server/logs"
+done
+
+# The charts of Vault and OpenBao run the server as user 100.
+printf '%s\n' "root:x:0:0:root:/root:/bin/sh" "coffer:x:$USER_ID:$USER_ID::/var/lib/coffer:/bin/false" \
+    "vault:x:100:1000::/home/vault:/bin/false" >"$ROOT/etc/passwd"
+printf '%s\n' "root:x:0:" "coffer:x:$USER_ID:" "vault:x:1000:" >"$ROOT/etc/group"

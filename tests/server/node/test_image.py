@@ -1,0 +1,237 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The image in the place of Vault's, and the scripts of the Compose cluster. tests/compose.sh runs both with Docker."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+import yaml
+
+from lib import settings
+from lib.container import DEPLOY, Service, make_image
+from lib.node import Node
+from lib.plugin_programs import install
+from lib.process import Process, wait_for
+
+pytestmark = [pytest.mark.coffer_only, pytest.mark.needs_root]
+
+IN_LAYER = "is in the container's own file system"
+MANUAL = DEPLOY.parent / "docs/operating"
+
+
+@pytest.fixture(scope="module")
+def image(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
+    folder = tmp_path_factory.mktemp("image")
+    yield make_image(folder)
+    shutil.rmtree(folder)
+
+
+@pytest.fixture
+def service(image: pathlib.Path, tmp_path: pathlib.Path) -> Iterator[Service]:
+    made = Service(image, tmp_path)
+    yield made
+    made.remove()
+
+
+def configure(service: Service, path: str = "/vault/file") -> None:
+    config = {"storage": {"file": {"path": path}}, "listener": {"tcp": {"address": "[::]:8300", "tls_disable": True}}, "disable_mlock": True}
+    (service.add_volume("/vault/config") / "vault.json").write_text(json.dumps(config))
+
+
+def vault(service: Service, *words: str, token: str = "") -> str:
+    done = service.exec("env", "VAULT_ADDR=http://127.0.0.1:8300", f"VAULT_TOKEN={token}", "VAULT_MAX_RETRIES=5", "vault", *words)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def store_secret(service: Service) -> tuple[str, str]:
+    keys = json.loads(vault(service, "operator", "init", "-key-shares=1", "-key-threshold=1", "-format=json"))
+    key, token = keys["unseal_keys_b64"][0], keys["root_token"]
+    vault(service, "operator", "unseal", key)
+    vault(service, "write", "cubbyhole/a", "value=kept", token=token)
+    return key, token
+
+
+def read_secret(service: Service, key: str, token: str) -> str:
+    vault(service, "operator", "unseal", key)
+    return vault(service, "read", "-field=value", "cubbyhole/a", token=token)
+
+
+# ---- Data ----
+
+@pytest.mark.parametrize("path, user", [("/vault/file", "8200:8200"), ("/openbao/file/raft", "0:0"), ("/var/lib/coffer", "8200:8200")])
+def test_data_and_logs_outlive_the_container_without_a_mount(service: Service, path: str, user: str) -> None:
+    configure(service, path)
+    service.user, service.env["SKIP_CHOWN"] = user, "1"
+    assert IN_LAYER not in service.up("server", "-log-file=/vault/logs/first.log").text()
+    keys = store_secret(service)
+    service.up()
+    assert read_secret(service, *keys) == "kept"
+    assert "not initialized" in service.exec("cat", "/vault/logs/first.log").stdout
+
+
+@pytest.mark.parametrize("mounted", ["/vault", "/vault/file"])
+def test_data_goes_to_a_mount_and_outlives_the_anonymous_volume(service: Service, mounted: str) -> None:
+    configure(service)
+    service.add_volume(mounted)
+    assert IN_LAYER not in service.up().text()
+    keys = store_secret(service)
+    service.add_volume("/var/lib/coffer")
+    service.up()
+    assert read_secret(service, *keys) == "kept"
+
+
+def test_a_new_mount_over_kept_data_gets_a_warning(service: Service) -> None:
+    service.run("touch", "/vault/file/node-id")
+    service.add_volume("/vault/file")
+    assert "contents of /vault/file are in /var/lib/coffer/vault-file" in service.run("true")[1]
+
+
+def test_without_the_entry_point_the_server_warns_that_its_data_will_be_lost(service: Service) -> None:
+    configure(service)
+    service.entrypoint = ["vault"]
+    process = service.up("server", "-config=/vault/config")
+    wait_for("it warns", lambda: f"/vault/file {IN_LAYER}" in process.text())
+
+
+def test_a_directory_of_root_is_refused_with_the_command_that_helps(service: Service) -> None:
+    configure(service)
+    os.chown(service.add_volume("/vault/file"), 0, 0)
+    code, text = service.run()
+    assert code == 1 and "belongs to user 0, and the server runs as user 8200" in text and "chown -R 8200:8200 /vault/file" in text
+
+
+# ---- Commands ----
+
+def test_a_root_token_alone_starts_a_healthy_development_server_each_time(service: Service) -> None:
+    service.env["VAULT_DEV_ROOT_TOKEN_ID"] = "root"
+    for _ in range(2):
+        process = service.up()
+        wait_for("the token is stored", lambda process=process: "Root Token: root" in process.text())
+        assert service.is_healthy() and IN_LAYER not in process.text()
+
+
+@pytest.mark.parametrize("volume, file", [("/vault/file", "core/_keyring"), ("/openbao", "raft/vault.db"), ("/vault/config", "vault.conf"),
+                                          ("/var/lib/coffer", "state/data.mdb"), ("/var/lib/coffer", "vault-file/state/data.mdb")])
+@pytest.mark.parametrize("mode", [0o755, 0], ids=["readable", "unreadable"])
+def test_no_development_server_starts_beside_data_or_a_configuration(service: Service, volume: str, file: str, mode: int) -> None:
+    service.env["VAULT_DEV_ROOT_TOKEN_ID"] = "root"
+    path = service.add_volume(volume) / file
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.touch()
+    path.parent.chmod(mode)
+    code, text = service.run()
+    assert code == 1 and "No configuration files found" in text
+
+
+def test_no_development_server_starts_unasked(service: Service) -> None:
+    assert service.run()[0] == 1
+    service.env["VAULT_DEV_ROOT_TOKEN_ID"] = "root"
+    assert service.run("server")[0] == 1
+    service.env["VAULT_LOCAL_CONFIG"] = "ui = true"
+    assert service.run()[0] == 1
+
+
+def test_a_development_server_runs_as_any_user(service: Service) -> None:
+    service.user = "12345:0"
+    process = service.up("server", "-dev")
+    wait_for("it prints its token", lambda: "Root Token:" in process.text())
+    assert service.is_healthy()
+
+
+def test_a_development_server_registers_the_plugins_of_its_directory(service: Service, tmp_path: pathlib.Path) -> None:
+    service.mounts["/plugins"] = install("bao-auth-userpass", tmp_path / "plugins").rename(tmp_path / "plugins/mine").parent
+    (tmp_path / "plugins/README").write_text("no plugin")
+    process = service.up("server", "-dev", "-dev-root-token-id=root", "-dev-listen-address=:8300", "-dev-plugin-dir=plugins")
+    vault(service, "auth", "enable", "mine", token="root")
+    vault(service, "write", "auth/mine/users/ann", "password=secret", token="root")
+    assert "README" in process.text()
+
+
+def test_the_agent_gets_advice_and_other_programs_run(service: Service) -> None:
+    code, text = service.run("agent", "-config=/agent.hcl")
+    assert code == 127 and "coffer run" in text
+    assert service.run("echo", "hello") == (0, "hello\n")
+
+
+# ---- Health ----
+
+def test_a_read_only_container_on_plain_http_is_healthy_once_it_is_unsealed(service: Service) -> None:
+    configure(service, "/var/lib/coffer")
+    service.read_only, service.env["VAULT_DEV_ROOT_TOKEN_ID"] = True, "ignored"
+    service.up()
+    assert not service.is_healthy()
+    store_secret(service)
+    assert service.is_healthy()
+
+
+def test_a_development_server_with_tls_is_healthy(service: Service) -> None:
+    service.up("server", "-dev-tls")
+    assert service.is_healthy()
+
+
+# ---- The Compose cluster ----
+
+def verify_strictly(ca: pathlib.Path, certificate: pathlib.Path) -> None:
+    subprocess.run(["openssl", "verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", ca, certificate], check=True)
+
+
+def test_the_certificate_of_the_cluster_passes_strict_checks_and_stays(service: Service) -> None:
+    tls, script = service.add_volume("/run/coffer-tls"), (DEPLOY / "compose/prepare.sh").read_text()
+    assert service.run("sh", "-c", script)[0] == 0
+    verify_strictly(tls / "ca.pem", tls / "node.pem")
+    assert service.run("sh", "-c", script) == (0, "")
+
+
+@pytest.mark.parametrize("file, ca, leaf", [(DEPLOY / "quickstart.sh", "ca.pem", "server.pem"), (MANUAL / "kubernetes.md", "ca.crt", "tls.crt")],
+                         ids=["quickstart", "kubernetes"])
+def test_the_other_recipes_pass_strict_checks(tmp_path: pathlib.Path, file: pathlib.Path, ca: str, leaf: str) -> None:
+    [recipe] = re.findall(rf"openssl req -x509.*?-out {leaf}", file.read_text(), re.DOTALL)
+    subprocess.run(["sh", "-ec", recipe], cwd=tmp_path, env={"PATH": os.environ["PATH"]}, check=True)
+    verify_strictly(tmp_path / ca, tmp_path / leaf)
+
+
+def start_aws(folder: pathlib.Path, port: int) -> Process:
+    command = " ".join(yaml.safe_load((DEPLOY / "docker-compose.yml").read_text())["services"]["aws"]["command"])
+    places = {"/opt/aws/bin/python": sys.executable, "/compose": DEPLOY / "compose", "/run/aws": folder, "0.0.0.0": "127.0.0.1", "5000": port}
+    process = Process(re.sub("|".join(places), lambda found: str(places[found[0]]), command).split(), folder / "aws.log")
+    subprocess.run([sys.executable, DEPLOY / "aws.py", f"http://127.0.0.1:{port}", "wait"], check=False)
+    return process
+
+
+def follow_manual(node: Node, heading: str, folder: pathlib.Path, port: int = 0) -> None:
+    """The first block below the heading, with its containers replaced by local programs and `folder` for their volumes."""
+    block = (MANUAL / "docker-compose.md").read_text().split(f"## {heading}\n")[1].split("```sh\n")[1].split("```")[0]
+    block = re.sub(r"docker compose run --rm (?:-T )?(?:--entrypoint (\w+) )?\S+", lambda found: found[1] or str(node.binary), block)
+    block = re.sub(r"/run/[\w-]+", str(folder), block.replace("aws:5000", f"127.0.0.1:{port}"))
+    done = node.cli("-ec", f"cd {folder}\n{block}", binary="sh", token=node.keys.root_token)
+    assert done.returncode == 0, done.stderr
+
+
+def test_the_manual_gets_aws_keys_also_after_the_local_aws_has_restarted(server: Node, tmp_path: pathlib.Path) -> None:
+    port = settings.free_port_pair()[0]
+    aws = start_aws(tmp_path, port)
+    try:
+        follow_manual(server, "AWS credentials", tmp_path, port)
+        aws.kill()
+        aws = start_aws(tmp_path, port)
+        for _ in range(3):
+            server.root.read("aws/creds/ec2").ok(200)
+        server.root.write("sys/leases/revoke-prefix/aws").ok()
+        server.root.write("aws/config/root", access_key="AKIAUNKNOWNUNKNOWN00", secret_key="wrong", iam_endpoint=f"http://127.0.0.1:{port}",
+                          sts_endpoint=f"http://127.0.0.1:{port}").ok()
+        assert "InvalidClientTokenId" in server.root.read("aws/creds/ec2").errors[0]
+    finally:
+        aws.kill()
+
+
+def test_the_backup_leaves_one_private_file_outside_the_checkout(server: Node, tmp_path: pathlib.Path) -> None:
+    (tmp_path / "unseal.key").write_text("key")
+    follow_manual(server, "Backup", tmp_path)
+    assert [file.name for file in tmp_path.iterdir()] == ["unseal.key"]
+    assert [file.stat().st_mode & 0o777 for file in (server.folder / "home").iterdir()] == [0o600]
