@@ -3,6 +3,7 @@
  * members.c — members of a record that the import does not use. Nobody here knows what they mean, so each may be a
  * restriction, and the import stops until the operator accepts it.
  */
+#include <ctype.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -22,13 +23,39 @@ bool import_is_set(const json_t *value)
     return json_is_true(value) || json_is_real(value);
 }
 
+/* Some records have Go's names: "AllowedOrganizations" is allowed_organizations in the API. */
+static const char *parameter_name(struct arena *arena, const char *member)
+{
+    char *name = arena_alloc(arena, 2 * strlen(member) + 1), *to = name;
+    for (const char *at = member; *at != '\0'; at++) {
+        if (at > member && isupper((unsigned char)*at) && islower((unsigned char)at[-1]))
+            *to++ = '_';
+        *to++ = isgraph((unsigned char)*at) ? (char)tolower((unsigned char)*at) : '?';
+    }
+    *to = '\0';
+    return name;
+}
+
+static const char *advice_for(struct arena *arena, const char *member)
+{
+    const char *dot = strrchr(member, '.');
+    if (isdigit((unsigned char)(dot != NULL ? dot[1] : member[0])))
+        return "It is stored under a number only, and comes from a version or edition that this import does not know "
+               "(see docs/operating/migrating.md). Read such a record on the old server, and look for settings that "
+               "Coffer lacks before you accept.";
+    return arena_printf(arena,
+                        "Look up %s in the old server's API documentation. If it restricts access, find another way "
+                        "before you accept.",
+                        parameter_name(arena, member));
+}
+
 /* It is named once for all records of a kind: there may be a million tokens. */
 void import_lose_member(struct import *import, const char *kind, const char *member)
 {
     struct arena *arena = &import_request(import)->arena;
     import_lose_restriction(import, arena_join(arena, kind, "#", member, NULL),
                             "This setting is set on the old server, and is unknown here. It would be dropped.",
-                            "Look up what it does there. If it restricts access, find another way before you accept.");
+                            advice_for(arena, member));
 }
 
 static bool is_among(const char *words, const char *word)

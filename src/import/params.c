@@ -61,6 +61,11 @@ static void convert(json_t *record, const struct import_param *params)
 {
     for (; params->there != NULL; params++) {
         json_t *value = json_object_get(record, params->there);
+        if (params->form == IMPORT_DROP_DEFAULT) {
+            if (strcmp(json_str(record, params->there, ""), params->here) == 0)
+                json_object_del(record, params->there);
+            continue;
+        }
         json_t *param = value != NULL && params->here != NULL ? param_of(value, params->form) : NULL;
         json_object_del(record, params->there);
         if (param != NULL)

@@ -20,6 +20,7 @@ enum import_form {
     IMPORT_SECONDS_OR_ZERO, /* the same where 0 is not the default */
     IMPORT_DURATION_TEXT,   /* the same for a parameter that is a text: "1.5s" */
     IMPORT_NETWORKS,        /* a list of Go's net.IPNet */
+    IMPORT_DROP_DEFAULT,    /* a setting that Coffer lacks; `here` is its default, and any other value is reported */
 };
 
 /* How a member of a record becomes a parameter. here NULL: it does not. Members that no row names stay as they are. */

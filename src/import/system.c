@@ -9,6 +9,7 @@
 #include "core/records/browser/ui_headers.h"
 #include "import/import_private.h"
 #include "import/params.h"
+#include "import/params.h"
 
 /* ---- Audit devices ---- */
 
@@ -54,11 +55,14 @@ static int import_devices(struct import *import, const char *path)
 
 /* ---- Rate limits ---- */
 
+static const struct import_param rate_params[] = {{"group_by", "ip", IMPORT_DROP_DEFAULT}, {0}};
+
 static int import_rate(struct import *import, const char *name, json_t *row, void *quotas)
 {
     const char *namespace = json_str(row, "namespace_path", "");
     const char *path = arena_join(&import_request(import)->arena, strcmp(namespace, "root") != 0 ? namespace : "",
                                   json_str(row, "mount_path", ""), json_str(row, "path_suffix", ""), NULL);
+    import_params(row, rate_params);
     import_check_members(import, "sys/quotas/rate-limit", row,
                          "id type name namespace_path mount_path path_suffix role rate interval block_interval "
                          "inheritable");

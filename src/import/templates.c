@@ -61,7 +61,8 @@ static void report(struct import *import, const char *policy, const char *entity
     import_lose_restriction(
         import, arena_join(arena, "sys/policies/acl/", policy, "#templates", NULL),
         arena_join(arena, "For the entity ", entity_id, ", a template of this policy has a value with /, * or +. ",
-                   "OpenBao since 2.7.2 refuses all requests of such a token; here its other rules apply.", NULL),
+                   "OpenBao since 2.7.2 refuses all requests of such a token; here its other rules apply. ",
+                   "Vault 1.21 uses such a value; here that rule denies its paths.", NULL),
         "The policy itself is imported. Change such values on the old server, or disable the entities that are to "
         "stay locked out.");
 }

@@ -209,6 +209,17 @@ class Tenant:
             self.admin.write("auth/token/revoke", token=self.holders[-1].token).ok(204)
 
 
+class VaultTenant(Tenant):
+    """The only namespace of a Vault, without what only OpenBao has in its policies."""
+
+    def write_policy(self, name: str, more: str = "") -> None:
+        self.forbidden_teams = ODD_TEAMS  # in Coffer, since no policy of Vault can allow them
+        for rule in self.policies[name]:
+            if rule.constraint.startswith(("expiration", "pagination_limit")):
+                rule.constraint = ""
+        self.admin.write(f"sys/policies/acl/{name}", policy="".join(map(str, self.policies[name])) + more).ok(200, 204)
+
+
 def add_tenants(dice: random.Random, root: Client) -> dict[str, Tenant]:
     """The root namespace and three more, of which at least one is nested."""
     namespaces = ["", "one/", "one/two/", dice.choice(["two/", "one/one/", "one/two/one/"])]
@@ -222,7 +233,7 @@ def add_rate_limits(dice: random.Random, root: Client, namespaces: list[str]) ->
     """Each for an hour, so that no interval ends while a test counts. None is for the whole server."""
     paths = [namespace + rest for namespace in namespaces for rest in ("", "kv/", "kv/a/a", "kv/b/*", "auth/userpass/")]
     limits = [{"path": path, "rate": dice.choice(RATES), "interval": "1h", "inheritable": path in namespaces and dice.random() < 0.5}
-              for path in dice.sample(paths[1:], 7)]
+              for path in dice.sample(paths[1:], min(7, len(paths) - 2))]
     for number, limit in enumerate(limits):
         root.request("POST", f"sys/quotas/rate-limit/q{number}", limit).ok(204)
     return limits

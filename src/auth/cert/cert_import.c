@@ -27,6 +27,8 @@ static const struct import_param entry_params[] = {
     {"OcspCaCertificates", "ocsp_ca_certificates", IMPORT_IF_SET},
     {"OcspEnabled", "ocsp_enabled", IMPORT_IF_SET},
     {"OcspServersOverride", "ocsp_servers_override", IMPORT_IF_SET},
+    {"OcspMaxRetries", "ocsp_max_retries", IMPORT_IF_SET},
+    {"OcspThisUpdateMaxAge", "ocsp_this_update_max_age", IMPORT_SECONDS},
     {"OcspFailOpen", "ocsp_fail_open", IMPORT_IF_SET},
     {"OcspQueryAllServers", "ocsp_query_all_servers", IMPORT_IF_SET},
     {0},

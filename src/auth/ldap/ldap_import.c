@@ -10,6 +10,8 @@ static const struct import_param config_params[] = {
     {"ClientTLSCert", "client_tls_cert", IMPORT_IF_SET},
     {"ClientTLSKey", "client_tls_key", IMPORT_IF_SET},
     {"UsePre111GroupCNBehavior", "use_pre111_group_cn_behavior", IMPORT_IF_SET},
+    {"EnableSamaccountnameLogin", "enable_samaccountname_login", IMPORT_IF_SET},
+    {"schema", "openldap", IMPORT_DROP_DEFAULT},
     {"request_timeout", "request_timeout", IMPORT_IF_SET}, /* in seconds */
     {"connection_timeout", "connection_timeout", IMPORT_IF_SET},
     {"max_page_size", "max_page_size", IMPORT_IF_SET},

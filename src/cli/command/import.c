@@ -305,6 +305,20 @@ static int show_report(struct cli *cli, json_t *report, bool only_checks)
     return only_checks ? conclude_check(cli, report) : conclude_import(cli, report);
 }
 
+/* Before anybody is asked for keys, and before a new server is initialized. */
+static int check_not_data_directory(struct cli *cli, const char *path)
+{
+    if (file_exists(cli_printf(cli, "%s/vault.db", path)))
+        return cli_mistake("%s is not a regular file.\n\nHint: stop the old server, and import the vault.db in it.",
+                           path);
+    if (file_exists(cli_printf(cli, "%s/core", path)))
+        return cli_mistake(
+            "%s is not a regular file.\n\nHint: for file storage, stop the old server, copy its data to Raft with its "
+            "\"operator migrate\", and import the resulting vault.db (docs/operating/migrating.md).",
+            path);
+    return EXIT_OK;
+}
+
 static int operator_import(struct cli *cli)
 {
     bool only_checks = option_flag(cli, "check");
@@ -312,7 +326,9 @@ static int operator_import(struct cli *cli)
                        : option_flag(cli, "force") ? "sys/storage/raft/snapshot-import-force"
                                                    : "sys/storage/raft/snapshot-import";
     json_t *born = NULL;
-    int code = give_keys(cli);
+    int code = check_not_data_directory(cli, cli->argv[0]);
+    if (!code)
+        code = give_keys(cli);
     give_accepted(cli);
     if (!code)
         code = make_cluster(cli, &born);

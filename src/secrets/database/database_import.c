@@ -82,7 +82,7 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     if (!has_known_type(import, path, value))
         return OK;
     import_check_members(import, "roles", value,
-                         "db_name statements default_ttl max_ttl credential_type credential_config");
+                         "name db_name statements default_ttl max_ttl credential_type credential_config");
     json_t *params = role_params(value);
     json_object_set_new(params, "default_ttl", json_integer(import_seconds(json_object_get(value, "default_ttl"))));
     json_object_set_new(params, "max_ttl", json_integer(import_seconds(json_object_get(value, "max_ttl"))));
@@ -108,6 +108,7 @@ static int import_static_role(struct import *import, const char *name, json_t *v
         {"rotation_window", "rotation_window", IMPORT_SECONDS},
         {"last_vault_rotation", NULL, IMPORT_AS_IS},
         {"revoke_user_on_delete", NULL, IMPORT_AS_IS},
+        {"schedule", NULL, IMPORT_AS_IS}, /* rotation_schedule, parsed */
         {"private_key", NULL, IMPORT_AS_IS},
         {0},
     };
@@ -116,10 +117,10 @@ static int import_static_role(struct import *import, const char *name, json_t *v
     if (!has_known_type(import, path_of(import, "static-roles/", name), value))
         return OK;
     import_check_members(import, "static-roles", value,
-                         "db_name statements static_account credential_type credential_config");
+                         "name db_name statements static_account credential_type credential_config");
     import_check_members(import, "static-roles", account,
                          "username password last_vault_rotation next_vault_rotation rotation_period "
-                         "rotation_schedule rotation_window revoke_user_on_delete private_key");
+                         "rotation_schedule schedule rotation_window revoke_user_on_delete private_key");
     json_t *role = role_params(value);
     int64_t rotated_s = import_time_ns(json_object_get(account, "last_vault_rotation")) / 1000000000;
     if (key_pair_is_wanted(role))

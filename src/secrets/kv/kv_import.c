@@ -43,6 +43,9 @@ static const struct protobuf_row key_rows[] = {{1, PROTOBUF_TEXT, "path", NULL},
                                                {401, PROTOBUF_INT, "metadata_version", NULL},
                                                {0}};
 
+/* Since Vault 1.21: who created or deleted a version, and who last changed the key. */
+static const struct import_unused attributions[] = {{version_rows, {4, 5}}, {key_rows, {11}}, {0}};
+
 static const struct protobuf_row config_rows[] = {{1, PROTOBUF_INT, "max_versions", NULL},
                                                   {2, PROTOBUF_BOOL, "cas_required", NULL},
                                                   {3, PROTOBUF_TIME, "delete_after", NULL},
@@ -181,7 +184,7 @@ static int import_key(struct import *import, const char *name, const struct buf 
         return OK;
     }
     json_t *own = new_key(key);
-    import_check_fields(import, "metadata", value->data, value->len, key_rows, NULL);
+    import_check_fields(import, "metadata", value->data, value->len, key_rows, attributions);
     import_count(import, "secrets");
     int rc = import_versions(import, arg, key, own);
     const char *own_path = arena_join(&import_request(import)->arena, "meta/", path, NULL);

@@ -279,6 +279,8 @@ static const struct import_param role_params[] = {
     {"allowed_ip_sans_cidr", "allowed_ip_sans_cidr", IMPORT_NETWORKS},
     {"not_before", "not_before", IMPORT_IF_SET},
     {"not_after", "not_after", IMPORT_IF_SET},
+    {"serial_number_source", "json-csr", IMPORT_DROP_DEFAULT},
+    {"no_store_metadata", NULL, IMPORT_AS_IS}, /* Coffer never stores any */
     {0},
 };
 static const struct import_param acme_params[] = {
@@ -294,6 +296,8 @@ static const struct import_param tidy_params[] = {
     {"issuer_safety_buffer", "issuer_safety_buffer", IMPORT_SECONDS},
     {"acme_account_safety_buffer", "acme_account_safety_buffer", IMPORT_SECONDS},
     {"revocation_queue_safety_buffer", "revocation_queue_safety_buffer", IMPORT_SECONDS},
+    {"min_startup_backoff_duration", "min_startup_backoff_duration", IMPORT_SECONDS},
+    {"max_startup_backoff_duration", "max_startup_backoff_duration", IMPORT_SECONDS},
     {"pause_duration", "pause_duration", IMPORT_DURATION_TEXT},
     {0},
 };
@@ -367,6 +371,7 @@ static int import_all(struct import *import)
     import_drop(import, "acme/");
     import_drop(import, "crl"); /* with crls/ */
     import_drop(import, "unified-crls/");
+    import_drop(import, "config/auto-tidy-last-run");
     import_drop(import, "ca");
     import_drop(import, "config/ca_bundle");
     return rc;

@@ -62,7 +62,8 @@ static void check_members(struct import *import, const struct buf *backup)
                          "min_decryption_version min_encryption_version latest_version archive_version "
                          "archive_min_version min_available_version deletion_allowed type backup_info restore_info "
                          "allow_plaintext_backup version_template auto_rotate_period Imported "
-                         "AllowImportedKeyRotation soft_deleted");
+                         "AllowImportedKeyRotation soft_deleted "
+                         "HybridConfig"); /* it matters only to a type of key that is refused */
     check_versions(import, json_map_at(json_object_get(tree, "policy"), "keys"));
     json_decref(tree);
 }

@@ -171,6 +171,16 @@ def observe(node: Node, requests: list[Request], namespaces: list[str]) -> tuple
     return grants, {namespace + path: clients.passed_of_burst(namespace + path) for namespace in namespaces for path in RATED}
 
 
+def compare(tenants: dict[str, Tenant], requests: list[Request], before: list[Grant], after: list[Grant]) -> list[Result]:
+    results = list(zip(requests, before, after, strict=True))
+    widened = [(request, old, new) for request, old, new in results if new - old]
+    assert not widened, describe(tenants, widened)
+    narrowed = [(request, old, new) for request, old, new in results
+                if old - new and not deliberate_difference(tenants[request.holder.namespace], request, new)]
+    assert not narrowed, describe(tenants, narrowed)
+    return results
+
+
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(nodes: Any, seed: int) -> None:
     dice = random.Random(seed)
@@ -193,12 +203,7 @@ def test_the_import_allows_nothing_that_was_refused_and_keeps_what_was_allowed(n
     coffer.keys = bao.keys
     after, rates_after = observe(coffer, requests, namespaces)
 
-    results = list(zip(requests, before, after, strict=True))
-    widened = [(request, old, new) for request, old, new in results if new - old]
-    assert not widened, describe(tenants, widened)
-    narrowed = [(request, old, new) for request, old, new in results
-                if old - new and not deliberate_difference(tenants[request.holder.namespace], request, new)]
-    assert not narrowed, describe(tenants, narrowed)
+    results = compare(tenants, requests, before, after)
     assert rates_after == rates_before, limits
 
     allowed = [request for request, old, new in results if old and new]
