@@ -89,6 +89,8 @@ int jwt_renew(struct request *req, const json_t *data, struct renew_terms *renew
 int oidc_auth_url(struct request *req);
 int oidc_callback(struct request *req);
 int oidc_poll(struct request *req);
+#define OIDC_VERIFIER_LENGTH 64
+void oidc_put_challenge(struct buf *query, const char *verifier);
 void oidc_put_scopes(struct buf *query, const json_t *role);
 bool oidc_uses_basic_auth(const json_t *told);
 /* Sends a form with the client's credentials, and closes it. endpoint: a member of `told`. Results as of fetch_json().

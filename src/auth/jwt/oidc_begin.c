@@ -18,7 +18,7 @@
 
 #define GOOD_FOR_S 600 /* what the browser carries meanwhile */
 
-static void put_challenge(struct buf *query, const char *verifier)
+void oidc_put_challenge(struct buf *query, const char *verifier)
 {
     char challenge[OAUTH_CHALLENGE_SIZE];
     oauth_challenge(verifier, challenge);
@@ -46,14 +46,14 @@ static const char *make_url(struct request *req, const json_t *config, const jso
                             const char *provider)
 {
     const char *redirect_uri = field_str(req, "redirect_uri", "");
-    char nonce[33], verifier[65];
+    char nonce[33], verifier[OIDC_VERIFIER_LENGTH + 1];
     struct buf query = BUF_INIT;
     random_base62(nonce, sizeof nonce - 1);
     random_base62(verifier, sizeof verifier - 1);
     json_t *login = json_pack("{s:s, s:s, s:s, s:s, s:s}", "role", role_name, "redirect_uri", redirect_uri,
                               "client_nonce", field_str(req, "client_nonce", ""), "nonce", nonce, "verifier", verifier);
     url_put_pair(&query, "client_id", json_str(config, "oidc_client_id", ""));
-    put_challenge(&query, verifier);
+    oidc_put_challenge(&query, verifier);
     if (json_int(role, "max_age", 0) > 0)
         url_put_pair(&query, "max_age", arena_printf(&req->arena, "%lld", (long long)json_int(role, "max_age", 0)));
     url_put_pair(&query, "nonce", nonce);

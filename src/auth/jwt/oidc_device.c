@@ -11,6 +11,7 @@
 #include "auth/jwt/jwt_private.h"
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "base/turns.h"
 #include "base/url.h"
 #include "core/engine/carried.h"
@@ -65,6 +66,15 @@ static void end_turn(const json_t *login, bool slows_down)
 
 /* ---- Calls to the provider ---- */
 
+/* It will be shown in a terminal. */
+static bool is_printable(const char *text)
+{
+    for (const char *at = text; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            return false;
+    return text[0] != '\0';
+}
+
 /* The answer is the request's. Clients match on the two errors that mean "poll again". */
 static int post(struct request *req, const json_t *config, const json_t *told, const char *endpoint, struct buf *form,
                 json_t **ret_answer)
@@ -75,23 +85,25 @@ static int post(struct request *req, const json_t *config, const json_t *told, c
     if (rc != OK)
         return fail_with(req, &err);
     request_own(req, answer);
-    const char *error = json_str(answer, "error", "");
+    const char *error = json_str(answer, "error", ""), *why = json_str(answer, "error_description", "");
     if (strcmp(error, "authorization_pending") == 0 || strcmp(error, "slow_down") == 0)
         return fail(req, ERR_INVALID, "%s", error);
     if (status != 200 || error[0] != '\0')
         return fail(req, status >= 500 || status == 429 ? ERR_UPSTREAM : ERR_INVALID,
-                    "Vault login failed. The provider answered with HTTP status %d: %.64s", status, error);
+                    "Vault login failed. The provider answered with HTTP status %d: %.64s%s", status, error,
+                    is_printable(why) ? arena_printf(&req->arena, " (%.200s)", why) : "");
     *ret_answer = answer;
     return OK;
 }
 
 static int ask_for_codes(struct request *req, const json_t *config, const json_t *told, const json_t *role,
-                         json_t **ret_codes)
+                         const char *verifier, json_t **ret_codes)
 {
     struct buf form = BUF_INIT;
     if (json_str(told, ENDPOINT, "")[0] == '\0')
         return fail(req, ERR_INVALID, "the provider does not offer the device flow: it has no " ENDPOINT);
     oidc_put_scopes(&form, role);
+    oidc_put_challenge(&form, verifier);
     if (oidc_uses_basic_auth(told)) /* for providers that do not authenticate this call */
         url_put_pair(&form, "client_id", json_str(config, "oidc_client_id", ""));
     if (json_int(role, "max_age", 0) > 0)
@@ -101,16 +113,8 @@ static int ask_for_codes(struct request *req, const json_t *config, const json_t
 
 /* ---- The two steps ---- */
 
-/* It will be shown in a terminal. */
-static bool is_printable(const char *text)
-{
-    for (const char *at = text; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~')
-            return false;
-    return text[0] != '\0';
-}
-
-static int reply_codes(struct request *req, const json_t *config, const char *role_name, const json_t *codes)
+static int reply_codes(struct request *req, const json_t *config, const char *role_name, const char *verifier,
+                       const json_t *codes)
 {
     const char *page = json_str(codes, "verification_uri", json_str(codes, "verification_url", "")); /* Google's name */
     const char *url = json_str(codes, "verification_uri_complete", page), *user_code = json_str(codes, "user_code", "");
@@ -118,9 +122,9 @@ static int reply_codes(struct request *req, const json_t *config, const char *ro
     int64_t expiry_s = MAX(1, MIN(json_int(codes, "expires_in", EXPIRY_S_MAX), EXPIRY_S_MAX));
     if (!is_printable(url) || !is_printable(user_code) || !is_printable(json_str(codes, "device_code", "")))
         return fail(req, ERR_UPSTREAM, "the provider returned no valid device_code, user_code and verification_uri");
-    json_t *login =
-        json_pack("{s:s, s:s, s:s, s:i}", "role", role_name, "client_nonce", field_str(req, "client_nonce", ""),
-                  "device_code", json_str(codes, "device_code", ""), "interval", interval_s);
+    json_t *login = json_pack("{s:s, s:s, s:s, s:s, s:i}", "role", role_name, "verifier", verifier, "client_nonce",
+                              field_str(req, "client_nonce", ""), "device_code", json_str(codes, "device_code", ""),
+                              "interval", interval_s);
     if (login == NULL)
         return fail(req, ERR_INVALID, "invalid client_nonce");
     request_own(req, login);
@@ -140,8 +144,10 @@ int oidc_device_begin(struct request *req, const json_t *config, const char *rol
     if (jwt_service_get(req, config, false, &told, &err) != OK)
         return fail_with(req, &err);
     request_own(req, told);
-    rc = ask_for_codes(req, config, told, role, &codes);
-    return rc == OK ? reply_codes(req, config, role_name, codes) : rc;
+    char *verifier = arena_alloc(&req->arena, OIDC_VERIFIER_LENGTH + 1);
+    random_base62(verifier, OIDC_VERIFIER_LENGTH);
+    rc = ask_for_codes(req, config, told, role, verifier, &codes);
+    return rc == OK ? reply_codes(req, config, role_name, verifier, codes) : rc;
 }
 
 int oidc_device_exchange(struct request *req, const json_t *config, const json_t *told, const json_t *login,
@@ -154,6 +160,8 @@ int oidc_device_exchange(struct request *req, const json_t *config, const json_t
         return fail(req, ERR_INVALID, "slow_down");
     url_put_pair(&form, "grant_type", "urn:ietf:params:oauth:grant-type:device_code");
     url_put_pair(&form, "device_code", json_str(login, "device_code", ""));
+    if (json_object_get(login, "verifier") != NULL) /* an earlier version may have begun the login */
+        url_put_pair(&form, "code_verifier", json_str(login, "verifier", ""));
     int rc = post(req, config, told, "token_endpoint", &form, ret_tokens);
     if (rc == OK)
         req->given_once = json_incref(*ret_tokens);

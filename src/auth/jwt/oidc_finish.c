@@ -191,7 +191,7 @@ static int check_answer(struct request *req, const json_t *config)
     return field_str(req, "code", "")[0] != '\0' ? OK : refuse(req, "No code or id_token received.");
 }
 
-/* A state is good for one flow only: that of a device has no nonce and no PKCE verifier. */
+/* A state is good for one flow only: that of a device has no nonce. */
 static int check_state(struct request *req, const json_t *role, const json_t *login, bool is_poll)
 {
     const char *client_nonce = json_str(login, "client_nonce", "");

@@ -17,6 +17,7 @@
 #include "cli/client/callback.h"
 
 #define WAIT_MS     120000
+#define OUTAGES_MAX 3
 #define SLOW_DOWN_S 5 /* RFC 8628, section 3.5 */
 
 extern char **environ;
@@ -107,7 +108,7 @@ static int login_as_device(struct cli *cli, const char *mount, const json_t *dat
             "Complete the login via your OIDC provider. Open the following link in any browser:\n\n    %s\n\n"
             "When prompted, enter code %s\n\nWaiting for OIDC authentication to complete...\n",
             json_str(data, "auth_url", ""), json_str(data, "user_code", ""));
-    for (;;) {
+    for (int n_outages = 0;;) {
         sleep(interval_s > 0 ? interval_s : SLOW_DOWN_S);
         if (api_write(cli, path, json_pack("{s:s, s:s}", "state", state, "client_nonce", client_nonce), ret_secret) ==
             OK)
@@ -115,6 +116,8 @@ static int login_as_device(struct cli *cli, const char *mount, const json_t *dat
                                        : cli_refuse("Error authenticating: the server returned an empty response");
         if (has_failed_with(cli, "slow_down"))
             interval_s += SLOW_DOWN_S;
+        else if (cli->status >= 500 && ++n_outages <= OUTAGES_MAX)
+            interval_s *= 2; /* RFC 8628, 3.5 */
         else if (!has_failed_with(cli, "authorization_pending"))
             return cli_fail(cli, "Error authenticating");
     }

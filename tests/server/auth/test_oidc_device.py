@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """OIDC's device flow: with a real provider, and with one that enforces slow_down."""
+import base64
 import contextlib
+import hashlib
 import html
 import pathlib
 import re
@@ -29,7 +31,7 @@ BACK = "http://localhost:8250/oidc/callback"
 
 
 class StrictProvider(Service):
-    """Answers polls with `errors`, and then with a token. An early poll gets slow_down, which adds 5 s to the interval."""
+    """Demands PKCE. Answers polls with `errors`, and then with a token. An early poll gets slow_down, which adds 5 s to the interval."""
 
     def __init__(self, device_code: str) -> None:
         super().__init__({"/token": self.token})
@@ -38,13 +40,20 @@ class StrictProvider(Service):
         self.codes = {"device_code": device_code, "user_code": "WDJB-MJHT", "verification_uri": f"{self.url}/enter", "interval": 1, "expires_in": 600}
         self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys", "token_endpoint": f"{self.url}/token",
                           "device_authorization_endpoint": f"{self.url}/device"}
-        self.answers |= {"/.well-known/openid-configuration": self.discovery, "/device": self.codes, "/keys": KeySet([self.key]).as_dict(private=False)}
+        self.answers |= {"/.well-known/openid-configuration": self.discovery, "/device": self.device, "/keys": KeySet([self.key]).as_dict(private=False)}
 
     def config(self) -> dict[str, str]:
         return {"oidc_discovery_url": self.url, "oidc_client_id": "c", "oidc_client_secret": "s"}
 
+    def device(self, request: Request) -> tuple[int, dict]:
+        form = dict(parse_qsl(request.body.decode()))
+        self.challenge = form.get("code_challenge")
+        return (200, self.codes) if form.get("code_challenge_method") == "S256" else (400, {"error": "invalid_request"})
+
     def token(self, request: Request) -> tuple[int, dict[str, str]]:
         form = dict(parse_qsl(request.body.decode()))
+        if base64.urlsafe_b64encode(hashlib.sha256(form.pop("code_verifier", "").encode()).digest()).decode().rstrip("=") != self.challenge:
+            return 400, {"error": "invalid_grant"}
         if request.headers["Authorization"] != "Basic Yzpz" or form != {"grant_type": GRANT, "device_code": self.codes["device_code"]}:
             return 400, {"error": "invalid_grant"}
         if time.monotonic() < self.due:
@@ -54,7 +63,7 @@ class StrictProvider(Service):
             return 200, {"id_token": jwt.encode({"alg": "RS256", "kid": self.key.kid}, self.claims, self.key)}
         self.codes["interval"] += 5 * (self.errors[0] == "slow_down")
         self.due = time.monotonic() + self.codes["interval"]
-        return 429 if self.errors[0] == "slow_down" else 400, {"error": self.errors.pop(0)}
+        return {"slow_down": 429, "unavailable": 503}.get(self.errors[0], 400), {"error": self.errors.pop(0), "error_description": "the reason"}
 
 
 class Mount:
@@ -117,7 +126,13 @@ def test_the_command_line_ends_when_the_user_declines(server: Node, root: Client
     Mount(root, unique, strict)
     strict.errors = ["access_denied"]
     done = server.cli("login", "-method=oidc", f"-path={unique}")
-    assert done.returncode == 2 and "access_denied" in done.stderr
+    assert done.returncode == 2 and "access_denied (the reason)" in done.stderr
+
+
+def test_the_command_line_outlasts_an_outage_of_the_provider(server: Node, root: Client, unique: str, strict: StrictProvider) -> None:
+    Mount(root, unique, strict)
+    strict.errors = ["unavailable"]
+    assert server.cli("login", "-method=oidc", f"-path={unique}", "-token-only", env={"VAULT_MAX_RETRIES": "0"}).returncode == 0
 
 
 @pytest.mark.quick
