@@ -91,6 +91,14 @@ static char *decode_envoy(char *text, struct arena *arena)
     return cert == NULL || strncmp(chain, cert, strlen(cert)) == 0 ? decode_url(chain, arena) : NULL;
 }
 
+/* Not for all proxies: with one that appends to a header, the text before a comma would be the client's own. */
+static char *decode_traefik(char *text)
+{
+    for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
+        *comma = ' ';
+    return text;
+}
+
 static char *decode(enum cert_decoder decoder, char *text, struct arena *arena)
 {
     switch (decoder) {
@@ -102,6 +110,8 @@ static char *decode(enum cert_decoder decoder, char *text, struct arena *arena)
         return unquote(text, ':');
     case CERT_DECODER_ENVOY:
         return decode_envoy(text, arena);
+    case CERT_DECODER_TRAEFIK:
+        return decode_traefik(text);
     default: /* base64 is the result's own form */
         return text;
     }

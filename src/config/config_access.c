@@ -83,8 +83,9 @@ static bool add_decoder(struct config_listener *listener, const char *name)
         const char *name;
         enum cert_decoder decoder;
     } known[] = {
-        {"URL", CERT_DECODER_URL},     {"PEM", CERT_DECODER_PEM}, {"RFC9440", CERT_DECODER_RFC9440},
-        {"Envoy", CERT_DECODER_ENVOY}, {"DER", CERT_DECODER_PEM}, {"BASE64", CERT_DECODER_BASE64},
+        {"URL", CERT_DECODER_URL},         {"PEM", CERT_DECODER_PEM}, {"RFC9440", CERT_DECODER_RFC9440},
+        {"Envoy", CERT_DECODER_ENVOY},     {"DER", CERT_DECODER_PEM}, {"BASE64", CERT_DECODER_BASE64},
+        {"Traefik", CERT_DECODER_TRAEFIK},
     };
     enum cert_decoder *decoders = listener->client_cert.decoders;
     size_t n = 0;

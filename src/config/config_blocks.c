@@ -44,10 +44,12 @@ const struct config_key config_listener_keys[] = {
     {"tls_max_version", KEY_TEXT, LISTENER(tls_max_version), config_check_tls_version, "`tls13`",
      "`tls12` or `tls13`."},
     {"tls_cipher_suites", KEY_TEXT, LISTENER(tls_cipher_suites), NULL, "all strong ones",
-     "Cipher suites for TLS 1.2, separated by commas, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. Weak ones are "
+     "Cipher suites for TLS 1.2, separated by commas, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`. "
+     "Weak ones are "
      "ignored."},
     {"tls_key_exchange_preferences", KEY_TEXTS, 0, NULL, "those of OpenSSL",
-     "The only key exchanges to accept: `X25519`, `CurveP256`, `CurveP384`, `CurveP521`, and with OpenSSL 3.5 "
+     "The only key exchanges to accept: `X25519`, `CurveP256`, `CurveP384`, `CurveP521`, and with OpenSSL "
+     "3.5 "
      "`X25519MLKEM768`, `SecP256r1MLKEM768`, `SecP384r1MLKEM1024`. At least one must be available."},
     {"tls_client_ca_file", KEY_TEXT, LISTENER(tls_client_ca_file), NULL, NULL,
      "File with the CA certificates that verify client certificates."},
@@ -56,13 +58,15 @@ const struct config_key config_listener_keys[] = {
     {"tls_disable_client_certs", KEY_BOOL, LISTENER(tls_disable_client_certs), NULL, "`false`",
      "Do not ask clients for a certificate. The auth method `cert` does not work on this listener then."},
     {"tls_auto_reload", KEY_BOOL, LISTENER(tls_auto_reload), NULL, "`false`",
-     "[Reload the certificate](../operating/listeners.md#renewing-certificates), its key and `tls_client_ca_file` when "
+     "[Reload the certificate](../operating/listeners.md#renewing-certificates), its key and "
+     "`tls_client_ca_file` when "
      "their "
      "contents change, without SIGHUP."},
     {"tls_auto_reload_interval", KEY_SECONDS, LISTENER(tls_auto_reload_interval_s), NULL, "`30s`",
      "How often `tls_auto_reload` compares the files."},
     {"max_request_size", KEY_LIMIT, LISTENER(max_request_size), NULL, "32 MiB",
-     "Maximum size of a request's body in bytes. At most 64 MiB; a negative value means 64 MiB. Snapshots have their "
+     "Maximum size of a request's body in bytes. At most 64 MiB; a negative value means 64 MiB. Snapshots "
+     "have their "
      "own limit, `max_snapshot_size`."},
     {"max_snapshot_size", KEY_COUNT, LISTENER(max_snapshot_size), NULL, "64 GiB",
      "Maximum size in bytes of a snapshot that is restored."},
@@ -85,14 +89,16 @@ const struct config_key config_listener_keys[] = {
      "Header in which those load balancers send the [client's "
      "certificate](../operating/listeners.md#client-certificates-from-a-proxy)."},
     {"x_forwarded_for_client_cert_decoders", KEY_TEXTS, 0, NULL, "none: DER in base64",
-     "How to decode that header, in order: `URL`, `PEM`, `RFC9440`, `Envoy`. Vault's `DER` and `BASE64` work too."},
+     "How to decode that header, in order: `URL`, `PEM`, `RFC9440`, `Envoy`, `Traefik`. Vault's `DER` and "
+     "`BASE64` work too."},
     {"x_forwarded_for_client_cert_keep_not_forwarded", KEY_BOOL, LISTENER(client_cert.keep_not_forwarded), NULL,
      "`false`", "Use that header also in requests without `X-Forwarded-For`."},
     {"x_forwarded_for_client_cert_keep_unauthorized", KEY_WARN, 0, NULL, NULL, NULL},
     {"chroot_namespace", KEY_TEXT, LISTENER(chroot_namespace), NULL, NULL,
      "Namespace that all requests are [relative to](../operating/listeners.md#a-port-for-one-namespace)."},
     {"redact_addresses", KEY_BOOL, LISTENER(redact_addresses), NULL, "`false`",
-     "Return empty addresses from `sys/leader` and the status of replication, and hide the messages of its problems. "
+     "Return empty addresses from `sys/leader` and the status of replication, and hide the messages of its "
+     "problems. "
      "Redirects still name the leader."},
     {"redact_cluster_name", KEY_BOOL, LISTENER(redact_cluster_name), NULL, "`false`",
      "Return an empty `cluster_name` from `sys/health`, `sys/seal-status` and `sys/unseal`."},
@@ -112,19 +118,23 @@ const struct config_key config_listener_keys[] = {
     {"disable_unauthed_generate_root_endpoints", KEY_BOOL, LISTENER(disable_unauthed_generate_root_endpoints), NULL,
      "`true`", "Require a token for [generating a root token](../operating/keys.md)."},
     {"telemetry", KEY_BLOCK, 0, NULL, NULL,
-     "`unauthenticated_metrics_access = true`: serve [metrics](../operating/metrics.md) without a token, also on a "
+     "`unauthenticated_metrics_access = true`: serve [metrics](../operating/metrics.md) without a token, "
+     "also on a "
      "sealed node. "
      "`metrics_only`, `metrics_path` and `disallow_metrics` give them [a port of their "
      "own](../operating/listeners.md#a-port-for-metrics). All are off by default."}, /* config_access.c */
     {"profiling", KEY_OTHER, 0, NULL, NULL, NULL},
     {"inflight_requests_logging", KEY_BLOCK, 0, NULL, NULL,
-     "`unauthenticated_in_flight_requests_access = true`: serve `sys/in-flight-req` without a token. Default: "
+     "`unauthenticated_in_flight_requests_access = true`: serve `sys/in-flight-req` without a token. "
+     "Default: "
      "`false`."},
     {"tls_prefer_server_cipher_suites", KEY_OTHER, 0, NULL, NULL, NULL},
     {"custom_response_headers", KEY_BLOCK, 0, NULL, NULL,
-     "Headers to add to responses: `custom_response_headers { \"default\" = { \"X-Name\" = [\"value\"] } }`. Instead "
-     "of `default`, write `4xx` for a class of status codes or `404` for one. The most specific one applies."}, /* config_headers.c
-                                                                                                                 */
+     "Headers to add to responses: `custom_response_headers { \"default\" = { \"X-Name\" = [\"value\"] } "
+     "}`. Instead "
+     "of `default`, write `4xx` for a class of status codes or `404` for one. The most specific one "
+     "applies."}, /* config_headers.c
+                   */
     {"cors_enabled", KEY_WARN, 0, NULL, NULL, NULL},
     {"cors_allowed_origins", KEY_WARN, 0, NULL, NULL, NULL},
     {0},

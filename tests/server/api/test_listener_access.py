@@ -36,6 +36,7 @@ LISTENERS = {
     "pem": behind_proxy('["URL", "PEM"]'),
     "vault": behind_proxy('"URL,DER"') + "\nx_forwarded_for_client_cert_keep_not_forwarded = true",
     "envoy": behind_proxy('["Envoy", "PEM"]'),
+    "traefik": behind_proxy('["URL", "Traefik"]'),
     "rfc9440": behind_proxy('["RFC9440"]'),
     "elsewhere": behind_proxy('["URL", "PEM"]', "192.0.2.0/24"),
 }
@@ -176,6 +177,7 @@ def test_the_certificate_in_each_kind_of_header_logs_in(site: Site) -> None:
     for listener, header in (("pem", quote(pem + ca, safe="+=/")),  # an ALB
                              ("vault", site.escaped()),
                              ("rfc9440", f":{base64.b64encode(ssl.PEM_cert_to_DER_cert(pem)).decode()}:"),
+                             ("traefik", ",".join(base64.b64encode(ssl.PEM_cert_to_DER_cert(one)).decode() for one in (pem, ca))),
                              ("envoy", f'Hash=00;Cert="{quote(pem)}";Subject="CN=a,O=\\";Cert=x";URI=spiffe://a/b'),
                              ("envoy", f'Cert="{quote(pem)}";Chain="{quote(pem + ca)}"')):
         assert name_of(site.login(listener, FORWARDED, ("Client-Cert", header))) == "app"
@@ -199,7 +201,7 @@ def test_the_header_of_anybody_but_a_proxy_is_ignored(site: Site, listener: str)
 def test_an_ambiguous_or_malformed_header_is_refused(site: Site) -> None:
     app, other = site.escaped(), site.escaped("proxy")
     site.login("pem", FORWARDED, ("Client-Cert", app), ("Client-Cert", app)).refused(400, "too many values")
-    for listener, header in (("pem", "%zz"), ("pem", app[:-30]), ("pem", f"{app},{app}"), ("pem", app * 11), ("rfc9440", ":"),
+    for listener, header in (("pem", "%zz"), ("pem", app[:-30]), ("pem", f"{app},{app}"), ("pem", app * 11), ("rfc9440", ":"), ("traefik", ","),
                              ("envoy", f'Cert="{app}",Hash=00'), ("envoy", f'Cert="{app}";Cert="{other}"'),
                              ("envoy", f'Cert="{app}";URI=a;Chain={other}'), ("envoy", f'Cert="{app}')):
         site.login(listener, FORWARDED, ("Client-Cert", header)).refused(400, "error decoding client certificate header")
