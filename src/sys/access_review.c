@@ -219,16 +219,21 @@ int sys_policies_who_can(struct request *req)
 /* ---- holders ---- */
 
 /* ERR_DENIED if it does not have the policy, or cannot use it. */
-static int add_if_holder(struct request *page, struct principal *principal, void *arg)
+static int check_holder(struct request *page, const struct review *review, const struct principal *principal)
 {
-    const struct review *review = arg;
     json_t *inherited;
     int rc = holder_rights(page, principal->token.entity_id, &inherited);
     if (rc != OK)
         return rc;
     if (!json_list_has(principal->token.policies, review->policy) && !json_list_has(inherited, review->policy))
         return ERR_DENIED;
-    rc = principal_check_alive(page, principal);
+    return principal_check_alive(page, principal);
+}
+
+static int add_if_holder(struct request *page, struct principal *principal, void *arg)
+{
+    const struct review *review = arg;
+    int rc = check_holder(page, review, principal);
     if (rc == OK)
         roster_add(page, review->data, review->limit, principal, NULL);
     return rc;
@@ -255,27 +260,24 @@ int sys_policies_holders(struct request *req)
 /* ---- diff ---- */
 
 /* NULL if there are too many. */
-static json_t *roster_of_change(struct review *review, json_t *change)
+static json_t *roster_of_change(struct review *review, const char *key, json_t *change)
 {
-    char *key = json_format(change);
     json_t *roster = json_object_get(review->changes, key);
     if (roster == NULL && json_object_size(review->changes) < CHANGES_MAX) {
         roster = roster_new();
         json_object_update(roster, change);
         json_object_set_new_nocheck(review->changes, key, roster);
     }
-    json_text_free(key);
     return roster;
 }
 
 static void add_changes(struct request *page, struct review *review, const struct principal *principal, json_t *changes)
 {
-    const char *path;
+    const char *key;
     json_t *change;
-    json_object_foreach(changes, path, change)
+    json_object_foreach(changes, key, change)
     {
-        json_object_set_new(change, "path", json_string(path + strnlen(path, strlen(page->namespace->path))));
-        json_t *roster = roster_of_change(review, change);
+        json_t *roster = roster_of_change(review, key, change);
         if (roster != NULL)
             roster_add(page, roster, review->limit, principal, NULL);
         else
@@ -283,13 +285,46 @@ static void add_changes(struct request *page, struct review *review, const struc
     }
 }
 
+/* Adds to `changes` by their JSON text, so that each counts once for a principal. */
+static int find_changes(struct request *page, const struct review *review, struct principal principal, json_t *changes)
+{
+    json_t *by_path = NULL, *change;
+    const char *path;
+    int rc = policy_changes(page, &principal, review->draft, &by_path);
+    json_object_foreach(by_path, path, change)
+    {
+        json_object_set_new(change, "path", json_string(path + strnlen(path, strlen(page->namespace->path))));
+        char *key = json_format(change);
+        json_object_set_nocheck(changes, key, change);
+        json_text_free(key);
+    }
+    json_decref(by_path);
+    return rc;
+}
+
+/* A rule of a role's policy can override one of a group's, which neither shows alone. */
+static int find_login_changes(struct request *page, const struct review *review, struct principal entity,
+                              json_t *changes)
+{
+    json_t *lists;
+    int rc = principal_login_policies(page, &entity, &lists);
+    for (size_t i = 0; (rc == OK || rc == ERR_DENIED) && i < json_array_size(lists); i++) {
+        entity.token.policies = json_array_get(lists, i);
+        if ((rc = check_holder(page, review, &entity)) == OK)
+            rc = find_changes(page, review, entity, changes);
+    }
+    return rc;
+}
+
 static int compare_holder(struct request *page, struct principal *principal, void *arg)
 {
     struct review *review = arg;
-    json_t *changes = NULL;
+    json_t *changes = json_object();
     int rc = add_if_holder(page, principal, review);
     if (rc == OK)
-        rc = policy_changes(page, principal, review->draft, &changes);
+        rc = find_changes(page, review, *principal, changes);
+    if ((rc == OK || rc == ERR_DENIED) && principal->kind == PRINCIPAL_ENTITY)
+        rc = find_login_changes(page, review, *principal, changes);
     add_changes(page, review, principal, changes);
     json_decref(changes);
     return rc;
@@ -303,6 +338,8 @@ static int compare_holders(struct request *req, struct review *review)
     request_own(req, review->changes);
     json_object_set_new(review->data, "changes_truncated", json_false());
     add_unknown(review, "Other paths than the samples that were tried for each rule, and changes of expiry times.");
+    add_unknown(review, "Future logins that combine an entity's policies with those of a role, except with userpass, "
+                        "AppRole, and its last JWT or OIDC role.");
     add_unknown(review, "What identity templates become for each entity.");
     int rc = principals_visit(req, req->namespace, compare_holder, review, review->unknown);
     json_object_foreach(review->changes, key, roster)

@@ -111,7 +111,7 @@ static const struct route jwt_routes[] = {
 const struct engine jwt_engine = {
     .type = "jwt",
     .kind = ENGINE_AUTH,
-    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/", .role_metadata = "role"}),
     .description = "",
     .routes = jwt_routes,
     .renew = jwt_renew,
@@ -123,7 +123,7 @@ const struct engine jwt_engine = {
 const struct engine oidc_engine = {
     .type = "oidc",
     .kind = ENGINE_AUTH,
-    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/"}),
+    .policy_sources = POLICY_SOURCES({.storage = "role/", .route = "role/", .role_metadata = "role"}),
     .description = "",
     .routes = jwt_routes,
     .renew = jwt_renew,

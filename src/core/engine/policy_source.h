@@ -12,7 +12,8 @@ struct policy_source {
     const char *base;    /* a record whose token settings apply as well; or NULL */
     /* If all logins with one record have the same alias: */
     bool name_is_alias;
-    const char *alias_member; /* such an alias is a credential, and is never shown */
+    const char *alias_member;  /* such an alias is a credential, and is never shown */
+    const char *role_metadata; /* otherwise: the metadata of an alias that names the record of its last login */
 };
 
 #define POLICY_SOURCES(...) ((const struct policy_source[]){__VA_ARGS__, {0}})

@@ -251,6 +251,33 @@ static int visit_roles(const struct walk *walk, json_t *unknown)
     return rc;
 }
 
+static int add_login_policies(struct request *page, const json_t *alias, json_t *lists)
+{
+    const struct mount *mount = mount_table_by_accessor(page->mounts, json_str(alias, "accessor", ""));
+    const struct policy_source *source = mount != NULL ? sources_of(mount) : NULL;
+    if (source == NULL || source->role_metadata == NULL)
+        return OK;
+    const char *name = arena_lower(&page->arena, json_str(json_map_at(alias, "metadata"), source->role_metadata, ""));
+    const char *path = arena_join(&page->arena, "logical/", mount->uuid, "/", source->storage, name, NULL);
+    json_t *role;
+    int rc = *name != '\0' ? txn_get(page->txn, path, &role) : ERR_NOTFOUND;
+    if (rc == OK)
+        json_array_append(lists, role_policies(page, "token_policies", owned(page, role), NULL));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int principal_login_policies(struct request *page, const struct principal *entity, json_t **ret_lists)
+{
+    const json_t *record = NULL, *alias;
+    int rc = registry_get_shared(page, ENTITY, entity->id, &record);
+    const json_t *ids = json_list_at(record, "aliases");
+    *ret_lists = owned(page, json_array());
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+        if ((rc = registry_get_shared(page, ENTITY_ALIAS, json_string_value(json_array_get(ids, i)), &alias)) == OK)
+            rc = add_login_policies(page, alias, *ret_lists);
+    return rc;
+}
+
 /* ---- Tokens ---- */
 
 static void visit_token(struct request *page, const struct token *token, void *arg)
@@ -287,7 +314,12 @@ int principal_check_alive(struct request *page, const struct principal *principa
 
 /* ---- Describing ---- */
 
-/* "userpass/ann"; NULL if the alias or its mount is gone. A plugin's alias may be a credential too. */
+bool principal_alias_is_public(const struct mount *mount)
+{
+    return sources_of(mount) != NULL && sources_of(mount)->alias_member == NULL;
+}
+
+/* "userpass/ann"; NULL if the alias or its mount is gone. */
 static json_t *login_name(struct request *page, const char *alias_id)
 {
     const json_t *alias;
@@ -296,7 +328,7 @@ static json_t *login_name(struct request *page, const char *alias_id)
     const struct mount *mount = mount_table_by_accessor(page->mounts, json_str(alias, "accessor", ""));
     if (mount == NULL)
         return NULL;
-    bool is_public = sources_of(mount) != NULL && sources_of(mount)->alias_member == NULL;
+    bool is_public = principal_alias_is_public(mount);
     const char *role = json_str(json_map_at(alias, "metadata"), "role_name", "");
     return json_sprintf("%s%s", mount_listed_path(mount), is_public ? json_str(alias, "name", "") : role);
 }

@@ -31,6 +31,10 @@ int principals_visit(struct request *req, const struct namespace *namespace, pri
                      json_t *unknown) MUST_CHECK;
 /* ERR_DENIED for a token that has ended but is still stored. Not part of the visit, because it reads more records. */
 int principal_check_alive(struct request *page, const struct principal *principal) MUST_CHECK;
+/* For an entity: a list with the policies of each role that an alias last logged in with, where the alias tells. */
+int principal_login_policies(struct request *page, const struct principal *entity, json_t **ret_lists) MUST_CHECK;
+/* Whether the aliases at an auth method may be shown. That of AppRole is a credential, and a plugin's may be one. */
+bool principal_alias_is_public(const struct mount *mount);
 /* {"type", "name", "id", "entity_id", "logins"}, each only if it applies. A new reference. */
 json_t *principal_describe(struct request *page, const struct principal *principal);
 
