@@ -8,12 +8,12 @@ coffer_layer(coffer_cli
             client/request.c command/seal_status.c output/secret_reply.c command/snapshot.c command/send_file.c command/ssh.c output/text.c
             output/text_json.c output/text_table.c output/text_yaml.c command/token.c command/transit.c client/token_helper.c
             client/failover.c command/lease_list.c command/lease_orphans.c command/lease_watch.c output/progress.c
-            command/credentials.c command/entity.c command/entity_report.c command/entity_revoke.c command/lease_find.c
+            command/credentials.c command/entity.c command/entity_lookup.c command/entity_report.c command/entity_revoke.c command/lease_find.c
             command/kv_diff.c command/kv_edit.c command/kv_secret.c command/kv_slash.c command/kv_transfer.c editor.c tmpfs.c
             command/policy_access.c data/document.c data/dotenv_format.c data/dotenv_parse.c data/unicode.c data/yaml_parse.c
             command/whoami.c help/complete_server.c help/complete_values.c
             audit/coverage.c audit/entry.c audit/exposure.c audit/filter.c audit/kv_access.c audit/lines.c audit/merge.c
-            audit/report.c audit/search.c audit/unused.c
+            audit/client.c audit/copies.c audit/expiring.c audit/moves.c audit/report.c audit/search.c audit/unused.c audit/values.c
             run/aws_cache.c run/aws_credentials.c run/child.c run/descendants.c run/environment.c run/files.c
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
             run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c

@@ -234,7 +234,7 @@ int sys_wrapping_wrap(struct request *req);
 int sys_wrapping_lookup(struct request *req);
 int sys_wrapping_unwrap(struct request *req);
 int sys_wrapping_rewrap(struct request *req);
-extern const struct field sys_wrapping_fields[];
+extern const struct field sys_wrapping_fields[], sys_unwrap_fields[];
 
 /* audit.c */
 int sys_audit_list(struct request *req);

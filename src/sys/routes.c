@@ -331,7 +331,8 @@ static const struct route routes[] = {
      "Move a secret of a kv engine, with all its versions and metadata. Returns 204, or 400 if the destination exists "
      "(even deleted), 403 with the missing capability, or 404 if there is no source.",
      sys_move_fields, NULL},
-    {"remount", OP_UPDATE, sys_remount, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_INJECT | ROUTE_BLOCKS,
+    {"remount", OP_UPDATE, sys_remount,
+     ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_INJECT | ROUTE_BLOCKS | ROUTE_PUBLIC_FIELDS,
      "Move a mount to another path; its leases and tokens are revoked.", sys_remount_fields, NULL},
     {"remount/status/:migration_id", OP_READ, sys_remount_status, ROUTE_NAMESPACED, "Read the result of a move.", NULL,
      NULL},
@@ -435,7 +436,7 @@ static const struct route routes[] = {
     {"wrapping/lookup", OP_UPDATE, sys_wrapping_lookup, ROUTE_NAMESPACED | ROUTE_UNAUTH | ROUTE_WRAPPING,
      "Read how a wrapping token was created, without using it up.", sys_wrapping_fields, NULL},
     {"wrapping/unwrap", OP_UPDATE, sys_wrapping_unwrap, ROUTE_NAMESPACED | ROUTE_WRAPPING | ROUTE_FREES,
-     "Return the wrapped response; this works once.", sys_wrapping_fields, NULL},
+     "Return the wrapped response; this works once.", sys_unwrap_fields, NULL},
     {"wrapping/rewrap", OP_UPDATE, sys_wrapping_rewrap, ROUTE_NAMESPACED | ROUTE_WRAPPING,
      "Exchange a wrapping token for a new one with the same response, and the same or a shorter TTL.",
      sys_wrapping_fields, NULL},

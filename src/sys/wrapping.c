@@ -8,10 +8,18 @@
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "core/pipeline/wrapping.h"
+#include "core/records/token/token.h"
 #include "sys/handlers.h"
 
 const struct field sys_wrapping_fields[] = {
     {"token", FIELD_SECRET, "The wrapping token. Default: the token of the request."},
+    {0},
+};
+
+const struct field sys_unwrap_fields[] = {
+    {"token", FIELD_SECRET, "The wrapping token. Default: the token of the request."},
+    {"recipient_token", FIELD_SECRET,
+     "Your own token, if the request has the wrapping token. It only names you in the audit log, and is not used up."},
     {0},
 };
 
@@ -45,9 +53,21 @@ static void show_parts(struct request *req, const char *body)
     json_decref(envelope);
 }
 
+/* An invalid token is ignored: nobody needs to be logged in to unwrap. */
+static void note_recipient(struct request *req)
+{
+    const char *text = field_str(req, "recipient_token", "");
+    struct token *token;
+    const struct namespace *was = namespace_visit_of(req, text);
+    req->recipient = *text != '\0' && token_lookup(req, text, &token) == OK ? token->record : NULL;
+    namespace_visit(req, was);
+    req->err = (struct err){0};
+}
+
 int sys_wrapping_unwrap(struct request *req)
 {
     struct wrapped wrapped;
+    note_recipient(req);
     int rc = wrapping_open(req, &wrapped);
     if (rc != OK || wrapped.body[0] == '\0')
         return rc;

@@ -64,7 +64,7 @@ def test_three_commands_end_a_leak_although_the_leader_dies(nodes: Any, iam: Str
     assert [person.client.read("secret/data/unseen").status for person in (dev, batch, other)] == [403, 403, 200]
     files = [one.audit_file for one in cluster.nodes if one.audit_file.exists()]
     to_rotate = node.cli(*re.search(r"coffer (audit search .*) FILE", report)[1].split(), *files, **on_call)
-    assert re.findall(r"secret/(?:data/)?(\w+)", to_rotate.stdout) == ["seen"], to_rotate.stderr
+    assert re.findall(r"secret/(?:data/)?(\w+) +(\w+)", to_rotate.stdout) == [("rotated", "changed"), ("seen", "current")], to_rotate.stderr
 
 
 def upgrade(production: Production) -> None:
@@ -105,9 +105,13 @@ def test_a_refused_revocation_and_a_user_that_stays_are_reported(server: Any, ia
     team = Team(server.root, iam, database)
     server.root.write("db/roles/app", revocation_statements="SELECT 1").ok()
     dev = team.log_in("dev").take(1)
+    server.root.write("auth/token/roles/as", allowed_entity_aliases="*").ok()
+    child = server.client(dev.client.write("auth/token/create/as", entity_alias="service").ok(200).auth["client_token"])
+    key_of_child = child.read("aws/creds/app").ok(200).data["access_key"]
     iam.allowed = set()
     done = server.cli("entity", "revoke", "dev", token=server.keys.root_token)
-    assert done.returncode == 2 and re.search(rf"(?s)Revoked 2 credentials.*NOT REVOKED YET.*{dev.keys[0]}.*AccessDenied", done.stdout)
+    assert done.returncode == 2 and re.search(rf"(?s)Revoked 3 credentials.*NOT REVOKED YET.*{dev.keys[0]}.*AccessDenied", done.stdout)
+    assert re.search(rf"{key_of_child}.*AccessDenied", done.stdout) and "Created by" not in done.stdout
     assert f"{next(iter(dev.users))} still exists" in " ".join(done.stdout.split())
 
 

@@ -5,7 +5,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_gaps(const struct coverage *coverage)
+static void check_gaps(struct coverage *coverage)
 {
     json_t *report = must_have(coverage_report(coverage)), *gap;
     size_t i;
@@ -22,16 +22,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct coverage *coverage = coverage_new();
     struct exposure *exposure = exposure_new();
     struct log_entry entry = {0};
+    struct moves moves;
+    moves_init(&moves);
     for (size_t at = 0, len; at < size; at += len + 1) {
         const uint8_t *end = memchr(data + at, '\n', size - at);
         len = (end != NULL ? (size_t)(end - data) : size) - at;
         if (!log_entry_parse(&entry, (const char *)data + at, len) || !coverage_add(coverage, &entry, "file"))
             continue;
         struct kv_access access = kv_access_of(&entry);
+        struct move move = moves_add(&moves, &entry, &access);
+        if (move.from != NULL)
+            exposure_move(exposure, &move);
+        moves_fit(&moves, &entry, access.name, NULL);
         exposure_add(exposure, &entry, &access, *entry.entity_id != '\0');
     }
     check_gaps(coverage);
-    json_decref(exposure_report(exposure));
+    json_decref(exposure_report(exposure, ""));
+    moves_close(&moves);
     log_entry_close(&entry);
     exposure_free(exposure);
     coverage_free(coverage);

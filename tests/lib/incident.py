@@ -18,6 +18,20 @@ def on_call_policy() -> str:
     return re.search(r"```hcl\n(.*?)```", (settings.TOP / "docs/using/holders.md").read_text(), re.DOTALL)[1]
 
 
+def move_aliases(admin: Client, entity_id: str) -> str:
+    """To a new entity, whose ID it returns."""
+    into = admin.write("identity/entity").data["id"]
+    for alias in admin.read(f"identity/entity/id/{entity_id}").data["aliases"]:
+        admin.write(f"identity/entity-alias/id/{alias['id']}", canonical_id=into).ok()
+    return into
+
+
+def merge(admin: Client, entity_id: str, into: str | None = None) -> str:
+    into = into or admin.write("identity/entity").data["id"]
+    admin.write("identity/entity/merge", from_entity_ids=[entity_id], to_entity_id=into).ok()
+    return into
+
+
 @dataclasses.dataclass
 class Person:
     client: Client

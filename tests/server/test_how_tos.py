@@ -11,9 +11,11 @@ from test_docs import HOW_TO, TOP, Example, blocks_of, examples_of, follow, mach
 
 from lib.auto_seal import initialise, wait_open
 from lib.databases import PASSWORD, PostgreSQL
+from lib.incident import ALLOW_EC2, on_call_policy
 from lib.node import Node
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
+from lib.strict_iam import StrictIam
 
 pytestmark = pytest.mark.coffer_only
 
@@ -82,3 +84,37 @@ def test_a_restore_without_the_snapshots_seal_names_it_and_adding_it_is_enough(a
     node.start()
     wait_open(node)
     assert "missing_seal" not in node.status()
+
+
+def staged_in_pay(node: Node, page: pathlib.Path, iam: StrictIam) -> Example:
+    """Ann has a key in pay/, and the reader a token of the root namespace with only the permissions that the page lists."""
+    node.root.write("sys/namespaces/pay").ok()
+    pay = node.root.within("pay")
+    pay.write("sys/mounts/aws", type="aws").ok()
+    pay.write("aws/config/root", **iam.root_config()).ok()
+    pay.write("aws/roles/app", credential_type="iam_user", policy_document=ALLOW_EC2).ok()
+    pay.write("sys/policies/acl/dev", policy='path "aws/*" { capabilities = ["read"] }').ok()
+    pay.write("sys/auth/userpass", type="userpass").ok()
+    pay.write("auth/userpass/users/ann", password="old", token_policies="dev").ok()
+    ann = pay.within("pay", pay.write("auth/userpass/login/ann", password="old").auth["client_token"])
+    node.root.write("sys/policies/acl/on-call", policy=on_call_policy() + "".join(block["text"] for _, block in blocks_of(page) if block["language"] == "hcl")).ok()
+    token = node.root.write("auth/token/create", policies=["on-call"]).auth["client_token"]
+    return Example(0, f"export VAULT_TOKEN={token} KEY={ann.read('aws/creds/app').ok(200).data['access_key']}")
+
+
+def test_a_leak_in_a_child_namespace_is_ended_with_the_listed_permissions(nodes: Any, iam: StrictIam, request: pytest.FixtureRequest, place: pathlib.Path) -> None:  # noqa: F811
+    page, node = TOP / "docs/operating/how-to/leaked-key.md", new_server(nodes)
+    node.enable_audit(file_path=str(place / "home/audit.log"))
+    searches = Example(0, 'for value in "$KEY" "$(coffer lease find -field=accessor "$KEY")"; do coffer audit search -value="$value" audit.log | grep aws/creds; done')
+    follow(page, [staged_in_pay(node, page, iam), searches, *examples_of(page)[1:]], node, request, place)
+    assert [node.client().write("pay/auth/userpass/login/ann", password=one).status for one in ("old", "another-example")] == [400, 200]
+    assert not iam.live_keys()
+
+
+def test_a_person_in_two_namespaces_is_offboarded_with_the_listed_permissions(nodes: Any, iam: StrictIam, request: pytest.FixtureRequest, place: pathlib.Path) -> None:  # noqa: F811
+    page, node = TOP / "docs/operating/how-to/offboarding.md", new_server(nodes)
+    rehearsal, look, revoke, rotate, check = examples_of(page)
+    first = [look, Example(0, "set +e"), revoke, Example(0, "set -e"), rotate, dataclasses.replace(check, shown="1")]
+    other = Example(0, "ENTITY=$(coffer entity revoke -dry-run ann | awk '/coffer entity revoke/ {print $NF}')")
+    follow(page, [rehearsal, staged_in_pay(node, page, iam), *first, other, revoke, rotate, check], node, request, place)
+    assert not iam.live_keys() and [node.root.read(f"{namespace}auth/userpass/users/ann").status for namespace in ("", "pay/")] == [404, 404]

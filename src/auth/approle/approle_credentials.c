@@ -54,6 +54,18 @@ static int destroy(struct request *req, const char *name, const json_t *record)
     return rc == OK ? mount_delete(req, arena_join(&req->arena, "secret/", name, NULL)) : rc;
 }
 
+/* A role keeps its secret IDs when it gets a new role ID. */
+static int login_dir(struct request *req, const char *role_id, const char *role_name, const char **ret_dir)
+{
+    const json_t *role;
+    int rc = role_load_by_id(req, role_id, &role);
+    if (rc == ERR_NOTFOUND && *role_name != '\0')
+        rc = role_load_named(req, role_name, &role);
+    if (rc == OK)
+        *ret_dir = arena_join(&req->arena, json_str(role, "uid", ""), "/", NULL);
+    return rc;
+}
+
 const struct credential_store approle_credential_store = {
     .type = "secret_id",
     .dir = "secret/",
@@ -61,4 +73,5 @@ const struct credential_store approle_credential_store = {
     .id_field = "secret_id_accessor",
     .describe = describe,
     .revoke = destroy,
+    .login_dir = login_dir,
 };

@@ -154,10 +154,18 @@ static void report_missing(const struct sequence *sequence, json_t *gaps, json_t
         json_array_append_new(warnings, json_sprintf("the log of %s has more gaps than are listed", sequence->node));
 }
 
-json_t *coverage_report(const struct coverage *coverage)
+static int compare_starts(const void *a, const void *b)
+{
+    const struct sequence *first = a, *second = b;
+    return (first->from_ns > second->from_ns) - (first->from_ns < second->from_ns);
+}
+
+json_t *coverage_report(struct coverage *coverage)
 {
     json_t *gaps = json_array(), *nodes = json_array(), *warnings = json_copy(coverage->warnings);
     int64_t from_ns = INT64_MAX, to_ns = 0;
+    if (sequence_count(coverage) > 1) /* files may have been joined in any order */
+        qsort(coverage->sequences.data, sequence_count(coverage), sizeof(struct sequence), compare_starts);
     for (size_t i = 0; i < sequence_count(coverage); i++) {
         const struct sequence *sequence = sequence_at(coverage, i);
         if (i > 0 && sequence->from_ns > to_ns)

@@ -19,6 +19,6 @@ void coverage_warn(struct coverage *coverage, const char *fmt, ...) PRINTF_LIKE(
  * A new reference to {"from", "to", "entries", "unnumbered_entries", "skipped_lines", "nodes", "warnings", "gaps"}.
  * A gap has "from" and "to"; if sequence numbers prove it, also "node" and "missing_entries".
  */
-json_t *coverage_report(const struct coverage *coverage);
+json_t *coverage_report(struct coverage *coverage);
 
 #endif

@@ -20,8 +20,10 @@ struct member {
 static const struct member auth_members[] = {
     {"accessor", STRING, AT(accessor)},
     {"client_token", STRING, AT(token)},
+    {"created_by", SPAN, AT(created_by)},
     {"display_name", STRING, AT(display_name)},
     {"entity_id", STRING, AT(entity_id)},
+    {"received_by", SPAN, AT(received_by)},
     {0},
 };
 static const struct member namespace_members[] = {{"path", STRING, AT(namespace)}, {0}};
@@ -176,4 +178,13 @@ json_t *log_span_parse(struct json_span span)
 {
     json_t *value;
     return span.len > 0 && json_parse_exactly_up_to(VALUES_MAX, span.text, span.len, &value, NULL) == OK ? value : NULL;
+}
+
+const char *log_entry_path_field(struct log_entry *entry, const char *field)
+{
+    json_t *value = log_span_parse(log_span_member(entry->request_data, field));
+    const char *text = json_is_string(value) && json_is_plain(value) ? json_string_value(value) : "";
+    const char *name = arena_join(&entry->arena, entry->namespace, text + strspn(text, "/"), NULL);
+    json_decref(value);
+    return name;
 }

@@ -10,7 +10,7 @@
 /* Strings are UTF-8, and "" if absent. Spans point into the line. A zeroed entry is ready for log_entry_parse(). */
 struct log_entry {
     struct arena arena; /* freed with the entry, and by the next parse */
-    struct json_span text, request_data, response_data;
+    struct json_span text, request_data, response_data, created_by, received_by;
     const char *type, *time, *error;
     int64_t time_ns;
     const char *entity_id, *display_name, *token, *accessor, *address;
@@ -36,6 +36,8 @@ bool log_entry_is_device_test(const struct log_entry *entry);
 
 /* A member of an object; empty if there is none. */
 struct json_span log_span_member(struct json_span object, const char *name);
+/* A string member of the request's data that is a path, with the entry's namespace before it. */
+const char *log_entry_path_field(struct log_entry *entry, const char *field);
 /* A new reference; NULL if the span is no valid JSON. */
 json_t *log_span_parse(struct json_span span);
 

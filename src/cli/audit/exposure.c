@@ -4,8 +4,16 @@
 #include <stdio.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
+#include "base/glob.h"
 #include "base/text.h"
+#include "cli/audit/copies.h"
+#include "cli/audit/expiring.h"
+#include "cli/audit/values.h"
 #include "cli/output/text.h"
+
+#define UNWRAP   "sys/wrapping/unwrap"
+#define SNAPSHOT "sys/storage/raft/snapshot"
 
 struct exposed_secret {
     json_t *seen;    /* a set of values, as logged */
@@ -14,20 +22,29 @@ struct exposed_secret {
     bool awaits_values;   /* it was read wrapped; the next read shows what was in it */
     bool is_incomparable; /* what was seen is unknown, or was hashed with another key */
     bool may_be_outdated; /* `current` is an explicit version, or changes without a request */
-    bool is_deleted;
+    bool is_kv, is_deleted;
 };
 
 struct exposure {
     json_t *index; /* name → position in secrets */
     struct buf secrets;
+    struct copies copies;
+    json_t *expiring; /* see expiring.h */
     char key_id[32];
     int64_t key_generation; /* counts the changes of the HMAC key */
 };
 
-/* Outside of kv, these fields hold credentials. */
-static const char *const credential_fields[] = {
-    "bindpass",    "client_secret", "credentials", "oidc_client_secret",  "password",           "pem_bundle",
-    "private_key", "secret_id",     "secret_key",  "service_account_jwt", "token_reviewer_jwt",
+/* Outside of kv, these fields hold credentials. Patterns cover plugins too. */
+static const struct {
+    const char *mount_type, *name;
+    bool only_if_written; /* a response has it without its password */
+} credential_fields[] = {
+    {"*", "*password", false},    {"*", "*secret", false},   {"*", "*secret*_key", false},
+    {"*", "*private_key", false}, {"*", "*tls*_key", false}, {"*", "*api_key", false},
+    {"*", "*_jwt", false},        {"*", "bindpass", false},  {"*", "credentials", false},
+    {"*", "pem_bundle", false},   {"*", "secret_id", false}, {"*", "connection_ur*", true},
+    {"totp", "key", false},       {"totp", "url", false},    {"*identity", "url", false},
+    {"transit", "backup", true},
 };
 
 static struct exposed_secret *secret_at(const struct exposure *exposure, size_t i)
@@ -39,6 +56,8 @@ struct exposure *exposure_new(void)
 {
     struct exposure *exposure = must_have(calloc(1, sizeof *exposure));
     exposure->index = json_object();
+    copies_init(&exposure->copies);
+    exposure->expiring = json_object();
     return exposure;
 }
 
@@ -52,6 +71,8 @@ void exposure_free(struct exposure *exposure)
     }
     buf_close(&exposure->secrets);
     json_decref(exposure->index);
+    copies_close(&exposure->copies);
+    json_decref(exposure->expiring);
     free(exposure);
 }
 
@@ -75,23 +96,10 @@ static struct exposed_secret *expose(struct exposure *exposure, const char *name
     return secret;
 }
 
-/* Whether the set had any string or number of the value. With `adds`, it has all of them afterwards. */
-static bool look_up(json_t *set, json_t *value, bool adds)
+static void see(const struct exposure *exposure, const struct exposed_secret *secret, json_t *fields)
 {
-    bool is_found = false;
-    const char *name;
-    json_t *item;
-    size_t i;
-    json_object_foreach(value, name, item) is_found |= look_up(set, item, adds);
-    json_array_foreach(value, i, item) is_found |= look_up(set, item, adds);
-    if (!json_is_string(value) && !json_is_number(value))
-        return is_found;
-    char *text = json_format(value);
-    is_found = json_object_get(set, text) != NULL;
-    if (adds)
-        json_object_set_new_nocheck(set, text, json_true());
-    json_text_free(text);
-    return is_found;
+    values_add(secret->seen, fields);
+    values_add(exposure->copies.seen, fields);
 }
 
 static void set_current(const struct exposure *exposure, struct exposed_secret *secret, json_t *fields, bool is_patch)
@@ -119,7 +127,7 @@ static void add_values(struct exposure *exposure, struct exposed_secret *secret,
     json_t *fields = log_span_parse(access->fields);
     bool shows_wrapped = secret->awaits_values && is_latest && access->action == KV_READ;
     if (is_exposed || shows_wrapped)
-        look_up(secret->seen, fields, true);
+        see(exposure, secret, fields);
     secret->is_incomparable |= !json_is_object(fields) || (secret->awaits_values && access->action != KV_READ);
     secret->awaits_values &= !is_latest;
     if (access->version == 0 || access->version > secret->version ||
@@ -132,16 +140,29 @@ static void add_values(struct exposure *exposure, struct exposed_secret *secret,
     json_decref(fields);
 }
 
-static void add_move(struct exposure *exposure, const struct kv_access *access)
+void exposure_move(struct exposure *exposure, const struct move *move)
 {
-    struct exposed_secret *moved = find(exposure, access->name), *replaced = find(exposure, access->destination);
-    if (moved == NULL || moved == replaced)
-        return;
-    if (replaced != NULL)
+    struct exposed_secret *moved = find(exposure, move->from), *replaced = find(exposure, move->to);
+    if (moved != NULL && replaced != NULL)
         json_object_update(moved->seen, replaced->seen);
-    moved->version = 0; /* another mount may count anew */
-    json_object_set_nocheck(exposure->index, access->destination, json_object_get(exposure->index, access->name));
-    json_object_del(exposure->index, access->name);
+    if (moved != NULL)
+        moved->version = 0; /* another mount may count anew */
+    move_apply(move, exposure->index);
+    copies_move(&exposure->copies, move);
+}
+
+/* A snapshot brings back any earlier value. Its request counts too, since the response may not reach the log. */
+static void note_restore(const struct exposure *exposure, const struct log_entry *entry)
+{
+    if (*entry->error != '\0' || strcmp(entry->operation, "update") != 0 ||
+        (strcmp(entry->path, SNAPSHOT) != 0 && strcmp(entry->path, SNAPSHOT "-force") != 0))
+        return;
+    for (size_t i = 0; i < exposure->secrets.len / sizeof(struct exposed_secret); i++) {
+        struct exposed_secret *secret = secret_at(exposure, i);
+        secret->version = 0;
+        secret->may_be_outdated = true;
+        secret->is_deleted = false;
+    }
 }
 
 static void add_kv(struct exposure *exposure, const struct log_entry *entry, const struct kv_access *access,
@@ -152,7 +173,8 @@ static void add_kv(struct exposure *exposure, const struct log_entry *entry, con
                                         : find(exposure, access->name);
     if (secret == NULL)
         return;
-    bool is_latest = access->action != KV_READ || log_span_member(entry->request_data, "version").len == 0;
+    bool is_latest = kv_access_is_latest(entry, access);
+    secret->is_kv = true;
     if (access->action == KV_DELETE)
         secret->is_deleted = true;
     else if (access->fields.len > 0)
@@ -163,17 +185,26 @@ static void add_kv(struct exposure *exposure, const struct log_entry *entry, con
 
 /* ---- Other engines ---- */
 
-static json_t *credentials_in(const struct log_entry *entry)
+static bool is_credential(const char *mount_type, const char *name, bool is_written)
 {
-    json_t *fields = json_object();
-    for (size_t i = 0; i < sizeof credential_fields / sizeof *credential_fields; i++) {
-        struct json_span value = log_span_member(entry->response_data, credential_fields[i]);
-        if (value.len == 0)
-            value = log_span_member(entry->request_data, credential_fields[i]);
-        if (value.len > 0)
-            json_object_set_new(fields, credential_fields[i], log_span_parse(value));
+    for (size_t i = 0; i < sizeof credential_fields / sizeof *credential_fields; i++)
+        if (glob_fits(credential_fields[i].name, name) && glob_fits(credential_fields[i].mount_type, mount_type))
+            return is_written || !credential_fields[i].only_if_written;
+    return false;
+}
+
+static void add_credentials(struct log_entry *entry, bool is_written, json_t *fields)
+{
+    struct json_span data = is_written ? entry->request_data : entry->response_data, key;
+    struct json_walk walk = json_walk_of(data.text, data.len);
+    json_walk_take(&walk, '{');
+    while (json_walk_member(&walk, &key)) {
+        struct json_span value = json_walk_value(&walk);
+        const char *name = arena_strndup(&entry->arena, key.text, key.len);
+        if (is_credential(entry->mount_type, name, is_written) &&
+            strcmp(name, "last_password") != 0) /* it was rotated */
+            json_object_set_new(fields, name, log_span_parse(value));
     }
-    return fields;
 }
 
 /* Whether it hands out secrets that the log does not show field by field. */
@@ -181,24 +212,40 @@ static bool is_opaque(const struct log_entry *entry)
 {
     if (strcmp(entry->mount_type, "transit") == 0)
         return strstr(entry->path, "/export/") != NULL || strstr(entry->path, "/backup/") != NULL;
-    return strcmp(entry->local_path, "sys/wrapping/unwrap") == 0 ||
+    return strcmp(entry->local_path, UNWRAP) == 0 ||
            (*entry->wrapping_token != '\0' && *entry->wrapped_accessor == '\0');
 }
 
+/* An unwrapped response does not name its secret, but its values lead to it. */
+static void add_opaque(struct exposure *exposure, const struct log_entry *entry)
+{
+    struct exposed_secret *secret = expose(exposure, entry->path, entry->time_ns);
+    struct json_span versioned = log_span_member(entry->response_data, "data");
+    secret->is_incomparable = true;
+    if (strcmp(entry->local_path, UNWRAP) != 0)
+        return;
+    json_t *values = log_span_parse(versioned.len > 0 ? versioned : entry->response_data);
+    see(exposure, secret, values);
+    json_decref(values);
+}
+
 /* What has a lease is revoked, not rotated. Only for a static role does a later response replace an earlier one. */
-static void add_other(struct exposure *exposure, const struct log_entry *entry, bool is_exposed)
+static void add_other(struct exposure *exposure, struct log_entry *entry, bool is_exposed)
 {
     bool is_login = *entry->new_token != '\0' || *entry->wrapped_accessor != '\0';
     if (is_login || *entry->lease_id != '\0' || (!is_exposed && strstr(entry->path, "/static-cred") == NULL))
         return;
-    json_t *fields = credentials_in(entry);
+    json_t *fields = json_object();
+    add_credentials(entry, true, fields);
+    add_credentials(entry, false, fields);
     struct exposed_secret *secret = NULL;
     if (is_exposed && is_opaque(entry))
-        expose(exposure, entry->path, entry->time_ns)->is_incomparable = true;
+        add_opaque(exposure, entry);
     else if (json_object_size(fields) > 0)
         secret = is_exposed ? expose(exposure, entry->path, entry->time_ns) : find(exposure, entry->path);
     if (secret != NULL) {
-        look_up(secret->seen, fields, is_exposed);
+        if (is_exposed)
+            see(exposure, secret, fields);
         set_current(exposure, secret, fields, true);
         secret->may_be_outdated = true;
     }
@@ -215,51 +262,54 @@ static void note_key(struct exposure *exposure, const struct log_entry *entry)
     snprintf(exposure->key_id, sizeof exposure->key_id, "%s", key_id);
 }
 
-void exposure_add(struct exposure *exposure, const struct log_entry *entry, const struct kv_access *access,
-                  bool is_exposed)
+void exposure_add(struct exposure *exposure, struct log_entry *entry, const struct kv_access *access, bool is_exposed)
 {
     note_key(exposure, entry);
-    if (access->action == KV_MOVE)
-        add_move(exposure, access);
-    else if (access->action != KV_NONE)
+    note_restore(exposure, entry);
+    if (access->action != KV_NONE && access->action != KV_MOVE) {
+        copies_add(&exposure->copies, entry, access);
         add_kv(exposure, entry, access, is_exposed);
-    else if (access->name == NULL && log_entry_succeeded(entry))
+    } else if (access->name == NULL && log_entry_succeeded(entry)) {
         add_other(exposure, entry, is_exposed);
+        if (is_exposed)
+            expiring_add(exposure->expiring, entry, clock_wall_ns());
+    }
 }
 
 /* ---- The report ---- */
 
-static json_t *unchanged_fields(const struct exposed_secret *secret)
+/* NULL if there is evidence of a rotation: a static role has a new password, which the server has set at its target. */
+static const char *state_of(const struct exposed_secret *secret, bool keeps_value)
 {
-    json_t *names = json_array(), *value;
-    const char *name;
-    json_object_foreach(secret->current, name, value)
-    {
-        if (secret->awaits_values || look_up(secret->seen, value, false))
-            json_array_append_new(names, json_string_nocheck(name));
-    }
-    return names;
-}
-
-static const char *state_of(const struct exposed_secret *secret)
-{
+    if (!secret->is_kv && !keeps_value && !secret->is_incomparable)
+        return NULL;
     if (secret->is_deleted)
         return "deleted";
-    return secret->is_incomparable || secret->may_be_outdated ? "unknown" : "current";
+    if (secret->is_incomparable || secret->may_be_outdated)
+        return "unknown";
+    return keeps_value || secret->awaits_values ? "current" : "changed";
 }
 
-json_t *exposure_report(const struct exposure *exposure)
+static json_t *report_secrets(const struct exposure *exposure)
 {
     const char **names = text_keys(exposure->index, NULL);
     json_t *rows = json_array();
     for (const char **name = names; *name != NULL; name++) {
         const struct exposed_secret *secret = secret_at(exposure, (size_t)json_int(exposure->index, *name, 0));
-        json_t *fields = unchanged_fields(secret);
-        if (json_array_size(fields) > 0 || secret->is_incomparable || secret->awaits_values)
-            json_array_append_new(rows, json_pack("{s:s, s:s, s:O, s:o}", "path", *name, "state", state_of(secret),
-                                                  "fields", fields, "last_seen", text_time(secret->last_seen_ns)));
+        json_t *fields = values_find(secret->awaits_values ? NULL : secret->seen, secret->current);
+        const char *state = state_of(secret, json_array_size(fields) > 0);
+        if (state != NULL)
+            json_array_append_new(rows, json_pack("{s:s, s:s, s:O, s:o}", "path", *name, "state", state, "fields",
+                                                  fields, "last_seen", text_time(secret->last_seen_ns)));
         json_decref(fields);
     }
     free(names);
     return rows;
+}
+
+json_t *exposure_report(const struct exposure *exposure, const char *namespace)
+{
+    return json_pack("{s:o, s:o, s:o}", "secrets", report_secrets(exposure), "copies",
+                     copies_report(&exposure->copies, namespace, exposure->index), "unexpired",
+                     expiring_report(exposure->expiring));
 }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * exposure.h — which secrets somebody has seen, and whether they have changed since. It compares the HMACs in the log,
- * so nobody has to read the secrets again. What cannot be shown to have changed is reported.
+ * so nobody has to read the secrets again. A new hash shows an edit, not a rotation, so a changed secret stays listed.
  */
 #ifndef COFFER_CLI_AUDIT_EXPOSURE_H
 #define COFFER_CLI_AUDIT_EXPOSURE_H
 
-#include "cli/audit/kv_access.h"
+#include "cli/audit/moves.h"
 
 struct exposure;
 
@@ -14,10 +14,14 @@ struct exposure *exposure_new(void);
 void exposure_free(struct exposure *exposure);
 
 /* Takes all entries, oldest first. is_exposed: the entry is one of those that are searched for. */
-void exposure_add(struct exposure *exposure, const struct log_entry *entry, const struct kv_access *access,
-                  bool is_exposed);
+void exposure_add(struct exposure *exposure, struct log_entry *entry, const struct kv_access *access, bool is_exposed);
+/* Before the entry that shows the move. */
+void exposure_move(struct exposure *exposure, const struct move *move);
 
-/* A new reference to [{"path", "state", "fields", "last_seen"}], sorted by path. */
-json_t *exposure_report(const struct exposure *exposure);
+/*
+ * A new reference to three lists, sorted by path: "secrets" with {"path", "state", "fields", "last_seen"}; "copies"
+ * in or below the namespace, with {"path", "fields"}; and "unexpired", as in expiring.h.
+ */
+json_t *exposure_report(const struct exposure *exposure, const char *namespace);
 
 #endif

@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
-#include "base/glob.h"
 #include "base/json_text.h"
 #include "cli/client/api.h"
+#include "cli/command/credentials.h"
 #include "cli/options.h"
 #include "cli/prompt.h"
 
@@ -40,42 +40,9 @@ static int read_time(struct cli *cli, const char *option, const char *time_of_da
 
 /* ---- Who ---- */
 
-/* An ID needs no server: the entity may be deleted, or the server down. */
 static int add_entity(struct log_filter *filter, const char *text)
 {
-    struct cli *cli = filter->cli;
-    bool is_id = strlen(text) >= 36 && strspn(text, "0123456789abcdef-") == 36;
-    const char *path = cli_printf(cli, "identity/entity/%s/%s", is_id ? "id" : "name", text);
-    json_t *reply = NULL;
-    int rc = is_id && *api_token(cli) == '\0' ? ERR_DENIED : api_read(cli, path, NULL, &reply);
-    const json_t *data = json_map_at(reply, "data");
-    if (!is_id && rc != OK)
-        return cli_fail(cli, "Error looking up the entity %s (its ID needs no lookup)", text);
-    if (!is_id && data == NULL)
-        return cli_refuse("No entity is named \"%s\". Give its ID, or a login such as -display-name=userpass-%s.", text,
-                          text);
-    if (data == NULL)
-        coverage_warn(filter->coverage, "could not look up %s, so entities that were merged into it are not included",
-                      text);
-    json_array_append_new(filter->entities, json_string(json_str(data, "id", text)));
-    json_array_extend(filter->entities, json_list_at(data, "merged_entity_ids"));
-    return EXIT_OK;
-}
-
-static bool matches_client(struct log_filter *filter, const struct log_entry *entry)
-{
-    if (json_array_size(filter->entities) + json_array_size(filter->display_names) == 0)
-        return true;
-    if (!json_list_has(filter->entities, entry->entity_id) &&
-        !json_list_has(filter->display_names, entry->display_name) &&
-        json_object_get(filter->tokens, entry->token) == NULL &&
-        json_object_get(filter->tokens, entry->accessor) == NULL)
-        return false;
-    const char *created = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
-    if (*created != '\0' && starts_with(entry->local_path, "auth/token/create") &&
-        !json_list_has(filter->entities, entry->new_entity_id))
-        json_object_set(filter->tokens, created, json_true());
-    return true;
+    return log_client_add_entity(&filter->client, text);
 }
 
 /* ---- Where ---- */
@@ -89,18 +56,13 @@ static int add_path(struct log_filter *filter, const char *text)
     return EXIT_OK;
 }
 
-static bool fits(const struct log_filter *filter, const char *name)
-{
-    return name != NULL && (glob_list_fits(filter->patterns, name) || json_object_get(filter->moved, name) != NULL);
-}
-
-static bool matches_path(struct log_filter *filter, const struct log_entry *entry, const struct kv_access *access)
+static bool matches_path(const struct log_filter *filter, struct log_entry *entry, const struct kv_access *access)
 {
     if (json_array_size(filter->patterns) == 0)
         return starts_with(entry->namespace, filter->namespace);
-    if (access->action == KV_MOVE && fits(filter, access->name))
-        json_object_set(filter->moved, access->destination, json_true());
-    return fits(filter, entry->path) || fits(filter, access->name) || fits(filter, access->destination);
+    return moves_fit(filter->moves, entry, entry->path, filter->patterns) ||
+           moves_fit(filter->moves, entry, access->name, filter->patterns) ||
+           moves_fit(filter->moves, entry, access->destination, filter->patterns);
 }
 
 /* ---- What ---- */
@@ -233,33 +195,29 @@ static int read_options(struct log_filter *filter)
     return add_each(filter, "entity", add_entity);
 }
 
-int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage *coverage)
+int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage *coverage, const struct moves *moves)
 {
-    const char *given = option_text(cli, "namespace"), *namespace = cli_mount_path(cli, given != NULL ? given : "");
     *filter = (struct log_filter){.cli = cli,
                                   .coverage = coverage,
-                                  .namespace =
-                                      strcmp(namespace, "/") == 0 || strcmp(namespace, "root/") == 0 ? "" : namespace,
+                                  .namespace = credential_own_namespace(cli),
                                   .until_ns = INT64_MAX,
                                   .takes_requests = option_flag(cli, "requests"),
-                                  .entities = cli_keep(cli, json_array()),
-                                  .display_names = option_list(cli, "display-name"),
-                                  .tokens = cli_keep(cli, json_object()),
                                   .patterns = cli_keep(cli, json_array()),
-                                  .moved = cli_keep(cli, json_object()),
+                                  .moves = moves,
                                   .values = cli_keep(cli, json_array()),
                                   .needles = cli_keep(cli, json_array()),
                                   .key_ids = cli_keep(cli, json_object())};
+    log_client_init(&filter->client, cli, coverage);
     return read_options(filter);
 }
 
-int log_filter_test(struct log_filter *filter, const struct log_entry *entry, const struct kv_access *access,
+int log_filter_test(struct log_filter *filter, struct log_entry *entry, const struct kv_access *access,
                     bool *ret_is_match)
 {
     *ret_is_match = false;
     if ((!filter->takes_requests && strcmp(entry->type, "request") == 0) || log_entry_is_device_test(entry))
         return EXIT_OK;
-    bool is_client = matches_client(filter, entry), is_path = matches_path(filter, entry, access);
+    bool is_client = log_client_matches(&filter->client, entry), is_path = matches_path(filter, entry, access);
     if (!is_client || !is_path || entry->time_ns < filter->since_ns || entry->time_ns > filter->until_ns)
         return EXIT_OK;
     bool needs_hashes =

@@ -3,8 +3,8 @@
 #ifndef COFFER_CLI_AUDIT_FILTER_H
 #define COFFER_CLI_AUDIT_FILTER_H
 
-#include "cli/audit/coverage.h"
-#include "cli/audit/kv_access.h"
+#include "cli/audit/client.h"
+#include "cli/audit/moves.h"
 #include "cli/cli_private.h"
 
 struct log_filter {
@@ -13,19 +13,19 @@ struct log_filter {
     const char *namespace; /* "" or with a last slash */
     int64_t since_ns, until_ns;
     bool takes_requests;
-    json_t *entities, *display_names;
-    json_t *tokens; /* a set: tokens and accessors, as logged, that these have created outside their entities */
+    struct log_client client;
+    const struct moves *moves;
     json_t *patterns;
-    json_t *moved;   /* a set: the later names of secrets that fit a pattern */
     json_t *values;  /* those to be hashed */
     json_t *needles; /* the values and their hashes, as JSON text */
     json_t *key_ids; /* a set: the HMAC keys for which there are needles */
 };
 
 /* Both may call the server. They print their errors, and return exit codes. */
-int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage *coverage) MUST_CHECK;
-/* Takes all entries, oldest first: it follows new tokens and moved secrets. */
-int log_filter_test(struct log_filter *filter, const struct log_entry *entry, const struct kv_access *access,
+int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage *coverage,
+                    const struct moves *moves) MUST_CHECK;
+/* Takes all entries, oldest first: it follows new tokens. */
+int log_filter_test(struct log_filter *filter, struct log_entry *entry, const struct kv_access *access,
                     bool *ret_is_match) MUST_CHECK;
 
 #endif

@@ -67,15 +67,6 @@ static bool read_versioned(const struct log_entry *entry, struct kv_access *acce
     return true;
 }
 
-static const char *moved_name(struct log_entry *entry, const char *member)
-{
-    json_t *value = log_span_parse(log_span_member(entry->request_data, member));
-    const char *text = json_is_string(value) && json_is_plain(value) ? json_string_value(value) : "";
-    const char *name = arena_join(&entry->arena, entry->namespace, text + strspn(text, "/"), NULL);
-    json_decref(value);
-    return name;
-}
-
 /* As a plugin, the engine has the name that it was registered with, such as vault-kv. */
 bool kv_access_is_kv_mount(const char *type)
 {
@@ -87,8 +78,9 @@ struct kv_access kv_access_of(struct log_entry *entry)
     struct kv_access access = {.action = action_of(entry), .name = entry->path};
     const char *key = after(entry->path, entry->mount);
     if (access.action == KV_WRITE && strcmp(entry->local_path, "sys/kv/move") == 0)
-        return (struct kv_access){
-            .action = KV_MOVE, .name = moved_name(entry, "from"), .destination = moved_name(entry, "to")};
+        return (struct kv_access){.action = KV_MOVE,
+                                  .name = log_entry_path_field(entry, "from"),
+                                  .destination = log_entry_path_field(entry, "to")};
     if (key == NULL || !kv_access_is_kv_mount(entry->mount_type))
         return (struct kv_access){0};
     access.fields = access.action == KV_READ ? entry->response_data : entry->request_data;
@@ -102,4 +94,9 @@ struct kv_access kv_access_of(struct log_entry *entry)
     if (rest != NULL)
         access.name = arena_join(&entry->arena, entry->mount, rest, NULL);
     return access;
+}
+
+bool kv_access_is_latest(const struct log_entry *entry, const struct kv_access *access)
+{
+    return access->action != KV_READ || log_span_member(entry->request_data, "version").len == 0;
 }

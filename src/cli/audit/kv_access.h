@@ -19,5 +19,7 @@ struct kv_access {
 bool kv_access_is_kv_mount(const char *type);
 /* A request that failed has a name, but no action. */
 struct kv_access kv_access_of(struct log_entry *entry);
+/* False for a read of an explicit version. */
+bool kv_access_is_latest(const struct log_entry *entry, const struct kv_access *access);
 
 #endif

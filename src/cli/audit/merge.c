@@ -4,12 +4,18 @@
 
 #include "cli/audit/lines.h"
 
+/* Concurrent requests are logged slightly out of order. */
+#define DISORDER_NS_MAX   (5 * INT64_C(1000000000))
+#define BACKWARD_LEAD_MAX 16
+
 struct source {
     const char *path;
     struct lines *lines; /* NULL: not open */
     struct log_entry entry;
     int64_t line, reported_line;
-    int64_t next_ns; /* the time of its next entry; 0 at its end */
+    int64_t next_ns;       /* the time of its next entry; 0 at its end */
+    int64_t backward_lead; /* how many more of its steps went back in time than forward */
+    bool has_jumped;
 };
 
 static bool close_source(struct source *source)
@@ -39,6 +45,25 @@ static void advance(struct source *source, struct coverage *coverage)
     source->next_ns = 0;
     if (!close_source(source))
         coverage_warn(coverage, "%s is cut off or damaged, and was not read to its end", source->path);
+}
+
+/* One jump is no error: a clock was set, or files were joined. */
+static int advance_in_order(struct source *source, struct coverage *coverage, struct err *err)
+{
+    int64_t before_ns = source->next_ns;
+    advance(source, coverage);
+    int64_t back_ns = source->next_ns != 0 ? before_ns - source->next_ns : 0;
+    source->backward_lead += (back_ns > 0) - (back_ns < 0);
+    if (source->backward_lead > (source->next_ns != 0 ? BACKWARD_LEAD_MAX : 1))
+        return err_set(err, ERR_INVALID, "time runs backwards in %s. Put the oldest line first, as with tac",
+                       source->path);
+    if (back_ns > DISORDER_NS_MAX && !source->has_jumped)
+        coverage_warn(coverage,
+                      "%s:%lld: time jumps back, so states, moves and created tokens may be wrong. If you joined "
+                      "files, name them separately",
+                      source->path, (long long)source->line);
+    source->has_jumped |= back_ns > DISORDER_NS_MAX;
+    return OK;
 }
 
 static int open_source(struct source *source, struct coverage *coverage, struct err *err)
@@ -73,11 +98,13 @@ static int merge(struct source *sources, size_t n, struct coverage *coverage, me
     int64_t until_ns;
     for (struct source *source; (source = oldest(sources, n, &until_ns)) != NULL;) {
         int rc = source->lines == NULL ? open_source(source, coverage, err) : OK;
-        if (rc != OK)
-            return rc;
-        for (; source->next_ns != 0 && source->next_ns <= until_ns; advance(source, coverage))
+        while (rc == OK && source->next_ns != 0 && source->next_ns <= until_ns) {
             if (coverage_add(coverage, &source->entry, source->path) && !visit(&source->entry, arg))
                 return OK;
+            rc = advance_in_order(source, coverage, err);
+        }
+        if (rc != OK)
+            return rc;
     }
     return OK;
 }

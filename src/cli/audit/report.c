@@ -49,29 +49,78 @@ static const char *in_seconds(struct cli *cli, const char *time)
     return *time != '\0' ? cli_printf(cli, "%.19sZ", time) : "";
 }
 
-void log_report_exposed(struct cli *cli, const json_t *secrets)
+static const char *fields_of(struct cli *cli, const json_t *secret)
 {
-    struct buf fields = BUF_INIT;
+    struct buf list = BUF_INIT;
+    if (json_array_size(json_list_at(secret, "fields")) > 0)
+        text_put_quoted_list(&list, json_list_at(secret, "fields"));
+    const char *text = cli_printf(cli, "%s", buf_str(&list));
+    buf_close(&list);
+    return text;
+}
+
+static void print_secrets(struct cli *cli, const json_t *secrets)
+{
     struct table table;
     json_t *secret;
-    size_t i;
+    size_t i, n_changed = 0;
     table_init(&table, &cli->arena, 4);
     table_header(&table, "Secret", "State", "Last Seen", "Unchanged Fields");
     json_array_foreach(secrets, i, secret)
     {
-        if (json_array_size(json_list_at(secret, "fields")) > 0)
-            text_put_quoted_list(&fields, json_list_at(secret, "fields"));
         table_row(&table, json_str(secret, "path", ""), json_str(secret, "state", ""),
-                  in_seconds(cli, json_str(secret, "last_seen", "")), buf_str(&fields));
-        buf_close(&fields);
+                  in_seconds(cli, json_str(secret, "last_seen", "")), fields_of(cli, secret));
+        n_changed += strcmp(json_str(secret, "state", ""), "changed") == 0;
     }
     if (i > 0)
         output_table(&table);
     printf("%sSecrets to rotate: %zu\n", i > 0 ? "\n" : "", i);
+    if (n_changed > 0)
+        printf("Of these, changed since: %zu. Check that each was rotated, and not only edited.\n", n_changed);
 }
 
-void log_report_unused(struct cli *cli, const json_t *secrets)
+static void print_copies(struct cli *cli, const json_t *copies)
 {
+    struct table table;
+    json_t *copy;
+    size_t i;
+    puts("\nValues that they saw, or later versions of them, were also stored in:\n");
+    table_init(&table, &cli->arena, 2);
+    table_header(&table, "Secret", "Fields");
+    json_array_foreach(copies, i, copy) table_row(&table, json_str(copy, "path", ""), fields_of(cli, copy));
+    output_table(&table);
+}
+
+static void print_unexpired(struct cli *cli, const json_t *rows)
+{
+    struct table table;
+    json_t *row;
+    size_t i;
+    puts("\nSTILL WORKING, unless they were revoked where they are used:\n");
+    table_init(&table, &cli->arena, 4);
+    table_header(&table, "Issued By", "Type", "Count", "Until");
+    json_array_foreach(rows, i, row)
+    {
+        const char *until = in_seconds(cli, json_str(row, "expire_time", ""));
+        table_row(&table, json_str(row, "path", ""), json_str(row, "type", ""),
+                  cli_printf(cli, "%" PRId64, json_int(row, "count", 0)),
+                  *until != '\0' ? until : "the role's max_ttl");
+    }
+    output_table(&table);
+}
+
+void log_report_exposed(struct cli *cli, const json_t *report)
+{
+    print_secrets(cli, json_list_at(report, "secrets"));
+    if (json_array_size(json_list_at(report, "copies")) > 0)
+        print_copies(cli, json_list_at(report, "copies"));
+    if (json_array_size(json_list_at(report, "unexpired")) > 0)
+        print_unexpired(cli, json_list_at(report, "unexpired"));
+}
+
+void log_report_unused(struct cli *cli, const json_t *report)
+{
+    const json_t *secrets = json_list_at(report, "secrets");
     struct table table;
     json_t *secret;
     size_t i;

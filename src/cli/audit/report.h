@@ -8,8 +8,8 @@
 
 /* Entries are printed as they are found, so the columns have fixed widths. */
 void log_report_entry(const struct log_entry *entry, const char *path, bool is_first);
-void log_report_exposed(struct cli *cli, const json_t *secrets);
-void log_report_unused(struct cli *cli, const json_t *secrets);
+void log_report_exposed(struct cli *cli, const json_t *report);
+void log_report_unused(struct cli *cli, const json_t *report);
 /* To standard error. coverage: of coverage_report(). */
 void log_report_coverage(const json_t *coverage, const char *namespace, int64_t matches);
 

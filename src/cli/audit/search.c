@@ -16,6 +16,8 @@ struct search {
     struct cli *cli;
     struct coverage *coverage;
     struct log_filter filter;
+    struct moves moves;
+    bool has_warned_of_moves;
     struct exposure *exposure; /* with -to-rotate */
     struct unused *unused;     /* with -unused */
     int64_t matches;
@@ -51,11 +53,31 @@ static void print_entry(const struct search *search, const struct log_entry *ent
     json_decref(value);
 }
 
+static void follow_moves(struct search *search, struct log_entry *entry, const struct kv_access *access)
+{
+    bool has_paths = json_array_size(search->filter.patterns) > 0;
+    if (!has_paths && search->exposure == NULL)
+        return;
+    struct move move = moves_add(&search->moves, entry, access);
+    if (move.is_hashed)
+        coverage_warn(search->coverage, "a mount was moved at %s; its new path is known only if it was used since",
+                      entry->time);
+    if (move.from != NULL && search->exposure != NULL)
+        exposure_move(search->exposure, &move);
+    if (move.from != NULL && has_paths && !search->moves.is_complete && !search->has_warned_of_moves) {
+        coverage_warn(
+            search->coverage,
+            "secrets were moved, and -path finds their earlier names only in files that have the move, not in a pipe");
+        search->has_warned_of_moves = true;
+    }
+}
+
 static bool visit(struct log_entry *entry, void *arg)
 {
     struct search *search = arg;
     struct kv_access access = kv_access_of(entry);
     bool is_match;
+    follow_moves(search, entry, &access);
     search->code = log_filter_test(&search->filter, entry, &access, &is_match);
     if (search->exposure != NULL)
         exposure_add(search->exposure, entry, &access, is_match);
@@ -67,20 +89,29 @@ static bool visit(struct log_entry *entry, void *arg)
     return search->code == EXIT_OK && !ferror(stdout);
 }
 
+static void make_relative(const struct search *search, const json_t *rows)
+{
+    json_t *row;
+    size_t i;
+    json_array_foreach(rows, i, row)
+    {
+        json_object_set_new(row, "path", json_string(relative(search, json_str(row, "path", ""))));
+    }
+}
+
 static int print_secrets(const struct search *search, json_t *coverage)
 {
     struct cli *cli = search->cli;
-    json_t *secrets =
-        cli_keep(cli, search->unused != NULL ? unused_report(search->unused) : exposure_report(search->exposure));
-    json_t *secret;
-    size_t i;
-    json_array_foreach(secrets, i, secret)
-    {
-        json_object_set_new(secret, "path", json_string(relative(search, json_str(secret, "path", ""))));
-    }
+    json_t *report =
+        cli_keep(cli, search->unused != NULL ? json_pack("{s:o}", "secrets", unused_report(search->unused))
+                                             : exposure_report(search->exposure, search->filter.namespace));
+    json_t *rows;
+    const char *name;
+    json_object_foreach(report, name, rows) make_relative(search, rows);
+    json_object_set(report, "coverage", coverage);
     if (cli->format != FORMAT_TABLE)
-        return output_value(cli, cli_keep(cli, json_pack("{s:O, s:O}", "secrets", secrets, "coverage", coverage)));
-    (search->unused != NULL ? log_report_unused : log_report_exposed)(cli, secrets);
+        return output_value(cli, report);
+    (search->unused != NULL ? log_report_unused : log_report_exposed)(cli, report);
     return EXIT_OK;
 }
 
@@ -88,10 +119,13 @@ static int run(struct search *search)
 {
     struct cli *cli = search->cli;
     struct err err = {0};
+    if (option_is_set(cli, "path"))
+        moves_read_ahead(&search->moves, cli->argv, (size_t)cli->argc);
     if (merge_logs(cli->argv, (size_t)cli->argc, search->coverage, visit, search, &err) != OK)
         return cli_mistake("Error reading the audit log: %s", err_text(&err));
     if (search->code != EXIT_OK || ferror(stdout))
         return search->code;
+    log_client_warn(&search->filter.client);
     json_t *coverage = cli_keep(cli, coverage_report(search->coverage));
     if (json_int(coverage, "entries", 0) == 0)
         return cli_mistake("The files have no audit entries as the server writes them: one JSON object a line, in "
@@ -112,11 +146,13 @@ int audit_search(struct cli *cli)
         return cli_mistake("-unused cannot be combined with -to-rotate, -path or -value");
     struct search search = {.cli = cli, .coverage = coverage_new(), .exposure = to_rotate ? exposure_new() : NULL};
     api_stop_wrapping(cli);
-    int code = log_filter_init(&search.filter, cli, search.coverage);
+    moves_init(&search.moves);
+    int code = log_filter_init(&search.filter, cli, search.coverage, &search.moves);
     if (code == EXIT_OK && folder != NULL)
         code = unused_open(cli, search.filter.namespace, folder, &search.unused);
     if (code == EXIT_OK && !cli->is_dry_run)
         code = run(&search);
+    moves_close(&search.moves);
     exposure_free(search.exposure);
     coverage_free(search.coverage);
     return code;
@@ -124,12 +160,13 @@ int audit_search(struct cli *cli)
 
 const struct option_def audit_search_options[] = {
     {"entity", OPTION_LIST,
-     "Only requests of this entity (ID or name), and of the tokens that it created. Its name, and entities merged into "
-     "it, need read on the entity.",
+     "Only requests of this entity (ID, name or alias), of its former entities, and of the tokens that it created. An "
+     "ID works without a server, but then only for itself.",
      NULL, NULL},
     {"display-name", OPTION_LIST, "The same for a login's display name, such as userpass-alice.", NULL, NULL},
     {"path", OPTION_LIST,
-     "Only this API path or kv secret, and what is below it. It follows kv mv, and is relative to -namespace, which "
+     "Only this API path or kv secret, and what is below it. It follows moves in both directions, and is relative to "
+     "-namespace, which "
      "includes nested namespaces. * stands for any text.",
      NULL, NULL},
     {"since", OPTION_TEXT, "Only from this time on: 36h or 30d ago, a date in UTC, or an RFC 3339 time.", NULL, NULL},
@@ -141,7 +178,10 @@ const struct option_def audit_search_options[] = {
     {"device", OPTION_TEXT, "The audit device that hashes -value, for entries that name none. The default is file.",
      NULL, NULL},
     {"requests", OPTION_FLAG, "Show the entries of requests too, not only those of responses.", NULL, NULL},
-    {"to-rotate", OPTION_FLAG, "List the secrets that were read or written, and have not changed since.", NULL, NULL},
+    {"to-rotate", OPTION_FLAG,
+     "List the secrets that were read or written, their copies, and the sessions and certificates that have not "
+     "expired.",
+     NULL, NULL},
     {"unused", OPTION_TEXT,
      "List the secrets of this kv engine or folder that were not read. Needs list on the folder.", NULL, NULL},
     {0},

@@ -18,6 +18,7 @@ static const char *const sudo_paths[] = {
     "auth/token/accessors/",
     "identity/entity/id/*/credentials",
     "identity/entity/id/*/revoke",
+    "identity/lookup/entities",
     "sys/audit",
     "sys/audit/*",
     "sys/auth/*",

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/options.h"
 #include "cli/output/output.h"
 
 /* Of two times for one message, the later wins. */
@@ -25,6 +26,8 @@ static void add_page(json_t *all, json_t *page)
 {
     json_array_extend(json_list_at(all, "credentials"), json_list_at(page, "credentials"));
     json_array_extend(json_list_at(all, "sealed_namespaces"), json_list_at(page, "sealed_namespaces"));
+    json_array_extend(json_list_at(all, "secret_ids"), json_list_at(page, "secret_ids"));
+    json_object_update_missing(json_map_at(all, "related"), json_map_at(page, "related"));
     merge_warnings(json_map_at(all, "revoke_warnings"), json_map_at(page, "revoke_warnings"));
     json_integer_set(json_object_get(all, "unattributed"),
                      json_int(all, "unattributed", 0) + json_int(page, "unattributed", 0));
@@ -100,9 +103,29 @@ const char *credential_shell_word(struct cli *cli, const char *text)
     return word;
 }
 
+const char *credential_own_namespace(struct cli *cli)
+{
+    const char *given = option_text(cli, "namespace"), *path = cli_mount_path(cli, given != NULL ? given : "");
+    return strcmp(path, "/") == 0 || strcmp(path, "root/") == 0 ? "" : path;
+}
+
 const char *credential_namespace_flag(struct cli *cli, const char *namespace)
 {
-    return namespace != NULL && *namespace != '\0'
-               ? cli_printf(cli, " -namespace=%s", credential_shell_word(cli, namespace))
-               : "";
+    const char *own = credential_own_namespace(cli);
+    if (namespace == NULL)
+    namespace = own;
+    if (*namespace == '\0' && *own == '\0')
+        return "";
+    return cli_printf(cli, " -namespace=%s", credential_shell_word(cli, namespace));
+}
+
+const char *credential_revoke_command(struct cli *cli, const json_t *credential)
+{
+    const json_t *revoke = json_map_at(credential, "revoke");
+    const char *flag = credential_namespace_flag(cli, json_str(credential, "namespace", ""));
+    const char *id = credential_shell_word(cli, json_str(credential, "id", ""));
+    if (strcmp(json_str(credential, "type", ""), "lease") == 0)
+        return cli_printf(cli, "coffer lease revoke%s -sync %s", flag, id);
+    return cli_printf(cli, "coffer write%s %s %s=%s", flag, credential_shell_word(cli, json_str(revoke, "path", "")),
+                      credential_shell_word(cli, json_str(revoke, "field", "")), id);
 }

@@ -16,10 +16,13 @@ void credentials_warn_of_sealed(const json_t *all);
 const char *credential_printable(struct cli *cli, const char *text);
 /* One word for a shell: others have chosen the names in the commands that are suggested. */
 const char *credential_shell_word(struct cli *cli, const char *text);
-/* " -namespace=a/b/"; "" for NULL and for the root namespace. */
+/* The command's namespace as the server writes it: "" or "a/b/". */
+const char *credential_own_namespace(struct cli *cli);
+/* " -namespace=a/b/"; "" if both this and the command's are the root namespace. NULL: the command's. */
 const char *credential_namespace_flag(struct cli *cli, const char *namespace);
+const char *credential_revoke_command(struct cli *cli, const json_t *credential);
 
-/* entity_revoke.c: returns the exit code. */
-int entity_revoke_by_id(struct cli *cli, const char *id);
+/* entity_revoke.c: namespace is the entity's, or NULL for the command's. Returns the exit code. */
+int entity_revoke_by_id(struct cli *cli, const char *id, const char *namespace);
 
 #endif

@@ -1,20 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* entity.c — `coffer entity`, and how it finds an entity by its ID, its name or a login name. */
+/* entity.c — `coffer entity`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/client/api.h"
 #include "cli/command/credentials.h"
+#include "cli/command/entity_lookup.h"
+#include "cli/command/entity_report.h"
 #include "cli/options.h"
 #include "cli/prompt.h"
-
-#define UUID_LENGTH 36
-
-static bool looks_like_id(const char *text)
-{
-    return strspn(text, "0123456789abcdef-") == UUID_LENGTH &&
-           (text[UUID_LENGTH] == '\0' || text[UUID_LENGTH] == '.') && strchr(text, '/') == NULL;
-}
 
 static bool is_utf8(const char *text)
 {
@@ -24,61 +18,43 @@ static bool is_utf8(const char *text)
     return is_valid;
 }
 
-/* Adds the entity, if there is one, to `matches`: ID → how it was found. The query is consumed. */
-static int look_up(struct cli *cli, json_t *query, const char *how, json_t *matches)
+static int refuse(struct cli *cli, const char *name, const json_t *found)
 {
-    json_t *reply = NULL;
-    int rc = api_post(cli, "identity/lookup/entity", query, &reply);
-    const char *id = json_str(json_map_at(reply, "data"), "id", NULL);
-    if (rc == OK && id != NULL)
-        json_object_set_new(matches, id, json_string(how));
-    return rc;
-}
-
-/* wanted: the path of one auth method; NULL for all. */
-static int look_up_aliases(struct cli *cli, const char *name, const char *wanted, json_t *matches)
-{
-    json_t *reply = NULL, *mount;
-    const char *path;
-    int rc = api_read(cli, "sys/auth", NULL, &reply);
-    json_object_foreach(json_map_at(reply, "data"), path, mount)
-    {
-        if (rc == OK && (wanted == NULL || strcmp(path, wanted) == 0))
-            rc = look_up(
-                cli,
-                json_pack("{s:s, s:s}", "alias_name", name, "alias_mount_accessor", json_str(mount, "accessor", "")),
-                cli_printf(cli, "logs in with this name at %s", path), matches);
-    }
-    return rc;
-}
-
-static int refuse_ambiguous(struct cli *cli, const char *name, json_t *matches)
-{
-    const char *id;
-    json_t *how;
-    fprintf(stderr, "Nothing was revoked: %s matches several entities. Run the command with each ID that you mean:\n\n",
-            name);
-    json_object_foreach(matches, id, how) fprintf(stderr, "    %s  %s\n", id, credential_printable(cli, cli_text(how)));
+    json_t *matches = json_map_at(found, "entities");
+    if (json_object_size(matches) == 0)
+        fprintf(stderr, "Nothing was revoked: no entity in this namespace has the name or alias %s.\n", name);
+    else
+        fprintf(stderr, "Nothing was revoked: %s matches several entities.\n", name);
+    json_object_update_missing(matches, json_map_at(found, "related"));
+    entity_report_others(cli, stderr, "Run the command for each of these that you mean", matches);
     return EXIT_REMOTE;
+}
+
+/* An ID with a suffix may be of a namespace below. If the lookup fails, the revocation says what is wrong. */
+static int revoke_id(struct cli *cli, const char *id)
+{
+    json_t *found;
+    bool only_prints = option_flag(cli, "output-curl-string") || option_flag(cli, "output-policy");
+    bool is_found = strchr(id, '.') != NULL && !only_prints && entity_lookup(cli, id, NULL, &found) == OK;
+    return entity_revoke_by_id(cli, id, is_found ? json_str(entity_only_match(found), "entity_namespace", NULL) : NULL);
 }
 
 static int entity_revoke(struct cli *cli)
 {
     const char *name = cli->argv[0], *mount = option_text(cli, "mount");
-    json_t *matches = cli_keep(cli, json_object());
+    json_t *found;
     if (*name == '\0' || !is_utf8(name))
         return cli_mistake("ENTITY must be UTF-8, and not empty");
+    if (option_flag(cli, "secret-ids") && option_flag(cli, "detach"))
+        return cli_mistake("-secret-ids cannot be combined with -detach");
     api_stop_wrapping(cli);
-    if (mount == NULL && looks_like_id(name))
-        return entity_revoke_by_id(cli, name);
-    int rc = mount == NULL ? look_up(cli, json_pack("{s:s}", "name", name), "has this name", matches) : OK;
-    if (rc != OK || look_up_aliases(cli, name, mount != NULL ? cli_mount_path(cli, mount) : NULL, matches) != OK)
+    if (mount == NULL && entity_is_id(name))
+        return revoke_id(cli, name);
+    if (entity_lookup(cli, name, mount, &found) != OK)
         return cli_fail(cli, "Error looking up the entity %s", name);
-    if (json_object_size(matches) == 0)
-        return cli_refuse("Nothing was revoked: no entity in this namespace has the name or alias %s.", name);
-    if (json_object_size(matches) > 1)
-        return refuse_ambiguous(cli, name, matches);
-    return entity_revoke_by_id(cli, json_object_iter_key(json_object_iter(matches)));
+    const json_t *entity = entity_only_match(found);
+    return entity != NULL ? entity_revoke_by_id(cli, json_str(entity, "entity_id", ""), NULL)
+                          : refuse(cli, name, found);
 }
 
 static const struct option_def revoke_options[] = {
@@ -88,6 +64,7 @@ static const struct option_def revoke_options[] = {
     {"detach", OPTION_FLAG, "Return once the revocation is queued, without counting or waiting.", NULL, NULL},
     {"dry-run", OPTION_FLAG, "List what would be revoked, and change nothing.", NULL, NULL},
     {"mount", OPTION_TEXT, "ENTITY is an alias at this auth method, such as a user name or a role ID.", NULL, NULL},
+    {"secret-ids", OPTION_FLAG, "Also destroy all secret IDs of the AppRole role that it logs in with.", NULL, NULL},
     PROMPT_YES_OPTION,
     {0},
 };
@@ -99,9 +76,9 @@ const struct command entity_commands[] = {
      NULL, 0, 0, 0},
     {"entity revoke", entity_revoke, "Disable an entity and revoke its tokens and leases", "ENTITY",
      "ENTITY is an ID, a name or an alias. Its tokens stop working at once, and stay revoked if you enable it again. "
-     "The "
-     "command waits until its leases are revoked, and reports what still works. Interrupting it does not stop the "
-     "revocation. The exit status is 2 if a lease could not be revoked yet, or a namespace is sealed.\n\n"
+     "The command waits until its leases are revoked, and reports what still works. Interrupting it does not stop the "
+     "revocation. The exit status is 2 if something could not be revoked yet, a namespace is sealed, or another entity "
+     "may be the same person and is not revoked.\n\n"
      "$ coffer entity revoke -dry-run ann\n"
      "$ coffer entity revoke -mount=oidc ann@example.com\n",
      revoke_options, 1, 1, COMMAND_FORMAT},

@@ -7,16 +7,17 @@
 
 #include "base/clock.h"
 #include "cli/command/credentials.h"
+#include "cli/command/entity_lookup.h"
 #include "cli/options.h"
 #include "cli/output/output.h"
 
 #define ROWS_MAX 50
 
-static json_t *with_outcome(struct cli *cli, const json_t *report, const char *outcome)
+static json_t *with_outcome(struct cli *cli, const json_t *credentials, const char *outcome)
 {
     json_t *chosen = cli_keep(cli, json_array()), *credential;
     size_t i;
-    json_array_foreach(json_list_at(report, "credentials"), i, credential)
+    json_array_foreach(credentials, i, credential)
     {
         if (strcmp(json_str(credential, "outcome", ""), outcome) == 0)
             json_array_append(chosen, credential);
@@ -71,11 +72,10 @@ static void print_lists(struct cli *cli, const json_t *report)
         {"unconfirmed", "NOT REVOKED YET; the server keeps trying", "Error", "revoke_error"},
         {"outlives_lease", "STILL WORKING, because revoking the lease does not end them", "Lease expiry",
          "expire_time"},
-        {"kept", "Created by this entity; except for child tokens, revoked only with -created", "Expires",
-         "expire_time"},
+        {"kept", "Created by this entity; revoked only with -created", "Expires", "expire_time"},
     };
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        const json_t *credentials = with_outcome(cli, report, lists[i].outcome);
+        const json_t *credentials = with_outcome(cli, json_list_at(report, "credentials"), lists[i].outcome);
         if (json_array_size(credentials) == 0)
             continue;
         printf("\n%s (%zu):\n\n", lists[i].title, json_array_size(credentials));
@@ -111,7 +111,8 @@ static void print_warnings(struct cli *cli, const json_t *report)
 static void print_summary(struct cli *cli, const json_t *report)
 {
     bool is_dry_run = json_flag(report, "dry_run", false);
-    const json_t *ended = with_outcome(cli, report, is_dry_run ? "would_revoke" : "revoked");
+    const json_t *ended =
+        with_outcome(cli, json_list_at(report, "credentials"), is_dry_run ? "would_revoke" : "revoked");
     const char *name = credential_printable(cli, json_str(report, "entity_name", "")),
                *id = json_str(report, "entity_id", "");
     if (*name == '\0')
@@ -121,21 +122,93 @@ static void print_summary(struct cli *cli, const json_t *report)
     printf("%s %zu credential%s, and any batch tokens.\n", is_dry_run ? "Dry run: would revoke" : "Revoked",
            json_array_size(ended), json_array_size(ended) == 1 ? "" : "s");
     print_counts(cli, ended);
+    for (size_t i = 1; i < json_array_size(json_list_at(report, "entity_ids")); i++)
+        printf("This includes its former entity %s.\n",
+               cli_text(json_array_get(json_list_at(report, "entity_ids"), i)));
     if (!is_dry_run && json_object_size(json_map_at(report, "revoke_warnings")) > 0)
         puts("Some may still work: see the warnings below.");
 }
 
+/* ---- What still works ---- */
+
+json_t *entity_report_unrevoked(struct cli *cli, const json_t *listing)
+{
+    json_t *unrevoked = cli_keep(cli, json_object()), *entity;
+    const char *id;
+    json_object_foreach(json_map_at(listing, "related"), id, entity)
+    {
+        if (!json_flag(entity, "entity_revoked", false))
+            json_object_set(unrevoked, id, entity);
+    }
+    return unrevoked;
+}
+
+void entity_report_others(struct cli *cli, FILE *out, const char *title, json_t *entities)
+{
+    const char *id;
+    json_t *entity;
+    if (json_object_size(entities) > 0)
+        fprintf(out, "\n%s (%zu):\n", title, json_object_size(entities));
+    json_object_foreach(entities, id, entity)
+    {
+        fprintf(out, "\n  %s%s\n    coffer entity revoke%s%s %s\n", entity_title(cli, entity),
+                strcmp(json_str(entity, "reason", ""), "same_login") == 0 ? ", which has had the same login" : "",
+                credential_namespace_flag(cli, json_str(entity, "entity_namespace", NULL)),
+                option_flag(cli, "dry-run") ? " -dry-run" : "", credential_shell_word(cli, id));
+    }
+}
+
+static void print_secret_ids(struct cli *cli, const json_t *report)
+{
+    const json_t *kept = with_outcome(cli, json_list_at(report, "secret_ids"), "kept");
+    size_t n = json_array_size(kept);
+    if (n > 0)
+        printf("\nSecret IDs that LOG IN AGAIN once it is enabled; -secret-ids destroys all (%zu):\n", n);
+    for (size_t i = 0; i < n && i < ROWS_MAX; i++) {
+        const json_t *one = json_array_get(kept, i);
+        printf("\n  issued %s, expires %s\n    %s\n", json_str(one, "issue_time", "at an unknown time"),
+               json_str(one, "expire_time", "never"), credential_revoke_command(cli, one));
+    }
+    if (n > ROWS_MAX)
+        printf("... and %zu more; -format=json lists all.\n", n - ROWS_MAX);
+}
+
+static void print_not_covered(struct cli *cli, const json_t *report)
+{
+    const json_t *login;
+    size_t i;
+    puts("\nNot covered:");
+    json_array_foreach(json_list_at(report, "logins"), i, login)
+    {
+        printf("  - The login %s at %s%s, once the entity is enabled or deleted.\n",
+               credential_printable(cli, json_str(login, "name", "")), json_str(report, "entity_namespace", ""),
+               credential_printable(cli, json_str(login, "mount", "")));
+    }
+    if (json_flag(report, "related_partial", false))
+        puts("  - Their entities in namespaces that are sealed, or that you may not search.");
+    if (!option_flag(cli, "created"))
+        puts("  - Without -created: batch tokens that it created for others.");
+    puts("  - Logins under another name, also with a password or secret ID that it created.\n"
+         "  - Until they expire: AWS sessions whose lease had ended, SSH and no_store\n"
+         "    certificates, identity tokens, and wrapped responses.\n"
+         "  - Until you rotate them: the static secrets that it has seen.\n\n"
+         "The audit log has the last two:");
+    printf("\n    coffer audit search%s -entity=%s -to-rotate FILE...\n", credential_namespace_flag(cli, NULL),
+           json_str(report, "entity_id", ""));
+}
+
 int entity_report_print(struct cli *cli, const json_t *report)
 {
+    if (json_map_at(report, "related") == NULL)
+        fputs("WARNING! This server is too old to find the person's other entities, or their secret IDs.\n", stderr);
     if (cli->format != FORMAT_TABLE)
         return output_value(cli, report);
     print_summary(cli, report);
     print_lists(cli, report);
     print_warnings(cli, report);
-    print_paragraph(
-        "Not covered: its own password or secret ID, SSH and no_store certificates, identity tokens, and the "
-        "static secrets that it has read. To list the secrets to rotate:");
-    printf("\n    coffer audit search%s -entity=%s -to-rotate FILE...\n",
-           credential_namespace_flag(cli, option_text(cli, "namespace")), json_str(report, "entity_id", ""));
+    entity_report_others(cli, stdout, "NOT REVOKED; run the command for each that is the same person",
+                         entity_report_unrevoked(cli, report));
+    print_secret_ids(cli, report);
+    print_not_covered(cli, report);
     return EXIT_OK;
 }

@@ -3,6 +3,8 @@
 #ifndef COFFER_CLI_ENTITY_REPORT_H
 #define COFFER_CLI_ENTITY_REPORT_H
 
+#include <stdio.h>
+
 #include "cli/cli_private.h"
 
 /*
@@ -10,5 +12,9 @@
  * unconfirmed, or kept; and "entity_id" and "dry_run". Returns the exit code.
  */
 int entity_report_print(struct cli *cli, const json_t *report);
+/* The related entities of a listing that are not revoked, by ID. */
+json_t *entity_report_unrevoked(struct cli *cli, const json_t *listing);
+/* Prints entities, each with the command that revokes it; nothing if there are none. */
+void entity_report_others(struct cli *cli, FILE *out, const char *title, json_t *entities);
 
 #endif

@@ -32,6 +32,7 @@ struct tally {
 struct revocation {
     struct cli *cli;
     const char *id;
+    const char *scope; /* the namespace that the command was given */
     struct failover failover;
     bool has_begun;
     json_t *listing; /* the latest */
@@ -179,24 +180,72 @@ static int follow(struct revocation *revocation)
     }
 }
 
+/* ---- The secret IDs that it logs in with ---- */
+
+/* By the auth method's own route, so that its policies apply. */
+static bool destroy_secret_id(struct cli *cli, json_t *secret_id)
+{
+    const json_t *revoke = json_map_at(secret_id, "revoke");
+    json_t *body = json_pack("{s:s}", json_str(revoke, "field", ""), json_str(secret_id, "id", ""));
+    bool is_destroyed = api_fetch(cli, "POST", json_str(revoke, "path", ""), NULL, body) == OK;
+    if (is_destroyed)
+        set_outcome(secret_id, "revoked");
+    else
+        cli_fail(cli, "Error destroying the secret ID %s", json_str(secret_id, "id", ""));
+    return is_destroyed;
+}
+
+/* False if any is left that was to be destroyed. */
+static bool settle_secret_ids(const struct revocation *revocation)
+{
+    json_t *secret_ids = json_list_at(revocation->listing, "secret_ids"), *secret_id;
+    bool is_wanted = option_flag(revocation->cli, "secret-ids"), is_complete = !is_wanted || secret_ids != NULL;
+    size_t i;
+    json_array_foreach(secret_ids, i, secret_id)
+    {
+        set_outcome(secret_id, is_wanted && !revocation->has_begun ? "would_revoke" : "kept");
+        if (is_wanted && revocation->has_begun && is_complete)
+            is_complete = destroy_secret_id(revocation->cli, secret_id);
+        if (strcmp(json_str(secret_id, "outcome", ""), "kept") != 0)
+            json_object_set(revocation->targets, json_str(secret_id, "id", ""), secret_id);
+    }
+    return is_complete;
+}
+
 /* ---- The command ---- */
+
+/* Those elsewhere are only named: another tenant's namesake must not fail a command that was limited to one. */
+static bool leaves_related(const struct revocation *revocation)
+{
+    json_t *unrevoked = entity_report_unrevoked(revocation->cli, revocation->listing), *entity;
+    const char *id;
+    json_object_foreach(unrevoked, id, entity)
+    {
+        if (strncmp(json_str(entity, "entity_namespace", ""), revocation->scope, strlen(revocation->scope)) == 0)
+            return true;
+    }
+    return false;
+}
 
 static int report(const struct revocation *revocation)
 {
     json_t *credentials = json_array(), *listing = revocation->listing, *credential;
     const char *key;
     size_t i;
+    bool is_complete = settle_secret_ids(revocation);
     json_object_foreach(revocation->targets, key, credential) json_array_append(credentials, credential);
     json_array_foreach(json_list_at(listing, "credentials"), i, credential)
     {
-        if (strcmp(json_str(credential, "outcome", ""), "kept") == 0)
+        if (strcmp(json_str(credential, "outcome", ""), "kept") == 0 &&
+            json_object_get(revocation->targets, json_str(credential, "id", "")) == NULL)
             json_array_append(credentials, credential);
     }
     json_object_update_new(listing, json_pack("{s:o, s:s, s:b}", "credentials", credentials, "entity_id",
                                               revocation->id, "dry_run", !revocation->has_begun));
     int code = entity_report_print(revocation->cli, listing);
     credentials_warn_of_sealed(listing);
-    bool is_complete = revocation->tally.left == 0 && json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
+    is_complete &= revocation->tally.left == 0 && !leaves_related(revocation) &&
+                   json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
     return revocation->has_begun && !is_complete ? EXIT_REMOTE : code;
 }
 
@@ -229,9 +278,19 @@ static int revoke_and_wait(struct revocation *revocation)
 static bool is_unknown(const struct revocation *revocation)
 {
     const json_t *listing = revocation->listing;
-    return *json_str(listing, "entity_name", "") == '\0' &&
+    return *json_str(listing, "entity_name", "") == '\0' && json_array_size(json_list_at(listing, "logins")) == 0 &&
            json_array_size(json_list_at(listing, "credentials")) == 0 &&
            json_array_size(json_list_at(listing, "sealed_namespaces")) == 0;
+}
+
+static int refuse_unknown(const struct revocation *revocation)
+{
+    int code =
+        cli_refuse("Nothing was revoked: no entity or credential has the entity ID %s. If it is an alias, add -mount.",
+                   revocation->id);
+    entity_report_others(revocation->cli, stderr, "If it was deleted, these may have been merged into it",
+                         entity_report_unrevoked(revocation->cli, revocation->listing));
+    return code;
 }
 
 /* Reads only the first page. The name is empty if there is no such entity. */
@@ -252,9 +311,7 @@ static int run(struct revocation *revocation)
     if (rc != OK || (*name == '\0' && list(revocation) != OK))
         return cli_fail(cli, "Error listing the credentials of the entity %s", revocation->id);
     if (*name == '\0' && is_unknown(revocation))
-        return cli_refuse(
-            "Nothing was revoked: no entity or credential has the entity ID %s. If it is an alias, add -mount.",
-            revocation->id);
+        return refuse_unknown(revocation);
     if (option_flag(cli, "dry-run"))
         return report(revocation);
     int code =
@@ -273,9 +330,12 @@ static int run_detached(struct revocation *revocation)
     return cli_success(cli, "The revocation is queued. Use -dry-run to see what is left.");
 }
 
-int entity_revoke_by_id(struct cli *cli, const char *id)
+int entity_revoke_by_id(struct cli *cli, const char *id, const char *namespace)
 {
-    struct revocation revocation = {.cli = cli, .id = id, .targets = cli_keep(cli, json_object())};
+    struct revocation revocation = {
+        .cli = cli, .id = id, .scope = credential_own_namespace(cli), .targets = cli_keep(cli, json_object())};
+    if (namespace != NULL)
+        json_object_set_new(cli->options, "namespace", json_string(namespace));
     int code =
         option_flag(cli, "detach") && !option_flag(cli, "dry-run") ? run_detached(&revocation) : run(&revocation);
     json_decref(revocation.listing);

@@ -28,7 +28,7 @@ static void add_row(struct table *table, const char *key, const char *value)
 
 static void add_origin(struct cli *cli, struct table *table, const json_t *credential, const char *name)
 {
-    static const char *const members[] = {"login_path", "role", "entity_id", "entity_name"};
+    static const char *const members[] = {"login_path", "role", "accessor", "entity_id", "entity_name"};
     const json_t *origin = json_map_at(credential, name);
     add_row(table, name, json_str(origin, "display_name", ""));
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
@@ -52,17 +52,21 @@ static void print_facts(struct cli *cli, const json_t *credential)
     output_table(&table);
 }
 
+static bool is_of_type(const json_t *credential, const char *type)
+{
+    return strcmp(json_str(credential, "type", ""), type) == 0;
+}
+
 static void suggest_revoking(struct cli *cli, const json_t *credential)
 {
-    const json_t *revoke = json_map_at(credential, "revoke");
-    const char *flag = credential_namespace_flag(cli, json_str(credential, "namespace", ""));
-    const char *id = credential_shell_word(cli, json_str(credential, "id", ""));
-    fputs("\nTo revoke it:\n\n    coffer ", stdout);
-    if (strcmp(json_str(credential, "type", ""), "lease") == 0)
-        printf("lease revoke%s -sync %s\n", flag, id);
-    else
-        printf("write%s %s %s=%s\n", flag, credential_shell_word(cli, json_str(revoke, "path", "")),
-               credential_shell_word(cli, json_str(revoke, "field", "")), id);
+    const json_t *holder = json_map_at(credential, "holder");
+    const char *accessor = json_str(holder, "accessor", "");
+    printf("\nTo revoke it:\n\n    %s\n", credential_revoke_command(cli, credential));
+    if (*accessor != '\0' && is_of_type(credential, "lease"))
+        printf(
+            "\nTo revoke its token, with that token's children and leases:\n\n    coffer token revoke%s -accessor %s\n",
+            credential_namespace_flag(cli, json_str(holder, "token_namespace", "")),
+            credential_shell_word(cli, accessor));
 }
 
 static void suggest_entity(struct cli *cli, const json_t *origin, const char *purpose, const char *words)
@@ -89,11 +93,20 @@ static int print_found(struct cli *cli, const json_t *found)
     return EXIT_OK;
 }
 
+/* Such a certificate is found twice: first as its lease, and then as its record. */
+static bool is_leased_certificate(const json_t *found)
+{
+    const json_t *lease = json_array_get(found, 0), *record = json_array_get(found, 1);
+    return json_array_size(found) == 2 && is_of_type(lease, "lease") && is_of_type(record, "certificate") &&
+           json_equal(json_object_get(lease, "namespace"), json_object_get(record, "namespace")) &&
+           json_equal(json_object_get(lease, "mount"), json_object_get(record, "mount"));
+}
+
 /* A member of the credential, or of its holder. A script must not act on a guess among several. */
 static int print_field(struct cli *cli, const json_t *found, const char *name)
 {
     const json_t *credential = json_array_get(found, 0), *value = json_object_get(credential, name);
-    if (json_array_size(found) > 1)
+    if (json_array_size(found) > 1 && !is_leased_certificate(found))
         return cli_refuse("%zu credentials match. Leave out -field to see them.", json_array_size(found));
     return output_field(cli, value != NULL ? value : json_object_get(json_map_at(credential, "holder"), name), name,
                         "credential");

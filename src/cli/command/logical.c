@@ -102,12 +102,15 @@ static int logical_scan(struct cli *cli)
 
 static int logical_unwrap(struct cli *cli)
 {
-    json_t *secret;
+    json_t *secret, *body = json_object();
+    /* Only for the audit log. As the request's token, the caller's own would lose one of its uses. */
+    if (cli->argc && !option_flag(cli, "output-curl-string") && *api_token(cli) != '\0')
+        json_object_set_new(body, "recipient_token", json_string(api_token(cli)));
     /* The wrapping token is allowed to unwrap itself, so nobody needs to be logged in. */
     if (cli->argc)
         api_set_token(cli, cli_trim(cli, cli->argv[0], ""));
     api_stop_wrapping(cli);
-    if (api_write(cli, "sys/wrapping/unwrap", json_object(), &secret))
+    if (api_write(cli, "sys/wrapping/unwrap", body, &secret))
         return cli_fail(cli, "Error unwrapping");
     return output_secret_or(cli, secret, "Successfully unwrapped. There was no data in the wrapped secret.");
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/api.h"
+#include "cli/command/entity_lookup.h"
 #include "cli/command/policy.h"
 #include "cli/data_args.h"
 #include "cli/options.h"
@@ -13,7 +14,7 @@
 
 const struct option_def policy_explain_options[] = {
     {"accessor", OPTION_TEXT, "Ask about the token with this accessor.", NULL, NULL},
-    {"entity", OPTION_TEXT, "Ask about a token of the entity with this name or ID.", NULL, NULL},
+    {"entity", OPTION_TEXT, "Ask about a token of the entity with this ID, name or alias.", NULL, NULL},
     {"policy", OPTION_LIST, "Ask about a token with this policy. Can be repeated, and combined with -entity.", NULL,
      NULL},
     {"draft", OPTION_MAP, "NAME=FILE: use this file instead of the stored policy. Can be repeated.", NULL, NULL},
@@ -107,20 +108,26 @@ static void print_explanation(struct cli *cli, const json_t *data)
     output_table(&table);
 }
 
-static bool looks_like_id(const char *text)
+static int add_entity_by_login(struct cli *cli, const char *name, json_t *body)
 {
-    return strspn(text, "0123456789abcdef-") == 36 && (text[36] == '\0' || text[36] == '.');
+    json_t *found, *entity = NULL;
+    bool is_missing = cli->status == 404;
+    if (entity_lookup(cli, name, NULL, &found) != OK && !(is_missing && cli->status == 403))
+        return cli_fail(cli, "Error reading the entity");
+    int code = entity_choose(cli, name, found, &entity);
+    json_object_set(body, "entity_id", json_object_get(entity, "entity_id"));
+    return code;
 }
 
+/* The entity's own name comes first, since it needs fewer permissions. */
 static int add_entity(struct cli *cli, json_t *body)
 {
     const char *entity = option_text(cli, "entity");
     json_t *reply = NULL;
     if (entity == NULL)
         return EXIT_OK;
-    if (!looks_like_id(entity) && api_preflight(cli, cli_printf(cli, "identity/entity/name/%s", entity), &reply) != OK)
-        return cli->status == 404 ? cli_refuse("No entity named: %s", entity)
-                                  : cli_fail(cli, "Error reading the entity");
+    if (!entity_is_id(entity) && api_preflight(cli, cli_printf(cli, "identity/entity/name/%s", entity), &reply) != OK)
+        return add_entity_by_login(cli, entity, body);
     json_object_set_new(body, "entity_id", text_value(json_str(json_map_at(reply, "data"), "id", entity)));
     return EXIT_OK;
 }
@@ -159,7 +166,8 @@ int policy_explain(struct cli *cli)
     int code = add_drafts(cli, body);
     if (code == EXIT_OK)
         code = add_entity(cli, body);
-    return code == EXIT_OK ? ask(cli, is_self ? "explain-self" : "explain", body, print_explanation) : code;
+    return code == EXIT_OK && !cli->is_dry_run ? ask(cli, is_self ? "explain-self" : "explain", body, print_explanation)
+                                               : code;
 }
 
 /* ---- who-can and holders ---- */

@@ -13,7 +13,7 @@ struct stored_credential {
     const char *revoke_path;     /* the mount's route that revokes it */
 };
 
-/* In both functions, name is the record's path below dir. They must not block. */
+/* In these functions, name is the record's path below dir. They must not block. */
 struct credential_store {
     const char *type;      /* "certificate" */
     const char *dir;       /* in the mount's storage, with one record for each credential */
@@ -22,6 +22,8 @@ struct credential_store {
     /* ERR_NOTFOUND without a message if it no longer works. */
     int (*describe)(struct request *req, const char *name, const json_t *record, struct stored_credential *ret);
     int (*revoke)(struct request *req, const char *name, const json_t *record);
+    /* Optional, for an auth method: the directory below dir with those that log in as an alias. ERR_NOTFOUND. */
+    int (*login_dir)(struct request *req, const char *alias, const char *role_name, const char **ret_dir);
 };
 
 /* Notes the caller in a new record. Routes must not return that member, "created_by". */

@@ -173,6 +173,7 @@ struct request {
     const char *names_filter;   /* how it wants a list filtered; or NULL */
     const char *denial_reason;  /* for the audit log, if the request ends with ERR_DENIED; or NULL */
     json_t *denial_rule;        /* likewise, the rule that decided; given to request_own(); or NULL */
+    const json_t *recipient;    /* for the audit log: the record of the token that a response is unwrapped for */
 
     /* From the handler. */
     int rc;

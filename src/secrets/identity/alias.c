@@ -9,6 +9,7 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/policy/policy.h"
+#include "secrets/identity/history.h"
 #include "secrets/identity/identity_private.h"
 
 #define CUSTOM_MAX       64
@@ -167,6 +168,8 @@ static int update(struct request *req, json_t *alias, const char *accessor, cons
                         "Alias cannot be updated as the entity already has an alias for the given 'mount_accessor' ");
     if (rc == OK)
         rc = check_factors(req, alias, accessor, name);
+    if (rc == OK && (moves || changes_mount || strcmp(name, json_str(alias, "name", "")) != 0))
+        rc = history_add_alias(req, alias);
     if (rc == OK && moves)
         rc = move_alias(req, alias, entity, wanted, accessor);
     if (rc != OK)
@@ -232,6 +235,12 @@ int alias_read(struct request *req)
     return rc == OK ? describe_alias(req, alias) : rc;
 }
 
+int alias_remove(struct request *req, const json_t *alias)
+{
+    int rc = history_add_alias(req, alias);
+    return rc == OK ? registry_delete(req, ENTITY_ALIAS, alias) : rc;
+}
+
 int alias_delete(struct request *req)
 {
     const json_t *alias;
@@ -245,5 +254,5 @@ int alias_delete(struct request *req)
         return rc;
     ids_remove(entity, "aliases", json_str(alias, "id", ""));
     rc = save(req, ENTITY, entity);
-    return rc == OK ? registry_delete(req, ENTITY_ALIAS, alias) : rc;
+    return rc == OK ? alias_remove(req, alias) : rc;
 }

@@ -9,6 +9,7 @@
 #include "core/engine/room.h"
 #include "core/records/mfa/mfa.h"
 #include "core/engine/token_params.h"
+#include "secrets/identity/history.h"
 #include "secrets/identity/identity_private.h"
 
 #define METADATA_MAX       64
@@ -136,6 +137,8 @@ int entity_write(struct request *req)
     if (field_given(req, "disabled"))
         json_object_set_new(entity, "disabled", json_boolean(field_bool(req, "disabled", false)));
     rc = take_rights(req, "entity", entity);
+    if (rc == OK && !field_bool(req, "disabled", true))
+        rc = history_set_revoked(req, json_str(entity, "id", ""), false);
     if (rc == OK)
         rc = is_new ? registry_put(req, ENTITY, entity) : save(req, ENTITY, entity);
     if (rc == OK && is_new)
@@ -170,7 +173,7 @@ static int delete_aliases(struct request *req, const json_t *entity)
     {
         int rc = registry_get_shared(req, ENTITY_ALIAS, json_string_value(id), &alias);
         if (rc == OK)
-            rc = registry_delete(req, ENTITY_ALIAS, alias);
+            rc = alias_remove(req, alias);
         if (rc != OK)
             return rc;
     }
@@ -198,6 +201,8 @@ static int remove_entity(struct request *req, const json_t *entity)
     const json_t *group;
     size_t i;
     int rc = delete_aliases(req, entity);
+    if (rc == OK)
+        rc = history_add_entity(req, entity);
     if (rc == OK)
         rc = forget_merged(req, entity);
     if (rc == OK)

@@ -39,6 +39,11 @@ static const struct field revoke_fields[] = {
      "request without it ends the delay."},
     {0},
 };
+static const struct field entities_fields[] = {
+    {"name", FIELD_STRING, "The ID or name of an entity, or a current or former alias."},
+    {"mount", FIELD_STRING, "Take the name as an alias at this auth method, such as oidc/."},
+    {0},
+};
 static const struct field many_fields[] = {{"entity_ids", FIELD_LIST, "IDs of the entities."}, {0}};
 static const struct field merge_fields[] = {
     {"to_entity_id", FIELD_STRING, "ID of the entity to merge into."},
@@ -246,6 +251,8 @@ static const struct route routes[] = {
     {"group-alias/id/:id", OP_UPDATE, group_alias_write, 0, "Update an alias of a group.", group_alias_fields, NULL},
     {"group-alias/id/:id", OP_DELETE, group_alias_delete, 0, "Delete an alias of a group.", group_alias_fields, NULL},
     {"lookup/entity", OP_UPDATE, lookup_entity, 0, "Look up an entity by its ID, name or alias.", lookup_fields, NULL},
+    {"lookup/entities", OP_UPDATE, lookup_entities, ROUTE_SUDO,
+     "Find somebody's entities, and those in any namespace that may be the same person.", entities_fields, NULL},
     {"lookup/group", OP_UPDATE, lookup_group, 0, "Look up a group by its ID, name or alias.", lookup_fields, NULL},
     {"oidc/config", OP_READ, oidc_config_read, 0, "Read the issuer of identity tokens.", config_fields, NULL},
     {"oidc/config", OP_UPDATE, oidc_config_write, 0, "Set the issuer of identity tokens.", config_fields, NULL},

@@ -11,6 +11,18 @@
 /* The form that clients know of what went wrong further inside. */
 #define INSIDE(sentence) "1 error occurred:\n\t* " sentence "\n\n"
 
+/* Hands a new reference to the request. */
+static inline json_t *owned(struct request *req, json_t *value)
+{
+    request_own(req, value);
+    return value;
+}
+
+static inline const char *text_at(const json_t *list, size_t i)
+{
+    return json_string_value(json_array_get(list, i));
+}
+
 /* ---- describe.c ---- */
 
 /* Answers with all that is known of an entity, a group or an alias of either. */
@@ -40,6 +52,17 @@ int set_children(struct request *req, const json_t *group, const json_t *ids, bo
 /* Takes some of them out; ret_more: there are more. */
 int clear_group(struct request *req, const char *group_id, bool *ret_more) MUST_CHECK;
 
+/* ---- alias.c ---- */
+
+/* Deletes an entity's alias, and keeps it in the history. The entity's own record is left to the caller. */
+int alias_remove(struct request *req, const json_t *alias) MUST_CHECK;
+
+/* ---- entity_revoke.c ---- */
+
+struct subject;
+/* The one that the path names. */
+int entity_load_subject(struct request *req, struct subject *ret) MUST_CHECK;
+
 /* ---- Handlers ---- */
 
 int entity_write(struct request *req);
@@ -65,6 +88,7 @@ int group_alias_write(struct request *req);
 int group_alias_read(struct request *req);
 int group_alias_delete(struct request *req);
 int lookup_entity(struct request *req);
+int lookup_entities(struct request *req);
 int lookup_group(struct request *req);
 int list_entities(struct request *req);
 int list_entity_names(struct request *req);

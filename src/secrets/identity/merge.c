@@ -111,7 +111,7 @@ static int decide(struct request *req, json_t *to, const json_t *theirs, bool *r
             json_str(theirs, "accessor", ""));
     if (json_list_has(keep, our_id)) {
         *ret_comes = false;
-        return registry_delete(req, ENTITY_ALIAS, theirs);
+        return alias_remove(req, theirs);
     }
     if (!json_list_has(keep, their_id))
         return fail(req, ERR_INVALID,
@@ -119,7 +119,7 @@ static int decide(struct request *req, json_t *to, const json_t *theirs, bool *r
                     "conflicting_alias_ids_to_keep: %s, %s",
                     their_id, our_id);
     ids_remove(to, "aliases", our_id);
-    return registry_delete(req, ENTITY_ALIAS, ours);
+    return alias_remove(req, ours);
 }
 
 static int take_aliases(struct request *req, json_t *to, const json_t *from)

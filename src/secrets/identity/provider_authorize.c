@@ -146,6 +146,7 @@ static int give_code(struct request *req, const struct asked *asked, const char 
                   json_object_get(asked->client, "client_id"), "redirect_uri", field_str(req, "redirect_uri", ""),
                   "scopes", asked->scopes, "entity_id", req->token->entity_id);
     request_own(req, code);
+    json_object_set(code, "generation", json_object_get(req->token->record, "generation"));
     json_object_set_new(code, "nonce", json_string(field_str(req, "nonce", "")));
     json_object_set_new(code, "auth_time",
                         json_integer(field_given(req, "max_age") ? request_clock_s(req) - age_s(req) : 0));

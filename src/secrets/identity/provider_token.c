@@ -12,6 +12,7 @@
 #include "crypto/jwt.h"
 #include "base/secret.h"
 #include "base/url.h"
+#include "core/records/identity/origin.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/carried.h"
 #include "core/engine/oauth.h"
@@ -140,6 +141,14 @@ static const char *wrong_verifier(struct request *req, const json_t *code, const
                : "invalid code_verifier for token exchange";
 }
 
+/* ERR_NOTFOUND if the entity of a code or access token was revoked since, even if it is enabled again. */
+static int check_not_revoked(struct request *req, const json_t *grant)
+{
+    json_t *revocation;
+    int rc = origin_get_revocation(req, json_str(grant, "entity_id", ""), &revocation);
+    return rc == OK && json_int(grant, "generation", 0) < json_int(revocation, "held", 0) ? ERR_NOTFOUND : rc;
+}
+
 /* The code is used up, whatever comes of it, so that nobody may try again: RFC 6749, 4.1.2. */
 static int take_code(struct request *req, struct exchange *exchange, json_t **ret_code)
 {
@@ -155,6 +164,8 @@ static int take_code(struct request *req, struct exchange *exchange, json_t **re
         rc = ERR_NOTFOUND;
     if (rc == OK)
         rc = client_exchange(req, exchange->client, *ret_code);
+    if (rc == OK)
+        rc = check_not_revoked(req, *ret_code);
     if (rc == ERR_NOTFOUND || rc == ERR_EXISTS)
         return refuse(req, exchange, 400, "invalid_grant", over);
     if (rc != OK)
@@ -178,6 +189,7 @@ static const char *access_token(struct request *req, const struct exchange *exch
                   "client_id", json_object_get(code, "client_id"), "scopes", json_object_get(code, "scopes"),
                   "entity_id", json_object_get(code, "entity_id"));
     request_own(req, access);
+    json_object_set(access, "generation", json_object_get(code, "generation"));
     return carried_seal(req, key, access, json_int(exchange->client, "access_token_ttl", 0));
 }
 
@@ -299,6 +311,8 @@ static int open_access(struct request *req, json_t **ret_grant)
     if (rc == OK && (strcmp(json_str(*ret_grant, "kind", ""), ACCESS) != 0 ||
                      strcmp(json_str(*ret_grant, "provider", ""), name) != 0))
         return ERR_NOTFOUND;
+    if (rc == OK)
+        rc = check_not_revoked(req, *ret_grant);
     if (rc == OK)
         rc = client_find(req, json_str(*ret_grant, "client_id", ""), &client);
     if (rc == OK)

@@ -2,6 +2,7 @@
 """`coffer audit search`, on the logs that real servers wrote."""
 import concurrent.futures
 import dataclasses
+import datetime
 import gzip
 import json
 import pathlib
@@ -13,9 +14,11 @@ import pytest
 
 from lib import settings
 from lib.client import Client
+from lib.incident import ALLOW_EC2
 from lib.node import Node
 from lib.process import wait_for
 from lib.production import ADMIN_POLICY, NAMESPACE, Production
+from lib.strict_iam import StrictIam
 
 WRAPPED = {"X-Vault-Wrap-TTL": "60"}
 
@@ -77,7 +80,7 @@ def scene(audited: Node) -> Scene:
 
 
 @pytest.mark.quick
-def test_a_secret_is_to_be_rotated_while_it_keeps_a_value_that_was_seen(scene: Scene) -> None:
+def test_a_secret_is_current_while_it_keeps_a_value_that_was_seen(scene: Scene) -> None:
     kv = scene.kv
     for name in ("same", "rotated", "half", "patched", "renamed", "restored", "moved", "deleted", "ä&b"):
         scene.expose(name, a="1", b={"deep": ["2"]})
@@ -99,18 +102,18 @@ def test_a_secret_is_to_be_rotated_while_it_keeps_a_value_that_was_seen(scene: S
     assert scene.to_rotate() == {
         "same": ["current", "a", "b"], "half": ["current", "b"], "patched": ["current", "a"], "renamed": ["current", "c"],
         "restored": ["current", "a"], "there": ["current", "a", "b"], "deleted": ["deleted", "a", "b"], "written": ["current", "a"],
-        "ä&b": ["current", "a", "b"]}
-    assert "Secrets to rotate: 9" in scene.run(f"-display-name={kv}-alice", "-to-rotate", scene.node.audit_file).stdout
+        "ä&b": ["current", "a", "b"], "rotated": ["changed"]}
+    assert "Secrets to rotate: 10" in scene.run(f"-display-name={kv}-alice", "-to-rotate", scene.node.audit_file).stdout
 
 
-def test_a_wrapped_read_counts_until_the_log_shows_that_its_values_are_gone(scene: Scene) -> None:
+def test_a_wrapped_read_is_current_until_the_log_shows_that_its_values_are_gone(scene: Scene) -> None:
     for name in ("same", "compared", "blind"):
         scene.put(name, a="1")
         scene.alice.request("GET", f"{scene.kv}/data/{name}", headers=WRAPPED).ok()
     scene.admin.read(f"{scene.kv}/data/compared").ok()
     scene.put("compared", a="2")
     scene.put("blind", a="2")
-    assert scene.to_rotate() == {"same": ["current"], "blind": ["unknown"]}
+    assert scene.to_rotate() == {"same": ["current"], "compared": ["changed"], "blind": ["unknown"]}
 
 
 def test_secrets_of_kv_version_1_and_passwords_of_other_mounts_are_listed(scene: Scene) -> None:
@@ -121,7 +124,7 @@ def test_secrets_of_kv_version_1_and_passwords_of_other_mounts_are_listed(scene:
         scene.alice.read(name).ok()
     scene.admin.write("v1/rotated", a="2").ok()
     scene.alice.write(f"auth/{scene.kv}/users/bob", password="known").ok()
-    assert scene.to_rotate() == {name: ["current", "a"] for name in names} | {f"auth/{scene.kv}/users/bob": ["unknown", "password"]}
+    assert scene.to_rotate() == {name: ["current", "a"] for name in names} | {f"auth/{scene.kv}/users/bob": ["unknown", "password"], "v1/rotated": ["changed"]}
 
 
 def test_the_orphan_tokens_of_an_entity_are_followed_but_not_those_that_it_renewed(scene: Scene) -> None:
@@ -217,13 +220,13 @@ def test_the_log_of_the_last_release_is_searched_and_a_new_hmac_key_is_no_rotati
     scene.expose("rotated", a="1")
     node.upgrade()
     scene.put("rotated", a="2")
-    assert scene.to_rotate() == {"kept": ["current", "a"]}
+    assert scene.to_rotate() == {"kept": ["current", "a"], "rotated": ["changed"]}
     assert scene.paths("-value=old") == ["data/kept"] * 2
     assert "without sequence numbers" in scene.run(node.audit_file).stderr
     node.root.delete("sys/audit/file").ok()
     node.enable_audit()
     scene.put("kept", a="old")
-    assert scene.to_rotate() == {"kept": ["unknown"]}
+    assert scene.to_rotate() == {"kept": ["unknown"], "rotated": ["changed"]}
     assert "does not have its HMAC key" in scene.run("-value=old", node.audit_file).stderr
 
 
@@ -239,10 +242,108 @@ def test_the_files_of_all_nodes_are_one_history(production: Production) -> None:
     scene.expose("kept", a="1")
     scene.put("idle", a="1")
     files = [node.audit_file for node in reversed(cluster.nodes) if node.audit_file.exists()]
-    assert scene.to_rotate(f"-namespace={NAMESPACE}", files=files) == {"kept": ["current", "a"]}
-    assert list(scene.to_rotate(files=files)) == [f"{NAMESPACE}/{scene.kv}/kept"]
+    assert scene.to_rotate(f"-namespace={NAMESPACE}", files=files) == {"kept": ["current", "a"], "rotated": ["changed"]}
+    assert list(scene.to_rotate(files=files)) == [f"{NAMESPACE}/{scene.kv}/{name}" for name in ("kept", "rotated")]
     found = scene.search(f"-namespace={NAMESPACE}", f"-unused={scene.kv}", files=files)
     assert [row["path"] for row in found["secrets"]] == [f"{scene.kv}/idle"]
     assert len(found["coverage"]["nodes"]) >= 2 and {tuple(gap) for gap in found["coverage"]["gaps"]} == {("from", "to")}
     scene.admin = production.root
     assert len(scene.search(f"-namespace={NAMESPACE}", "-value=2", f"-path={scene.kv}", files=files)["entries"]) == 1
+
+
+@pytest.mark.quick
+def test_an_edited_split_or_copied_secret_stays_listed_with_its_copies(scene: Scene) -> None:
+    scene.put("earlier", a="copied")
+    for name, fields in {"env": {"file": "PW=hunter2\nLOG=info"}, "both": {"db": "old", "stripe": "sk"}, "original": {"a": "copied"}}.items():
+        scene.expose(name, **fields)
+    assert scene.node.cli("kv", "cp", f"{scene.kv}/original", f"{scene.kv}/copy", token=scene.admin.token).returncode == 0
+    for name, fields in {"env": {"file": "PW=hunter2\nLOG=debug"}, "both": {"db": "new"}, "stripe": {"key": "sk"}, "original": {"a": "new"}, "copy": {"b": "copied, and more"},
+                         "later": {"file": "PW=hunter2\nLOG=debug"}, "other": {"a": "unrelated"}}.items():
+        scene.put(name, **fields)
+    scene.admin.patch(f"{scene.kv}/data/stripe", data={"note": "x"}).ok()
+    assert scene.to_rotate() == {name: ["changed"] for name in ("env", "both", "original")}
+    assert [row["path"] for row in scene.search(f"-entity={scene.entity}", "-to-rotate")["copies"]] == [f"{scene.kv}/{name}" for name in ("copy", "earlier", "later", "stripe")]
+
+
+def test_a_restored_snapshot_puts_a_change_in_doubt(scene: Scene, tmp_path: pathlib.Path) -> None:
+    scene.expose("a", a="1")
+    assert scene.node.cli("operator", "raft", "snapshot", "save", tmp_path / "snap", token=scene.admin.token).returncode == 0
+    scene.put("a", a="2")
+    assert scene.node.cli("operator", "raft", "snapshot", "restore", tmp_path / "snap", token=scene.admin.token).returncode == 0
+    scene.node.wait_active()
+    assert scene.to_rotate() == {"a": ["unknown"]}
+    scene.admin.read(f"{scene.kv}/data/a").ok(200)
+    assert scene.to_rotate() == {"a": ["current", "a"]}
+
+
+def test_totp_keys_and_connection_urls_are_listed(scene: Scene) -> None:
+    for kind in ("totp", "database"):
+        scene.admin.write(f"sys/mounts/{kind}", type=kind).ok()
+    scene.alice.write("totp/keys/made", generate=True, issuer="a", account_name="b").ok()
+    scene.alice.write("totp/keys/stored", key="JBSWY3DPEHPK3PXP").ok()
+    for name, writer in {"written": scene.alice, "read": scene.admin}.items():
+        writer.write(f"database/config/{name}", plugin_name="postgresql-database-plugin", connection_url="postgresql://a:pw@127.0.0.1:1/a", verify_connection=False).ok()
+    scene.alice.read("database/config/read").ok(200)
+    assert scene.to_rotate() == {"totp/keys/made": ["unknown", "url"], "totp/keys/stored": ["unknown", "key"], "database/config/written": ["unknown", "connection_url"]}
+
+
+def test_an_aws_session_that_has_outlived_its_token_is_listed_until_it_expires(scene: Scene, iam: StrictIam) -> None:
+    scene.admin.write("sys/mounts/aws", type="aws").ok()
+    scene.admin.write("aws/config/root", **iam.root_config()).ok()
+    scene.admin.write("aws/roles/s", credential_type="assumed_role", role_arns=iam.roles.add("r", ALLOW_EC2).arn).ok()
+    session = iam.roles.sessions[scene.alice.read("aws/sts/s").ok(200).data["access_key"]]
+    scene.alice.write("auth/token/revoke-self").ok()
+    [row] = scene.search(f"-entity={scene.entity}", "-to-rotate")["unexpired"]
+    assert row["path"] == "aws/sts/s" and datetime.datetime.fromisoformat(row["expire_time"]).timestamp() == pytest.approx(session.expires, abs=60)
+    assert "AWS sessions whose lease had ended" in scene.node.cli("entity", "revoke", scene.entity, token=scene.admin.token).stdout
+    old = "\n".join(json.dumps(entry | {"time": "2020" + entry["time"][4:]}, separators=(",", ":")) for entry in scene.node.audit_entries())
+    assert scene.search("-to-rotate", files=[pathlib.Path("-")], stdin=old)["unexpired"] == []
+
+
+def test_an_orphan_that_is_older_than_the_files_is_found(scene: Scene, tmp_path: pathlib.Path) -> None:
+    orphan = scene.node.client(scene.alice.write("auth/token/create-orphan").auth["client_token"])
+    scene.put("a", a="1")
+    orphan.read(f"{scene.kv}/data/a").ok(200)
+    (tmp_path / "log").write_text(scene.node.audit_file.read_text().splitlines(keepends=True)[-1])
+    assert scene.to_rotate(files=[tmp_path / "log"]) == {"a": ["current", "a"]}
+
+
+def test_unwrapping_names_the_recipient_and_takes_nothing_from_their_token(scene: Scene) -> None:
+    scene.put("a", a="handed over")
+    once = scene.alice.write("auth/token/create", num_uses=1).auth["client_token"]
+    for token in (once, "expired", None):
+        wrapper = scene.admin.request("GET", f"{scene.kv}/data/a", headers=WRAPPED).json["wrap_info"]["token"]
+        assert "handed over" in scene.node.cli("unwrap", wrapper, token=token).stdout
+    assert scene.paths(f"-entity={scene.entity}", "-path=sys/wrapping") == ["sys/wrapping/unwrap"]
+    assert scene.search(f"-entity={scene.entity}", "-to-rotate")["copies"] == [{"path": f"{scene.kv}/a", "fields": ["a"]}]
+    assert scene.node.client(once).read("auth/token/lookup-self").status == 200 and once not in scene.node.audit_file.read_text()
+
+
+def test_a_path_leads_back_to_its_earlier_names_but_not_to_their_successors(scene: Scene) -> None:
+    scene.expose("a", a="1")
+    for old, new in ("ab", "bc"):
+        scene.admin.write("sys/kv/move", **{"from": f"{scene.kv}/{old}", "to": f"{scene.kv}/{new}"}).ok()
+    scene.expose("a", a="2")
+    assert scene.paths(f"-path={scene.kv}/c") == ["data/a"] * 2 + ["sys/kv/move"] * 2
+    assert "not in a pipe" in scene.run(f"-path={scene.kv}/c", "-", stdin=scene.node.audit_file.read_text()).stderr
+
+
+@pytest.mark.parametrize("release", [None, "a40ff679"])
+def test_a_moved_mount_is_followed(scene: Scene, nodes: Any, release: str | None) -> None:
+    if release:
+        node = nodes.released(release)
+        node.enable_audit()
+        scene = make_scene(node, node.root)
+    for name in "ab":
+        scene.expose(name, a="1")
+    scene.admin.write("sys/remount", **{"from": scene.kv, "to": "new"}).ok()
+    assert ("a mount was moved" in scene.run("-path=new/a", scene.node.audit_file).stderr) if release else scene.paths("-path=new/a")
+    scene.admin.write("new/data/b", data={"a": "2"}).ok()
+    assert scene.paths("-path=new/a") == ["data/a"] * 2
+    assert scene.to_rotate() == {"new/a": ["current", "a"], "new/b": ["changed"]}
+
+
+@pytest.mark.parametrize("count", [4, 1000])
+def test_a_file_with_the_newest_lines_first_is_refused(scene: Scene, count: int) -> None:
+    done = scene.run("-to-rotate", "-", stdin="".join(scene.node.audit_file.read_text().splitlines(keepends=True)[::-1][:count]))
+    assert done.returncode == 1 and "time runs backwards" in done.stderr and not done.stdout

@@ -176,7 +176,8 @@ def test_the_credentials_of_a_deleted_entity_can_be_revoked(team: Tenant) -> Non
     lease, entity = team.lease(ann), entity_of(ann)
     team.root.delete(f"identity/entity/id/{entity}").ok()
     assert team.revoke(find(team.root, lease)[0]["holder"]["entity_id"]) == ["revoked lease", "revoked token"]
-    assert not team.has(lease) and "Nothing was revoked" in team.cli("entity", "revoke", entity).stderr
+    assert not team.has(lease) and team.revoke(entity) == []
+    assert "Nothing was revoked" in team.cli("entity", "revoke", "00000000" + entity[8:]).stderr
 
 
 @pytest.mark.quick
@@ -223,7 +224,48 @@ def test_a_name_that_matches_two_entities_or_none_revokes_nothing(team: Tenant) 
     assert team.cli("entity", "revoke", "-detach", "-mount=approle", "ann").returncode == 0 and not works(ann)
 
 
+@pytest.mark.quick
+def test_a_chain_of_entity_aliases_does_not_hide_who_began_it(team: Tenant) -> None:
+    team.root.write("auth/token/roles/as", allowed_entity_aliases="*", orphan=True).ok()
+    chain = [team.log_in("ann")]
+    for number in range(10):
+        chain.append(team.client(chain[-1].write("auth/token/create/as", entity_alias=f"service{number}").ok(200).auth["client_token"]))
+    chain += [team.client(chain[-1].write("auth/token/create-orphan", type=kind).auth["client_token"]) for kind in ("service", "batch")]
+    assert team.revoke("ann") == ["kept token"] * 11 + ["revoked token"] and all(map(works, chain[1:]))
+    assert team.revoke("-created", "ann") == ["revoked token"] * 11 and not any(map(works, chain))
+
+
+@pytest.mark.quick
+def test_the_secret_ids_that_it_logs_in_with_are_listed_and_destroyed_on_request(team: Tenant) -> None:
+    for name in ("app", "app", "app", "other"):
+        team.log_in(name)
+    team.root.write("auth/approle/role/app/role-id", role_id="renewed").ok()
+    report = team.cli("entity", "revoke", "app").stdout
+    assert report.count("secret-id-accessor/destroy") == 3
+    assert team.cli("write", *shlex.split(report.split("    coffer write ")[1].splitlines()[0])).returncode == 0
+    refused = team.cli("entity", "revoke", "-secret-ids", "app", token=team.with_policy('path "identity/*" { capabilities = ["read", "update", "sudo"] }').token)
+    assert refused.returncode == 2 and refused.stdout.count("secret-id-accessor/destroy") == 2
+    assert team.revoke("-secret-ids", "-dry-run", "app") == ["would_revoke secret_id"] * 2
+    assert team.revoke("-secret-ids", "app") == ["revoked secret_id"] * 2
+    assert [team.root.list(f"auth/approle/role/{name}/secret-id").status for name in ("app", "other")] == [404, 200]
+
+
 # ---- Finding ----
+
+def test_a_lease_leads_to_its_one_token(team: Tenant) -> None:
+    other = team.log_in("app")
+    for holder in (team.with_policy(ADMIN), team.log_in("app")):
+        shown = team.cli("lease", "find", team.lease(holder)).stdout
+        assert team.cli("token", *shlex.split(shown.partition("    coffer token ")[2].partition("\n")[0])).returncode == 0
+        assert works(other) and not works(holder)
+
+
+def test_a_leased_certificate_is_one_credential_for_a_script(team: Tenant) -> None:
+    team.enable_pki()
+    team.root.patch("pki/roles/web", generate_lease=True).ok()
+    ann = team.log_in("ann")
+    assert team.cli("lease", "find", "-field=entity_id", ann.write("pki/issue/web", common_name="a").data["serial_number"]).stdout == entity_of(ann)
+
 
 @pytest.mark.quick
 def test_each_kind_is_found_with_a_command_that_revokes_it(team: Tenant) -> None:

@@ -136,3 +136,14 @@ def test_a_code_of_an_earlier_version_is_good_once_after_an_upgrade(nodes: Any) 
     node.unseal()
     node.wait_active()
     assert [exchange(node, application, code).status_code for code in (used, unused, unused)] == [400, 200, 400]
+
+
+def test_enabling_a_revoked_entity_revives_neither_its_code_nor_its_access_token(server: Node, root: Client, ann: Any, application: dict, unique: str) -> None:
+    def access_of(person: Client) -> Client:
+        return server.client(exchange(server, application, code_for(person, application)).json()["access_token"])
+    code, before = code_for(ann, application), access_of(ann)
+    root.write(f"identity/entity/id/{ann.entity}/revoke").ok(202)
+    root.write(f"identity/entity/id/{ann.entity}", disabled=False).ok()
+    after = access_of(server.client(server.client().write(f"auth/{unique}/login/ann", password="p").auth["client_token"]))
+    assert [one.read("identity/oidc/provider/default/userinfo").status for one in (before, after)] == [401, 200]
+    assert exchange(server, application, code).json()["error"] == "invalid_grant"

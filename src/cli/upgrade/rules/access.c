@@ -142,6 +142,20 @@ const struct upgrade_rule upgrade_access_rules[] = {
      .from = UP_TO_A40FF679,
      .change = "A revocation that cannot read the mount table fails, and the lease stays. The lease used to be "
                "deleted while its credential still worked."},
+    {.id = "entity-revoke-complete",
+     .from = FROM_A40FF679,
+     .change = "Revoking an entity also ends what its former entities hold, its codes and access tokens of the OIDC "
+               "provider, and with `created` what its `entity_alias` tokens have created. These survived. Its child "
+               "tokens with `entity_alias`, and their leases, count as `held`.",
+     .page = "using/holders.md"},
+    {.id = "policy-diff-logins",
+     .from = FROM_A40FF679,
+     .change = "`policy diff` combines an entity with its last JWT or OIDC role. It missed losses of people who were "
+               "not logged in."},
+    {.id = "audit-remount",
+     .from = UP_TO_A40FF679,
+     .change = "The audit log has `from` and `to` of `sys/remount` in clear text, like other paths. With their hashes, "
+               "a search lost track of the mount's secrets."},
     {.id = "jwt-failed-refresh",
      .from = UP_TO_A40FF679,
      .change = "After a failed fetch, the keys of a JWT issuer are fetched again within a minute. A withdrawn key used "

@@ -41,6 +41,21 @@ const struct upgrade_rule upgrade_command_rules[] = {
          "`bao`, the two leave out `nodes`, whose `sealed` was mistaken for the server's.",
      .advice = "For the nodes, use `coffer status`, `-field=nodes` or `operator raft list-peers`.",
      .page = "using/command-line.md#cluster-status"},
+    {.id = "entity-revoke-related",
+     .from = FROM_A40FF679,
+     .change = "`entity revoke` exits with 2 while another entity with the same login or name, in or below its "
+               "namespace, is not revoked. It reported success although that person could keep their access. It now "
+               "accepts an ID of a namespace below, and a deleted entity that holds nothing.",
+     .advice = "Revoke the entities in `related` too, if they are the same person. Add `identity/lookup/entities` to "
+               "the policy.",
+     .page = "using/holders.md#who-somebody-is"},
+    {.id = "audit-search-complete",
+     .from = FROM_A40FF679,
+     .change = "`audit search -to-rotate` keeps a changed secret, in the state `changed`; it dropped secrets that were "
+               "only edited. `-entity` includes former entities, and `-path` earlier names. A file with the newest "
+               "lines first exits with 1 instead of giving wrong results.",
+     .advice = "A script that waits for an empty list must leave out `changed`.",
+     .page = "operating/audit.md#what-to-rotate"},
     {.id = "run-inputs",
      .from = FROM_A63F8F64,
      .needs_action = true,

@@ -127,6 +127,23 @@ static void add_issue_time(struct buf *out, const struct token *token)
     json_add_text(out, "token_issue_time", issued);
 }
 
+/* A token's record, or its creator, and those that created it in turn. */
+static void add_origins(struct buf *out, const char *name, const json_t *origin)
+{
+    if (origin == NULL)
+        return;
+    json_put_name(out, name);
+    buf_puts(out, "[");
+    for (; origin != NULL; origin = json_map_at(origin, "created_by")) {
+        json_put_comma(out);
+        buf_puts(out, "{");
+        add_text(out, "display_name", json_str(origin, "display_name", ""));
+        add_text(out, "entity_id", json_str(origin, "entity", ""));
+        buf_puts(out, "}");
+    }
+    buf_puts(out, "]");
+}
+
 static void add_asker(const struct audit_format *format, struct buf *out, const struct request *req)
 {
     const struct token *token = req->token;
@@ -142,12 +159,14 @@ static void add_asker(const struct audit_format *format, struct buf *out, const 
     buf_puts(out, "{");
     add_accessor(format, out, "accessor", token->accessor);
     add_secret(format, out, "client_token", req->client_token);
+    add_origins(out, "created_by", json_map_at(token->record, "created_by"));
     add_text(out, "display_name", token->display_name);
     add_text(out, "entity_id", token->entity_id);
     add_value(out, "identity_policies", token->identity_policies);
     add_value(out, "metadata", token->meta);
     add_policies(out, token);
     add_policy_results(out, req);
+    add_origins(out, "received_by", req->recipient);
     add_number(out, "remaining_uses", token->num_uses);
     add_issue_time(out, token);
     add_value(out, "token_policies", token->policies);

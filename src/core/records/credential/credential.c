@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "core/records/identity/origin.h"
 #include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/mount/mount.h"
@@ -113,6 +112,22 @@ static int revoke_stored(struct request *req, const struct credential *credentia
     return rc;
 }
 
+int credential_login_dir(struct request *req, const struct mount *mount, const char *alias, const char *role,
+                         const char **ret_dir)
+{
+    const struct credential_store *store = store_of(mount);
+    const struct mount *own = req->mount;
+    const char *dir;
+    if (store == NULL || store->login_dir == NULL)
+        return ERR_NOTFOUND;
+    req->mount = mount;
+    int rc = store->login_dir(req, alias, role, &dir);
+    req->mount = own;
+    if (rc == OK)
+        *ret_dir = arena_join(&req->arena, MOUNTS_DIR, mount->uuid, "/", store->dir, dir, NULL);
+    return rc;
+}
+
 /* ---- Tokens: a name is "<path where it was created>/<hash>" ---- */
 
 static const char *hash_of(const struct credential *credential)
@@ -139,9 +154,9 @@ static int load_token(struct request *req, struct credential *credential)
 }
 
 /* ERR_NOTFOUND if it has expired or lost its parent: then the expiry worker removes it. */
-static int find_live_token(struct request *req, const struct credential *credential, struct token **ret_token)
+static int find_live_token(struct request *req, const char *hash, struct token **ret_token)
 {
-    int rc = token_lookup_hash(req, hash_of(credential), ret_token);
+    int rc = token_lookup_hash(req, hash, ret_token);
     if (rc != ERR_DENIED)
         return rc;
     req->err = (struct err){0};
@@ -151,7 +166,7 @@ static int find_live_token(struct request *req, const struct credential *credent
 static int describe_token(struct request *req, const struct credential *credential, struct details *ret)
 {
     struct token *token;
-    int rc = find_live_token(req, credential, &token);
+    int rc = find_live_token(req, hash_of(credential), &token);
     if (rc == OK)
         *ret = (struct details){
             "token", STATUS_ACTIVE, token->created_s, token->expires_s, "auth/token/revoke-accessor", "accessor"};
@@ -161,7 +176,7 @@ static int describe_token(struct request *req, const struct credential *credenti
 static int revoke_token(struct request *req, const struct credential *credential)
 {
     struct token *token;
-    int rc = find_live_token(req, credential, &token);
+    int rc = find_live_token(req, hash_of(credential), &token);
     return rc == OK ? token_revoke(req, token) : rc;
 }
 
@@ -208,6 +223,43 @@ bool credential_has_name(struct request *req, const struct credential *credentia
            (credential->lease != NULL && lease_has_name(req, credential->lease, name));
 }
 
+/* The hash of the stored token that it ends with, or "". */
+static const char *token_of(const struct credential *credential)
+{
+    if (credential->lease != NULL)
+        return credential->lease->token;
+    return credential->kind == CREDENTIAL_TOKEN ? hash_of(credential) : "";
+}
+
+int credential_match(struct request *req, const struct credential *credential, const json_t *revocations,
+                     struct origin_match *ret_match)
+{
+    struct origin_match match = origin_match(credential->origin, revocations);
+    const char *hash = match.is_created ? token_of(credential) : "";
+    struct token *token;
+    int rc = OK;
+    while (!match.is_held && *hash != '\0' && (rc = find_live_token(req, hash, &token)) == OK) {
+        struct origin_match above = origin_match(token->record, revocations);
+        match.is_held = above.is_held;
+        match.is_revoked |= above.is_revoked;
+        hash = token->parent;
+    }
+    match.is_revoked |= rc == ERR_NOTFOUND && match.is_creator_revoked; /* the sweep has removed the ancestor */
+    *ret_match = match;
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static json_t *describe_holder(struct request *req, const struct credential *credential)
+{
+    json_t *holder = origin_describe(req, credential->origin);
+    struct token *token;
+    if (holder != NULL && *token_of(credential) != '\0' && find_live_token(req, token_of(credential), &token) == OK &&
+        namespace_is_within(token->namespace, req->token->namespace))
+        json_object_update_new(
+            holder, json_pack("{s:s, s:s}", "accessor", token->accessor, "token_namespace", token->namespace->path));
+    return holder;
+}
+
 static json_t *item_of(struct request *req, const struct credential *credential, const struct details *details)
 {
     const struct lease *lease = credential->lease;
@@ -217,7 +269,7 @@ static json_t *item_of(struct request *req, const struct credential *credential,
     json_object_set_new(item, "names", lease != NULL ? lease_names(req, lease) : json_array());
     json_object_set_new(item, "issue_time", time_or_null(details->issued_s));
     json_object_set_new(item, "expire_time", time_or_null(details->expires_s));
-    json_object_set_new(item, "holder", origin_describe(req, credential->origin));
+    json_object_set_new(item, "holder", describe_holder(req, credential));
     json_object_set_new(item, "created_by", origin_describe(req, json_map_at(credential->origin, "created_by")));
     json_object_set_new(item, "revoke",
                         json_pack("{s:s, s:s}", "path", details->revoke_path, "field", details->id_field));

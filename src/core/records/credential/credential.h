@@ -8,6 +8,7 @@
 #define COFFER_CORE_CREDENTIAL_H
 
 #include "core/engine/credential_store.h"
+#include "core/records/identity/origin.h"
 #include "core/records/lease/lease_list.h"
 
 #define CREDENTIAL_TOKEN_DIR "token/path/"
@@ -33,6 +34,12 @@ const json_t *credential_dirs(struct request *req);
 int credential_load(struct request *req, const char *dir, const char *name, struct credential *ret) MUST_CHECK;
 /* Whether this is its ID, or one of its public names, such as an access key ID. Case is ignored. */
 bool credential_has_name(struct request *req, const struct credential *credential, const char *name);
+/* Like origin_match(). What ends with a token of those entities, as a child or its lease, is held by them too. */
+int credential_match(struct request *req, const struct credential *credential, const json_t *revocations,
+                     struct origin_match *ret_match) MUST_CHECK;
+/* Where the credentials are stored with which an alias logs in. ERR_NOTFOUND without a message if there are none. */
+int credential_login_dir(struct request *req, const struct mount *mount, const char *alias, const char *role,
+                         const char **ret_dir) MUST_CHECK;
 /* Appends it to a response's list, unless it has ended. ret_item is borrowed; NULL if it has. */
 int credential_append(struct request *req, const struct credential *credential, json_t *list,
                       json_t **ret_item) MUST_CHECK;

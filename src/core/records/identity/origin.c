@@ -10,6 +10,8 @@
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
 
+#define CREATORS_MAX 8
+
 static const char *entity_of(const json_t *origin)
 {
     return json_str(origin, "entity", "");
@@ -41,13 +43,22 @@ json_t *origin_of_token(const json_t *record, const char *hash)
     return origin;
 }
 
+/* A full chain loses its latest creator, so that nobody can push themselves out of it. */
+static json_t *bounded_chain(json_t *creator)
+{
+    size_t n = 0;
+    for (const json_t *at = creator; at != NULL; at = creator_of(at))
+        n++;
+    return n < CREATORS_MAX ? creator : creator_of(creator);
+}
+
 /* A token without an entity acts for its creator, so a chain of orphan tokens hides nobody. */
 static json_t *acting_origin(const struct token *token)
 {
     if (*token->entity_id == '\0' && creator_of(token->record) != NULL)
         return json_incref(creator_of(token->record));
     json_t *origin = origin_of_token(token->record, token->hash);
-    json_object_del(origin, "created_by");
+    json_object_set(origin, "created_by", bounded_chain(creator_of(origin)));
     return origin;
 }
 
@@ -118,37 +129,47 @@ int origin_set_generation(struct request *req, json_t *record)
     return rc;
 }
 
-static bool is_revoked(const json_t *origin, const json_t *of_holder, const json_t *of_creator)
+/* scope: "held" or "created". */
+static bool is_revoked(const json_t *origin, const json_t *revocation, const char *scope)
 {
-    return json_int(origin, "generation", 0) < json_int(of_holder, "held", 0) ||
-           json_int(creator_of(origin), "generation", 0) < json_int(of_creator, "created", 0);
+    return json_int(origin, "generation", 0) < json_int(revocation, scope, 0);
 }
 
 int origin_check(struct request *req, const json_t *origin)
 {
-    json_t *of_holder, *of_creator = NULL;
-    int rc = load(req, entity_of(origin), &of_holder);
-    if (rc == OK)
-        rc = load(req, entity_of(creator_of(origin)), &of_creator);
-    return rc == OK && is_revoked(origin, of_holder, of_creator) ? fail(req, ERR_DENIED, "permission denied") : rc;
+    for (const json_t *at = origin; at != NULL; at = creator_of(at)) {
+        json_t *revocation;
+        int rc = load(req, entity_of(at), &revocation);
+        if (rc != OK)
+            return rc;
+        if (revocation != NULL && is_revoked(at, revocation, at == origin ? "held" : "created"))
+            return fail(req, ERR_DENIED, "permission denied");
+    }
+    return OK;
 }
 
 void origin_put_key(const json_t *origin, struct buf *key)
 {
-    const json_t *creator = creator_of(origin);
-    const int64_t generations[] = {json_int(origin, "generation", 0), json_int(creator, "generation", 0)};
-    buf_put(key, generations, sizeof generations);
-    buf_put_block(key, entity_of(origin), strlen(entity_of(origin)));
-    buf_put_block(key, entity_of(creator), strlen(entity_of(creator)));
+    const int64_t end = -1;
+    for (; origin != NULL; origin = creator_of(origin)) {
+        const int64_t generation = json_int(origin, "generation", 0);
+        buf_put(key, &generation, sizeof generation);
+        buf_put_block(key, entity_of(origin), strlen(entity_of(origin)));
+    }
+    buf_put(key, &end, sizeof end);
 }
 
 struct origin_match origin_match(const json_t *origin, const json_t *revocations)
 {
-    const json_t *of_holder = json_object_get(revocations, entity_of(origin));
-    const json_t *of_creator = json_object_get(revocations, entity_of(creator_of(origin)));
-    return (struct origin_match){.is_held = of_holder != NULL,
-                                 .is_created = of_creator != NULL,
-                                 .is_revoked = is_revoked(origin, of_holder, of_creator)};
+    const json_t *revocation = json_object_get(revocations, entity_of(origin));
+    struct origin_match match = {.is_held = revocation != NULL, .is_revoked = is_revoked(origin, revocation, "held")};
+    for (const json_t *creator = creator_of(origin); creator != NULL; creator = creator_of(creator)) {
+        revocation = json_object_get(revocations, entity_of(creator));
+        match.is_created |= revocation != NULL;
+        match.is_revoked |= is_revoked(creator, revocation, "created");
+        match.is_creator_revoked |= is_revoked(creator, revocation, "held");
+    }
+    return match;
 }
 
 /* ---- Showing ---- */

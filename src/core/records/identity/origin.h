@@ -6,7 +6,7 @@
  *
  *   "entity", "generation"                        the entity, and how often it had been revoked at the time
  *   "display_name", "path", "role", "namespace"   the login
- *   "created_by"                                  the origin of whoever created it for somebody else
+ *   "created_by"                                  the origin of whoever created it for somebody else, and so on
  *
  * identity/revocation/<entity id> has {"held", "created"}: what an earlier generation holds, or has created, is
  * revoked. A counter is exact where a time is not, and a separate record outlasts merging and deleting the entity.
@@ -36,6 +36,7 @@ int origin_revoke(struct request *req, const char *entity_id, bool with_created,
 
 struct origin_match {
     bool is_held, is_created, is_revoked;
+    bool is_creator_revoked; /* the token that created it is revoked */
 };
 /* revocations: entity ID → revocation record. */
 struct origin_match origin_match(const json_t *origin, const json_t *revocations);

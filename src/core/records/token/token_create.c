@@ -251,14 +251,13 @@ int token_create(struct request *req, const struct token_order *order, json_t **
 }
 
 /* "auth/team/approle/" and "bob" → "team-approle-bob"; in the namespace "web/": "web-auth-team-approle-bob". */
-static const char *login_name(struct request *req)
+const char *token_login_name(struct request *req, const struct mount *mount, const char *who)
 {
     size_t left_out = namespace_is_top(req->namespace) ? strlen("auth/") : 0;
-    char *name = arena_join(&req->arena, req->namespace->path, req->mount->path + left_out, NULL);
+    char *name = arena_join(&req->arena, req->namespace->path, mount->path + left_out, NULL);
     for (char *c = name; *c != '\0'; c++)
         if (*c == '/')
             *c = '-';
-    const char *who = req->auth.display_name;
     if (who != NULL && who[0] != '\0')
         return arena_printf(&req->arena, "%s%s", name, who);
     name[strlen(name) - 1] = '\0';
@@ -329,7 +328,7 @@ int token_create_login(struct request *req)
     json_t *policies = login_policies(req);
     struct token_order order = {
         .path = login_path(req),
-        .display_name = login_name(req),
+        .display_name = token_login_name(req, req->mount, req->auth.display_name),
         .policies = policies,
         .meta = req->auth.metadata,
         .internal = req->auth.internal,

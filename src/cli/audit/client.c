@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/audit/client.h"
+
+#include "cli/client/api.h"
+#include "cli/command/entity_lookup.h"
+#include "cli/options.h"
+
+#define TOKEN_CREATE "auth/token/create"
+
+void log_client_init(struct log_client *client, struct cli *cli, struct coverage *coverage)
+{
+    *client = (struct log_client){.cli = cli,
+                                  .coverage = coverage,
+                                  .entities = cli_keep(cli, json_array()),
+                                  .display_names = option_list(cli, "display-name"),
+                                  .logins = cli_keep(cli, json_array()),
+                                  .related = cli_keep(cli, json_object()),
+                                  .tokens = cli_keep(cli, json_object())};
+}
+
+/* ---- Asking the server ---- */
+
+static int add_found(struct log_client *client, const char *text, const json_t *found)
+{
+    json_t *entity = NULL, *item;
+    const char *id;
+    size_t i;
+    int code = entity_choose(client->cli, text, found, &entity);
+    json_array_extend(client->entities, json_list_at(entity, "entity_ids"));
+    json_array_foreach(json_list_at(entity, "logins"), i, item)
+    {
+        if (*json_str(item, "display_name", "") != '\0')
+            json_array_append(client->logins, json_object_get(item, "display_name"));
+    }
+    json_object_foreach(json_map_at(found, "related"), id, item)
+    {
+        json_object_set_new(client->related, id, json_string(entity_title(client->cli, item)));
+    }
+    return code;
+}
+
+/* For a token that may only read the entity. */
+static int add_record(struct log_client *client, const char *text)
+{
+    struct cli *cli = client->cli;
+    bool is_id = entity_is_id(text);
+    const char *path = cli_printf(cli, "identity/entity/%s/%s", is_id ? "id" : "name", text);
+    json_t *reply = NULL;
+    int rc = is_id && *api_token(cli) == '\0' ? ERR_DENIED : api_read(cli, path, NULL, &reply);
+    const json_t *data = json_map_at(reply, "data");
+    if (!is_id && rc != OK)
+        return cli_fail(cli, "Error looking up the entity %s (its ID needs no lookup)", text);
+    if (!is_id && data == NULL)
+        return cli_refuse("No entity is named \"%s\". Give its ID, or a login such as -display-name=userpass-%s.", text,
+                          text);
+    if (data == NULL)
+        coverage_warn(client->coverage, "could not look up %s, so entities that were merged into it are not included",
+                      text);
+    json_array_append_new(client->entities, json_string(json_str(data, "id", text)));
+    json_array_extend(client->entities, json_list_at(data, "merged_entity_ids"));
+    return EXIT_OK;
+}
+
+/* An ID needs no server, which may be down. */
+int log_client_add_entity(struct log_client *client, const char *text)
+{
+    json_t *found = NULL;
+    int rc = *api_token(client->cli) != '\0' ? entity_lookup(client->cli, text, NULL, &found) : ERR_DENIED;
+    if (client->cli->is_dry_run)
+        return EXIT_OK;
+    if (json_flag(found, "related_partial", true))
+        coverage_warn(client->coverage, "could not look for other entities of %s in all namespaces", text);
+    return rc == OK && json_object_size(json_map_at(found, "entities")) > 0 ? add_found(client, text, found)
+                                                                            : add_record(client, text);
+}
+
+/* ---- Entries ---- */
+
+/* Only the log knows the entities that a login had under an earlier version. */
+static bool is_selected(const struct log_client *client, const char *entity_id, const char *display_name)
+{
+    if (json_list_has(client->entities, entity_id) || json_list_has(client->display_names, display_name))
+        return true;
+    if (*entity_id != '\0' && json_list_has(client->logins, display_name) &&
+        json_object_get(client->related, entity_id) == NULL)
+        json_object_set_new(client->related, entity_id, json_sprintf("an entity of the login %s", display_name));
+    return false;
+}
+
+static bool is_any_selected(const struct log_client *client, struct json_span origins)
+{
+    json_t *list = log_span_parse(origins), *origin;
+    bool is_any = false;
+    size_t i;
+    json_array_foreach(list, i, origin)
+    {
+        is_any |= is_selected(client, json_str(origin, "entity_id", ""), json_str(origin, "display_name", ""));
+    }
+    json_decref(list);
+    return is_any;
+}
+
+/* Earlier versions do not log a token's creator. */
+static void follow_new_token(const struct log_client *client, const struct log_entry *entry)
+{
+    const char *created = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
+    if (*created != '\0' && strncmp(entry->local_path, TOKEN_CREATE, strlen(TOKEN_CREATE)) == 0 &&
+        !json_list_has(client->entities, entry->new_entity_id))
+        json_object_set(client->tokens, created, json_true());
+}
+
+bool log_client_matches(struct log_client *client, const struct log_entry *entry)
+{
+    if (json_array_size(client->entities) + json_array_size(client->display_names) == 0)
+        return true;
+    bool is_match = is_selected(client, entry->entity_id, entry->display_name) ||
+                    json_object_get(client->tokens, entry->token) != NULL ||
+                    json_object_get(client->tokens, entry->accessor) != NULL ||
+                    is_any_selected(client, entry->created_by) || is_any_selected(client, entry->received_by);
+    if (is_match)
+        follow_new_token(client, entry);
+    return is_match;
+}
+
+void log_client_warn(const struct log_client *client)
+{
+    const char *id;
+    json_t *title;
+    json_object_foreach(client->related, id, title)
+    {
+        if (!json_list_has(client->entities, id))
+            coverage_warn(client->coverage, "add -entity=%s if this is the same person: %s", id, cli_text(title));
+    }
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* copies.h — the kv secrets in which an exposed value is stored, whoever has read or written them. */
+#ifndef COFFER_CLI_AUDIT_COPIES_H
+#define COFFER_CLI_AUDIT_COPIES_H
+
+#include "cli/audit/moves.h"
+
+struct copies {
+    json_t *seen;   /* as in values.h: the exposed values, which the caller adds, and their later versions */
+    json_t *latest; /* name → its fields as text: parsing each entry would be too slow */
+    json_t *edited; /* a set of names: those that had an exposed value before a change */
+};
+
+void copies_init(struct copies *copies);
+void copies_close(struct copies *copies);
+
+void copies_add(const struct copies *copies, const struct log_entry *entry, const struct kv_access *access);
+void copies_move(const struct copies *copies, const struct move *move);
+/* A new reference to [{"path", "fields"}] in or below the namespace, without the names that are keys of `except`. */
+json_t *copies_report(const struct copies *copies, const char *namespace, const json_t *except);
+
+#endif

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/command/entity_lookup.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/client/api.h"
+#include "cli/command/credentials.h"
+
+#define UUID_LENGTH 36
+
+bool entity_is_id(const char *text)
+{
+    return strspn(text, "0123456789abcdef-") == UUID_LENGTH &&
+           (text[UUID_LENGTH] == '\0' || text[UUID_LENGTH] == '.') && strchr(text, '/') == NULL;
+}
+
+/* ---- With the routes and permissions of 2.2.0 ---- */
+
+/* The query is consumed. */
+static int look_up(struct cli *cli, json_t *query, json_t *matches)
+{
+    json_t *reply = NULL;
+    int rc = api_post(cli, "identity/lookup/entity", query, &reply);
+    const json_t *entity = json_map_at(reply, "data");
+    const char *id = json_str(entity, "id", NULL);
+    if (rc != OK || id == NULL)
+        return rc;
+    json_t *ids = json_pack("[s]", id);
+    json_array_extend(ids, json_list_at(entity, "merged_entity_ids"));
+    json_object_set_new(
+        matches, id,
+        json_pack("{s:s, s:s, s:o}", "entity_id", id, "entity_name", json_str(entity, "name", ""), "entity_ids", ids));
+    return OK;
+}
+
+/* wanted: the path of one auth method; NULL for all. */
+static int look_up_aliases(struct cli *cli, const char *name, const char *wanted, json_t *matches)
+{
+    json_t *reply = NULL, *mount;
+    const char *path;
+    int rc = api_read(cli, "sys/auth", NULL, &reply);
+    json_object_foreach(json_map_at(reply, "data"), path, mount)
+    {
+        const char *accessor = json_str(mount, "accessor", "");
+        if (rc == OK && (wanted == NULL || strcmp(path, wanted) == 0))
+            rc = look_up(cli, json_pack("{s:s, s:s}", "alias_name", name, "alias_mount_accessor", accessor), matches);
+    }
+    return rc;
+}
+
+static int look_up_current(struct cli *cli, const char *name, const char *mount, json_t *matches)
+{
+    if (mount == NULL && entity_is_id(name))
+        return look_up(cli, json_pack("{s:s}", "id", name), matches);
+    int rc = mount == NULL ? look_up(cli, json_pack("{s:s}", "name", name), matches) : OK;
+    return rc == OK ? look_up_aliases(cli, name, mount, matches) : rc;
+}
+
+/* ---- With any server ---- */
+
+int entity_lookup(struct cli *cli, const char *name, const char *mount, json_t **ret_data)
+{
+    const char *path = mount != NULL ? cli_mount_path(cli, mount) : NULL;
+    json_t *query = json_pack("{s:s, s:s*}", "name", name, "mount", path), *reply = NULL;
+    *ret_data = cli_keep(cli, json_pack("{s:{}}", "entities"));
+    if (query == NULL || (path != NULL && *json_str(query, "mount", "") == '\0')) { /* not UTF-8, or empty */
+        json_decref(query);
+        return OK;
+    }
+    api_stop_wrapping(cli);
+    int rc = api_call(cli, "POST", "identity/lookup/entities", NULL, query, &reply);
+    if (rc != OK && !cli->is_dry_run && (cli->status == 403 || cli->status == 404))
+        return look_up_current(cli, name, path, json_map_at(*ret_data, "entities"));
+    json_object_update(*ret_data, json_map_at(reply, "data"));
+    return rc;
+}
+
+json_t *entity_only_match(const json_t *data)
+{
+    json_t *matches = json_map_at(data, "entities");
+    return json_object_size(matches) == 1 ? json_object_iter_value(json_object_iter(matches)) : NULL;
+}
+
+int entity_choose(struct cli *cli, const char *name, const json_t *data, json_t **ret_entity)
+{
+    json_t *matches = json_map_at(data, "entities"), *entity;
+    const char *id;
+    json_object_foreach(matches, id, entity)
+    {
+        if (json_object_size(matches) == 1 || strcasecmp(json_str(entity, "entity_name", ""), name) == 0) {
+            *ret_entity = entity;
+            return EXIT_OK;
+        }
+    }
+    if (json_object_size(matches) == 0)
+        return cli_refuse("No entity named: %s", name);
+    fprintf(stderr, "%s matches several entities. Give the ID that you mean:\n\n", name);
+    json_object_foreach(matches, id, entity) fprintf(stderr, "    %s  %s\n", id, entity_title(cli, entity));
+    return EXIT_REMOTE;
+}
+
+const char *entity_title(struct cli *cli, const json_t *entity)
+{
+    const char *name = json_str(entity, "entity_name", ""), *title = *name != '\0' ? name : "a deleted entity";
+    const json_t *login;
+    size_t i;
+    json_array_foreach(json_list_at(entity, "logins"), i, login)
+    {
+        title = cli_printf(cli, "%s%s%s at %s%s", title, i == 0 ? " (" : ", ", json_str(login, "name", ""),
+                           json_str(entity, "entity_namespace", ""), json_str(login, "mount", ""));
+    }
+    return credential_printable(cli, i > 0 ? cli_printf(cli, "%s)", title) : title);
+}

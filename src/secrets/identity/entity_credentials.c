@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* entity_credentials.c — listing what an entity holds, has created and logs in with. */
+#include <string.h>
+
+#include "base/json.h"
+#include "core/records/credential/credential.h"
+#include "core/records/credential/entity_sweep.h"
+#include "core/records/identity/origin.h"
+#include "core/records/lease/lease_warnings.h"
+#include "core/records/mount/mount.h"
+#include "secrets/identity/identity_private.h"
+#include "secrets/identity/subject.h"
+
+#define WARNINGS_MAX 25
+
+/* Of one page. */
+struct listing {
+    struct subject subject;
+    json_t *revocations, *warnings;
+    json_t *login_dirs, *secret_ids;
+    json_t *origins; /* one for each entity and display name */
+    json_int_t n_unattributed;
+};
+
+static void note_origins(struct request *req, const struct listing *listing, json_t *origin)
+{
+    for (; origin != NULL; origin = json_map_at(origin, "created_by")) {
+        const char *key =
+            arena_join(&req->arena, json_str(origin, "entity", ""), json_str(origin, "display_name", ""), NULL);
+        json_object_set_nocheck(listing->origins, key, origin);
+    }
+}
+
+static int list_if_login(struct request *req, const struct listing *listing, const struct credential *credential)
+{
+    json_t *item;
+    for (size_t i = 0; credential->kind == CREDENTIAL_STORED && i < json_array_size(listing->login_dirs); i++) {
+        const char *dir = text_at(listing->login_dirs, i);
+        if (strncmp(arena_join(&req->arena, credential->dir, credential->name, NULL), dir, strlen(dir)) == 0)
+            return credential_append(req, credential, listing->secret_ids, &item);
+    }
+    return OK;
+}
+
+static int list_if_theirs(struct request *req, const struct listing *listing, const struct credential *credential,
+                          json_t *found)
+{
+    struct origin_match match;
+    json_t *item = NULL;
+    int rc = credential_match(req, credential, listing->revocations, &match);
+    if (rc == OK && (match.is_held || match.is_created))
+        rc = credential_append(req, credential, found, &item);
+    if (item == NULL)
+        return rc;
+    const json_t *warnings = credential->lease != NULL ? lease_preview_warnings(req, credential->lease) : NULL;
+    lease_warnings_merge(listing->warnings, warnings);
+    json_object_update_new(item, json_pack("{s:b, s:b, s:b}", "held", match.is_held, "revoked", match.is_revoked,
+                                           "outlives_lease", json_object_size(warnings) > 0));
+    return OK;
+}
+
+static int visit(struct request *req, const struct credential *credential, json_t *found, void *arg)
+{
+    struct listing *listing = arg;
+    listing->n_unattributed += credential->origin == NULL && lease_status(req, credential->lease) == STATUS_ACTIVE;
+    note_origins(req, listing, credential->origin);
+    int rc = list_if_login(req, listing, credential);
+    return rc == OK ? list_if_theirs(req, listing, credential, found) : rc;
+}
+
+static int add_revocation(struct request *req, const struct listing *listing, const char *id)
+{
+    json_t *revocation = NULL, *warnings = NULL;
+    int rc = origin_get_revocation(req, id, &revocation);
+    if (rc == OK)
+        rc = entity_sweep_warnings(req, id, &warnings);
+    json_object_set(listing->revocations, id, revocation);
+    lease_warnings_merge(listing->warnings, warnings);
+    return rc;
+}
+
+static int add_login_dir(struct request *req, const struct listing *listing, const json_t *login)
+{
+    const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(login, "accessor", ""));
+    const char *dir;
+    int rc = credential_login_dir(req, mount, json_str(login, "name", ""), json_str(login, "role", ""), &dir);
+    if (rc == OK)
+        json_array_append_new(listing->login_dirs, json_string(dir));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int begin_listing(struct request *req, struct listing *listing)
+{
+    *listing = (struct listing){.revocations = owned(req, json_object()),
+                                .warnings = owned(req, json_object()),
+                                .login_dirs = owned(req, json_array()),
+                                .secret_ids = owned(req, json_array()),
+                                .origins = owned(req, json_object())};
+    int rc = entity_load_subject(req, &listing->subject);
+    for (size_t i = 0; rc == OK && i < json_array_size(listing->subject.ids); i++)
+        rc = add_revocation(req, listing, text_at(listing->subject.ids, i));
+    for (size_t i = 0; rc == OK && i < json_array_size(listing->subject.logins); i++)
+        rc = add_login_dir(req, listing, json_array_get(listing->subject.logins, i));
+    return rc;
+}
+
+static int find_related(struct request *req, const struct listing *listing, struct related *related)
+{
+    const char *key;
+    json_t *origin;
+    int rc = *field_str(req, "cursor", "") == '\0' ? related_search(req, related) : OK;
+    json_object_foreach(listing->origins, key, origin)
+    {
+        if (rc == OK)
+            rc = related_add_by_origin(req, related, origin);
+    }
+    return rc;
+}
+
+/* Clients that do not know "related" show the warnings. */
+static void warn_of_related(struct request *req, json_t *related, json_t *warnings)
+{
+    const char *id;
+    json_t *other;
+    json_object_foreach(related, id, other)
+    {
+        const char *namespace = json_str(other, "entity_namespace", "");
+        const char *text = arena_printf(&req->arena, "The entity %s in %s may be the same person, and is not revoked",
+                                        id, *namespace != '\0' ? namespace : "the root namespace");
+        if (!json_flag(other, "entity_revoked", false) && json_object_size(warnings) < WARNINGS_MAX)
+            json_object_set_new(warnings, text, json_integer(0));
+    }
+}
+
+int entity_list_credentials(struct request *req)
+{
+    struct listing listing;
+    struct related related = {.subject = &listing.subject, .found = owned(req, json_object())};
+    int rc = begin_listing(req, &listing);
+    if (rc == OK)
+        rc = credential_walk_reply(req, &(struct credential_walk){.visit = visit, .arg = &listing});
+    if (rc == OK)
+        rc = find_related(req, &listing, &related);
+    if (rc != OK)
+        return rc;
+    warn_of_related(req, related.found, listing.warnings);
+    json_object_update(reply_tree(req), subject_describe(req, &listing.subject));
+    json_object_update_new(reply_tree(req),
+                           json_pack("{s:O, s:I, s:O, s:O, s:b}", "revoke_warnings", listing.warnings, "unattributed",
+                                     listing.n_unattributed, "secret_ids", listing.secret_ids, "related", related.found,
+                                     "related_partial", related.is_partial));
+    return OK;
+}

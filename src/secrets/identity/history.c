@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "secrets/identity/history.h"
+
+#include "base/encoding.h"
+#include "base/json.h"
+#include "secrets/identity/identity_private.h"
+#include "storage/txn/txn.h"
+
+#define HISTORY_MAX 100 /* logins of an entity, and entities of a login */
+
+static const char *entity_path(struct request *req, const char *id)
+{
+    return arena_join(&req->arena, "identity/history/entity/", id, NULL);
+}
+
+static int login_path(struct request *req, const char *accessor, const char *name, const char **ret_path)
+{
+    unsigned char mac[32];
+    char hex[2 * sizeof mac + 1];
+    const char *both = arena_join(&req->arena, accessor, " ", arena_lower(&req->arena, name), NULL);
+    int rc = request_mac(req, "login-history", both, mac);
+    if (rc != OK)
+        return rc;
+    hex_encode(mac, sizeof mac, hex);
+    *ret_path = arena_join(&req->arena, "identity/history/login/", hex, NULL);
+    return OK;
+}
+
+static int load(struct request *req, const char *path, json_t **ret_record)
+{
+    json_t *record;
+    int rc = txn_get(req->txn, path, &record);
+    *ret_record = owned(req, rc == OK ? record : json_object());
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* ---- Writing ---- */
+
+/* value is consumed. */
+static int set_member(struct request *req, const char *id, const char *member, json_t *value)
+{
+    json_t *record;
+    int rc = history_of_entity(req, id, &record);
+    json_object_set_new(record, member, value);
+    return rc == OK ? txn_put(req->txn, entity_path(req, id), record) : rc;
+}
+
+static int append(struct request *req, const char *path, const char *member, json_t *item)
+{
+    json_t *record, *list = json_array(), *earlier;
+    size_t i;
+    int rc = load(req, path, &record);
+    json_array_foreach(json_list_at(record, member), i, earlier)
+    {
+        if (!json_equal(earlier, item))
+            json_array_append(list, earlier);
+    }
+    json_array_append(list, item);
+    if (json_array_size(list) > HISTORY_MAX)
+        json_array_remove(list, 0);
+    json_object_set_new(record, member, list);
+    return rc == OK ? txn_put(req->txn, path, record) : rc;
+}
+
+json_t *history_login_of(struct request *req, const json_t *alias)
+{
+    return owned(req, json_pack("{s:s, s:s, s:s*}", "accessor", json_str(alias, "accessor", ""), "name",
+                                json_str(alias, "name", ""), "role",
+                                json_str(json_map_at(alias, "metadata"), "role_name", NULL)));
+}
+
+int history_add_alias(struct request *req, const json_t *alias)
+{
+    const char *id = json_str(alias, "of", ""), *path = NULL;
+    const json_t *entity = NULL;
+    int rc = login_path(req, json_str(alias, "accessor", ""), json_str(alias, "name", ""), &path);
+    if (rc == OK)
+        rc = append(req, path, "entities", json_object_get(alias, "of"));
+    if (rc == OK)
+        rc = append(req, entity_path(req, id), "logins", history_login_of(req, alias));
+    if (rc == OK)
+        rc = registry_get_shared(req, ENTITY, id, &entity);
+    return rc == OK && !json_flag(entity, "disabled", false) ? history_set_revoked(req, id, false) : rc;
+}
+
+int history_add_entity(struct request *req, const json_t *entity)
+{
+    const char *id = json_str(entity, "id", "");
+    json_t *merged = json_list_at(entity, "merged");
+    int rc = json_array_size(merged) > 0 ? set_member(req, id, "merged", json_incref(merged)) : OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(merged); i++)
+        rc = set_member(req, text_at(merged, i), "into", json_string(id));
+    return rc;
+}
+
+int history_set_revoked(struct request *req, const char *id, bool is_revoked)
+{
+    json_t *record;
+    int rc = history_of_entity(req, id, &record);
+    if (rc != OK || json_flag(record, "revoked", false) == is_revoked)
+        return rc;
+    return set_member(req, id, "revoked", json_boolean(is_revoked));
+}
+
+/* ---- Reading ---- */
+
+int history_of_entity(struct request *req, const char *id, json_t **ret_record)
+{
+    return load(req, entity_path(req, id), ret_record);
+}
+
+static int current_owner(struct request *req, const char *accessor, const char *name, const char **ret_id)
+{
+    const char *alias_id;
+    const json_t *alias = NULL;
+    int rc = registry_find(req, ENTITY_ALIAS, accessor, name, &alias_id);
+    if (rc == OK)
+        rc = registry_get_shared(req, ENTITY_ALIAS, alias_id, &alias);
+    *ret_id = json_str(alias, "of", NULL);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int history_owners(struct request *req, const char *accessor, const char *name, json_t **ret_ids,
+                   const char **ret_current)
+{
+    const char *path = NULL;
+    json_t *record = NULL;
+    int rc = current_owner(req, accessor, name, ret_current);
+    if (rc == OK)
+        rc = login_path(req, accessor, name, &path);
+    if (rc == OK)
+        rc = load(req, path, &record);
+    if (rc == OK && *ret_current != NULL)
+        ids_add(record, "entities", *ret_current);
+    *ret_ids = json_list_at(record, "entities");
+    return rc;
+}

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* subject_search.c — from a name or ID to a subject, and from a subject to the entities that may be the same person. */
+#include <string.h>
+
+#include "base/json.h"
+#include "core/records/credential/credential.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace_former.h"
+#include "core/records/policy/policy.h"
+#include "core/records/token/token.h"
+#include "secrets/identity/history.h"
+#include "secrets/identity/identity_private.h"
+#include "secrets/identity/subject.h"
+#include "storage/txn/names.h"
+
+#define NAME_BYTES_MAX 8192
+
+static int add_related(struct request *req, struct related *related, const char *id, const char *reason)
+{
+    struct subject other;
+    if (json_list_has(related->subject->ids, id) || json_object_get(related->found, id) != NULL)
+        return OK;
+    int rc = subject_load(req, id, &other);
+    if (rc != OK)
+        return rc;
+    json_t *shown = subject_describe(req, &other);
+    json_object_set_new(shown, "reason", json_string(reason));
+    json_object_set(related->found, other.id, shown);
+    return OK;
+}
+
+static int add_owners(struct request *req, struct related *related, const char *accessor, const char *name,
+                      const char *reason)
+{
+    const char *current;
+    json_t *ids;
+    int rc = history_owners(req, accessor, name, &ids, &current);
+    for (size_t i = 0; rc == OK && i < json_array_size(ids); i++)
+        rc = add_related(req, related, text_at(ids, i), reason);
+    return rc;
+}
+
+/* ---- By name ---- */
+
+struct search {
+    struct related *related;
+    const json_t *names;
+    struct acl *acl;
+};
+
+static int search_name(struct request *req, struct related *related, const char *name)
+{
+    const char *id = NULL;
+    int rc = request_in_time(req);
+    for (size_t i = 0; rc == OK && i < mount_table_count(req->mounts); i++)
+        if (mount_is_auth(mount_table_at(req->mounts, i)))
+            rc = add_owners(req, related, mount_table_at(req->mounts, i)->accessor, name, "same_name");
+    if (rc == OK)
+        rc = registry_find(req, ENTITY, "", name, &id);
+    return rc == OK ? add_related(req, related, id, "same_name") : rc == ERR_NOTFOUND ? OK : rc;
+}
+
+static int search_names(struct request *req, void *arg)
+{
+    const struct search *search = arg;
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(search->names); i++)
+        rc = search_name(req, search->related, text_at(search->names, i));
+    return rc;
+}
+
+/* A request with sudo covers the namespaces below its own. Elsewhere, the caller must be allowed to ask directly. */
+static bool may_search(struct request *req, const struct acl *acl, const struct namespace *namespace)
+{
+    const char *path = arena_join(&req->arena, namespace->path, "identity/lookup/entities", NULL);
+    struct acl_verdict verdict = acl_check(acl, OP_UPDATE, path, NULL);
+    return namespace_is_within(namespace, req->namespace) ||
+           (verdict.allowed && verdict.sudo && namespace->locked_at == NULL);
+}
+
+static int search_namespace(struct request *req, struct search *search, const char *path)
+{
+    const struct namespace *namespace;
+    size_t len;
+    int rc = namespace_resolve(req, path, &namespace, &len);
+    if (rc != OK)
+        return rc;
+    if (!namespace->is_sealed && may_search(req, search->acl, namespace))
+        return credential_in_namespace(req, namespace, search_names, search);
+    search->related->is_partial = true;
+    return OK;
+}
+
+/* Nothing outside the namespace of the caller's token is even looked at. */
+static int search_namespaces(struct request *req, struct related *related, const json_t *names)
+{
+    struct search search = {.related = related, .names = owned(req, json_list_sorted(names))};
+    struct names *paths = names_new(NULL, 0);
+    const struct namespace *top = req->token->namespace, *was = namespace_visit(req, top);
+    names_add(paths, "");
+    int rc = namespace_names(req, true, paths);
+    namespace_visit(req, was);
+    names_sort(paths);
+    if (rc == OK)
+        rc = policy_acl(req, req->token, NULL, &search.acl);
+    for (size_t i = 0; rc == OK && i < names_count(paths); i++)
+        rc = search_namespace(req, &search, arena_join(&req->arena, top->path, names_at(paths, i), NULL));
+    acl_unref(search.acl);
+    names_free(paths);
+    return rc;
+}
+
+int related_search(struct request *req, struct related *related)
+{
+    json_t *names = owned(req, json_array()), *login;
+    size_t i;
+    json_array_append(names, json_object_get(related->subject->entity, "name"));
+    json_array_foreach(related->subject->all_logins, i, login)
+    {
+        int rc = add_owners(req, related, json_str(login, "accessor", ""), json_str(login, "name", ""), "same_login");
+        if (rc != OK)
+            return rc;
+        json_array_append(names, json_object_get(login, "name"));
+    }
+    return search_namespaces(req, related, names);
+}
+
+/* ---- By a credential's origin ---- */
+
+/* As subject_login_name() has it, as far as a display name tells. */
+static const char *name_in_origin(struct request *req, const struct mount *mount, const json_t *origin)
+{
+    const char *prefix = token_login_name(req, mount, NULL), *shown = json_str(origin, "display_name", "");
+    size_t len = strlen(prefix);
+    if (strncmp(shown, prefix, len) != 0)
+        return "";
+    return shown[len] == '-' ? shown + len + 1 : json_str(origin, "role", "");
+}
+
+static bool logs_in_as(const struct subject *subject, const struct mount *mount, const char *name)
+{
+    const json_t *login;
+    size_t i;
+    json_array_foreach(subject->all_logins, i, login)
+    {
+        if (strcmp(json_str(login, "accessor", ""), mount->accessor) == 0 &&
+            strcasecmp(subject_login_name(mount, login), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static int add_by_login(struct request *req, struct related *related, const char *id, const json_t *origin)
+{
+    const struct mount *mount = mount_table_find(req->mounts, json_str(origin, "path", ""));
+    if (mount == NULL || !mount_is_auth(mount) || strcmp(mount->path, "auth/token/") == 0)
+        return OK;
+    const char *name = name_in_origin(req, mount, origin);
+    if (*name == '\0')
+        return OK;
+    if (logs_in_as(related->subject, mount, name))
+        return add_related(req, related, id, "same_login");
+    return json_list_has(related->subject->ids, id) ? add_owners(req, related, mount->accessor, name, "same_login")
+                                                    : OK;
+}
+
+int related_add_by_origin(struct request *req, struct related *related, const json_t *origin)
+{
+    const char *id = json_str(origin, "entity", "");
+    struct subject other;
+    if (*id == '\0' || !namespace_owns_name(req, id))
+        return OK;
+    int rc = add_by_login(req, related, id, origin);
+    if (rc != OK || subject_is_known(related->subject))
+        return rc;
+    rc = subject_load(req, id, &other); /* of two entities without a trace, one may have been merged into the other */
+    return rc == OK && !subject_is_known(&other) ? add_related(req, related, id, "deleted") : rc;
+}
+
+/* ---- The route ---- */
+
+struct lookup {
+    const char *name;
+    json_t *matches;        /* ID → description */
+    struct subject subject; /* the latest match */
+    struct related related;
+};
+
+static int add_match(struct request *req, struct lookup *lookup, const char *id)
+{
+    int rc = subject_load(req, id, &lookup->subject);
+    if (rc == OK)
+        json_object_set(lookup->matches, lookup->subject.id, subject_describe(req, &lookup->subject));
+    return rc;
+}
+
+static int match_current(struct request *req, struct lookup *lookup, const char *accessor)
+{
+    const char *current;
+    json_t *ids;
+    int rc = history_owners(req, accessor, lookup->name, &ids, &current);
+    return rc == OK && current != NULL ? add_match(req, lookup, current) : rc;
+}
+
+/* An entity that has gone on with other aliases is no match. */
+static int match_former(struct request *req, struct lookup *lookup, const char *accessor)
+{
+    const char *current;
+    struct subject last;
+    json_t *ids;
+    int rc = history_owners(req, accessor, lookup->name, &ids, &current);
+    if (rc != OK || json_array_size(ids) == 0)
+        return rc;
+    rc = subject_load(req, text_at(ids, json_array_size(ids) - 1), &last);
+    return rc == OK && subject_logins_have(req, last.logins, accessor, lookup->name) ? add_match(req, lookup, last.id)
+                                                                                     : rc;
+}
+
+static int match_at_mounts(struct request *req, struct lookup *lookup,
+                           int (*match)(struct request *req, struct lookup *lookup, const char *accessor))
+{
+    const char *wanted = field_str(req, "mount", ""), *with_slash = arena_join(&req->arena, wanted, "/", NULL);
+    int rc = OK;
+    for (size_t i = 0; rc == OK && i < mount_table_count(req->mounts); i++) {
+        const struct mount *mount = mount_table_at(req->mounts, i);
+        const char *path = mount_listed_path(mount);
+        if (mount_is_auth(mount) && (*wanted == '\0' || strcmp(path, wanted) == 0 || strcmp(path, with_slash) == 0))
+            rc = match(req, lookup, mount->accessor);
+    }
+    return rc;
+}
+
+static int look_up_name(struct request *req, struct lookup *lookup)
+{
+    const char *id = NULL;
+    int rc = *field_str(req, "mount", "") == '\0' ? registry_find(req, ENTITY, "", lookup->name, &id) : ERR_NOTFOUND;
+    if (rc == OK)
+        rc = add_match(req, lookup, id);
+    if (rc == OK || rc == ERR_NOTFOUND)
+        rc = match_at_mounts(req, lookup, match_current);
+    if (rc == OK && json_object_size(lookup->matches) == 0)
+        rc = match_at_mounts(req, lookup, match_former);
+    if (rc != OK)
+        return rc;
+    if (json_object_size(lookup->matches) == 1)
+        return related_search(req, &lookup->related);
+    lookup->subject = (struct subject){0};
+    return search_namespaces(req, &lookup->related, owned(req, json_pack("[s]", lookup->name)));
+}
+
+static int match_id(struct request *req, void *arg)
+{
+    struct lookup *lookup = arg;
+    return add_match(req, lookup, lookup->name);
+}
+
+static int look_up_id(struct request *req, struct lookup *lookup)
+{
+    const struct namespace *namespace;
+    int rc = namespace_find(req, namespace_id_in(namespace_current_name(req, lookup->name)), &namespace);
+    if (rc != OK || namespace->is_sealed || !namespace_is_within(namespace, req->namespace))
+        return rc == ERR_NOTFOUND || rc == ERR_SEALED ? OK : rc;
+    rc = credential_in_namespace(req, namespace, match_id, lookup);
+    return rc == OK ? related_search(req, &lookup->related) : rc;
+}
+
+int lookup_entities(struct request *req)
+{
+    struct lookup lookup = {.name = field_str(req, "name", ""), .matches = owned(req, json_object())};
+    lookup.related = (struct related){.subject = &lookup.subject, .found = owned(req, json_object())};
+    if (*lookup.name == '\0' || strlen(lookup.name) > NAME_BYTES_MAX)
+        return fail(req, ERR_INVALID, "name must have 1 to %d bytes", NAME_BYTES_MAX);
+    bool is_id = *field_str(req, "mount", "") == '\0' && subject_is_id(lookup.name);
+    int rc = request_takes_time(req);
+    if (rc == OK)
+        rc = (is_id ? look_up_id : look_up_name)(req, &lookup);
+    if (rc == OK)
+        reply_data(req, json_pack("{s:O, s:O, s:b}", "entities", lookup.matches, "related", lookup.related.found,
+                                  "related_partial", lookup.related.is_partial));
+    return rc;
+}

@@ -1,0 +1,215 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Who somebody is: across namespaces, moved aliases, merged and deleted entities, and releases."""
+import dataclasses
+import json
+import re
+import shlex
+import subprocess
+import time
+from typing import Any
+
+import pytest
+from joserfc import jwt
+from joserfc.jwk import ECKey
+
+from lib import released, settings
+from lib.client import Client
+from lib.incident import merge, move_aliases
+from lib.node import Node
+from lib.tenants import ADMIN, below, create_sealable
+
+pytestmark = pytest.mark.coffer_only
+
+KEY = ECKey.generate_key("P-256")
+RELEASED_POLICY = """path "identity/entity/id/+/*" { capabilities = ["read", "update", "sudo"] }
+path "identity/lookup/entity" { capabilities = ["update"] }
+path "sys/auth" { capabilities = ["read"] }"""
+
+
+@dataclasses.dataclass
+class Login:
+    client: Client
+    entity: str
+    lease: str
+
+
+class Office:
+    """A namespace with two identity providers. Each login takes a lease."""
+
+    def __init__(self, node: Node, parent: Client, name: str) -> None:
+        parent.write(f"sys/namespaces/{name}").ok()
+        self.node, self.root = node, below(parent, name)
+        self.root.write("sys/policies/acl/staff", policy=ADMIN).ok()
+        self.root.write("sys/mounts/ssh", type="ssh").ok()
+        self.root.write("ssh/roles/otp", key_type="otp", default_user="u", cidr_list="127.0.0.0/8").ok()
+        for mount in ("sso", "guests"):
+            self.root.write(f"sys/auth/{mount}", type="jwt").ok()
+            self.root.write(f"auth/{mount}/config", jwt_validation_pubkeys=KEY.as_pem(private=False).decode()).ok()
+            self.root.write(f"auth/{mount}/role/staff", role_type="jwt", user_claim="sub", bound_audiences="c", token_policies="staff").ok()
+
+    def log_in(self, name: str, mount: str = "sso") -> Login:
+        proof = jwt.encode({"alg": "ES256"}, {"sub": name, "aud": "c", "iat": int(time.time()), "exp": int(time.time()) + 600}, KEY)
+        auth = self.root.write(f"auth/{mount}/login", role="staff", jwt=proof).ok(200).auth
+        client = self.root.within(self.root.namespace, auth["client_token"])
+        return Login(client, auth["entity_id"], client.write("ssh/creds/otp", ip="127.0.0.1").ok(200).lease_id)
+
+    def keeps(self, login: Login) -> bool:
+        return self.root.write("sys/leases/lookup", lease_id=login.lease).status == 200
+
+    def delete(self, entity: str) -> None:
+        self.root.delete(f"identity/entity/id/{entity}").ok()
+
+    def token(self, policy: str) -> str:
+        self.root.write("sys/policies/acl/own", policy=policy).ok()
+        return self.root.write("auth/token/create-orphan", policies=["own"]).auth["client_token"]
+
+    def cli(self, *words: object, **options: Any) -> subprocess.CompletedProcess[str]:
+        if "token" not in options:
+            options["token"] = self.token(ADMIN)
+        return self.node.cli(*words, **{"binary": settings.coffer_bin(), "env": {"VAULT_NAMESPACE": self.root.namespace}, **options})
+
+    def revoke(self, *words: str, **options: Any) -> tuple[int, set[str]]:
+        """The exit code, and the entities that it prints a command for."""
+        done = self.cli("entity", "revoke", *words, **options)
+        return done.returncode, set(re.findall(r"coffer entity revoke .*?(\S+)\n", done.stdout + done.stderr))
+
+
+@pytest.fixture
+def office(server: Node, unique: str) -> Office:
+    return Office(server, server.root, unique)
+
+
+@pytest.mark.quick
+def test_an_equal_login_in_another_namespace_is_named_until_it_is_revoked(office: Office) -> None:
+    pay = Office(office.node, office.root, "pay")
+    here, there = office.log_in("ann@example.com"), pay.log_in("ann@example.com")
+    done = office.cli("entity", "revoke", "ann@example.com")
+    assert done.returncode == 2 and not office.keeps(here) and pay.keeps(there)
+    assert office.cli(*shlex.split(re.search("coffer (entity revoke .*)", done.stdout)[1])).returncode == 0 and not pay.keeps(there)
+    assert office.revoke("ann@example.com") == (0, set())
+    for disabled in (False, True):
+        office.root.write(f"identity/entity/id/{here.entity}", disabled=disabled).ok()
+        assert office.revoke(there.entity) == (2, {here.entity})
+    assert pay.revoke(there.entity, token=office.token(ADMIN)) == (0, {here.entity})
+
+
+def test_a_name_that_matches_only_below_is_not_revoked_but_its_id_is(office: Office) -> None:
+    pay = Office(office.node, office.root, "pay")
+    ann = pay.log_in("ann")
+    assert office.revoke("ann") == (2, {ann.entity}) and pay.keeps(ann)
+    assert office.revoke(ann.entity) == (0, set()) and not pay.keeps(ann)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("change", ["move", "delete", "delete alias"])
+@pytest.mark.parametrize("returns", [True, False])
+def test_what_a_login_received_under_a_former_entity_is_revoked(office: Office, change: str, returns: bool) -> None:
+    ann, bob = office.log_in("ann"), office.log_in("bob")
+    alias = office.root.read(f"identity/entity/id/{ann.entity}").data["aliases"][0]["id"]
+    {"move": lambda: move_aliases(office.root, ann.entity), "delete": lambda: office.delete(ann.entity),
+     "delete alias": lambda: office.root.delete(f"identity/entity-alias/id/{alias}").ok()}[change]()
+    if returns:
+        office.log_in("ann")
+    assert office.revoke("ann") == (0, set()) and not office.keeps(ann) and office.keeps(bob)
+    ann.client.read("auth/token/lookup-self").refused(403)
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("which", [0, 1])
+def test_a_merge_outlasts_the_deletion_of_the_entity(office: Office, which: int) -> None:
+    logins = [office.log_in("ann"), office.log_in("a.smith", "guests")]
+    office.delete(merge(office.root, logins[1].entity, logins[0].entity))
+    assert office.revoke(logins[which].entity) == (0, set()) and not any(map(office.keeps, logins))
+
+
+def test_an_entity_that_somebody_else_has_used_too_is_only_named(office: Office) -> None:
+    bob = office.log_in("bob", "guests")
+    alias = office.root.write("identity/entity-alias", name="ann", canonical_id=bob.entity, mount_accessor=office.root.read("sys/auth/sso").data["accessor"]).data["id"]
+    office.root.delete(f"identity/entity-alias/id/{alias}").ok()
+    assert office.revoke("ann") == (2, {bob.entity})
+    office.log_in("ann")
+    move_aliases(office.root, bob.entity)
+    assert office.revoke("ann") == (2, {bob.entity}) and office.keeps(bob)
+
+
+def test_another_spelling_at_a_case_sensitive_mount_is_only_named(office: Office) -> None:
+    office.root.write("sys/auth/sso/tune", case_sensitive_alias=True).ok()
+    other, _ = office.log_in("Ann"), office.log_in("ann")
+    office.delete(other.entity)
+    assert office.revoke("ann") == (2, {other.entity}) and office.keeps(other)
+
+
+@pytest.mark.quick
+def test_a_tenant_learns_no_name_from_outside(office: Office) -> None:
+    ours, theirs = (Office(office.node, office.root, name) for name in ("ours", "theirs"))
+    ours.log_in("ann")
+    admin = ours.root.within(ours.root.namespace, ours.token(ADMIN))
+
+    def answers() -> list[object]:
+        reports = [ours.cli("entity", "revoke", "-dry-run", "-format=json", name, token=admin.token) for name in ("ann", "bob")]
+        return [(done.returncode, done.stdout, done.stderr) for done in reports] + [admin.write("identity/lookup/entities", name=name).ok(200).data for name in ("ann", "bob")]
+    before = answers()
+    outside = [place.log_in(name) for place in (office, theirs) for name in ("ann", "bob")]
+    create_sealable(office.root, "closed")
+    office.root.write("sys/namespaces/closed/seal").ok()
+    assert answers() == before
+    for login in outside:
+        assert admin.write("identity/lookup/entities", name=login.entity).data == {"entities": {}, "related": {}, "related_partial": False}
+    delegate = office.token(ADMIN.replace('"*"', '"ours/*"'))
+    report = json.loads(ours.cli("entity", "revoke", "-format=json", "ann", token=delegate).stdout)
+    assert report["related"] == {} and report["related_partial"]
+
+
+@pytest.mark.parametrize("name", ["", "a" * 9000, "a" * 5000, "a/../b\n", "0" * 36 + ".", "0" * 36 + ".a/b/cd", "0" * 36 + ".abcdefabcdef"], ids=range(7))
+def test_an_odd_name_is_refused_or_matches_nobody(root: Client, name: str) -> None:
+    answer = root.write("identity/lookup/entities", name=name).ok(200, 400)
+    assert answer.status == 400 or answer.data["entities"] == {}
+
+
+def test_explain_takes_a_login_name(office: Office) -> None:
+    office.root.write(f"identity/entity/id/{office.log_in('ann').entity}", policies="staff").ok()
+    office.log_in("bob")
+    assert [office.cli("policy", "explain", f"-entity={name}", "read", "ssh/roles/otp").returncode for name in ("ann", "bob", "eve")] == [0, 3, 2]
+
+
+def test_a_diff_shows_the_loss_of_somebody_who_is_not_logged_in(office: Office) -> None:
+    ann = office.log_in("ann")
+    ann.client.write("auth/token/revoke-self").ok()
+    office.root.write("sys/policies/acl/staff", policy='path "wiki/*" { capabilities = ["read"] }').ok()
+    office.root.write("sys/policies/acl/writers", policy='path "secret/data/*" { capabilities = ["read", "update"] }').ok()
+    office.root.write("identity/group", name="writers", policies="writers", member_entity_ids=ann.entity).ok()
+    changes = office.root.write("sys/policies/diff", name="staff", policy='path "secret/data/shared/*" { capabilities = ["read"] }').data["changes"]
+    assert [[one["id"] for one in change["principals"]] for change in changes if change["lost"] == ["update"]] == [[ann.entity]]
+
+
+def test_the_released_command_and_policy_still_work_and_name_the_others(office: Office) -> None:
+    ann, there = office.log_in("ann"), Office(office.node, office.root, "pay").log_in("ann")
+    move_aliases(office.root, ann.entity)
+    token = office.token(RELEASED_POLICY)
+    done = office.cli("entity", "revoke", "ann", token=token, binary=released.binary("a40ff679"))
+    assert done.returncode == 0 and there.entity in done.stdout and not office.keeps(ann)
+    assert office.revoke("ann", token=token) == (2, {there.entity})
+
+
+def test_what_the_last_release_moved_merged_or_deleted_is_named(nodes: Any) -> None:
+    node = nodes.released("a40ff679")
+    node.enable_audit()
+    office = Office(node, node.root, "team")
+    ann, bob, cat, dan = map(office.log_in, ("ann", "bob", "cat", "dan"))
+    moved, merged = move_aliases(office.root, ann.entity), merge(office.root, cat.entity)
+    for entity in (bob.entity, merged):
+        office.delete(entity)
+    office.log_in("bob")
+    done = office.cli("entity", "revoke", "dan")
+    assert done.returncode == 0 and "too old" in done.stderr and not office.keeps(dan)
+    assert office.revoke("-secret-ids", "dan")[0] == 2
+    wrapper = node.root.request("POST", "sys/wrapping/wrap", body={"a": "b"}, headers={"X-Vault-Wrap-TTL": "60"}).json["wrap_info"]["token"]
+    done = office.cli("unwrap", "-field=a", wrapper, env={})
+    assert (done.stdout, done.stderr) == ("b", "")
+    node.upgrade()
+    assert office.revoke("-dry-run", ann.entity) == (0, {moved})
+    assert f"add -entity={ann.entity}" in office.cli("audit", "search", "-entity=ann", node.audit_file).stderr
+    for name, login in {"ann": ann, "bob": bob, merged: cat}.items():
+        assert office.revoke(name) == (2, {login.entity})
+        office.revoke(login.entity)
+        assert not office.keeps(login)
