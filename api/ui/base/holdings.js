@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // Searches for credentials: by a name, or by their holder.
-import {h} from "./dom.js";
+import {h, link} from "./dom.js";
 import {notice, when} from "./parts.js";
+import {homeOf, namespace} from "./session.js";
 
 export const TYPES = {lease: "Lease", token: "Token", certificate: "Certificate", secret_id: "Secret ID"};
 
 /** All pages of a search, as one. page(cursor) asks for one. warnings: message → until when, in seconds, or 0. */
 export async function search(page) {
-  const all = {credentials: [], sealed: [], warnings: new Map(), unattributed: 0};
+  const all = {credentials: [], secretIds: [], related: {}, sealed: [], warnings: new Map(), unattributed: 0};
   let cursor = "";
   do {
     const {data} = await page(cursor);
     all.name = data.entity_name;
     all.credentials.push(...data.credentials);
+    all.secretIds.push(...data.secret_ids ?? []);
+    Object.assign(all.related, data.related);
+    all.isPartial ||= data.related_partial;
     all.sealed.push(...data.sealed_namespaces);
     all.unattributed += data.unattributed ?? 0;
     for (const [text, until] of Object.entries(data.revoke_warnings ?? {})) all.warnings.set(text, Math.max(until, all.warnings.get(text) ?? 0));
@@ -26,3 +30,9 @@ export const sealedNotice = ({sealed}) => sealed.length > 0 && notice("warn", h(
 export const expiry = ({expire_time: time}) => (time ? when(time) : "never");
 
 export const publicName = ({names, id}) => names[0] ?? id;
+
+/** The page with an entity's credentials, in its own namespace. */
+export function holdingsHref({entity_id: id, entity_namespace: path}) {
+  const home = path.slice(0, -1);
+  return (home === namespace() ? "" : homeOf(home)) + link("people", `credentials/${id}`);
+}

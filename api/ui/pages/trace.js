@@ -2,21 +2,16 @@
 // From a leaked credential to its holder. The value may be a token, so it stays out of the address.
 import {REVOKING} from "../base/answer.js";
 import {ask, write} from "../base/api.js";
-import {h, link} from "../base/dom.js";
-import {expiry, publicName, sealedNotice, search, TYPES} from "../base/holdings.js";
+import {h} from "../base/dom.js";
+import {expiry, holdingsHref, publicName, sealedNotice, search, TYPES} from "../base/holdings.js";
 import {action, badge, button, empty, field, head, panel, table, when} from "../base/parts.js";
-import {homeOf, namespace} from "../base/session.js";
 
 const NONE = "No credential matches. It may still work: static roles, batch tokens and some AWS sessions cannot be found this way. Search the audit log with coffer audit search -value.";
 
 const code = text => text && h("code", null, text);
 const who = origin => origin && [origin.display_name, origin.role && `, role ${origin.role}`, ", from ", code(origin.login_path)];
 
-function holdingsLink(text, origin) {
-  if (!origin?.entity_id) return null;
-  const home = origin.entity_namespace.slice(0, -1);
-  return action(text, (home === namespace() ? "" : homeOf(home)) + link("people", `credentials/${origin.entity_id}`));
-}
+const holdingsLink = (text, origin) => origin?.entity_id && action(text, holdingsHref(origin));
 
 function result(credential) {
   const {id, holder, created_by: creator, revoke} = credential, state = h("span", null, credential.state, " ", credential.revoke_error);
@@ -26,6 +21,7 @@ function result(credential) {
   };
   const facts = [
     ["Held by", who(holder) ?? (!creator && "not recorded, or in a parent namespace")], ["Created by", who(creator)], ["State", state],
+    ["Accessor of its token", credential.type === "lease" && code(holder?.accessor)],
     ["Names", code(credential.names.join(", "))], ["ID", code(id)], ["Issued", credential.issue_time && when(credential.issue_time)], ["Expires", expiry(credential)],
   ];
   return panel(`${TYPES[credential.type]} at ${credential.namespace}${credential.mount}`, table(null, facts.filter(([, value]) => value)),

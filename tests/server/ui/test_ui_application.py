@@ -110,3 +110,28 @@ def test_a_command_quotes_the_name_of_its_namespace(team: Production, browser: B
     browser.press("Revoke all that they hold")
     browser.confirm("Revoke", "Lock out dev")
     browser.sees(f"coffer audit search '-namespace=r&d' -entity={entity}")
+
+
+def test_a_leaked_secret_id_is_ended_from_its_application_or_its_holder(team: Production, admin: Browser) -> None:
+    role = "auth/machines/role/leaky"
+    team.admin.write("sys/auth/machines", type="approle").ok()
+    team.admin.write(role, role_id="leaky").ok()
+    team.admin.write("identity/entity", name="leaky").ok()
+    leaked, other = (team.admin.write(f"{role}/secret-id", ttl=ttl).data for ttl in (0, 3600))
+    visit(admin, "#/people/application/machines/leaky")
+    admin.press(f"Revoke the secret ID {leaked['secret_id_accessor']}")
+    admin.confirm("Revoke", leaked["secret_id_accessor"])
+    wait_for("its row is gone", lambda: leaked["secret_id_accessor"] not in admin.text())
+    team.admin.write("auth/machines/login", role_id="leaky", secret_id=leaked["secret_id"]).refused(400)
+    admin.press("New secret ID")
+    admin.sees("Earlier secret IDs stay valid")
+    admin.sees("Revoke all")
+
+    entity = team.admin.write("auth/machines/login", role_id="leaky", secret_id=other["secret_id"]).ok(200).auth["entity_id"]
+    visit(admin, f"#/people/credentials/{entity}")
+    admin.sees("Possibly the same person")
+    admin.press("Revoke all 2 secret IDs")
+    admin.confirm("Revoke", "all 2 secret IDs")
+    admin.sees("There is no secret ID.")
+    team.admin.list(f"{role}/secret-id").refused(404)
+    team.admin.delete("sys/auth/machines").ok()

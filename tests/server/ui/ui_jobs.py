@@ -255,6 +255,11 @@ ACCESS = {
         made_in="pages/people/application:secretIdView", given=[put(APPLICATION)], rights={APPLICATION: "read", f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"},
         page="people/application/approle/$name", steps=[press("New secret ID")], says="Download $name.secret-id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={},
         colleague=[delete(APPLICATION)], warns="does not exist", cleanup=[delete(APPLICATION)]),
+    "revoke a secret ID": Job(
+        made_in="pages/people/secret_ids:secretIdsPanel", given=[put(APPLICATION), put(f"{APPLICATION}/secret-id")],
+        rights={APPLICATION: "read", f"{APPLICATION}/secret-id": "list", f"{APPLICATION}/secret-id-accessor/*": "update"},
+        page="people/application/approle/$name", steps=[press("Revoke"), confirm("Revoke", "Revoke the secret ID")], says="There is no secret ID.",
+        record=get(f"{APPLICATION}/secret-id?list=true"), colleague=[delete(APPLICATION)], warns="does not exist", cleanup=[delete(APPLICATION)]),
     "give an application new credentials": Job(
         made_in="pages/people/applications:row", given=[put(APPLICATION)], rights={f"{APPLICATION}/role-id": "read", f"{APPLICATION}/secret-id": "update"}, page="people/applications",
         steps=[press("New credentials for $name")], says="secret_id", record=get(f"{APPLICATION}/secret-id?list=true"), becomes={}, colleague=[delete(APPLICATION)],

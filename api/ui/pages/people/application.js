@@ -10,6 +10,7 @@ import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
 import {policyFor, secretsOf} from "./application_policy.js";
 import {mountsOf} from "./methods.js";
+import {EARLIER_STAY_VALID, roleSecretIds} from "./secret_ids.js";
 
 const TRAIL = [["People", link("people")], ["Applications", link("people", "applications")]];
 const DEFAULT_MOUNT = "approle/";
@@ -69,21 +70,23 @@ function command({mount}, roleId, secretIdFile, secrets) {
   return rows.map(shellLine).join(" \\\n  ");
 }
 
-function secretIdView(app, file) {
+function secretIdView(app, file, secretIds) {
   const shown = h("div", {role: "status"});
   const issue = async () => {
     const {secret_id} = (await write(`${app.path}/secret-id`)).data;
-    shown.replaceChildren(h("div", {className: "result"}, hiddenValues({secret_id}, {actions: button(`Download ${file}`, () => download(file, secret_id, "application/octet-stream"), {kind: "quiet"})})));
+    shown.replaceChildren(h("div", {className: "result"}, hiddenValues({secret_id}, {actions: button(`Download ${file}`, () => download(file, secret_id, "application/octet-stream"), {kind: "quiet"})}),
+      h("p", null, EARLIER_STAY_VALID)));
+    secretIds.replaceChildren(await roleSecretIds(app.path));
   };
   return [h("div", {className: "actions"}, button("New secret ID", issue, {kind: "main", needs: `update ${app.path}/secret-id`})), shown];
 }
 
-async function runPanel(app, secrets) {
+async function runPanel(app, secrets, secretIds) {
   const {value, refused} = await attempt(dataAt(`${app.path}/role-id`));
   if (!value) return incomplete("The command that runs it is not shown", refused);
   const file = `${app.name}.secret-id`, line = command(app, value.role_id, file, secrets ?? ["PATH"]);
   return panel("Run it",
-    h("p", null, "1. Save a secret ID as ", h("code", null, file), " where the application runs. It is its password, and is shown only once."), secretIdView(app, file),
+    h("p", null, "1. Save a secret ID as ", h("code", null, file), " where the application runs. It is shown only once."), secretIdView(app, file, secretIds),
     h("p", {className: "result"}, "2. Start your program like this. The fields of its secrets become environment variables."), h("pre", null, line), copier(() => line, "Copy the command"),
     location.protocol === "https:" && h("p", {className: "quiet-text"}, "If that machine does not trust the server's certificate, set ", h("code", null, "COFFER_CACERT"), " to the file of its CA."));
 }
@@ -111,10 +114,10 @@ async function save(app, {secrets, policies}, theirs, hasOwnPolicy) {
 async function editPage(app) {
   const {name, path} = app, what = `the application ${name}`, record = await load(app);
   if (!record) throw new Error(`There is no application ${name} at ${app.mount}.`);
-  const hasOwnPolicy = Boolean(record.secrets);
+  const hasOwnPolicy = Boolean(record.secrets), secretIds = h("div", null, await roleSecretIds(path));
   const drop = deletion({what, path, record: record.role, href: link("people", "applications"), dependent: hasOwnPolicy && {path: app.policyPath, record: record.policy},
     about: `It cannot log in any more.${hasOwnPolicy ? ` Its policy ${app.policy} is deleted too.` : ""}`});
-  return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record.secrets), editForm({
+  return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record.secrets, secretIds), secretIds, editForm({
     what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), fields: await inputs(record, app.policy), canRecreate: false,
     actions: action("All options", link("paths", `auth/${app.mount}`, {at: "/role/{role_name}", role_name: name}), {kind: "quiet"}),
   })];

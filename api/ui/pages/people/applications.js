@@ -7,12 +7,13 @@ import {filtered, longTable} from "../../base/list.js";
 import {action, button, empty, incomplete, panel, problem} from "../../base/parts.js";
 import {may} from "../../base/rights.js";
 import {namesAt, ROLES} from "./methods.js";
+import {EARLIER_STAY_VALID} from "./secret_ids.js";
 
 function row({name, path, type}, shown) {
   const [directory, parameter] = ROLES[type], at = `auth/${path}${directory}/${name}`;
   const issue = async () => {
     const [role, secret] = [await read(`${at}/role-id`), await write(`${at}/secret-id`)];
-    shown.replaceChildren(panel(`Credentials for ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id})));
+    shown.replaceChildren(panel(`Credentials for ${name}`, hiddenValues({role_id: role.data.role_id, secret_id: secret.data.secret_id}), h("p", null, EARLIER_STAY_VALID)));
     shown.scrollIntoView({block: "nearest"});
   };
   const settings = type === "approle" ? link("people", `application/${path}${name}`) : link("paths", `auth/${path}`, {at: `/${directory}/{${parameter}}`, [parameter]: name});

@@ -2,12 +2,13 @@
 // What one entity holds and has created, and revoking all of it.
 import {attempt, dataAt, Refused, read, write} from "../../base/api.js";
 import {h, link} from "../../base/dom.js";
-import {expiry, publicName, sealedNotice, search, TYPES} from "../../base/holdings.js";
+import {expiry, holdingsHref, publicName, sealedNotice, search, TYPES} from "../../base/holdings.js";
 import {longTable} from "../../base/list.js";
-import {badge, button, copier, counted, empty, head, notice, panel, problem} from "../../base/parts.js";
+import {action, badge, button, copier, counted, empty, head, notice, panel, problem} from "../../base/parts.js";
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
 import {nameOf} from "./methods.js";
+import {secretIdsPanel} from "./secret_ids.js";
 
 const PAUSE_MS = 500;
 
@@ -22,11 +23,21 @@ const row = one => [[h("code", null, publicName(one)), h("br"), h("small", null,
 
 const listPanel = (title, credentials) => credentials.length > 0 && panel(`${title} (${credentials.length.toLocaleString("en")})`, longTable(["Credential", "Expires"], credentials, row));
 
+const relatedRow = one => [one.entity_name || "a deleted entity", one.logins.map(({name, mount}) => `${name} at ${one.entity_namespace}${mount}`).join(", "),
+  h("div", {className: "actions"}, action("Their credentials", holdingsHref(one)))];
+
+function relatedPanel({related}) {
+  const open = Object.values(related).filter(one => !one.entity_revoked);
+  return open.length > 0 && panel("Possibly the same person", longTable(["Entity", "Logins", ""], open, relatedRow));
+}
+
 const listingView = listing => [
   !listing.name && notice("warn", h("p", null, "The entity was deleted, so it cannot be locked out. Remove its logins.")),
   sealedNotice(listing),
   [...listing.warnings].map(([text, until]) => notice("warn", h("p", null, text, until > 0 && ` until ${new Date(until * 1000).toLocaleString()}`, "."))),
   listing.unattributed > 0 && notice("warn", h("p", null, `No holder is recorded for ${counted(listing.unattributed, "lease")} that an earlier version issued to batch tokens.`)),
+  relatedPanel(listing),
+  listing.secretIds.length > 0 && secretIdsPanel(listing.secretIds, "These log in whenever the entity is not locked out. After a leak, revoke them too."),
   listPanel("Created by them, and possibly used by others", listing.credentials.filter(({held}) => !held)),
   listPanel("Held", listing.credentials.filter(({held}) => held)),
 ];
@@ -34,14 +45,15 @@ const listingView = listing => [
 const progressView = (total, left, note = "") => h("form", {className: "panel"}, h("p", null, `${total - left} of ${total} revoked${note}. The server continues if you leave this page.`),
   h("progress", {max: total, value: total - left, ariaLabel: "Revoked"}));
 
-function doneView(id, targets, {warnings, sealed, unattributed}) {
+function doneView(id, targets, {warnings, sealed, unattributed, isPartial}) {
   const hasGaps = warnings.size + sealed.length + unattributed > 0;
   const surviving = targets.filter(one => one.outlives_lease);
   const command = shellLine(["coffer", "audit", "search", namespace() && `-namespace=${namespace()}`, `-entity=${id}`, "-to-rotate", "FILE..."]);
   return [
     notice(hasGaps ? "warn" : "", h("p", null, `Revoked ${counted(targets.length - surviving.length, "credential")}, and any batch tokens.`,
       hasGaps && " Some may still work: see the warnings below.")),
-    panel("What is left to do", h("p", null, "Their own password or secret ID, SSH and unstored certificates, identity tokens, and the static secrets that they have read are not revoked. This lists the secrets to rotate:"),
+    panel("What is left to do", h("p", null, "Their own password or secret IDs, AWS sessions whose lease had ended, SSH and unstored certificates, identity tokens, and the static secrets that they have read are not revoked.",
+      isPartial && " They may have other entities in namespaces that you cannot search.", " This lists what to rotate, and what works until when:"),
       h("pre", null, command), copier(() => command)),
     listPanel("Still working, because revoking the lease does not end them", surviving.map(one => ({...one, revoked: false}))),
   ];
