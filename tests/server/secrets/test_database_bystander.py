@@ -43,14 +43,25 @@ class Scene:
         self.client, self.name, self.servers, self.stack = client, name, servers, stack
         self.random = random.Random(seed)
         self.login = self.random.choice(list(self.logins))
+        # Often only a few, since one can hide another: the owner of a view stays, whatever else it has done.
+        self.habits = self.random.sample(self.actions, self.random.choice([1, 2, 2, 3, 3, len(self.actions)]))
         self.users: list[User] = []
         self.roles: list[str] = []
         self.probes = [self.sql("SELECT * FROM @_db.base"), self.sql("INSERT INTO @_db.base VALUES (1)")]
         self.pooler: PgBouncer | None = None
+        self.violations: list[str] = []
 
     @property
     def database(self) -> Database:
         return self.servers.primary
+
+    @contextlib.contextmanager
+    def check(self, claim: str) -> Iterator[None]:
+        """The scene goes on after a violation, which must not hide the next."""
+        try:
+            yield
+        except AssertionError as error:
+            self.violations.append(f"not true: {claim}: {error}")
 
     def sql(self, text: str) -> str:
         return text.replace("@_", f"{self.name}_")
@@ -78,7 +89,7 @@ class Scene:
 
     def add_user(self, role: str) -> None:
         user = self.issue(role)
-        for action, probe in self.random.sample(self.actions, self.random.randint(0, len(self.actions))):
+        for action, probe in [habit for habit in self.habits if self.random.random() < 0.8]:
             own = f"{self.name}_{len(self.probes)}"
             peer = self.users[0].name if self.users else self.sql("@_svc")
             done = self.database.ask(user.name, user.password, self.sql(action).replace("#", own).replace("PEER", peer))
@@ -116,15 +127,21 @@ class Scene:
         """Leased users may gain: they share a group with the heir of a user's objects."""
         service, rights = self.able(self.sql("@_svc"), PASSWORD), self.rights_of_coffer()
         leased = [self.able(user.name, user.password) for user in self.users]
-        yield
-        assert self.able(self.sql("@_svc"), PASSWORD) == service
-        assert self.rights_of_coffer() == rights
-        for user, before in zip(self.users, leased, strict=True):
-            assert self.able(user.name, user.password) >= before
-            assert user.session is None or user.session.ask("SELECT 9") == "9"
-        for role in self.issuing_roles():
-            self.end(self.issue(role))
-        self.check_static()
+        with self.check("the step has its effect"):
+            yield
+        with self.check("the service can do what it could"):
+            assert self.able(self.sql("@_svc"), PASSWORD) == service
+        with self.check("Coffer's login has the rights that it had"):
+            assert self.rights_of_coffer() == rights
+        with self.check("other users lose nothing"):
+            for user, before in zip(self.users, leased, strict=True):
+                assert self.able(user.name, user.password) >= before
+                assert user.session is None or user.session.ask("SELECT 9") == "9"
+        with self.check("every role issues and revokes"):
+            for role in self.issuing_roles():
+                self.end(self.issue(role))
+        with self.check("the static role works"):
+            self.check_static()
 
     def issuing_roles(self) -> list[str]:
         return self.roles
@@ -163,14 +180,16 @@ class Scene:
 
     def play(self) -> None:
         self.set_up()
-        self.add_static_role()
+        with self.check("a static role can be created"):
+            self.add_static_role()
         switches = self.random.random() < 0.25
         if switches:
             self.servers.fall_behind()
         for role in ["reader", "migrator", "migrator"] + ["migrator"] * switches:
             self.add_user(role)
         if switches:
-            self.switch_over()
+            with self.check("a revocation reaches the primary"):
+                self.switch_over()
         self.open_sessions()
         steps = [*self.users, "rotate-role/static", "rotate-root/db"]
         for step in self.random.sample(steps, len(steps)):
@@ -316,6 +335,7 @@ def scene(shared_production: Production, servers: Replicated, unique: str, seed:
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_revocation_or_rotation_changes_nothing_for_anybody_else(scene: Scene) -> None:
     scene.play()
+    assert not scene.violations, "\n".join(scene.violations)
 
 
 @pytest.mark.parametrize("seed", [0])
