@@ -6,7 +6,7 @@ import pytest
 
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 STATE = "sys/storage/raft/autopilot/state"
 CONFIG = "sys/storage/raft/autopilot/configuration"

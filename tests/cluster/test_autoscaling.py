@@ -8,7 +8,7 @@ from cluster.autoscaling import running_group
 
 from lib.moto import Moto
 
-pytestmark = [pytest.mark.coffer_only, pytest.mark.skipif(shutil.which("haproxy") is None, reason="haproxy is not installed")]
+pytestmark = [pytest.mark.coffer_only, pytest.mark.skipif(shutil.which("haproxy") is None, reason="haproxy is not installed"), pytest.mark.elections]
 
 ROUNDS = 2
 

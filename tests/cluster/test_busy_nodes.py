@@ -10,7 +10,7 @@ from lib import released
 from lib.cluster import Cluster
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 
 def test_repeated_pauses_of_the_leader_cause_at_most_three_elections(cluster: Cluster) -> None:

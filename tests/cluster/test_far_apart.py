@@ -9,7 +9,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.distance import far_apart
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 CLIENTS, TIMES = 6, 8
 

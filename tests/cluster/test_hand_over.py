@@ -9,7 +9,7 @@ import pytest
 
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 
 def fill(folder, leave):

@@ -14,7 +14,7 @@ from lib.cluster import Cluster
 from lib.node import Node
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 # Longer than any write may take before its disk counts as slow.
 SLOW_MS = 1500 if settings.PATIENCE == 1 else 3000

@@ -10,7 +10,7 @@ from lib.cluster import Cluster
 from lib.node import Node
 from lib.process import wait_for
 
-pytestmark = pytest.mark.coffer_only
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
 
 RECEIVING = "receiving the state"
 

@@ -62,8 +62,9 @@ def authority(tmp_path_factory):
 class _Nodes:
     """Makes nodes and clusters, and stops them all; a node that crashed fails the test."""
 
-    def __init__(self, folder, authority):
+    def __init__(self, folder, authority, request):
         self.folder, self.authority, self.made = folder, authority, []
+        self.is_steady = request.node.get_closest_marker("elections") is None
 
     def _new_folder(self):
         folder = self.folder / f"s{next(_counter)}"
@@ -83,7 +84,7 @@ class _Nodes:
 
     def cluster(self, size=3, **options):
         # Registered before it starts: a start that fails must not leave processes behind.
-        made = Cluster(self._new_folder(), self.authority, 0, **options)
+        made = Cluster(self._new_folder(), self.authority, 0, is_steady=self.is_steady and size > 1, **options)
         self.made.append(made)
         for number in range(1, size + 1):
             made.add_node(f"node{number}")
@@ -105,9 +106,9 @@ class _Nodes:
 
 
 @pytest.fixture
-def nodes(tmp_path, authority):
+def nodes(tmp_path, authority, request):
     """Servers of this test's own: nodes.node() is not started yet, nodes.cluster(3) is."""
-    made = _Nodes(tmp_path, authority)
+    made = _Nodes(tmp_path, authority, request)
     yield made
     made.stop()
 
@@ -127,8 +128,8 @@ def cluster(nodes):
 
 
 @pytest.fixture(scope="module")
-def shared_nodes(tmp_path_factory, authority):
-    made = _Nodes(tmp_path_factory.mktemp("shared"), authority)
+def shared_nodes(tmp_path_factory, authority, request):
+    made = _Nodes(tmp_path_factory.mktemp("shared"), authority, request)
     yield made
     made.stop()
 

@@ -31,7 +31,8 @@ class Node:
 
     def __init__(self, folder, authority, name="node1", config_extra="", env=None, start=True, cluster_addr_port=None,
                  storage_extra="", listener_extra="", binary=None, data_dir=None, faults=False, host="127.0.0.1",
-                 launcher=()):
+                 launcher=(), is_steady=False):
+        self.is_steady = is_steady
         self.folder, self.authority, self.name, self.env = folder, authority, name, dict(env or {})
         self.config_extra, self.storage_extra, self.listener_extra = config_extra, storage_extra, listener_extra
         self.binary = binary or self.default_binary()
@@ -225,6 +226,9 @@ class Coffer(Node):
         return settings.coffer_bin()
 
     def config(self):
+        if self.is_steady and not any(key in self.storage_extra for key in ("election_ms", "performance_multiplier")):
+            # A busy machine must not cause an election in a test that is about something else.
+            return super().config().replace("node_id =", "election_ms = 1500\n  node_id =")
         if settings.PATIENCE == 1 or "performance_multiplier" in super().config():
             return super().config()
         # What a sanitizer slows down must not look like a dead leader.
