@@ -151,6 +151,24 @@ static int check_primary(struct sql_connection *connection, struct err *err)
     return err_set(err, ERR_UPSTREAM, SQL_NOT_PRIMARY);
 }
 
+static void note_row(void *has_row, const char *value)
+{
+    (void)value;
+    *(bool *)has_row = true;
+}
+
+/* Account statements wait for a backup's lock without a limit, even after their client has gone. */
+static int check_none_pending(struct sql_connection *connection, struct err *err)
+{
+    bool has_row = false;
+    int rc = mysql_each_row(
+        connection,
+        "SELECT 1 FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user = SUBSTRING_INDEX(USER(), "
+        "'@', 1) AND command = 'Query' AND (info IS NULL OR info LIKE '%RETAIN%')",
+        note_row, &has_row, err);
+    return rc == OK && has_row ? err_set(err, ERR_TIMEOUT, "an earlier change of a password is still running") : rc;
+}
+
 /* A privileged login can write to a server that has just become a replica. The new primary may or may not have that. */
 static int run_given(struct sql_connection *connection, const char *text, struct err *err)
 {
@@ -200,7 +218,8 @@ static const char *last_warning(const struct sql_connection *connection)
         .is_reusable = is_reusable_mysql, .reset = mysql_reset, .find_user = mysql_find_user, .has_hosts = true,       \
         .each_user = each_user_mysql, .drop_user = mysql_drop_user, .lock_out = mysql_lock_out,                        \
         .last_failure = last_failure, .last_was_partial = last_was_partial, .last_warning = last_warning,              \
-        .check_primary = check_primary, .inspect_user = mysql_inspect_user, .end_sessions = mysql_end_sessions,        \
+        .check_primary = check_primary, .check_none_pending = check_none_pending, .inspect_user = mysql_inspect_user,  \
+        .end_sessions = mysql_end_sessions,                                                                            \
     }
 
 const struct sql_driver sql_mysql = DRIVER(

@@ -157,10 +157,9 @@ int mysql_inspect_user(struct sql_connection *connection, const struct sql_user 
                        struct err *err)
 {
     int rc = mysql_find_user(connection, user->name, ret_state, err);
-    if (rc != OK || *ret_state == SQL_USER_ABSENT)
-        return rc;
-    return *ret_state == SQL_USER_EXISTS ? find_lock(connection, user->name, ret_state, err)
-                                         : probe_account(connection, user, ret_state, err);
+    if (rc == OK && *ret_state == SQL_USER_EXISTS)
+        return find_lock(connection, user->name, ret_state, err);
+    return rc == OK && *ret_state == SQL_USER_UNKNOWN ? probe_account(connection, user, ret_state, err) : rc;
 }
 
 /* ---- Sessions ---- */
@@ -291,12 +290,14 @@ static int revoke_everything(struct sql_connection *connection, const struct sql
     return rc;
 }
 
-/* MySQL refuses to drop a definer, which then loses its privileges instead. ERR_EXISTS in that case. */
+/* MySQL refuses to drop a definer, and names events before other objects, even those that Coffer's login cannot see. */
 static int drop_or_revoke(struct sql_connection *connection, const struct sql_user *user, struct err *err)
 {
     int rc = run_for_accounts(connection, "DROP USER {{it}}", user, err);
     if (rc != ERR_UPSTREAM || my.mysql_errno(connection->mysql) != IS_A_DEFINER)
         return rc;
+    if (strstr(my.mysql_error(connection->mysql), "definer account in an event") == NULL)
+        return keep_definer(user, err);
     rc = revoke_everything(connection, user, err);
     return rc == OK
                ? err_set(err, ERR_EXISTS,

@@ -60,18 +60,19 @@ static int connect_code(const PGconn *pg)
     return pq.PQconnectionNeedsPassword(pg) || strstr(pq.PQerrorMessage(pg), ":  ") != NULL ? ERR_DENIED : ERR_UPSTREAM;
 }
 
-/* The server checks the first three only after the password. In another language, nothing is known. */
+/* Each host has a line, and the first row that matches one decides. In another language, nothing is known. */
 static enum password_verdict judge_refusal(const char *text)
 {
     static const struct {
         const char *text;
         enum password_verdict verdict;
     } refusals[] = {
+        {"FATAL:  password authentication failed", PASSWORD_WRONG},
+        {"FATAL:  SASL authentication failed", PASSWORD_WRONG},
         {"FATAL:  permission denied for database", PASSWORD_RIGHT},
         {"FATAL:  too many connections for", PASSWORD_RIGHT},
         {"FATAL:  remaining connection slots are reserved", PASSWORD_RIGHT},
-        {"FATAL:  password authentication failed", PASSWORD_WRONG},
-        {"FATAL:  SASL authentication failed", PASSWORD_WRONG},
+        {"failed: session is read-only", PASSWORD_RIGHT}, /* libpq's own, for target_session_attrs */
     };
     for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++)
         if (strstr(text, refusals[i].text) != NULL)

@@ -5,8 +5,6 @@
  * Its objects go to an heir. It stays if they would then run with other privileges, or if others hold rights that it
  * has granted.
  */
-#include <string.h>
-
 #include "base/clock.h"
 #include "secrets/database/postgresql_catalog.h"
 #include "secrets/database/postgresql_private.h"
@@ -138,23 +136,26 @@ static const char grant_to_coffer[] = WITH_PRIVILEGES_OF(
     "  WHEN 'pg_proc'::regclass THEN has_function_privilege(d.objid, 'EXECUTE WITH GRANT OPTION')"
     "  WHEN 'pg_namespace'::regclass THEN has_schema_privilege(d.objid, 'USAGE WITH GRANT OPTION') END");
 
-/* These enclose a role's own statements, which may commit. So what must be undone is a setting of the session. */
-static const char join_user[] =
+/*
+ * A role's own statements, under its own search_path. EXECUTE cannot commit, so all is rolled back if an object of the
+ * user's is missing afterwards. Their BEGIN and COMMIT are needless here.
+ */
+static const char run_as_member[] =
     "DO $coffer$ DECLARE path pg_catalog.text := pg_catalog.current_setting('search_path'); BEGIN " SAFE_SEARCH_PATH
-    " DECLARE " JOIN_VARIABLES " BEGIN target := " USER_OID ";" JOIN_TARGET
-    "  PERFORM set_config('coffer.undo_grants', undo_grants, false), set_config('coffer.undo_inherit', undo_inherit, false),"
-    "   set_config('coffer.tables', ARRAY(SELECT c.oid FROM " OWNED_TABLES_AND_VIEWS ")::text, false);"
-    "  PERFORM set_config('search_path', path, true);"
+    " DECLARE " JOIN_VARIABLES
+    "  owned pg_shdepend[] := ARRAY(SELECT ROW(d.*)::pg_shdepend FROM (" DEPENDENCIES " AND deptype = 'o'"
+    "   AND dbid = " THIS_DATABASE " AND classid NOT IN ('pg_default_acl'::regclass, 'pg_user_mapping'::regclass)) d);"
+    "  given text := regexp_replace({{statements}},"
+    "   '(^|;)[[:space:]]*(BEGIN|START TRANSACTION|COMMIT)[[:space:]]*(?=;|$)', ';', 'gi');"
+    " BEGIN target := " USER_OID ";" JOIN_TARGET
+    "  PERFORM set_config('search_path', path, true); EXECUTE given; " SAFE_SEARCH_PATH
+    "  IF EXISTS (SELECT FROM unnest(owned) WHERE CASE classid WHEN 'pg_largeobject'::regclass"
+    "    THEN NOT EXISTS (SELECT FROM pg_largeobject_metadata m WHERE m.oid = objid)"
+    "    ELSE pg_describe_object(classid, objid, 0) IS NULL END) THEN"
+    "   RAISE 'they would drop what the user owns: reassign that first';"
+    "  END IF;"
+    "  EXECUTE concat(CASE WHEN " USER_OID " IS NOT NULL THEN undo_grants END, undo_inherit);"
     " END; "
-    "END $coffer$;";
-
-static const char leave_user[] =
-    "\n;" SAFE_SEARCH_PATH "DO $coffer$ BEGIN"
-    " IF EXISTS (SELECT unnest(current_setting('coffer.tables')::oid[]) EXCEPT SELECT oid FROM pg_class) THEN"
-    "  RAISE 'permission denied to drop objects: reassign the tables of the user first';"
-    " END IF;"
-    " EXECUTE concat(CASE WHEN " USER_OID " IS NOT NULL THEN current_setting('coffer.undo_grants') END,"
-    "  current_setting('coffer.undo_inherit'), 'RESET coffer.tables'); "
     "END $coffer$";
 /* clang-format on */
 
@@ -251,21 +252,19 @@ int postgresql_drop_user(struct sql_connection *connection, const struct sql_use
     return rc == OK ? revoke_and_drop(connection, user, err) : rc;
 }
 
-/* leave_user cannot take back what the statements have committed, so those get no power over tables. */
 int postgresql_run_as_member(struct sql_connection *connection, const char *text, const struct sql_user *user,
                              struct err *err)
 {
     int rc = postgresql_run_for(connection, is_grantor, user, err);
-    if (rc == OK && !connection->has_row && strcasestr(text, "COMMIT") != NULL)
-        rc = postgresql_run_for(connection, owns_objects, user, err);
     if (rc != OK || connection->has_row)
-        return rc != OK ? rc : ERR_DENIED;
-    struct buf all = BUF_INIT;
-    postgresql_fill(connection, join_user, user, &all);
-    buf_puts(&all, text);
-    postgresql_fill(connection, leave_user, user, &all);
-    rc = postgresql_run(connection, buf_str(&all), err);
-    buf_close(&all);
+        return rc != OK ? rc
+                        : err_set(err, ERR_UPSTREAM,
+                                  "the user has created roles, or granted privileges that others would lose");
+    struct buf filled = BUF_INIT;
+    sql_fill(run_as_member, (const struct sql_place[]){{"name", user->name}, {"statements", text}, {0}},
+             postgresql_put_value, &filled);
+    rc = postgresql_run(connection, buf_str(&filled), err);
+    buf_close(&filled);
     return rc;
 }
 

@@ -79,9 +79,8 @@ int postgresql_run(struct sql_connection *connection, const char *text, struct e
 /* The same for the driver's own SQL, with the user's {{name}}, {{oid}} and {{owner}}. */
 int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
                        struct err *err);
-/* Appends SQL with those values. */
-void postgresql_fill(const struct sql_connection *connection, const char *text, const struct sql_user *user,
-                     struct buf *ret);
+/* A placeholder without quotation marks becomes a string constant, which cannot end a dollar-quoted block either. */
+sql_put postgresql_put_value;
 /* Whether the last statements ended with this SQLSTATE. */
 bool postgresql_failed_with(const struct sql_connection *connection, const char *state);
 

@@ -18,8 +18,7 @@ static const char terminate[] = WITH_PRIVILEGES_OF(
     " string_agg(format('SELECT pg_terminate_backend(%s)', pid), ';')" FROM_SESSIONS);
 /* clang-format on */
 
-/* A placeholder without quotation marks becomes a string constant, which cannot end a dollar-quoted block either. */
-static void put_value(struct buf *buf, const char *value, char quote)
+void postgresql_put_value(struct buf *buf, const char *value, char quote)
 {
     if (quote != '\0') {
         sql_put_quoted(buf, value, quote);
@@ -31,22 +30,16 @@ static void put_value(struct buf *buf, const char *value, char quote)
     buf_puts(buf, "'");
 }
 
-void postgresql_fill(const struct sql_connection *connection, const char *text, const struct sql_user *user,
-                     struct buf *ret)
-{
-    const struct sql_place places[] = {
-        {"name", user->name}, {"oid", json_str(connection->oids, user->name, "0")}, {"owner", user->owner}, {0}};
-    sql_fill(text, places, put_value, ret);
-}
-
 int postgresql_run_for(struct sql_connection *connection, const char *text, const struct sql_user *user,
                        struct err *err)
 {
+    const struct sql_place places[] = {
+        {"name", user->name}, {"oid", json_str(connection->oids, user->name, "0")}, {"owner", user->owner}, {0}};
     struct buf filled = BUF_INIT;
     if (pq.PQtransactionStatus(connection->pg) != PQTRANS_IDLE) /* what a role's statements left open must not count */
         buf_puts(&filled, "ROLLBACK;");
     buf_puts(&filled, SAFE_SEARCH_PATH);
-    postgresql_fill(connection, text, user, &filled);
+    sql_fill(text, places, postgresql_put_value, &filled);
     int rc = postgresql_run(connection, buf_str(&filled), err);
     buf_close(&filled);
     return rc;

@@ -22,24 +22,36 @@ static const struct advice {
     const char *database, *field, *pattern;
     const char *unless; /* a text in creation_statements that shows the remedy; or NULL */
     const char *text;
+    bool if_removed_by_role; /* only if revocation_statements drop the user or revoke privileges */
 } advice[] = {
     {"PostgreSQL", "creation_statements", ";grant([a-z,]*create[a-z,]*|all|allprivileges)on(schema|database)",
      "setrole",
-     "users own what they create: others may lack access to it, and an owner of views or functions stays after its "
-     "lease. To avoid that, create them IN ROLE <owner>, and add " SET_ROLE},
+     .text =
+         "users own what they create: others may lack access to it, and an owner of views or functions stays after its "
+         "lease. To avoid that, create them IN ROLE <owner>, and add " SET_ROLE},
     {"PostgreSQL", "creation_statements", "onall(tables|sequences)inschema[^;]*to\"?[{]", NULL,
-     "unless Coffer's login is a superuser, GRANT ... ON ALL fails while a leased user owns a table in that schema. To "
-     "avoid that, add " SET_ROLE " to the roles whose users create tables"},
+     .text = "unless Coffer's login is a superuser, GRANT ... ON ALL fails while a leased user owns a table in that "
+             "schema. To "
+             "avoid that, add " SET_ROLE " to the roles whose users create tables"},
     {"PostgreSQL", "creation_statements", "with(grant|admin)option|([}\"']|with|login|inherit|createdb)createrole",
      "setrole",
-     "a user that has granted rights to others stays after its lease, locked, or they would lose them. To avoid that, "
-     "give these options to <owner>, create the users IN ROLE <owner>, and add " SET_ROLE},
+     .text = "a user that has granted rights to others stays after its lease, locked, or they would lose them. To "
+             "avoid that, "
+             "give these options to <owner>, create the users IN ROLE <owner>, and add " SET_ROLE},
     {"PostgreSQL", "revocation_statements", "dropowned", "setrole",
-     "DROP OWNED revokes what a user has granted to others, and drops its tables unless they were reassigned. To avoid "
-     "that, leave revocation_statements empty, or add " SET_ROLE " to creation_statements"},
+     .text = "DROP OWNED revokes what a user has granted to others, and drops its tables unless they were reassigned. "
+             "To avoid "
+             "that, leave revocation_statements empty, or add " SET_ROLE " to creation_statements"},
     {"MySQL", "creation_statements", ";grant([a-z,]*event[a-z,]*|all|allprivileges)on", "revokeevent",
-     "when the lease of a user who has defined an event ends, its events, views, routines and triggers stop working. "
-     "To avoid that, add REVOKE EVENT ON <database>.* FROM '{{name}}'@'%'"},
+     .text = "when the lease of a user who has defined an event ends, its events, views, routines and triggers stop "
+             "working. "
+             "To avoid that, add REVOKE EVENT ON <database>.* FROM '{{name}}'@'%'"},
+    {"MySQL", "creation_statements",
+     ";grant([a-z,]*(trigger|createview|createroutine)[a-z,]*|all|allprivileges)on|defaultrole", NULL,
+     .text = "if a user has defined views, routines or triggers, revocation_statements that drop it or revoke its "
+             "privileges break them, and writes to their tables. To avoid that, leave revocation_statements empty, or "
+             "use only ALTER USER '{{name}}'@'%' ACCOUNT LOCK",
+     .if_removed_by_role = true},
 };
 #define N_ADVICE (sizeof advice / sizeof advice[0])
 static regex_t patterns[N_ADVICE];
@@ -62,8 +74,12 @@ static void advise(struct request *req, const json_t *role, const struct sql_dri
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, compile);
     const char *creation = text_of(req, role, "creation_statements");
+    const char *revocation = text_of(req, role, "revocation_statements");
+    bool is_removed_by_role = strstr(revocation, "dropuser") != NULL || strstr(revocation, "revoke") != NULL;
     for (size_t i = 0; i < N_ADVICE; i++) {
         const struct advice *row = &advice[i];
+        if (row->if_removed_by_role && !is_removed_by_role)
+            continue;
         if (strcmp(row->database, sql->name) == 0 && (row->unless == NULL || strstr(creation, row->unless) == NULL) &&
             regexec(&patterns[i], text_of(req, role, row->field), 0, NULL, 0) == 0)
             settings_warn(req, "%s", row->text);

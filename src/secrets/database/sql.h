@@ -80,6 +80,8 @@ struct sql_driver {
     int (*reset)(struct sql_connection *connection, struct err *err);
     /* ERR_UPSTREAM: the server is a replica, or read-only. Otherwise it proves that the connection is alive. */
     int (*check_primary)(struct sql_connection *connection, struct err *err);
+    /* ERR_TIMEOUT: a RETAIN CURRENT PASSWORD of this login is still running. NULL: there is no such thing. */
+    int (*check_none_pending)(struct sql_connection *connection, struct err *err);
     /* Whether a pooler answers, which may check passwords against a list of its own. NULL: it cannot tell. */
     bool (*is_pooled)(const struct sql_connection *connection);
     /*
@@ -96,7 +98,7 @@ struct sql_driver {
      */
     int (*run)(struct sql_connection *connection, const char *text, struct err *err);
     /*
-     * run() with the privileges of a user, for statements that revoke it. It refuses if the user's tables or grants
+     * run() with the privileges of a user, for statements that revoke it. It refuses if the user's objects or grants
      * would be lost. NULL: no statement needs them.
      */
     int (*run_as_member)(struct sql_connection *connection, const char *text, const struct sql_user *user,

@@ -222,7 +222,8 @@ int statements_run_to_revoke(const struct database *database, const json_t *stat
     fill_all(statements, &values, sql_put_quoted, &text);
     rc = sql->run_as_member(database->connection, buf_str(&text), account, &second);
     buf_close(&text);
-    if (rc == ERR_DENIED) /* the first error names the privilege that the statements lack */
-        return ERR_UPSTREAM;
-    return rc == OK ? OK : err_set(err, rc, "%s", err_text(&second));
+    const struct err first = *err;
+    if (rc == OK || rc == ERR_DENIED)
+        return rc == OK ? OK : ERR_UPSTREAM;
+    return err_set(err, rc, "%s. With the user's privileges: %s", err_text(&first), err_text(&second));
 }

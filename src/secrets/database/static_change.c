@@ -116,9 +116,6 @@ static int show_staged(struct request *req, void *arg)
     if (rc != OK || !database_static_is_unfinished(change->role))
         return rc;
     json_object_set_new(change->role, "next_is_shown", json_true());
-    if (change->attempt.skips_trials && switches_user(change) && !change->attempt.is_refused &&
-        !change->database.is_pooled)
-        json_object_set_new(change->role, "skips_trials", json_true());
     return save(req, change);
 }
 
@@ -131,8 +128,8 @@ static void set_current(struct request *req, struct static_change *change)
     json_object_set_new(role, "uses_alternate", json_boolean(change->is_alternate));
     json_object_set_new(role, "is_unverified", json_boolean(change->attempt.is_unverified));
     json_object_set_new(role, "rotated", json_integer(request_time_s(req)));
-    if (change->attempt.skips_trials || !change->attempt.is_unverified)
-        json_object_set_new(role, "skips_trials", json_boolean(change->attempt.is_unverified && !must_verify(role)));
+    if (change->attempt.skips_trials && change->attempt.is_unverified)
+        json_object_set_new(role, "skips_trials", json_true());
     event_if_ok(req, OK, "database/static-creds-create", "static-creds/", change->name);
 }
 
@@ -240,12 +237,6 @@ static bool allows_unverified(struct request *req, void *arg)
 
 /* ---- Rotating ---- */
 
-/* A retry would only add failed logins, perhaps to another account's. */
-static bool awaits_operator(const struct static_change *change)
-{
-    return must_verify(change->role) && switches_user(change) && json_flag(change->role, "skips_trials", false);
-}
-
 /* Without a login to tell what a refusal has left, a key stays staged until the database accepts one. */
 static int run_steps(struct request *req, struct static_change *change)
 {
@@ -261,7 +252,7 @@ static int run_steps(struct request *req, struct static_change *change)
     const struct err cause = req->err;
     (void)!rotation_transact(req, is_void ? discard : show_staged, change);
     req->err = cause;
-    if (is_void || change->is_gone || !database_static_is_unfinished(change->role) || awaits_operator(change))
+    if (is_void || change->is_gone || !database_static_is_unfinished(change->role))
         return rc;
     return fail(req, rc, "%.400s. The server retries this rotation by itself", err_text(&cause));
 }
@@ -278,6 +269,11 @@ static int choose_password(struct request *req, struct static_change *change)
 /* Repeating MySQL's RETAIN CURRENT PASSWORD would push out the password that applications have. */
 static int run_steps_unless_applied(struct request *req, struct static_change *change)
 {
+    const struct sql_driver *sql = change->database.sql;
+    struct err err = {0};
+    if (sql != NULL && sql->check_none_pending != NULL &&
+        sql->check_none_pending(change->database.connection, &err) != OK)
+        return fail(req, ERR_UPSTREAM, "%s", err_text(&err));
     if (!key_pair_is_key(change->attempt.password) && try_new(req, change) == OK)
         return rotation_transact(req, activate, change);
     int rc = connect_anew(req, change);
@@ -314,9 +310,6 @@ int static_change_rotate(struct request *req, void *arg)
     change->is_alternate = !change->is_new && is_alternate_next(change->role);
     if (!database_static_is_unfinished(change->role))
         return attempt(req, change, false);
-    if (req->is_internal && awaits_operator(change))
-        return fail(req, ERR_INVALID, "the new password of %s does not log in: run rotate-role once that is mended",
-                    username_of(change));
     bool wants_unseen = !req->is_internal && json_flag(change->role, "next_is_shown", false);
     int rc = attempt(req, change, true);
     return (rc == OK ? wants_unseen : change->attempt.is_refused) ? attempt(req, change, false) : rc;

@@ -213,6 +213,7 @@ class PostgreSQLScene(Scene):
          "SELECT @_db.#()"),
         ("CREATE ROLE #; CREATE TABLE @_db.# (); GRANT SELECT ON @_db.# TO #; GRANT # TO @_svc", "SELECT * FROM @_db.#"),
         ('GRANT INSERT ON @_db.base TO @_svc, "PEER"', "SELECT 1"),
+        ("GRANT SELECT ON @_db.base TO @_svc", "SELECT 1"),
         ("GRANT SELECT (n) ON @_db.base TO @_svc", "SELECT n FROM @_db.base"),
     ]
 
@@ -245,7 +246,7 @@ class PostgreSQLScene(Scene):
         may_join_coffer = self.login != "superuser" and not self.database.wants_admin_option
         group = self.random.choice(["@_app", "@_app", "@_coffer" if may_join_coffer else "@_app"])
         creation = user + self.random.choice(["", "CREATEROLE"]) + f" IN ROLE {group}"
-        if self.random.random() < 0.6:
+        if any(action.startswith("GRANT") for action, _ in self.habits):
             creation += '; GRANT SELECT, INSERT ON @_db.base TO "{{name}}" WITH GRANT OPTION'
         if self.random.random() < 0.2 and self.login != "noinherit":
             creation += f'; ALTER ROLE "{{{{name}}}}" SET ROLE {group}'

@@ -203,7 +203,7 @@ def test_statements_that_only_lock_a_user_end_its_sessions(mount: Mount, postgre
 
 
 @pytest.mark.parametrize("inherit", ["INHERIT", "NOINHERIT"])
-@pytest.mark.parametrize("last", ['DROP ROLE "{{name}}"', 'ALTER ROLE "{{name}}" NOLOGIN -- it stays'])
+@pytest.mark.parametrize("last", ['DROP ROLE "{{name}}"; COMMIT', 'ALTER ROLE "{{name}}" NOLOGIN -- it stays'])
 def test_statements_may_reassign_a_users_tables_but_not_drop_them(mount: Mount, postgresql: Database, inherit: str, last: str) -> None:
     postgresql.do(f"ALTER ROLE hosted {inherit}")
     dropping = 'SELECT FROM orders; DROP OWNED BY "{{name}}";' + last
@@ -214,6 +214,17 @@ def test_statements_may_reassign_a_users_tables_but_not_drop_them(mount: Mount, 
     assert postgresql.do("SELECT tableowner FROM pg_tables WHERE tablename = 't'") == ["app"]
     assert not postgresql.do(f"SELECT 1 FROM pg_roles WHERE rolname = '{name}' AND pg_has_role('hosted', oid, 'USAGE')")
     assert postgresql.do("SELECT rolinherit FROM pg_roles WHERE rolname = 'hosted'") == ["t" if inherit == "INHERIT" else "f"]
+
+
+@pytest.mark.parametrize("created", ["SELECT lo_create(0)", "CREATE SEQUENCE s", "CREATE TYPE e AS ENUM ()", revocation.whoami("f")])
+def test_statements_get_no_privileges_with_which_they_would_destroy_something(mount: Mount, postgresql: Database, created: str) -> None:
+    statements = 'BEGIN; DROP OWNED BY "{{name}}" CASCADE; DROP ROLE "{{name}}"; '
+    name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE app").user()
+    assert postgresql.may(name, password, created)
+    for ending, error in ("COMMIT", "would drop what the user owns"), ("END", "permission denied"):
+        mount.role(PG_USER, revocation_statements=statements + ending)
+        mount.client.write("sys/leases/revoke", lease_id=lease, sync=True).refused(400, error)
+    assert postgresql.do(f"SELECT 1 FROM pg_shdepend WHERE deptype = 'o' AND pg_get_userbyid(refobjid) = '{name}'")
 
 
 def test_the_session_of_a_user_that_was_dropped_by_hand_is_reported(mount: Mount, postgresql: Database) -> None:
@@ -286,9 +297,26 @@ def test_an_event_stops_although_its_definer_has_its_privileges_from_a_role(moun
     mysql.do("CREATE ROLE writer; GRANT ALL ON shop.* TO writer; GRANT writer TO hosted, blind WITH ADMIN OPTION")
     for login in "hosted", "blind":
         name, password, lease = mount.connect(mysql, login).role(MY_USER + "; GRANT writer TO '{{name}}'@'%'").user()
-        assert mysql.may(name, password, f"SET ROLE writer; CREATE EVENT shop.{login} ON SCHEDULE EVERY 1 HOUR DO SELECT 1")
+        assert mysql.may(name, password, f"SET ROLE writer; CREATE EVENT shop.{login} ON SCHEDULE EVERY 1 HOUR DO SELECT 1;"
+                                         f"CREATE VIEW shop.{login} AS SELECT 1; CREATE PROCEDURE shop.{login}() SELECT 1")
         mount.revoke(lease)
         assert "writer" not in mysql.ask("admin", PASSWORD, f"SHOW GRANTS FOR '{name}'").stdout
+
+
+def test_a_definer_without_events_keeps_its_role(mount: Mount, mysql: Database) -> None:
+    """Only MySQL protects objects that Coffer's login cannot see."""
+    login = "blind" if mysql.kind == "mysql" else "hosted"
+    mysql.do(f"CREATE ROLE author; GRANT ALL ON shop.* TO author; GRANT author TO {login} WITH ADMIN OPTION")
+    name, password, lease = mount.connect(mysql, login).role(MY_USER + "; GRANT author TO '{{name}}'@'%'").user()
+    assert mysql.may(name, password, "SET ROLE author; CREATE TRIGGER shop.unseen AFTER UPDATE ON shop.orders FOR EACH ROW SET @n = 1")
+    assert "not dropped" in mount.revoke(lease) and "author" in str(mysql.do(f"SHOW GRANTS FOR '{name}'"))
+
+
+@pytest.mark.parametrize(("rights", "warns"), [("SELECT, TRIGGER", True), ("SELECT, INSERT", False)])
+def test_writing_statements_that_would_drop_a_definer_names_the_remedy(mount: Mount, mysql: Database, rights: str, warns: bool) -> None:
+    written = mount.connect(mysql).client.write(f"{mount.path}/roles/app", db_name="db", revocation_statements="DROP USER '{{name}}'",
+                                                creation_statements=f"{MY_USER}; GRANT {rights} ON shop.* TO '{{{{name}}}}'").ok(204)
+    assert ("ACCOUNT LOCK" in str(written.headers)) == warns
 
 
 def test_a_disabled_event_does_not_cost_a_trigger_its_definer(mount: Mount, mysql: Database) -> None:

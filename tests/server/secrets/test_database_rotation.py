@@ -23,6 +23,7 @@ from lib.production import Production
 
 pytestmark = pytest.mark.coffer_only
 NO_CHANGE = "SELECT '{{password}}'"
+RETAINING = "ALTER USER '{{name}}' IDENTIFIED BY '{{password}}' /*!80014 RETAIN CURRENT PASSWORD */"  # MariaDB has none
 
 
 class Mount:
@@ -289,21 +290,38 @@ def test_trial_logins_do_not_pile_up_at_another_account(admin: Client, mariadb: 
     assert refused_logins() - before == failures
 
 
-def test_a_second_user_whose_password_is_called_wrong_is_not_tried_again_and_again(server: Node, mariadb: Database, unique: str) -> None:
-    mount = Mount(server.root, unique, mariadb)
+def test_a_rotation_of_two_users_finishes_by_itself_once_the_password_logs_in(admin: Client, mariadb: Database, unique: str) -> None:
+    mount = Mount(admin, unique, mariadb)
     mount.static_role(alternate_username=(second := mount.second_user())).ok(204)
     mariadb.do(f"CREATE USER {second}@'127.0.0.1' IDENTIFIED BY 'its own'")
-    mount.write("rotate-role/app").refused(400, "cannot log in")
-    wait_for("the timer has given up", lambda: "run rotate-role once" in server.process.text())
+    mount.write("rotate-role/app").refused(400, "retries this rotation by itself")
     mariadb.do(f"DROP USER {second}@'127.0.0.1'")
-    mount.write("rotate-role/app").ok(204)
-    assert mount.static()[0] == second and mariadb.may(*mount.static())
+    wait_for("it is finished", lambda: mount.static()[0] == second, timeout=60)
+    assert mariadb.may(*mount.static())
+
+
+def test_a_change_that_retains_the_current_password_is_not_queued_twice(server: Node, mariadb: Database, unique: str) -> None:
+    mount = Mount(server.root, unique, mariadb)
+    mount.static_role(rotation_statements=RETAINING).ok(204)
+    before = mount.static()
+    with mariadb.session("admin", PASSWORD) as backup:
+        assert backup.ask("FLUSH TABLES WITH READ LOCK; SELECT 7") == "7"
+        mount.write("rotate-role/app").refused(503)
+        wait_for("the retry is put off", lambda: "is still running" in server.process.text())
+    wait_for("it is finished", lambda: mount.static() != before, timeout=60)
+    assert mariadb.may(*mount.static()) and mariadb.may(*before) == (mariadb.kind == "mysql")
+
+
+def test_a_read_only_user_is_verified_although_the_url_asks_for_a_primary(mount: Mount) -> None:
+    mount.connect("db", connection_url=mount.database.url + "&target_session_attrs=read-write")
+    mount.database.do(f"ALTER ROLE {mount.user} SET default_transaction_read_only = on")
+    assert "X-Coffer-Warning" not in mount.static_role(verify_password=True).ok(204).headers
 
 
 def test_an_interrupted_rotation_that_retains_the_current_password_is_not_repeated(nodes: Any, mariadb: Database, unique: str) -> None:
     node = started(nodes, "database.after_static_rotate=kill")
     mount = Mount(node.root, unique, mariadb)
-    mount.static_role(rotation_statements="ALTER USER '{{name}}' IDENTIFIED BY '{{password}}' /*!80014 RETAIN CURRENT PASSWORD */").ok(204)
+    mount.static_role(rotation_statements=RETAINING).ok(204)
     first = mount.static()
     with pytest.raises(NoAnswer):
         mount.write("rotate-role/app")

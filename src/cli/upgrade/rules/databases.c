@@ -137,10 +137,10 @@ const struct upgrade_rule upgrade_database_rules[] = {
      .from = UP_TO_A40FF679,
      .change = "If `revocation_statements` lock a user, or a function in them drops it, its open sessions now end too, "
                "or are reported. In PostgreSQL, statements such as `REASSIGN OWNED` got the user's privileges only if "
-               "it had a session. They now always do, unless its tables or grants would be lost. If they fail, the "
+               "it had a session. They now always do, unless its objects or grants would be lost. If they fail, the "
                "user is locked out. A function's own error about a user that is gone no longer keeps the lease.",
      .advice = "If sessions are meant to outlive their lease, set `VALID UNTIL` or another password instead of locking "
-               "the user. Statements that are to drop its tables without a superuser must begin with `GRANT "
+               "the user. Statements that are to drop its objects without a superuser must begin with `GRANT "
                "\"{{name}}\" TO CURRENT_USER`.",
      .page = "using/secrets/database.md#what-happens-when-a-lease-ends",
      .mount = "database",
