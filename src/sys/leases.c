@@ -37,16 +37,26 @@ static int lease_id(struct request *req, const char **ret_id)
     return (*ret_id)[0] != '\0' ? OK : fail(req, ERR_INVALID, "lease_id must be specified");
 }
 
-/* A token is a lease too, be it a login's or a wrapping token: "<path where it was created>/<hash>". NULL when the id
- * is none's. */
-static struct token *token_of(struct request *req, const char *id)
+/* A token is a lease too: "<path where it was created>/<hash>". ERR_DENIED if the id is not that of a live token. */
+static int find_token(struct request *req, const char *id, struct token **ret_token)
 {
     struct token *token;
     const char *name = strrchr(id, '/');
-    if (name == NULL || !token_is_hash(name + 1) || !namespace_has_name(req->namespace, name + 1) ||
-        token_lookup_hash(req, name + 1, &token) != OK)
-        return NULL;
-    return strncmp(token->path, id, (size_t)(name - id)) == 0 && token->path[name - id] == '\0' ? token : NULL;
+    if (name == NULL || !token_is_hash(name + 1) || !namespace_has_name(req->namespace, name + 1))
+        return ERR_DENIED;
+    int rc = token_lookup_hash(req, name + 1, &token);
+    if (rc != OK)
+        return rc;
+    if (strncmp(token->path, id, (size_t)(name - id)) != 0 || token->path[name - id] != '\0')
+        return ERR_DENIED;
+    *ret_token = token;
+    return OK;
+}
+
+static struct token *token_of(struct request *req, const char *id)
+{
+    struct token *token;
+    return find_token(req, id, &token) == OK ? token : NULL;
 }
 
 /* Who has it, in a token's own terms. Vault does not tell. */
@@ -270,9 +280,9 @@ int sys_leases_revoke(struct request *req)
     if (rc != OK)
         return rc;
     reply_count(req, id, NULL);
-    const struct token *token = token_of(req, id);
-    if (token != NULL)
-        return token_revoke(req, token);
+    struct token *token;
+    if ((rc = find_token(req, id, &token)) != ERR_DENIED)
+        return rc == OK ? token_revoke(req, token) : rc;
     return with_warnings(req, id, field_bool(req, "sync", true) ? revoke_one(req, id) : expire_one(req, id));
 }
 
@@ -288,26 +298,26 @@ static int revoke_below(struct request *req, bool force)
     struct lease *lease;
     const char *prefix = capture(req, "prefix");
     bool missed;
-    size_t n;
-    int rc;
-    if (lease_get(req, prefix, &lease) == OK) /* a whole id is taken as one too */
+    int rc = lease_get(req, prefix, &lease);
+    if (rc != OK && rc != ERR_INVALID)
+        return rc;
+    if (rc == OK) /* a whole id is taken as one too */
         rc = lease_revoke_now(req->core, req->epoch, prefix, force, &err);
     else
         rc = lease_revoke_below(req->core, req->epoch, req->namespace->id, prefix_of(req), force, &missed, &err);
     if (rc != OK && rc != ERR_UNAVAILABLE)
         return fail(req, err_http_status(rc) == 503 ? rc : ERR_INVALID, "failed to revoke: %s", err_text(&err));
-    int tokens = lease_expire_prefix(req, prefix_of(req), &n); /* those below it */
+    int tokens = lease_expire_prefix(req, prefix_of(req)); /* those below it */
     return rc == OK ? tokens : fail(req, rc, "failed to revoke: %s", err_text(&err));
 }
 
 int sys_leases_revoke_prefix(struct request *req)
 {
-    size_t n;
     reply_count(req, capture(req, "prefix"), prefix_of(req));
     if (field_bool(req, "sync", true))
         return with_warnings(req, capture(req, "prefix"), revoke_below(req, false));
     const char *prefix = namespace_current_name(req, capture(req, "prefix"));
-    int rc = lease_expire_prefix(req, prefix, &n); /* a whole id is taken as one too */
+    int rc = lease_expire_prefix(req, prefix); /* a whole id is taken as one too */
     return rc == OK ? with_warnings(req, prefix, queued(req)) : rc;
 }
 

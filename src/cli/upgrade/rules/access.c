@@ -140,8 +140,8 @@ const struct upgrade_rule upgrade_access_rules[] = {
                "waits for a database, AWS or a plugin. It used to be carried out."},
     {.id = "revocation-read-error",
      .from = UP_TO_A40FF679,
-     .change = "A revocation that cannot read the mount table fails, and the lease stays. The lease used to be "
-               "deleted while its credential still worked."},
+     .change = "A revocation that cannot read its lease, its token or the mount table fails. It could "
+               "report success while the credential still worked."},
     {.id = "entity-revoke-complete",
      .from = FROM_A40FF679,
      .change = "Revoking an entity also ends what its former entities hold, its codes and access tokens of the OIDC "

@@ -65,9 +65,9 @@ int lease_renew(struct request *req, struct lease *lease, int64_t increment_s) M
 int lease_expire_now(struct request *req, struct lease *lease) MUST_CHECK;
 /*
  * All leases below a prefix ("aws/creds/"; or one lease's id), and the tokens that were made there; likewise.
- * ret_n: how many were found; when they are very many, at least so many, and the worker finds the rest. Commits.
+ * When they are very many, the worker finds the rest. Commits.
  */
-int lease_expire_prefix(struct request *req, const char *prefix, size_t *ret_n) MUST_CHECK;
+int lease_expire_prefix(struct request *req, const char *prefix) MUST_CHECK;
 /* All leases of a token, found by the worker: one small write, however many they are. */
 int lease_expire_token(struct request *req, const char *token_hash) MUST_CHECK;
 /* Writes one of another server, or namespace, with this record, which it takes over. It is due when it was there. */

@@ -101,7 +101,6 @@ struct sweep {
     const char *root;
     char *after; /* up to here it is done */
     json_t *paths;
-    size_t n;
     bool more;
 };
 
@@ -134,9 +133,7 @@ static int sweep_some(struct core *core, uint64_t epoch, struct sweep *sweep, st
         rc = request_run_within(core, epoch, namespace_id, sweep_end, sweep, err);
     if (rc != OK)
         return rc;
-    size_t n = json_array_size(sweep->paths);
-    sweep->more = n > SWEEP_MAX;
-    sweep->n += sweep->more ? SWEEP_MAX : n;
+    sweep->more = json_array_size(sweep->paths) > SWEEP_MAX;
     if (sweep->more) {
         free(sweep->after);
         sweep->after = must_have(strdup(json_string_value(json_array_get(sweep->paths, SWEEP_MAX - 1))));
@@ -156,7 +153,7 @@ static int leave_to_worker(struct request *own, void *arg)
     return lease_file_sweep(own, sweep->root, sweep->after);
 }
 
-static int expire_tree(struct request *req, const char *root, size_t *n)
+static int expire_tree(struct request *req, const char *root)
 {
     struct sweep sweep = {.root = root, .after = strdup("")};
     struct err err = {0};
@@ -166,7 +163,6 @@ static int expire_tree(struct request *req, const char *root, size_t *n)
         rc = sweep_some(req->core, req->epoch, &sweep, &err);
     if (rc == OK && sweep.more)
         rc = request_run_internal(req->core, req->epoch, leave_to_worker, &sweep, &err);
-    *n += sweep.n;
     sweep_close(&sweep);
     return rc == OK ? OK : fail_with(req, &err);
 }
@@ -199,12 +195,11 @@ static const char *tree_of(struct request *req, const char *dir, const char *pre
     return arena_join(&req->arena, root, dir, prefix, NULL);
 }
 
-int lease_expire_prefix(struct request *req, const char *prefix, size_t *ret_n)
+int lease_expire_prefix(struct request *req, const char *prefix)
 {
     struct arena *arena = &req->arena;
     struct one one = {.id = prefix};
     struct err err = {0};
-    size_t n = 0;
     if (*prefix != '\0' && !is_dir(prefix) && namespace_has_name(req->namespace, prefix)) {
         int rc = request_run_within(req->core, req->epoch, req->namespace->id, expire_one, &one, &err);
         if (rc != OK)
@@ -212,18 +207,15 @@ int lease_expire_prefix(struct request *req, const char *prefix, size_t *ret_n)
     }
     if (*prefix != '\0' && !is_dir(prefix))
         prefix = arena_printf(arena, "%s/", prefix);
-    int rc = one.found ? OK : expire_tree(req, tree_of(req, LEASE_ID_DIR, prefix), &n);
+    int rc = one.found ? OK : expire_tree(req, tree_of(req, LEASE_ID_DIR, prefix));
     if (rc == OK && !one.found && *prefix != '\0')
-        rc = expire_tree(req, tree_of(req, TOKEN_PATH_DIR, prefix), &n);
-    if (rc == OK)
-        *ret_n = one.found ? 1 : n;
+        rc = expire_tree(req, tree_of(req, TOKEN_PATH_DIR, prefix));
     return rc;
 }
 
 static int expire_leases(struct request *own, void *prefix)
 {
-    size_t n = 0;
-    return expire_tree(own, tree_of(own, LEASE_ID_DIR, prefix), &n);
+    return expire_tree(own, tree_of(own, LEASE_ID_DIR, prefix));
 }
 
 int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, struct err *err)

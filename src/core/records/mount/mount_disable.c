@@ -58,8 +58,7 @@ static int taint(struct request *req, const char *path, const char **ret_uuid)
 static int expire_tokens(struct request *req, void *arg)
 {
     const struct disabling *job = arg;
-    size_t n;
-    return lease_expire_prefix(req, job->path, &n);
+    return lease_expire_prefix(req, job->path);
 }
 
 static int wipe_some(struct request *req, void *arg)

@@ -74,11 +74,6 @@ static int clear_cubbyhole(struct request *req, const struct token *token)
     return rc == OK && more ? leave_to_worker(req, token) : rc;
 }
 
-static int refuse_batch(struct request *req)
-{
-    return fail(req, ERR_INVALID, "batch tokens cannot be revoked");
-}
-
 /*
  * To clear the cubbyhole relies on all names in it, which whoever has the token may change as fast as he likes. So if
  * he did meanwhile, that is left to the worker, who comes when nobody can write there any more.
@@ -87,7 +82,7 @@ int token_revoke(struct request *req, const struct token *token)
 {
     bool has = false;
     if (token->is_batch)
-        return refuse_batch(req);
+        return fail(req, ERR_INVALID, "batch tokens cannot be revoked");
     int rc = token_remove(req, token);
     if (rc == OK && (token->num_uses != 0 || (!req->is_internal && req->reruns == 0)))
         return clear_cubbyhole(req, token);
@@ -130,8 +125,6 @@ int token_revoke_orphan(struct request *req, const struct token *token)
     json_t *names, *name;
     size_t i;
     int rc;
-    if (token->is_batch)
-        return refuse_batch(req);
     do {
         rc = some_children(req, token->hash, &names);
         for (i = 0; rc == OK && (name = json_array_get(names, i)) != NULL; i++)
