@@ -46,3 +46,15 @@ def test_the_headers_to_record_are_limited_in_length_and_number(server: Node) ->
     headers = "sys/config/auditing/request-headers"
     server.root.write(f"{headers}/{'x' * 129}").refused(400, "128 bytes")
     assert [server.root.write(f"{headers}/x-{number}").status for number in (*range(101), 0)] == [204] * 100 + [400, 204]
+
+
+def test_an_entry_names_the_policy_that_allowed_the_request(team: Team) -> None:
+    team.admin.read("kv/a").ok(200)
+    results = team.node.audit_entries()[-1]["auth"]["policy_results"]
+    assert results["allowed"] and [policy["name"] for policy in results["granting_policies"]] == ["admin"]
+
+
+def test_an_option_that_is_sent_as_a_json_false_is_off(node: Node) -> None:
+    node.ready().enable_audit(log_raw=False)
+    node.root.write("cubbyhole/a", **SECRET).ok()
+    assert SECRET["password"] not in node.audit_file.read_text()

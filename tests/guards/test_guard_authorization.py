@@ -1,8 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A request does only what its token's policies allow."""
+import json
+import pathlib
+
 import pytest
 from guards.team import SECRET, Team, about, child, inline_login, rule
 
+from lib.node import Node
+
+SEES_RULES = rule("sys/internal/ui/resultant-acl", "read")
 OPERATIONS = {"read": ("GET", "kv/a"), "update": ("POST", "kv/a"), "create": ("POST", "kv/new"), "list": ("LIST", "kv/"),
               "delete": ("DELETE", "kv/a")}
 
@@ -88,6 +94,59 @@ def test_an_inline_login_has_the_rights_of_its_role_and_gets_no_lease(team: Team
 
 
 def test_a_refusal_that_is_too_long_to_explain_has_no_explanation(team: Team) -> None:
-    client = team.with_policies(rule("sys/internal/ui/resultant-acl", "read") + rule("kv/short", "list") + rule("kv/" + "x" * 1000, "list"))
+    client = team.with_policies(SEES_RULES + rule("kv/short", "list") + rule("kv/" + "x" * 1000, "list"))
     short, long = (set(client.read(f"kv/{name}").refused(403).headers) for name in ("short", "x" * 1000))
     assert long < short
+
+
+def test_a_refused_write_names_the_capability_that_is_missing(team: Team) -> None:
+    for path, granted, limit, missing in (("kv/a", "create", "", "update"), ("kv/new", "update", "", "create"),
+                                          ("sys/tools/random", "create", 'required_parameters = ["x"]', "update")):
+        denial = team.with_policies(SEES_RULES + rule(path, granted, limit)).write(path, **SECRET).refused(403).headers["X-Coffer-Denial"]
+        assert json.loads(denial)["message"].endswith(f"does not allow {missing}")
+
+
+def test_a_refused_write_is_not_explained_if_a_template_has_an_unsafe_value(team: Team) -> None:
+    ann = team.log_in("ann", token_policies=team.policy(SEES_RULES + rule("kv/{{identity.entity.metadata.home}}", "create")))
+    team.admin.write(f"identity/entity/id/{about(ann)['entity_id']}", metadata={"home": "*"}).ok()
+    assert "X-Coffer-Denial" in ann.read("kv/a").refused(403).headers
+    assert "X-Coffer-Denial" not in ann.write("kv/a", **SECRET).refused(403).headers
+
+
+def test_of_two_rules_the_one_with_fewer_wildcard_segments_decides(team: Team) -> None:
+    team.with_policies(rule("kv/+/b/c*", "deny") + rule("kv/+/+/cde*", "read")).read("kv/a/b/cde").refused(403)
+
+
+def test_the_values_allowed_for_a_parameter_hold_for_its_synonym(team: Team) -> None:
+    limits = 'allowed_parameters = {token_policies = ["web"], "*" = []}\ndenied_parameters = {policies = ["admin"]}'
+    client = team.with_policies(rule("auth/approle/role/r", "create update", limits))
+    assert [name for name in ("web", "admin", "other") if client.write("auth/approle/role/r", policies=name).status != 403] == ["web"]
+
+
+def test_a_deny_rule_that_cannot_be_filled_in_closes_its_paths_to_subscribers(team: Team) -> None:
+    ann = team.log_in("ann", token_policies=team.policy(
+        rule("sys/events/*", "read") + rule("kv/*", "list subscribe", 'subscribe_event_types = "kv*"') +
+        rule("kv/private/{{identity.entity.metadata.none}}", "deny")))
+    for path, types in ("kv/a", ["kv*"]), ("kv/private/a", []), ("ssh/a", []):
+        assert ann.read(f"sys/events/subscribe/*?path={path}").ok(200).data["subscribe_event_types"] == types
+
+
+def test_a_secret_that_is_named_like_a_public_route_needs_a_token(server: Node) -> None:
+    server.root.write("sys/mounts/app", type="kv").ok()
+    for name in "health", "seal-status", "leader":
+        server.client().read(f"app/{name}").refused(403)
+
+
+def test_an_overlong_batch_token_is_refused(team: Team) -> None:
+    prefix = child(team.admin, type="batch").token.partition(".")[0]
+    team.client(f"{prefix}.{'A' * 16000}").read("kv/a").refused(403)
+
+
+def test_only_clients_without_a_token_wait_on_the_threads_for_logins(node: Node) -> None:
+    def has_login_thread() -> bool:
+        return any("login" in name.read_text() for name in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm"))
+    node.ready().root.write("sys/auth/oidc", type="oidc").ok()
+    node.root.write("sys/leases/revoke-prefix/auth/oidc").ok()
+    assert not has_login_thread()
+    node.client().write("auth/oidc/oidc/auth_url").refused(400)
+    assert has_login_thread()

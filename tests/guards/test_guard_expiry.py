@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What has expired stops working, whether or not the expiry worker has reached it."""
+from typing import Any
+
 import pytest
 from guards.team import HOUR, Team, child, lease, many, works
 
@@ -21,7 +23,7 @@ def test_an_expired_token_is_refused_before_the_worker_reaches_it(team: Team, ki
 
 def test_an_expired_lease_cannot_be_renewed_before_the_worker_reaches_it(team: Team, iam: StrictIam) -> None:
     lease_id = team.admin.read("aws/creds/user").ok(200).lease_id
-    team.admin.write("sys/leases/renew", lease_id=lease_id).ok(200)
+    assert team.admin.write("sys/leases/renew", lease_id=lease_id).ok(200).json["renewable"]
     with Hold(team.node, "expiry.before_walk") as worker:
         team.pass_time(0)
         worker.wait()
@@ -73,7 +75,35 @@ def test_each_request_takes_one_use_of_a_token_and_the_last_use_gets_no_lease(te
     wait_for("the key is deleted", lambda: not iam.live_keys())
 
 
-def test_more_leases_than_the_worker_takes_at_once_all_expire(team: Team) -> None:
+def test_more_leases_than_the_worker_takes_at_once_all_expire_and_hold_up_nothing_else(team: Team) -> None:
     many(1100, lease, team.admin)
-    team.pass_time(HOUR + 2)
+    team.log_in("ann", token_ttl=HOUR + 100)
+    with Hold(team.node, "revoke.before"):
+        team.pass_time(HOUR + 102)
+        team.wait_empty("auth/approle")
     team.wait_empty("ssh")
+
+
+def test_a_use_is_spent_before_another_service_is_called(team: Team, iam: StrictIam) -> None:
+    client = child(team.admin, num_uses=5)
+    with Hold(team.node, "aws.before_intent") as hold:
+        asked = hold.catch(client.read, "aws/creds/user")
+        assert team.admin.write("auth/token/lookup", token=client.token).ok(200).data["num_uses"] == 4
+    asked.result().ok(200)
+
+
+def test_a_lease_that_is_extended_after_a_restore_outlives_its_expired_token(nodes: Any) -> None:
+    node = nodes.node(faults=True)
+    node.start()
+    team = Team(node, node.ready().root, "team")
+    issued = lease(team.log_in("ann", token_ttl=300))
+    snapshot = node.root.read("sys/storage/raft/snapshot").ok(200).raw
+    node.faults.skip(302)
+    node.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok(204)
+    node.wait_active()
+    node.root.write("sys/storage/raft/quarantine/extend", ttl=HOUR).ok()
+    team.wait_empty("auth/approle")
+    later = lease(child(team.admin, ttl=300))
+    team.pass_time(302)
+    team.wait_revoked(later)  # so the worker has had its turn
+    team.anonymous.write("ssh/verify", otp=issued.data["key"]).ok(200)

@@ -39,3 +39,12 @@ def test_a_read_that_took_a_use_of_its_token_is_not_forwarded_again_to_the_next_
     asked.result().refused(502, "may or may not have taken effect")
     assert cluster.read_after_election("cubbyhole/a").data == SECRET
     assert cluster.root.write("auth/token/lookup", token=token).ok(200).data["num_uses"] == 4
+
+
+def test_a_leader_that_is_not_active_yet_redirects_nobody_to_itself(nodes: Any) -> None:
+    node = nodes.node(env=holdable("core.before_keyring_check"))
+    node.start()
+    snapshot = node.ready().root.read("sys/storage/raft/snapshot").ok(200).raw
+    with Hold(node, "core.before_keyring_check") as hold:
+        hold.catch(node.root.request, "POST", "sys/storage/raft/snapshot", raw=snapshot)
+        node.root.read("sys/mounts").refused(503, "no active")

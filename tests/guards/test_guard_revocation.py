@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A revocation takes effect when it is acknowledged, even for requests that are under way."""
 import pytest
-from guards.team import Team, about, child, lease, many, works
+from guards.team import SECRET, Team, about, child, lease, many, works
 
 from lib.holds import Hold
+from lib.node import Node
 from lib.process import wait_for
 from lib.strict_iam import StrictIam
 
@@ -90,3 +91,57 @@ def test_a_prefix_that_is_a_lease_id_revokes_that_lease_alone(team: Team, sync: 
     team.admin.write(f"sys/leases/revoke-prefix/{issued.lease_id}", sync=sync).ok()
     team.wait_revoked(issued)
     assert team.has(other)
+
+
+def test_revoking_again_does_not_move_the_end_of_a_lease(team: Team) -> None:
+    lease_id, ends = lease(team.admin).lease_id, set()
+    with Hold(team.node, "revoke.before"):
+        for _ in range(2):
+            team.admin.write(f"sys/leases/revoke-prefix/{lease_id}", sync=False).ok()
+            ends.add(team.admin.write("sys/leases/lookup", lease_id=lease_id).ok(200).data["expire_time"])
+            team.pass_time(100)
+    assert len(ends) == 1
+
+
+def test_a_forced_revocation_does_not_wait_for_one_that_hangs(team: Team) -> None:
+    issued = lease(team.admin)
+    with Hold(team.node, "revoke.before") as hold:
+        hold.catch(team.admin.write, "sys/leases/revoke", lease_id=issued.lease_id, sync=True)
+        team.admin.write(f"sys/leases/revoke-force/{issued.lease_id}").ok()
+        assert not team.has(issued)
+
+
+def test_a_forced_revocation_that_succeeds_is_not_logged_as_a_failure(node: Node) -> None:
+    team = Team(node, node.ready().root, "team")
+    issued = lease(team.admin)
+    team.admin.write("sys/leases/revoke-force/ssh").ok()
+    team.wait_revoked(issued)
+    node.stop()
+    assert "could not be revoked" not in node.process.text()
+
+
+def test_a_batch_token_is_never_reported_revoked(team: Team) -> None:
+    for route in "revoke", "revoke-orphan":
+        team.admin.write(f"auth/token/{route}", token=child(team.admin, type="batch").token).refused(400, "batch tokens cannot be revoked")
+
+
+def test_a_large_cubbyhole_is_cleared_although_its_token_has_another_one(team: Team) -> None:
+    root, name = team.node.root, f"chosen-{team.name}"
+    holder = child(root, id=name)
+    for number in range(250):
+        holder.write(f"cubbyhole/{number}", **SECRET).ok()
+    holder.within(team.name).write("cubbyhole/a", **SECRET).ok()
+    holder.write("auth/token/revoke-self").ok()
+    wait_for("the ID is free", lambda: root.write("auth/token/create", id=name).status == 200)
+    holder.list("cubbyhole/").refused(404)
+
+
+def test_the_overdue_metric_has_the_age_of_the_oldest_revocation_that_fails(team: Team, iam: StrictIam) -> None:
+    lease_ids = [team.admin.read("aws/creds/user").ok(200).lease_id for _ in range(2)]
+    team.admin.write("aws/config/root", **iam.root_config() | {"secret_key": "wrong"}).ok()
+    for lease_id in lease_ids:
+        team.pass_time(1000)
+        team.admin.write(f"sys/leases/revoke-prefix/{lease_id}", sync=False).ok()
+        wait_for("it has failed", lambda i=lease_id: team.admin.write("sys/leases/lookup", lease_id=i).data.get("revoke_error"))
+    gauges = {gauge["Name"]: gauge["Value"] for gauge in team.node.root.read("sys/metrics").ok(200).json["Gauges"]}
+    assert gauges["coffer.revocation.overdue_seconds"] >= 1000

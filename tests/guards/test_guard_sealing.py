@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Without enough key shares there are no secrets, neither from the API nor from the disk."""
-from guards.team import SECRET, Team
+from guards.team import SECRET, Team, child
 
+from lib.holds import Hold
 from lib.node import Node
 from lib.tenants import below, create_sealable
 
@@ -33,3 +34,18 @@ def test_a_sealed_namespace_opens_only_with_its_own_share(team: Team) -> None:
     inner.admin.read("kv/a").refused(404, "namespace not found")
     team.root.write("sys/namespaces/own/unseal", key=share).ok(200)
     assert inner.admin.read("kv/a").ok(200).data == SECRET
+
+
+def test_a_batch_token_of_a_sealed_namespace_is_told_so(team: Team) -> None:
+    create_sealable(team.root, "own")
+    token = child(below(team.root, "own"), type="batch", policies=["default"]).token
+    team.root.write("sys/namespaces/own/seal").ok()
+    team.client(token).read("auth/token/lookup-self").refused(503, "sealed")
+
+
+def test_a_sealed_namespace_that_is_being_deleted_is_not_found(team: Team) -> None:
+    create_sealable(team.root, "own")
+    team.root.write("sys/namespaces/own/seal").ok()
+    with Hold(team.node, "realm.amid_wipe") as hold:
+        hold.catch(team.root.delete, "sys/namespaces/own/delete-sealed")
+        below(team.root, "own").read("sys/mounts").refused(404, "tainted")

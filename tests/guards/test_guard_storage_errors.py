@@ -144,16 +144,16 @@ def test_a_failed_read_lets_nobody_in_then_or_afterwards(team: Team, prepare: Ca
     for failure in each_failure(team):
         client = prepare(team)
         with failure:
-            client.read("kv/a").ok(403, 500)
+            assert any(client.read("kv/a").ok(403, 500).errors)
         client.read("kv/a").refused(403)
 
 
 @pytest.mark.usefixtures("idle_worker")
-@pytest.mark.parametrize("route", ["revoke", "revoke-prefix"])
+@pytest.mark.parametrize("route", ["revoke/{}", "revoke-prefix/{}", "revoke-prefix/ssh"])
 def test_a_lease_is_neither_forgotten_nor_reported_revoked_while_its_secret_works(team: Team, route: str) -> None:
     for failure in each_failure(team):
         issued = lease(team.admin)
-        revoke = post(team.admin, f"sys/leases/{route}/{issued.lease_id if route == 'revoke' else 'ssh'}", sync=True)
+        revoke = post(team.admin, f"sys/leases/{route.format(issued.lease_id)}", sync=True)
         with failure:
             answer = revoke()
         if answer.status >= 400:
@@ -161,18 +161,47 @@ def test_a_lease_is_neither_forgotten_nor_reported_revoked_while_its_secret_work
         team.anonymous.write("ssh/verify", otp=issued.data["key"]).refused(400)
 
 
-@pytest.mark.parametrize("field", ["token", "accessor"])
-def test_a_token_that_is_reported_revoked_is_refused_and_loses_all_its_leases(team: Team, field: str) -> None:
+def token_revocation(team: Team, holder: Client, by: str) -> Request:
+    if by == "token":
+        return post(team.admin, "auth/token/revoke", token=holder.token)
+    if by == "accessor":
+        return post(team.admin, "auth/token/revoke-accessor", accessor=about(holder)["accessor"])
+    [name] = team.admin.list("sys/leases/lookup/auth/token/create/holder").ok(200).data["keys"]
+    return post(team.admin, "sys/leases/revoke", lease_id=f"auth/token/create/holder/{name}")
+
+
+@pytest.mark.parametrize("by", ["token", "accessor", "lease"])
+def test_a_token_that_is_reported_revoked_is_refused_and_loses_all_its_leases(team: Team, by: str) -> None:
+    team.admin.write("auth/token/roles/holder").ok()
     with idle(team):
         for failure in each_failure(team):
-            holder = child(team.admin)
+            holder = team.client(team.admin.write("auth/token/create/holder").ok(200).auth["client_token"])
             lease(holder)
             lease(child(holder))
-            revoke = post(team.admin, "auth/token/revoke", token=holder.token) if field == "token" else \
-                post(team.admin, "auth/token/revoke-accessor", accessor=about(holder)["accessor"])
+            revoke = token_revocation(team, holder, by)
             with failure:
                 answer = revoke()
             if answer.status >= 400:
                 revoke().ok()
             assert not works(holder)
     team.wait_empty("ssh")
+
+
+@pytest.mark.usefixtures("idle_worker")
+def test_a_request_that_succeeds_has_spent_its_use(team: Team) -> None:
+    for failure in each_failure(team):
+        client = child(team.admin, num_uses=1)
+        with failure:
+            answer = client.write("sys/leases/revoke-prefix/none")
+        assert answer.status >= 400 or not works(client)
+
+
+@pytest.mark.usefixtures("idle_worker")
+def test_the_id_of_a_revoked_token_is_not_given_out_while_its_children_remain(team: Team) -> None:
+    parent = child(team.node.root, id=team.name)
+    orphaned = child(parent)
+    parent.write("auth/token/revoke-self").ok()
+    for failure in each_failure(team):
+        with failure:
+            team.node.root.write("auth/token/create", id=team.name).ok(500, 503)
+    assert not works(orphaned)

@@ -448,6 +448,21 @@ static void test_rotation(void **state)
         sample_close(&before[i]);
 }
 
+static void test_count_after_root_rotation(void **state)
+{
+    (void)state;
+    struct buf next = BUF_INIT;
+    struct sample sample;
+    encrypt(&sample, "a/", "name", "data");
+    uint64_t count = barrier_term_records(barrier);
+    assert_true(count > 0);
+    assert_int_equal(barrier_rotate_root(barrier, keyring.data, keyring.len, other_key, &next, NULL), OK);
+    assert_int_equal(barrier_follow(barrier, read_buf, &next, NULL), OK);
+    assert_int_equal(barrier_term_records(barrier), count);
+    sample_close(&sample);
+    buf_close(&next);
+}
+
 /* Whoever missed some rotations of the root key gets on by its heirs, with terms that came meanwhile. */
 static void test_root_rotation(void **state)
 {
@@ -599,6 +614,8 @@ int main(void)
         {"a damaged keyring is told from a wrong root key", test_damaged_keyring, setup, teardown, NULL},
         {"after rotations all older records stay readable", test_rotation, setup, teardown, NULL},
         {"who missed rotations of the root key gets on by its heirs", test_root_rotation, setup, teardown, NULL},
+        {"a new root key does not reset the count of encryptions", test_count_after_root_rotation, setup, teardown,
+         NULL},
         {"who missed too many must be unsealed", test_oldest_heir, setup, teardown, NULL},
         {"only a keyring under the same root key is followed, and none while sealed", test_following, setup, teardown,
          NULL},

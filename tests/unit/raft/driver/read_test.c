@@ -116,6 +116,14 @@ static void a_new_leader_serves_no_read_before_its_first_commit(void **state)
     assert_int_equal(driver_lead_until(rig.driver), 0);
 }
 
+static void a_promise_asked_for_before_the_election_gives_no_lease(void **state)
+{
+    (void)state;
+    lead(3, 0);
+    deliver(2, FRAME_READ_ANSWER, (uint64_t[]){rig.term, 0, rig.now - 1, PROMISE_MS}, 4);
+    assert_int_equal(driver_lead_until(rig.driver), 0);
+}
+
 /* Returns for how many milliseconds the follower promises. */
 static uint64_t ask(uint64_t from, uint64_t term, uint64_t asked_at, bool is_release)
 {
@@ -186,6 +194,7 @@ int main(void)
         cmocka_unit_test_teardown(a_malformed_or_unasked_answer_counts_for_nothing, tear_down),
         cmocka_unit_test_teardown(a_late_answer_takes_back_no_newer_one, tear_down),
         cmocka_unit_test_teardown(a_new_leader_serves_no_read_before_its_first_commit, tear_down),
+        cmocka_unit_test_teardown(a_promise_asked_for_before_the_election_gives_no_lease, tear_down),
         cmocka_unit_test_teardown(a_follower_promises_only_to_its_current_leader, tear_down),
         cmocka_unit_test_teardown(only_the_latest_word_of_its_leader_releases_a_follower, tear_down),
         cmocka_unit_test_teardown(leadership_is_confirmed_only_by_recent_promises_of_a_majority, tear_down),
