@@ -36,7 +36,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
     (void)!lmdb_check(path, touch, (void *)&sum, &txnid, NULL);
-    (void)!lmdb_salvage(path, "records", &(struct lmdb_salvage){touch, touch_key, (void *)&sum}, &(bool){false}, NULL);
+    struct lmdb_salvage salvage = {
+        .visit = touch, .skip = touch_key, .arg = (void *)&sum, .lost_branch = &(struct err){0}};
+    (void)!lmdb_salvage(path, "records", &salvage, &(bool){false}, NULL);
     close(fd);
     return 0;
 }
