@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "auth/userpass/bcrypt.h"
+#include "crypto/bcrypt.h"
 #include "base/json.h"
 #include "core/engine/record.h"
 #include "core/engine/token_params.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "auth/userpass/bcrypt.h"
+#include "crypto/bcrypt.h"
 
 #define PASSWORD_72 "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef01234567"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "auth/userpass/bcrypt.h"
+#include "crypto/bcrypt.h"
 
 #include <assert.h>
 #include <crypt.h>

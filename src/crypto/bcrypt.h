@@ -2,8 +2,8 @@
 /*
  * bcrypt.h — slow hashes of passwords (N. Provos, D. Mazières, A Future-Adaptable Password Scheme, 1999), by libcrypt.
  */
-#ifndef COFFER_AUTH_USERPASS_BCRYPT_H
-#define COFFER_AUTH_USERPASS_BCRYPT_H
+#ifndef COFFER_CRYPTO_BCRYPT_H
+#define COFFER_CRYPTO_BCRYPT_H
 
 #include <stdbool.h>
 
