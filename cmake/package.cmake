@@ -3,10 +3,11 @@
 # makes one for this very system; deploy/release.sh makes those for every system.
 install(TARGETS coffer RUNTIME DESTINATION bin)
 # In libexec, since SELinux lets systemd start nothing in lib.
-install(PROGRAMS deploy/package/set-up deploy/package/make-certificate DESTINATION libexec/coffer)
+install(PROGRAMS deploy/package/set-up deploy/package/install-node deploy/package/make-certificate DESTINATION libexec/coffer)
 install(FILES deploy/package/coffer.hcl DESTINATION libexec/coffer)
 install(FILES deploy/coffer.hcl.example DESTINATION share/doc/coffer RENAME coffer.hcl)
-install(FILES README.md docs/operating/deploying.md docs/operating/configuration.md docs/operating/unsealing.md docs/operating/metrics.md DESTINATION share/doc/coffer)
+install(FILES README.md deploy/prometheus/rules.yml src/cli/setup/templates/admin-policy.hcl DESTINATION share/doc/coffer)
+install(DIRECTORY docs/operating/ DESTINATION share/doc/coffer)
 install(FILES LICENSE DESTINATION share/doc/coffer RENAME copyright)
 if(COFFER_PORTABLE) # written by deploy/release/build.sh
     install(FILES ${CMAKE_BINARY_DIR}/THIRD-PARTY-NOTICES DESTINATION share/doc/coffer)

@@ -18,9 +18,24 @@ coffer_layer(coffer_cli
             run/guardian.c run/lease.c run/manifest.c run/reference.c run/run.c run/secrets.c run/session.c run/supervisor.c
             run/aws_profile.c run/env_file.c run/expand.c run/folder.c run/start.c run/template.c run/watch_policy.c
             client/event_stream.c command/events.c run/watch.c
+            setup/answers.c setup/certificates.c setup/configuration.c setup/files.c setup/next_steps.c setup/setup.c
             site/commands.c site/endpoint.c site/follow.c site/join.c site/promote.c site/status.c site/switch.c
             upgrade/check.c upgrade/detect.c upgrade/release.c upgrade/rules.c upgrade/scan.c
             upgrade/rules/access.c upgrade/rules/aws.c upgrade/rules/commands.c upgrade/rules/databases.c
             upgrade/rules/engines.c upgrade/rules/namespaces.c upgrade/rules/servers.c
     LINK coffer_aws coffer_http_client coffer_archive coffer_config PkgConfig::YAML PkgConfig::ZLIB)
 target_compile_definitions(coffer_cli PRIVATE COFFER_VERSION="${PROJECT_VERSION}")
+
+# Each file in setup/templates becomes a string: coffer.hcl is template_coffer_hcl.
+file(GLOB templates CONFIGURE_DEPENDS setup/templates/*)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${templates})
+set(definitions "")
+foreach(template IN LISTS templates)
+    get_filename_component(name ${template} NAME)
+    string(MAKE_C_IDENTIFIER template_${name} name)
+    file(READ ${template} hex HEX)
+    string(REGEX REPLACE "(..)" "0x\\1," hex "${hex}")
+    string(APPEND definitions "const char ${name}[] = {${hex} 0};\n")
+endforeach()
+file(CONFIGURE OUTPUT setup_templates.c CONTENT "${definitions}")
+target_sources(coffer_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/setup_templates.c)

@@ -88,6 +88,7 @@ extern const struct command rekey_commands[];
 extern const struct command generate_root_commands[];
 extern const struct command run_commands[];
 extern const struct command secrets_commands[];
+extern const struct command setup_commands[];
 extern const struct command site_commands[];
 extern const struct command snapshot_commands[];
 extern const struct command ssh_commands[];

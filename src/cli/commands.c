@@ -41,6 +41,7 @@ const struct command *const command_tables[] = {
     whoami_commands,
     upgrade_commands,
     entity_commands,
+    setup_commands,
     site_commands,
     NULL,
 };

@@ -108,6 +108,18 @@ int prompt_value(const char *question, struct buf *ret, struct err *err)
     return ret->len > 0 ? OK : err_set(err, ERR_INVALID, "nothing was typed; for an empty value, write name=");
 }
 
+char *prompt_line(struct cli *cli, const char *question, const char *fallback)
+{
+    struct buf line = BUF_INIT;
+    if (prompt_is_possible(cli)) {
+        fprintf(stderr, "%s%s: ", question, *fallback != '\0' ? cli_printf(cli, " [%s]", fallback) : "");
+        read_line(&line);
+    }
+    char *answer = cli_trim(cli, buf_str(&line), "");
+    buf_close(&line);
+    return *answer != '\0' ? answer : arena_strdup(&cli->arena, fallback);
+}
+
 bool prompt_yes(const char *question)
 {
     struct buf line = BUF_INIT;

@@ -22,6 +22,9 @@ bool prompt_is_attended(struct cli *cli);
  */
 int prompt_value(const char *question, struct buf *ret, struct err *err) MUST_CHECK;
 
+/* Asks for a line that is no secret. Returns the fallback if the line is empty, or if nobody can be asked. */
+char *prompt_line(struct cli *cli, const char *question, const char *fallback);
+
 /* Asks a question that is answered with y or n; anything but yes is no. */
 bool prompt_yes(const char *question);
 

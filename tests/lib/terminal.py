@@ -15,15 +15,11 @@ from .node import Node
 from .process import wait_for
 
 
-class Terminal:
-    def __init__(self, node: Node, *words: str, token: str | None = None, columns: int = 120,
-                 env: dict[str, str] | None = None, launcher: tuple[str, ...] = ()) -> None:
+class ProgramTerminal:
+    def __init__(self, command: list[str], env: dict[str, str] | None, columns: int = 120) -> None:
         self.fd, inner = pty.openpty()
         fcntl.ioctl(inner, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0))
-        env = {**{name: value for name, value in os.environ.items() if name != "CI" and not name.startswith(("VAULT_", "BAO_", "COFFER_"))},
-               "HOME": str(node.folder), "TERM": "xterm", "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file),
-               "VAULT_TOKEN": token or node.keys.root_token, **(env or {})}
-        self.process = subprocess.Popen(["env", "--default-signal=INT", "setsid", "--ctty", *launcher, settings.coffer_bin(), *words],
+        self.process = subprocess.Popen(["env", "--default-signal=INT", "setsid", "--ctty", *command],
                                         stdin=inner, stdout=inner, stderr=inner, env=env)
         os.close(inner)
         self.output = b""
@@ -58,3 +54,14 @@ class Terminal:
         """Waits for the end; returns the exit status and all output."""
         wait_for("the command ends", lambda: (self.text(), self.process.poll())[1] is not None, timeout=60)
         return self.process.returncode, self.text()
+
+
+class Terminal(ProgramTerminal):
+    """Runs coffer as a client of the node."""
+
+    def __init__(self, node: Node, *words: str, token: str | None = None, columns: int = 120,
+                 env: dict[str, str] | None = None, launcher: tuple[str, ...] = ()) -> None:
+        env = {**{name: value for name, value in os.environ.items() if name != "CI" and not name.startswith(("VAULT_", "BAO_", "COFFER_"))},
+               "HOME": str(node.folder), "TERM": "xterm", "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file),
+               "VAULT_TOKEN": token or node.keys.root_token, **(env or {})}
+        super().__init__([*launcher, settings.coffer_bin(), *words], env, columns)

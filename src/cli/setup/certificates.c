@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The nodes' certificates: issued by the cluster's own CA on every run, or taken from -certificates. */
+#include <string.h>
+
+#include "base/file.h"
+#include "cli/options.h"
+#include "cli/setup/setup.h"
+#include "crypto/x509_server.h"
+
+#define YEAR_S   (365LL * 24 * 3600)
+#define CA_TTL_S (10 * YEAR_S)
+
+/* ---- Issued ---- */
+
+static int read_or_plan_key(struct setup *setup, const char *path, const char **ret_key, struct err *err)
+{
+    int rc = setup_read(setup, path, ret_key, err);
+    if (rc != ERR_NOTFOUND)
+        return rc;
+    rc = x509_server_new_key(&setup->cli->arena, ret_key, err);
+    if (rc == OK)
+        setup_plan(setup, path, *ret_key);
+    return rc;
+}
+
+static int read_or_plan_ca(struct setup *setup, struct x509_pair *ca, struct err *err)
+{
+    const char *key_path = setup_path(setup, "ca.key");
+    if (setup->n_known > 0 && !file_exists(key_path))
+        return err_set(err, ERR_NOTFOUND, "%s is missing: restore it, or give -certificates", key_path);
+    int rc = read_or_plan_key(setup, key_path, &ca->key, err);
+    if (rc == OK)
+        rc = setup_read(setup, setup_path(setup, "ca.pem"), &ca->certificate, err);
+    const struct x509_order order = {.common_name = "Coffer cluster CA", .key = ca->key, .ttl_s = CA_TTL_S};
+    return rc == ERR_NOTFOUND ? x509_server_issue(&setup->cli->arena, &order, &ca->certificate, err) : rc;
+}
+
+static const char *alt_name(struct setup *setup, const struct setup_host *host)
+{
+    return host->name != NULL ? cli_printf(setup->cli, "%s:%s,", host->is_ip ? "IP" : "DNS", host->name) : "";
+}
+
+static int issue(struct setup *setup, const struct setup_host *node, const struct x509_pair *ca, struct x509_pair *pair,
+                 struct err *err)
+{
+    struct x509_order order = {
+        .common_name = node->name,
+        .alt_names = cli_printf(setup->cli, "%s%sDNS:localhost,IP:127.0.0.1", alt_name(setup, node),
+                                alt_name(setup, &setup->balancer)),
+        .ttl_s = option_duration_ms(setup->cli, "certificate-ttl", YEAR_S * 1000) / 1000,
+        .issuer = ca,
+    };
+    if (order.ttl_s < 1 || order.ttl_s >= CA_TTL_S)
+        return err_set(err, ERR_INVALID, "-certificate-ttl must be positive, and less than ten years");
+    int rc = read_or_plan_key(setup, setup_node_path(setup, node, "tls/node.key"), &order.key, err);
+    pair->key = order.key;
+    if (rc == OK)
+        rc = x509_server_issue(&setup->cli->arena, &order, &pair->certificate, err);
+    if (rc == ERR_TOO_LARGE)
+        return err_set(err, rc,
+                       "the CA expires too soon. Delete %s/ca.pem to have it renewed, and give clients the new one",
+                       setup->dir);
+    return rc;
+}
+
+/* ---- Supplied ---- */
+
+/* Certificates are handed out, so a key must not travel with them. */
+static int read_certificate(struct setup *setup, const char *dir, const char *name, const char **ret_pem,
+                            struct err *err)
+{
+    const char *path = cli_printf(setup->cli, "%s/%s.pem", dir, name);
+    int rc = setup_read(setup, path, ret_pem, err);
+    if (rc == OK && strstr(*ret_pem, "PRIVATE KEY") != NULL)
+        return err_set(err, ERR_INVALID, "%s must not contain a private key", path);
+    return rc;
+}
+
+static void plan_key_backup(struct setup *setup, const struct setup_host *node, const char *key)
+{
+    const char *path = NULL;
+    for (int n = 1; path == NULL || file_exists(path); n++)
+        path = cli_printf(setup->cli, "%s/former-keys/%s-%d.key", setup->dir, node->name, n);
+    setup_plan(setup, path, key);
+}
+
+static int take(struct setup *setup, const struct setup_host *node, const char *dir, struct x509_pair *pair,
+                struct err *err)
+{
+    const char *path = setup_node_path(setup, node, "tls/node.key"), *former = NULL;
+    int rc = read_certificate(setup, dir, node->name, &pair->certificate, err);
+    if (rc == OK)
+        rc = setup_read(setup, cli_printf(setup->cli, "%s/%s.key", dir, node->name), &pair->key, err);
+    if (rc == OK && file_exists(path))
+        rc = setup_read(setup, path, &former, err);
+    if (rc != OK)
+        return rc;
+    if (former != NULL && strcmp(former, pair->key) != 0)
+        plan_key_backup(setup, node, former);
+    setup_plan(setup, path, pair->key);
+    return OK;
+}
+
+/* ---- Both ---- */
+
+static int plan_node(struct setup *setup, const struct setup_host *node, const struct x509_pair *ca, struct err *err)
+{
+    const char *dir = option_text(setup->cli, "certificates"), *balancer = setup->balancer.name;
+    struct x509_pair pair = {0};
+    int rc = dir != NULL ? take(setup, node, dir, &pair, err) : issue(setup, node, ca, &pair, err);
+    if (rc != OK)
+        return rc;
+    if (x509_server_verify(&pair, ca->certificate, node->name, err) != OK ||
+        (balancer != NULL && x509_server_verify(&pair, ca->certificate, balancer, err) != OK))
+        return err_wrap(err, "the certificate of %s", node->name);
+    setup_plan(setup, setup_node_path(setup, node, "tls/node.pem"), pair.certificate);
+    setup_plan(setup, setup_node_path(setup, node, "tls/ca.pem"), ca->certificate);
+    return OK;
+}
+
+int setup_plan_certificates(struct setup *setup, struct err *err)
+{
+    const char *dir = option_text(setup->cli, "certificates");
+    struct x509_pair ca = {0};
+    if (dir != NULL && option_is_set(setup->cli, "certificate-ttl"))
+        return err_set(err, ERR_INVALID, "-certificate-ttl cannot be used with -certificates");
+    int rc = dir != NULL ? read_certificate(setup, dir, "ca", &ca.certificate, err) : read_or_plan_ca(setup, &ca, err);
+    if (rc != OK)
+        return rc;
+    setup_plan(setup, setup_path(setup, "ca.pem"), ca.certificate);
+    setup_plan(setup, setup_path(setup, "haproxy/coffer-ca.pem"), ca.certificate);
+    for (size_t i = 0; rc == OK && i < setup->n_nodes; i++)
+        rc = plan_node(setup, &setup->nodes[i], &ca, err);
+    return rc;
+}

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The configuration of the nodes and the load balancer. People edit these files, so a later run only adds to them. */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/secret.h"
+#include "base/text.h"
+#include "cli/setup/setup.h"
+#include "config/config.h"
+
+#define HAPROXY_FILE "haproxy/haproxy.cfg"
+
+/* The files in templates/. */
+extern const char template_admin_policy_hcl[], template_coffer_hcl[], template_haproxy_cfg[], template_initialize_hcl[],
+    template_node_hcl[];
+
+static const char static_seal[] = "seal \"static\" {\n"
+                                  "  current_key_id = \"1\"\n"
+                                  "  current_key    = \"file:///etc/coffer/seal.key\"\n"
+                                  "}\n";
+static const char kms_seal[] = "seal \"awskms\" {\n"
+                               "  region     = \"@region@\"\n"
+                               "  kms_key_id = \"@arn@\"\n"
+                               "}\n";
+static const char proxy_protocol[] = "\n  # The load balancer reports the addresses of its clients.\n"
+                                     "  proxy_protocol_behavior         = \"allow_authorized\"\n"
+                                     "  proxy_protocol_authorized_addrs = \"@ip@\"\n";
+static const char retry_join[] = "  retry_join {\n"
+                                 "    leader_api_addr     = \"https://@host@:8200\"\n"
+                                 "    leader_ca_cert_file = \"/etc/coffer/tls/ca.pem\"\n"
+                                 "  }\n";
+static const char haproxy_server[] = "    server @id@ @host@:8200\n"
+                                     "    server @id@_unchecked @host@:8200 backup no-check\n";
+
+/* Replaces each @name@ with its member of `values`, which this takes over. */
+static const char *render(struct setup *setup, const char *template, json_t *values)
+{
+    const char *text = "";
+    for (const char *start; (start = strchr(template, '@')) != NULL;) {
+        size_t len = strcspn(start + 1, "@");
+        const char *value = json_str(values, arena_strndup(&setup->cli->arena, start + 1, len), NULL);
+        assert(value != NULL && start[len + 1] == '@');
+        text = cli_printf(setup->cli, "%s%.*s%s", text, (int)(start - template), template, value);
+        template = start + len + 2;
+    }
+    json_decref(values);
+    return cli_printf(setup->cli, "%s%s", text, template);
+}
+
+static const char *render_for(struct setup *setup, const char *template, const struct setup_host *node)
+{
+    return render(setup, template, json_pack("{s:s, s:s}", "host", node->url_name, "id", node->id));
+}
+
+/* ---- A new cluster: the files that all nodes share are planned for the first, and copied from there ---- */
+
+static const char *shared_path(struct setup *setup, const char *name)
+{
+    return setup_node_path(setup, &setup->nodes[0], name);
+}
+
+static void plan_static_seal(struct setup *setup)
+{
+    unsigned char key[32];
+    random_bytes(key, sizeof key);
+    setup_plan(setup, shared_path(setup, "seal.key"), cli_text(cli_keep(setup->cli, text_base64(key, sizeof key))));
+    secret_wipe(key, sizeof key);
+    setup_plan(setup, shared_path(setup, "seal.hcl"), static_seal);
+}
+
+static int plan_kms_seal(struct setup *setup, struct err *err)
+{
+    char region[32];
+    int end = 0;
+    if (sscanf(setup->seal, "arn:%*[a-z-]:kms:%31[a-z0-9-]:%*[0-9]:%*[a-z]/%*[a-zA-Z0-9/_-]%n", region, &end) != 1 ||
+        setup->seal[end] != '\0')
+        return err_set(err, ERR_INVALID, "the ARN of a KMS key has the form arn:aws:kms:REGION:ACCOUNT:key/ID");
+    json_t *values = json_pack("{s:s, s:s}", "region", region, "arn", setup->seal);
+    setup_plan(setup, shared_path(setup, "seal.hcl"), render(setup, kms_seal, values));
+    return OK;
+}
+
+/* Loads the file as the server will, beside the settings that every configuration needs. */
+static int check_seal(struct setup *setup, struct err *err)
+{
+    const char *text = "storage \"raft\" { path = \"data\" }\nlistener \"tcp\" { tls_disable = true }\n";
+    struct config *config;
+    int fd, rc = file_make_in_memory(text, strlen(text), &fd, err);
+    if (rc != OK)
+        return rc;
+    const char *paths[] = {cli_printf(setup->cli, FILE_NAME_OF_FD, fd), setup->seal};
+    rc = config_load(paths, 2, &config, err);
+    close(fd);
+    if (rc != OK)
+        return rc;
+    bool is_automatic = config->seal_type != NULL && strcmp(config->seal_type, "shamir") != 0;
+    config_free(config);
+    return is_automatic ? OK : err_set(err, ERR_INVALID, "%s has no stanza of an automatic seal", setup->seal);
+}
+
+static int plan_seal(struct setup *setup, struct err *err)
+{
+    const char *stanza;
+    if (strcmp(setup->seal, "static") == 0) {
+        plan_static_seal(setup);
+        return OK;
+    }
+    if (strncmp(setup->seal, "arn:", 4) == 0)
+        return plan_kms_seal(setup, err);
+    if (setup_read(setup, setup->seal, &stanza, err) != OK)
+        return err_wrap(err, "the seal must be \"static\", an ARN or a file");
+    setup_plan(setup, shared_path(setup, "seal.hcl"), stanza);
+    return check_seal(setup, err);
+}
+
+static const char *any_address(const struct setup *setup)
+{
+    for (size_t i = 0; i < setup->n_nodes; i++) {
+        if (setup->nodes[i].url_name[0] == '[')
+            return "[::]";
+    }
+    return "0.0.0.0";
+}
+
+static int plan_cluster(struct setup *setup, struct err *err)
+{
+    bool has_proxy = *setup->balancer_ip != '\0';
+    const char *proxy = has_proxy ? render(setup, proxy_protocol, json_pack("{s:s}", "ip", setup->balancer_ip)) : "";
+    json_t *server = json_pack("{s:s, s:s}", "any_address", any_address(setup), "proxy_protocol", proxy);
+    json_t *balancer = json_pack("{s:s, s:s}", "any_address", any_address(setup), "send_proxy",
+                                 has_proxy ? " send-proxy-v2 check-send-proxy" : "");
+    json_t *admin = json_pack("{s:s, s:s, s:s}", "admin", setup->admin, "password_hash", setup->password_hash, "policy",
+                              template_admin_policy_hcl);
+    setup_plan(setup, shared_path(setup, "coffer.hcl"), render(setup, template_coffer_hcl, server));
+    setup_plan(setup, shared_path(setup, "initialize.hcl"), render(setup, template_initialize_hcl, admin));
+    setup_plan(setup, setup_path(setup, HAPROXY_FILE), render(setup, template_haproxy_cfg, balancer));
+    return plan_seal(setup, err);
+}
+
+/* ---- Adding a node ---- */
+
+/* The end of the first line that begins with these words after its indentation, or NULL. */
+static const char *after_line(const char *text, const char *words)
+{
+    for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
+        if (strncmp(text + strspn(text, " \t"), words, strlen(words)) == 0)
+            return end + 1;
+    }
+    return NULL;
+}
+
+/* The lines may be there already, from a run that was interrupted. */
+static int insert(struct setup *setup, const char *path, const char *anchor, const char *lines, struct err *err)
+{
+    const char *text;
+    int rc = setup_read(setup, path, &text, err);
+    if (rc != OK || strstr(text, lines) != NULL)
+        return rc;
+    const char *at = after_line(text, anchor);
+    if (at == NULL)
+        return err_set(err, ERR_INVALID, "%s has no line \"%s\", below which nodes are added", path, anchor);
+    setup_plan(setup, path, cli_printf(setup->cli, "%.*s%s%s", (int)(at - text), text, lines, at));
+    return OK;
+}
+
+static int copy_shared_files(struct setup *setup, const struct setup_host *node, struct err *err)
+{
+    static const struct {
+        const char *name;
+        bool is_optional;
+    } files[] = {
+        {.name = "coffer.hcl"},
+        {.name = "seal.hcl"},
+        {.name = "seal.key", .is_optional = true},
+        {.name = "initialize.hcl", .is_optional = true},
+    };
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        const char *path = setup_node_path(setup, node, files[i].name), *text;
+        int rc = setup_read(setup, shared_path(setup, files[i].name), &text, err);
+        if (rc != OK && !(rc == ERR_NOTFOUND && files[i].is_optional))
+            return rc;
+        if (rc == OK && !file_exists(path))
+            setup_plan(setup, path, text);
+    }
+    return OK;
+}
+
+static int add_retry_join(struct setup *setup, const struct setup_host *from, const struct setup_host *to,
+                          struct err *err)
+{
+    return insert(setup, setup_node_path(setup, from, "node.hcl"), "node_id", render_for(setup, retry_join, to), err);
+}
+
+/* Each node lists all others. That is what keeps an empty one from creating a second cluster. */
+static int plan_node(struct setup *setup, const struct setup_host *node, struct err *err)
+{
+    const char *path = setup_node_path(setup, node, "node.hcl");
+    if (!file_exists(path))
+        setup_plan(setup, path, render_for(setup, template_node_hcl, node));
+    int rc = copy_shared_files(setup, node, err);
+    for (const struct setup_host *peer = setup->nodes; rc == OK && peer < node; peer++) {
+        rc = add_retry_join(setup, node, peer, err);
+        if (rc == OK)
+            rc = add_retry_join(setup, peer, node, err);
+    }
+    if (rc != OK)
+        return rc;
+    return insert(setup, setup_path(setup, HAPROXY_FILE), "option allbackups", render_for(setup, haproxy_server, node),
+                  err);
+}
+
+int setup_plan_configuration(struct setup *setup, struct err *err)
+{
+    int rc = setup->n_known == 0 ? plan_cluster(setup, err) : OK;
+    for (size_t i = setup->n_known; rc == OK && i < setup->n_nodes; i++)
+        rc = plan_node(setup, &setup->nodes[i], err);
+    return rc;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The planned files, and how they reach the disk. */
+#include <libgen.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "cli/setup/setup.h"
+
+#define FILE_BYTES_MAX (1 << 20)
+
+struct setup_file {
+    const char *path;
+    const char *text;
+    struct setup_file *next;
+};
+
+const char *setup_path(struct setup *setup, const char *name)
+{
+    return cli_printf(setup->cli, "%s/%s", setup->dir, name);
+}
+
+const char *setup_node_path(struct setup *setup, const struct setup_host *node, const char *name)
+{
+    return cli_printf(setup->cli, "%s/nodes/%s/%s", setup->dir, node->name, name);
+}
+
+/* The link to the file, or the end of the list. */
+static struct setup_file **find(struct setup *setup, const char *path)
+{
+    struct setup_file **link = &setup->files;
+    while (*link != NULL && strcmp((*link)->path, path) != 0)
+        link = &(*link)->next;
+    return link;
+}
+
+static const char *skip_byte_order_mark(const char *text)
+{
+    return strncmp(text, "\xef\xbb\xbf", 3) == 0 ? text + 3 : text;
+}
+
+int setup_read(struct setup *setup, const char *path, const char **ret_text, struct err *err)
+{
+    const struct setup_file *planned = *find(setup, path);
+    if (planned != NULL) {
+        *ret_text = planned->text;
+        return OK;
+    }
+    struct buf text = BUF_INIT;
+    int rc = file_read(path, FILE_BYTES_MAX, &text, err);
+    if (rc == OK && strlen(buf_str(&text)) != text.len)
+        rc = err_set(err, ERR_INVALID, "%s is not a text file in UTF-8", path);
+    if (rc == OK)
+        *ret_text = arena_strdup(&setup->cli->arena, skip_byte_order_mark(buf_str(&text)));
+    buf_close(&text);
+    return rc;
+}
+
+void setup_plan(struct setup *setup, const char *path, const char *text)
+{
+    struct setup_file **link = find(setup, path);
+    if (*link == NULL)
+        *link = arena_alloc(&setup->cli->arena, sizeof **link);
+    (*link)->path = path;
+    (*link)->text = text;
+}
+
+static mode_t mode_of(const char *path)
+{
+    const char *suffix = strrchr(path, '.');
+    return suffix != NULL && (strcmp(suffix, ".pem") == 0 || strcmp(suffix, ".cfg") == 0) ? 0644 : 0600;
+}
+
+int setup_write(struct setup *setup, struct err *err)
+{
+    int rc = OK;
+    for (const struct setup_file *file = setup->files; rc == OK && file != NULL; file = file->next) {
+        rc = file_make_dir(dirname(arena_strdup(&setup->cli->arena, file->path)), 0700, err);
+        if (rc == OK)
+            rc = file_replace(file->path, file->text, strlen(file->text), mode_of(file->path), err);
+    }
+    return rc;
+}

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The files of `coffer operator setup`. cluster/test_production_page.py runs a cluster with them."""
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from lib import settings
+from lib.certs import Authority
+from lib.terminal import ProgramTerminal
+
+pytestmark = pytest.mark.coffer_only
+
+COFFER = pathlib.Path(settings.coffer_bin()).resolve()
+DIR = pathlib.Path("coffer-cluster")
+ARN = "arn:aws:kms:eu-north-1:123456789012:alias/coffer"
+INPUTS = {"password": "\ufeffcorrect-horse\r\n", "short": "abc\n", "long": "x" * 73, "lines": "correct-horse\nbattery\n",
+          "shamir.hcl": 'seal "shamir" {}', "broken.hcl": 'seal "awskms" {\n=', "kms.hcl": 'seal "awskms" { kms_key_id = "mine" }'}
+
+
+@pytest.fixture(autouse=True)
+def inputs(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name, text in INPUTS.items():
+        pathlib.Path(name).write_text(text)
+
+
+def run(*words: object, code: int = 0) -> str:
+    done = subprocess.run(list(map(str, words)), stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def set_up(*words: str, code: int = 0) -> str:
+    return run(COFFER, "operator", "setup", "-admin-password-file=password", *words, code=code)
+
+
+def files(pattern: str = "*") -> dict[str, str]:
+    return {str(path.relative_to(DIR)): path.read_text() for path in DIR.rglob(pattern) if path.is_file()}
+
+
+def refusal(*words: str) -> str:
+    before = DIR.exists(), files()
+    text = set_up(*words, code=1)
+    assert (DIR.exists(), files()) == before
+    return text
+
+
+def test_names_and_addresses_get_valid_configurations_and_strictly_valid_certificates() -> None:
+    set_up("-balancer=lb.example.com", "A.example.com", "10.0.0.2", "fd00:0::3")
+    for host, check in {"a.example.com": "-verify_hostname", "10.0.0.2": "-verify_ip", "fd00::3": "-verify_ip"}.items():
+        run(COFFER, "operator", "validate-config", f"-config={DIR}/nodes/{host}")
+        for name in ((check, host), ("-verify_hostname", "lb.example.com")):
+            run("openssl", "verify", "-x509_strict", "-purpose", "sslserver", *name, "-CAfile", DIR / "ca.pem", DIR / f"nodes/{host}/tls/node.pem")
+
+
+def test_keys_are_private_and_no_file_has_the_password() -> None:
+    assert "someone who gets a node's disk" in set_up("a", "b", "c")
+    assert {path.stat().st_mode & 0o077 for path in (DIR, *DIR.rglob("*.key"), *DIR.rglob("*.hcl"))} == {0}
+    assert [len(set(files(name).values())) for name in ("seal.key", "node.key")] == [1, 3]
+    assert "correct-horse" not in "".join(files().values())
+
+
+@pytest.mark.parametrize("words, reason", [
+    ([], "name the hosts"), (["a", "A"], "twice"), (["a", "-admin=ann"], "before positional"),
+    *[([host], "not a host's name") for host in ("", "../a", "a:8200", "https://a", 'a"', "a,DNS:b", "10.0.0.256", "0.0.0.0", "a..b")],
+    (["a." + "b" * 62], "too long"), ([f"n{n}" for n in range(16)], "at most 15"),
+    (["-balancer=*", "a"], "not a host's name"), (["-balancer-ip=lb", "a"], "CIDR"), (["-admin=a/b", "a"], "user name"),
+    *[([f"-admin-password-file={name}", "a"], "one line of 8 to 72") for name in ("short", "long", "lines")],
+    (["-seal=kms", "a"], "an ARN or a file"), ([f'-seal={ARN}"', "a"], "has the form"), (["-seal=arn:aws:kms:x", "a"], "has the form"),
+    (["-seal=shamir.hcl", "a"], "automatic seal"), (["-seal=broken.hcl", "a"], "broken.hcl: line 2"),
+    (["-certificate-ttl=0", "a"], "positive"), (["-certificates=none", "a"], "none/ca.pem"), (["-dir=.", "a"], "not empty"),
+])
+def test_bad_input_is_refused_before_anything_is_written(words: list[str], reason: str) -> None:
+    assert reason in refusal(*words)
+
+
+@pytest.mark.parametrize("seal, setting", [(ARN, '"eu-north-1"'), ("kms.hcl", '"mine"')])
+def test_with_a_kms_no_node_gets_a_seal_key(seal: str, setting: str) -> None:
+    assert "static key" not in set_up(f"-seal={seal}", "a")
+    set_up("b")
+    assert setting in files()["nodes/b/seal.hcl"] and not files("seal.key")
+    run(COFFER, "operator", "validate-config", f"-config={DIR}/nodes/b")
+
+
+def test_a_second_run_changes_only_the_certificates() -> None:
+    set_up("-admin=ann", "-balancer=lb", "a", "b")
+    before = files()
+    set_up("-admin=ann", "a", "b")
+    assert {name for name, text in files().items() if text != before[name]} == {"nodes/a/tls/node.pem", "nodes/b/tls/node.pem"}
+    assert "only to a new cluster" in refusal(f"-seal={ARN}")
+    (DIR / "ca.key").unlink()
+    assert "ca.key is missing" in refusal()
+
+
+def test_an_added_node_and_the_others_list_each_other_and_edits_stay() -> None:
+    set_up("b", "c")
+    run("sed", "-i", "s|/var/l..|/srv|", DIR / "nodes/b/node.hcl", DIR / "nodes/b/coffer.hcl")
+    set_up("a")
+    written = files()
+    assert {written[f"nodes/{node}/node.hcl"].count(f"https://{peer}:8200") for node in "abc" for peer in "abc"} == {1}
+    assert "/srv" in written["nodes/b/node.hcl"] and "/srv" in written["nodes/a/coffer.hcl"]
+    assert "server a a:8200" in written["haproxy/haproxy.cfg"] and written["nodes/a/seal.key"] == written["nodes/b/seal.key"]
+    shutil.rmtree(DIR / "nodes/c")
+    assert "nodes/c/node.hcl" in refusal("d")
+
+
+def test_a_ca_that_expires_soon_is_renewed_for_the_same_key() -> None:
+    set_up("a")
+    run("openssl", "x509", "-in", DIR / "ca.pem", "-key", DIR / "ca.key", "-days", "30", "-out", "old.pem")
+    shutil.copy("old.pem", DIR / "ca.pem")
+    assert "Delete coffer-cluster/ca.pem" in refusal()
+    (DIR / "ca.pem").unlink()
+    set_up()
+    run("openssl", "verify", "-x509_strict", "-CAfile", "old.pem", DIR / "nodes/a/tls/node.pem")
+
+
+def test_supplied_certificates_are_checked_and_a_replaced_key_is_kept(tmp_path: pathlib.Path) -> None:
+    authority = Authority(tmp_path, names=["a", "lb"])
+    first_key = authority.issue("a")[1].read_text()
+    authority.issue("b")
+    assert "not valid for b" in refusal("-certificates=.", "a", "b")
+    assert "not valid for other" in refusal("-certificates=.", "-balancer=other", "a")
+    set_up("-certificates=.", "-balancer=lb", "a")
+    second_key = authority.issue("a")[1].read_text()
+    set_up("-certificates=.")
+    assert (files()["former-keys/a-1.key"], files()["nodes/a/tls/node.key"]) == (first_key, second_key)
+    Authority(tmp_path)
+    assert "issuer" in refusal("-certificates=.")
+    shutil.copy("b.key", "a.key")
+    assert "does not belong" in refusal("-certificates=.")
+
+
+@pytest.mark.parametrize("repeated, code, result", [("correct-horse", 0, "username=ann"), ("correct-house", 1, "differ")])
+def test_a_terminal_is_asked_for_all_that_is_missing(repeated: str, code: int, result: str) -> None:
+    answers = {"Host names": "a, b c", "load balancer": "lb", "IP address": "10.0.0.0/24", "Seal": "", "User name": "Ann",
+               "Password of": "correct-horse", "Repeat": repeated}
+    with ProgramTerminal([str(COFFER), "operator", "setup"], None) as terminal:
+        for question, answer in answers.items():
+            terminal.wait_for(question)
+            terminal.type(answer + "\n")
+        assert terminal.finish()[0] == code and result in terminal.text()
+    assert len(files("node.hcl")) == (0 if code else 3)
