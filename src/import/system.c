@@ -9,7 +9,6 @@
 #include "core/records/browser/ui_headers.h"
 #include "import/import_private.h"
 #include "import/params.h"
-#include "import/params.h"
 
 /* ---- Audit devices ---- */
 
