@@ -13,8 +13,8 @@ from lib.tenants import administrator
 
 SECRET = {"password": "canary-4f1c"}
 HOUR = 3600
-FAILPOINTS = holdable("aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "lease.before_commit_active",
-                      "expiry.before_walk", "realm.amid_wipe", "request.after_commit", "revoke.before")
+FAILPOINTS = holdable("aws.before_activate", "aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "expiry.before_walk",
+                      "lease.before_commit_active", "realm.amid_wipe", "request.after_commit", "revoke.before", "wrap.before_keep")
 FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=countdown:txn.access,txn.write=countdown:txn.write"
 
 

@@ -58,3 +58,13 @@ def test_an_option_that_is_sent_as_a_json_false_is_off(node: Node) -> None:
     node.ready().enable_audit(log_raw=False)
     node.root.write("cubbyhole/a", **SECRET).ok()
     assert SECRET["password"] not in node.audit_file.read_text()
+
+
+def test_the_lease_of_a_withheld_secret_is_revoked_at_once(team: Team) -> None:
+    with Hold(team.node, "request.after_commit") as hold:
+        asked = hold.catch(team.admin.write, "ssh/creds/otp", ip="127.0.0.1")
+        team.node.faults.fail("write", errno.EIO, "audit.log")
+    asked.result().refused(500)
+    team.node.faults.clear()
+    team.wait_empty("ssh")
+    assert "will be revoked in the background" not in team.node.process.text()

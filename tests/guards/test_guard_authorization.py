@@ -139,7 +139,7 @@ def test_a_secret_that_is_named_like_a_public_route_needs_a_token(server: Node) 
 
 def test_an_overlong_batch_token_is_refused(team: Team) -> None:
     prefix = child(team.admin, type="batch").token.partition(".")[0]
-    team.client(f"{prefix}.{'A' * 16000}").read("kv/a").refused(403)
+    team.client(f"{prefix}.{'A' * 8000}").read("kv/a").refused(403)  # a longer one would not get past the gateway
 
 
 def test_only_clients_without_a_token_wait_on_the_threads_for_logins(node: Node) -> None:
@@ -150,3 +150,9 @@ def test_only_clients_without_a_token_wait_on_the_threads_for_logins(node: Node)
     assert not has_login_thread()
     node.client().write("auth/oidc/oidc/auth_url").refused(400)
     assert has_login_thread()
+
+
+def test_a_denied_list_in_a_secret_is_compared_as_sent(team: Team) -> None:
+    client = team.with_policies(rule("kv/a", "update", 'denied_parameters = {users = [[{name = "ann"}]]}'))
+    client.write("kv/a", users=[{"name": "ann"}]).refused(403)
+    client.write("kv/a", users=[{"name": "ann", "team": "web"}]).ok()

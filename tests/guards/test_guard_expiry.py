@@ -3,7 +3,7 @@
 from typing import Any
 
 import pytest
-from guards.team import HOUR, Team, child, lease, many, works
+from guards.team import HOUR, SECRET, Team, child, lease, many, works
 
 from lib.holds import Hold
 from lib.process import wait_for
@@ -107,3 +107,26 @@ def test_a_lease_that_is_extended_after_a_restore_outlives_its_expired_token(nod
     team.pass_time(302)
     team.wait_revoked(later)  # so the worker has had its turn
     team.anonymous.write("ssh/verify", otp=issued.data["key"]).ok(200)
+
+
+def test_of_concurrent_requests_only_as_many_take_effect_as_the_token_has_uses(team: Team) -> None:
+    issued = [lease(team.admin) for _ in range(24)]
+    paths = [f"sys/leases/revoke-prefix/{one.lease_id}" for one in issued]
+    many(24, lambda client: client.write(paths.pop()).ok(200, 204, 403), child(team.admin, num_uses=12))
+    assert sum(map(team.has, issued)) == 12
+
+
+def test_the_last_use_of_a_token_can_read_its_cubbyhole(team: Team) -> None:
+    client = child(team.admin, num_uses=2)
+    client.write("cubbyhole/a", **SECRET).ok()
+    assert client.read("cubbyhole/a").ok(200).data == SECRET
+
+
+def test_a_lease_that_is_being_issued_is_not_logged_as_left_by_a_former_leader(team: Team, iam: StrictIam) -> None:
+    issued = lease(team.admin)
+    with Hold(team.node, "aws.before_activate") as hold:
+        asked = hold.catch(team.admin.read, "aws/creds/user")
+        team.admin.write("sys/leases/revoke", lease_id=issued.lease_id, sync=False).ok()
+        team.wait_revoked(issued)  # so the worker has had its turn
+    asked.result().ok(200)
+    assert "when leadership changed" not in team.node.process.text()

@@ -9,6 +9,8 @@ from lib.cluster import Cluster
 from lib.holds import Hold, holdable
 from lib.process import wait_for
 
+HERE = {"X-Vault-No-Request-Forwarding": "true"}
+
 
 @pytest.fixture
 def cluster(nodes: Any) -> Cluster:
@@ -19,13 +21,13 @@ def cluster(nodes: Any) -> Cluster:
 
 
 def test_a_leader_without_a_majority_acknowledges_no_write_and_then_serves_no_read(cluster: Cluster) -> None:
-    leader, here = cluster.wait_leader(), {"X-Vault-No-Request-Forwarding": "true"}
+    leader = cluster.wait_leader()
     with Hold(leader, "core.before_deactivate") as hold:
         for standby in cluster.standbys():
             standby.kill()
-        leader.root.request("POST", "cubbyhole/b", SECRET, headers=here).refused(503)
+        leader.root.request("POST", "cubbyhole/b", SECRET, headers=HERE).refused(503)
         hold.wait()
-        leader.root.request("GET", "cubbyhole/a", headers=here).refused(503)
+        leader.root.request("GET", "cubbyhole/a", headers=HERE).refused(503)
 
 
 def test_a_read_that_took_a_use_of_its_token_is_not_forwarded_again_to_the_next_leader(cluster: Cluster) -> None:
@@ -47,4 +49,4 @@ def test_a_leader_that_is_not_active_yet_redirects_nobody_to_itself(nodes: Any) 
     snapshot = node.ready().root.read("sys/storage/raft/snapshot").ok(200).raw
     with Hold(node, "core.before_keyring_check") as hold:
         hold.catch(node.root.request, "POST", "sys/storage/raft/snapshot", raw=snapshot)
-        node.root.read("sys/mounts").refused(503, "no active")
+        node.root.request("GET", "sys/mounts", headers=HERE).refused(503, "no active")

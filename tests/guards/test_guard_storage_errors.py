@@ -205,3 +205,15 @@ def test_the_id_of_a_revoked_token_is_not_given_out_while_its_children_remain(te
         with failure:
             team.node.root.write("auth/token/create", id=team.name).ok(500, 503)
     assert not works(orphaned)
+
+
+@pytest.mark.usefixtures("idle_worker")
+def test_a_request_that_is_refused_after_a_conflict_is_known_to_have_had_no_effect(team: Team) -> None:
+    root = team.node.root
+    body = {"id": team.name, "padding": "x" * 100_000}  # a large request leaves the HTTP worker, which the rival may need
+    with Hold(team.node, "wrap.before_keep") as hold:
+        asked = hold.catch(root.request, "POST", "auth/token/create", body, headers=WRAP)
+        rival = child(root, id=team.name)
+        child(rival)
+        rival.write("auth/token/revoke-self").ok()
+    assert "may have been done" not in asked.result().refused(503, "still being revoked").errors[0]

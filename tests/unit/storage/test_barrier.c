@@ -463,6 +463,19 @@ static void test_count_after_root_rotation(void **state)
     buf_close(&next);
 }
 
+static void test_late_note(void **state)
+{
+    (void)state;
+    struct sample sample;
+    encrypt(&sample, "a/", "name", "data");
+    uint64_t count = barrier_unnoted_records(barrier);
+    rotate();
+    assert_int_equal(barrier_follow(barrier, read_buf, &keyring, NULL), OK);
+    barrier_note_records(barrier, count);
+    assert_int_equal(barrier_unnoted_records(barrier), 0);
+    sample_close(&sample);
+}
+
 /* Whoever missed some rotations of the root key gets on by its heirs, with terms that came meanwhile. */
 static void test_root_rotation(void **state)
 {
@@ -616,6 +629,7 @@ int main(void)
         {"who missed rotations of the root key gets on by its heirs", test_root_rotation, setup, teardown, NULL},
         {"a new root key does not reset the count of encryptions", test_count_after_root_rotation, setup, teardown,
          NULL},
+        {"a count that is noted after a rotation does not use up the new key", test_late_note, setup, teardown, NULL},
         {"who missed too many must be unsealed", test_oldest_heir, setup, teardown, NULL},
         {"only a keyring under the same root key is followed, and none while sealed", test_following, setup, teardown,
          NULL},

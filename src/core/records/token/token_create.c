@@ -144,7 +144,7 @@ int token_write(struct request *req, const char *hash, const json_t *record)
 /* What hung on whoever had the ID before must not come to the new one, and be ended together with it. */
 static int check_remains(struct request *req, const char *hash)
 {
-    bool has_remains;
+    bool has_remains = false;
     int rc = token_has_remains(req, hash, &has_remains);
     if (rc == OK && has_remains)
         return fail(req, ERR_UNAVAILABLE, "the token that had this ID is still being revoked; try again in a moment");

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/engine/template.h"
 #include "core/records/policy/policy.h"
+#include "core/records/policy/policy_events.h"
 
 #include <cmocka.h> /* after engine.h: it makes a macro of fail */
 
@@ -114,6 +115,21 @@ static void test_wanted(void **state)
     acl_unref(late);
 }
 
+static void test_refused_value_and_events(void **state)
+{
+    struct acl *acl = acl_of("path \"kv/" WILD "\" { capabilities = [\"subscribe\"]\n subscribe_event_types = [\"*\"] }"
+                             "path \"kv/{{who}}\" { capabilities = [\"read\"] }");
+    struct acl *full = acl_filled(acl, (const char *[]){"kv/a/b"}, (bool[]){true});
+    struct event_acl_pool pool = {0};
+    struct event_acl *events = event_acl_new(&pool, full);
+    (void)state;
+    assert_true(event_acl_allows(events, "kv/c", "kv-v1/write"));
+    assert_false(event_acl_allows(events, "kv/a/b", "kv-v1/write"));
+    event_acl_free(events);
+    acl_unref(full);
+    acl_unref(acl);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -122,6 +138,7 @@ int main(void)
         {"a value that cannot be read is an error, not a missing one", test_failure, NULL, NULL, NULL},
         {"a filled rule is as one that was written so, and adds to it", test_filled_acl, NULL, NULL, NULL},
         {"values are wanted for paths that begin as a template does, and no others", test_wanted, NULL, NULL, NULL},
+        {"a rule with a refused value still hides its events", test_refused_value_and_events, NULL, NULL, NULL},
     };
     json_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);
