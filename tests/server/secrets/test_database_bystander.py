@@ -22,7 +22,7 @@ from lib.replicated import Replicated, ReplicatedMySQL, ReplicatedPostgreSQL
 from lib.seeds import seeds
 
 pytestmark = pytest.mark.coffer_only
-SEEDS = seeds("BYSTANDER", "5-8")
+SEEDS = seeds("BYSTANDER", "2-5")
 
 
 @dataclasses.dataclass
@@ -45,6 +45,7 @@ class Scene:
         self.login = self.random.choice(list(self.logins))
         # Often only a few, since one can hide another: the owner of a view stays, whatever else it has done.
         self.habits = self.random.sample(self.actions, self.random.choice([1, 2, 2, 3, 3, len(self.actions)]))
+        self.habits += [habit for habit in self.actions if habit[0].startswith("GRANT") and self.random.random() < 0.2]  # easily hidden
         self.users: list[User] = []
         self.roles: list[str] = []
         self.probes = [self.sql("SELECT * FROM @_db.base"), self.sql("INSERT INTO @_db.base VALUES (1)")]
