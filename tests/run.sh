@@ -25,8 +25,9 @@ FIRST_RELEASE=$(echo "$RELEASES" | head -n 1)
 LINTED=$(echo "$RELEASES" | tail -n 1)
 QUICK_PARTS="unit guards job sim"
 # Those that mostly wait come first, while the sanitizers' builds can use what they leave of the processors.
-OTHER_PARTS="chaos cluster released server lint asan tsan corpus"
+OTHER_PARTS="chaos cluster released server asan tsan lint corpus"
 NIGHTLY_PARTS="tour fuzz"
+THREADED='^tests/cluster/|_load|slow_services|/events/|supervision' # the test files for ThreadSanitizer; nightly, all
 CHAOS_SLOW=3 # run.py's status if service took over 3 s to come back, and nothing else was wrong
 CORES=$(nproc)
 LOGS=$TOP/build/logs # the output of each part
@@ -79,7 +80,7 @@ begin_early() {
 }
 
 # A whole cluster on virtual time: any seed that goes wrong is printed, and one command repeats it.
-simulate() {
+sim_behind() {
     build test && $NICE build/test/tests/cluster/coffer_sim --seeds "$((SEED_OFFSET + 1))-$((SEED_OFFSET + SIM_SEEDS))"
 }
 
@@ -100,13 +101,19 @@ work_behind() {
         lint | unit | guards | job | sim | server | cluster | released) build test ;;
         esac
     done >build/behind.log 2>&1
-    case " $* " in *" sim "*) simulate >"$LOGS/sim.behind" 2>&1 && echo "no seed went wrong" >"$LOGS/sim.ended" ;; esac
+    for part in "$@"; do
+        case $part in sim | lint) "${part}_behind" >"$LOGS/$part.behind" 2>&1 && : >"$LOGS/$part.passed" ;; esac
+    done
 }
 
-# It has run behind the other parts.
+# await PART: the output and the status of a part that runs in the background.
+await() {
+    tail --pid="$BEHIND" -n +1 -f "$LOGS/$1.behind"
+    [ -f "$LOGS/$1.passed" ]
+}
+
 sim() {
-    tail --pid="$BEHIND" -n +1 -f "$LOGS/sim.behind"
-    cat "$LOGS/sim.ended" 2>/dev/null
+    await sim
 }
 
 # The README's first command; it speaks only when something is wrong.
@@ -150,10 +157,10 @@ guards() {
     VENV=$TOP/build/guards-venv pytest test @tests/guards/suite.txt
 }
 
-# What runs under both sanitizers has no need of a third time.
+# What runs under AddressSanitizer need not also run without it.
 leave_quick_ones() {
     case " $* " in
-    *" asan"*" tsan"*) MARKS="not quick or serial" ;;
+    *" asan "*) MARKS="not quick" ;;
     esac
 }
 
@@ -164,11 +171,15 @@ server() {
 
 cluster() {
     build test && sh tests/counterparts.sh || return 1
-    pytest test tests/cluster
+    pytest test -m "$MARKS" tests/cluster
+}
+
+lint_behind() {
+    build test && $NICE sh tests/lint.sh "$FIRST_RELEASE" "$LINTED"
 }
 
 lint() {
-    build test && sh tests/lint.sh "$FIRST_RELEASE" "$LINTED"
+    await lint
 }
 
 lint_if_known() {
@@ -257,21 +268,22 @@ chaos_if_possible() {
     fi
 }
 
-# sanitized PRESET MARKS: the unit tests, and the server's tests with these marks. WRAP comes before each command.
+# sanitized PRESET MARKS PATTERN: the unit tests, and the tests with these marks in files that match. WRAP comes before each command.
 sanitized() {
     build "$1" && sh tests/counterparts.sh || return 1
     status=0
     unit_tests "$1" || status=1
     COFFER_TEST_PATIENCE=6
     export COFFER_TEST_PATIENCE
-    # shellcheck disable=SC2046 # naming the files saves each worker from collecting all others
-    WORKERS=$((CORES + 3)) pytest "$1" -m "$2" $(grep -rlw --include='test_*.py' quick tests/server tests/cluster | sort) || status=1
+    files=$(grep -rlw --include='test_*.py' quick tests/server tests/cluster | grep -E "$3" | sort)
+    # shellcheck disable=SC2086 # naming the files saves each worker from collecting all others
+    WORKERS=$((CORES + 3)) pytest "$1" -m "$2" $files || status=1
     unset COFFER_TEST_PATIENCE
     return $status
 }
 
 asan() {
-    sanitized asan quick
+    sanitized asan quick .
 }
 
 # gcc's TSan cannot place its shadow memory where the kernel randomises addresses by more than 28 bits.
@@ -282,7 +294,7 @@ tsan() {
     UV_USE_IO_URING=0
     export UV_USE_IO_URING
     status=0
-    sanitized tsan "quick and not serial" || status=1
+    sanitized tsan "quick and not serial" "$THREADED" || status=1
     unset UV_USE_IO_URING
     WRAP=
     return $status
@@ -338,6 +350,7 @@ main() {
         [ "$SEED_OFFSET" -ne 0 ] || SEED_OFFSET=$(date +%s)
         say "to repeat this run: SEED_OFFSET=$SEED_OFFSET sh tests/run.sh nightly"
         LINTED=$FIRST_RELEASE
+        THREADED=.
         set -- $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS
         ;;
     esac
@@ -352,8 +365,8 @@ main() {
     export UBSAN_OPTIONS="print_stacktrace=1"
     export TSAN_OPTIONS="second_deadlock_stack=1:suppressions=$TOP/tests/tsan.supp"
     leave_quick_ones "$@"
-    rm -f "$LOGS"/*.ended
-    : >"$LOGS/sim.behind"
+    rm -f "$LOGS"/*.passed
+    truncate -s 0 "$LOGS/sim.behind" "$LOGS/lint.behind"
     work_behind "$@" &
     BEHIND=$!
     # shellcheck disable=SC2064
