@@ -27,15 +27,28 @@ set_address() {
     export "COFFER_$1=${url%%://*}://{{ GetInterfaceIP \"$2\" }}:${url##*:}"
 }
 
+write_local_config() {
+    (umask 077 && mkdir -p /tmp/coffer && printf '%s\n' "$(setting LOCAL_CONFIG)" >/tmp/coffer/local.hcl)
+}
+
+# The other images write VAULT_LOCAL_CONFIG to config/local.json, so commands name that file or its directory.
+means_local_config() {
+    case ${1%/} in
+    /vault/config | /openbao/config | /vault/config/local.json | /openbao/config/local.json)
+        [ -n "$(setting LOCAL_CONFIG)" ] && ! finds "$1" -name '*.hcl' -o -name '*.json'
+        ;;
+    *) false ;;
+    esac
+}
+
 # The options that come before those of "server": where its configuration is.
 configurations() {
     for dir in /vault/config /openbao/config /etc/coffer; do
         case $dir\ $* in /etc/coffer*-config* | /etc/coffer*-dev*) continue ;; esac # it stands back where another is named
         [ -z "$(find "$dir/" -name '*.hcl' -o -name '*.json' 2>/dev/null)" ] || printf ' -config=%s' "$dir"
     done
-    local_config=$(setting LOCAL_CONFIG)
-    [ -n "$local_config" ] || return 0
-    (umask 077 && mkdir -p /tmp/coffer && printf '%s\n' "$local_config" >/tmp/coffer/local.hcl)
+    [ -n "$(setting LOCAL_CONFIG)" ] || return 0
+    write_local_config
     printf ' -config=/tmp/coffer'
 }
 
@@ -99,6 +112,20 @@ api_addr=$(setting API_ADDR)
 [ -z "$api_addr" ] || export VAULT_API_ADDR="$api_addr"
 set_address API_ADDR "$(setting REDIRECT_INTERFACE)" http://0.0.0.0:8200
 set_address CLUSTER_ADDR "$(setting CLUSTER_INTERFACE)" https://0.0.0.0:8201
+previous=
+for word; do
+    shift
+    case "$previous $word" in
+    "-config "* | "--config "* | *" -config="* | *" --config="*)
+        if means_local_config "${word#-*config=}"; then
+            write_local_config
+            word=${word%%/*}/tmp/coffer
+        fi
+        ;;
+    esac
+    set -- "$@" "$word"
+    previous=$word
+done
 if [ "$1" = server ]; then
     shift
     # shellcheck disable=SC2046
@@ -107,7 +134,8 @@ elif is_for_coffer "$1"; then
     set -- coffer "$@"
 fi
 if [ "$(id -u)" -eq 0 ] && [ -z "$(setting SKIP_DROP_ROOT)" ]; then
-    [ -n "${SKIP_CHOWN:-}" ] || chown -R coffer: /var/lib/coffer /vault /openbao /tmp/coffer 2>/dev/null || true
+    [ -n "${SKIP_CHOWN:-}" ] || chown -R coffer: /var/lib/coffer /vault /openbao 2>/dev/null || true
+    chown -R coffer: /tmp/coffer 2>/dev/null || true
     export HOME=/var/lib/coffer
     # shellcheck disable=SC2016
     exec su -m -s /bin/sh -c 'exec "$0" "$@"' -- coffer "$@"

@@ -137,6 +137,15 @@ def test_no_development_server_starts_unasked(service: Service) -> None:
     assert service.run()[0] == 1
 
 
+@pytest.mark.parametrize("command", ["server", "vault server -config=/vault/config/local.json", "server -config /vault/config/"])
+def test_the_local_configuration_is_found_where_vaults_image_writes_it(service: Service, command: str) -> None:
+    config = {"storage": {"file": {"path": "/vault/file"}}, "listener": {"tcp": {"address": "127.0.0.1:8300", "tls_disable": True}}}
+    service.user = "0:0"
+    service.env |= {"SKIP_CHOWN": "1", "VAULT_LOCAL_CONFIG": json.dumps(config | {"disable_mlock": True})}
+    service.up(*command.split())
+    vault(service, "read", "sys/seal-status")
+
+
 def test_a_development_server_runs_as_any_user(service: Service) -> None:
     service.user = "12345:0"
     process = service.up("server", "-dev")
