@@ -13,6 +13,7 @@
 #include "core/records/identity/registry.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
+#include "core/engine/token_params.h"
 #include "import/import_private.h"
 #include "core/records/namespace/namespace_former.h"
 #include "import/fields.h"
@@ -214,6 +215,14 @@ static const struct kind {
              {"entity-alias", "packer/local-aliases/buckets/", local_rows, put_local_aliases},
              {"group", "packer/group/buckets/", group_rows, put_group}};
 
+/* Vault stores the names as they were typed, and ignores their case later. Coffer stores them in lower case. */
+static void normalize_policies(json_t *record)
+{
+    const json_t *names = json_list_at(record, "policies");
+    if (names != NULL)
+        json_object_set_new(record, "policies", token_policies_clean(names));
+}
+
 static int import_item(struct import *import, const struct protobuf_field *item, const struct kind *kind)
 {
     struct protobuf_field id = {0}, any = {0}, message = {0};
@@ -224,6 +233,7 @@ static int import_item(struct import *import, const struct protobuf_field *item,
     const char *name = arena_strndup(&import_request(import)->arena, (const char *)id.data, id.len);
     if (record != NULL)
         import_check_fields(import, kind->name, message.data, message.len, kind->rows, unused);
+    normalize_policies(record);
     int rc = record != NULL ? kind->put(import, name, record) : ERR_INVALID;
     json_decref(record);
     if (rc == ERR_INVALID)

@@ -111,17 +111,24 @@ static json_t *config_of(const json_t *row)
     return own;
 }
 
+/* There, a lockout setting of 0 means the server's default. Here it would be taken literally. */
+static json_t *unless_zero(int64_t value)
+{
+    return value != 0 ? json_integer(value) : NULL;
+}
+
 static int add_lockout(struct import *import, const json_t *row, json_t *own)
 {
     const json_t *lockout = json_map_at(json_map_at(row, "config"), "user_lockout_config");
     const struct core *core = import_request(import)->core;
     if (lockout == NULL || !lockout_has(core_engine_of_row(core, own)))
         return OK;
-    json_t *given =
-        json_pack("{s:I, s:I, s:I, s:b}", "lockout_threshold", json_int(lockout, "lockout_threshold", 0),
-                  "lockout_duration", import_seconds(json_object_get(lockout, "lockout_duration")),
-                  "lockout_counter_reset_duration", import_seconds(json_object_get(lockout, "lockout_counter_reset")),
-                  "lockout_disable", json_flag(lockout, "disable_lockout", false));
+    json_t *given = json_pack("{s:o*, s:o*, s:o*, s:b}", "lockout_threshold",
+                              unless_zero(json_int(lockout, "lockout_threshold", 0)), "lockout_duration",
+                              unless_zero(import_seconds(json_object_get(lockout, "lockout_duration"))),
+                              "lockout_counter_reset_duration",
+                              unless_zero(import_seconds(json_object_get(lockout, "lockout_counter_reset"))),
+                              "lockout_disable", json_flag(lockout, "disable_lockout", false));
     int rc = lockout_tune(import_request(import), given, own);
     json_decref(given);
     return rc;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* system.c — settings of the server: audit devices, rate limits, CORS, headers; and those of each sys/. */
 #include <string.h>
+#include <strings.h>
 
 #include "base/json.h"
 #include "core/records/audit/audit.h"
@@ -12,6 +13,19 @@
 
 /* ---- Audit devices ---- */
 
+/* Go also takes "T", "False" and the like. */
+static void normalize_flags(json_t *options)
+{
+    static const char *const names[] = {"log_raw", "hmac_accessor", "elide_list_responses"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        const char *text = json_str(options, names[i], "");
+        if (strcasecmp(text, "true") == 0 || strcasecmp(text, "t") == 0)
+            json_object_set_new(options, names[i], json_string("true"));
+        else if (strcasecmp(text, "false") == 0 || strcasecmp(text, "f") == 0)
+            json_object_set_new(options, names[i], json_string("false"));
+    }
+}
+
 /* With the salt that it has, so that the hashes in its log go on. */
 static int import_device(struct import *import, const json_t *row)
 {
@@ -21,6 +35,7 @@ static int import_device(struct import *import, const json_t *row)
                          "table path type description uuid backend_aware_uuid accessor config options local "
                          "namespace_id");
     import_check_members(import, "sys/audit", json_map_at(row, "config"), "");
+    normalize_flags(json_map_at(row, "options"));
     struct buf salt = BUF_INIT;
     int rc = import_get(import, arena_join(&req->arena, "audit/", json_str(row, "uuid", ""), "/salt", NULL), &salt);
     if (rc == OK || rc == ERR_NOTFOUND) /* a device that has never hashed anything has none yet */

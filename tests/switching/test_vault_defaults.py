@@ -139,7 +139,7 @@ class Move:
         accessor = self.root.read("sys/auth").ok(200).data["ldap/"]["accessor"]
         entity = self.write("identity/entity", name="bob")["id"]
         self.write("identity/entity-alias", name="bob", canonical_id=entity, mount_accessor=accessor)
-        self.write("identity/group", name="staff", member_entity_ids=[entity])
+        self.write("identity/group", name="staff", member_entity_ids=[entity], policies="App")
         self.write("identity/group-alias", name="staff", canonical_id=self.write("identity/group", type="external")["id"], mount_accessor=accessor)
         method = self.write("identity/mfa/method/totp", issuer="shop")["method_id"]
         self.write("identity/mfa/method/totp/admin-generate", method_id=method, entity_id=entity)
@@ -156,7 +156,7 @@ class Move:
         self.write("sys/quotas/rate-limit/all", rate=10000)
         self.write("sys/policies/password/short", policy='length = 8\nrule "charset" { charset = "abcdef" }')
         self.write("sys/mounts/kv/tune", max_lease_ttl="1h")
-        self.write("sys/auth/userpass/tune", max_lease_ttl="100h")
+        self.write("sys/auth/userpass/tune", max_lease_ttl="100h", user_lockout_config={"lockout_threshold": "3"})
         self.write("sys/rotate")
         self.wrapping = self.root.request("GET", "kv/a", headers={"X-Vault-Wrap-TTL": "1h"}).ok(200).json["wrap_info"]["token"]
 
@@ -226,16 +226,25 @@ def test_tokens_and_logins_keep_their_entities_and_rights(move: Move) -> None:
     move.root.write("auth/userpass/login/ann", password="wrong").refused(400)
 
 
+def test_policy_names_and_unset_lockout_settings_keep_their_meaning(move: Move) -> None:
+    assert move.root.read("identity/group/name/staff").data["policies"] == ["app"]
+    move.write("auth/userpass/users/eve", password="secret")
+    assert [move.root.write("auth/userpass/login/eve", password="wrong").status for _ in range(4)] == [400, 400, 400, 403]
+
+
 def test_a_restriction_that_a_user_has_set_stops_the_import_under_its_name_in_the_api(nodes: Any) -> None:
     vault, coffer = started(nodes.node(cls=Vault)), started(nodes.node())
     vault.root.write("sys/mounts/pki", type="pki").ok()
     vault.root.write("pki/roles/web", serial_number_source="json").ok()
+    vault.root.write("pki/root/generate/internal", common_name="Root", key_type="ec").ok()
+    vault.root.patch("pki/issuer/default", leaf_not_after_behavior="always_enforce_err").ok()
     vault.root.write("sys/auth/cert", type="cert").ok()
     vault.root.write("auth/cert/certs/app", certificate=Signer("Clients").pem, allowed_organizations="shop", ocsp_this_update_max_age="1h").ok()
     file = vault.export()
     assert "nothing was imported" in run_import(coffer, vault, file).stderr
     lost = report_of(run_import(coffer, vault, file, "-check", "-format=json"))["lost_restrictions"]
     assert {row["name"]: row["advice"].split()[2] for row in lost} == {"pki/roles#serial_number_source": "serial_number_source",
+                                                                      "pki/issuer#leaf_not_after_behavior": "leaf_not_after_behavior",
                                                                       "auth/cert/certs#AllowedOrganizations": "allowed_organizations"}
     report_of(run_import(coffer, vault, file, "-format=json", *(f"-accept={row['name']}" for row in lost)))
     assert coffer.root.read("auth/cert/certs/app").data["ocsp_this_update_max_age"] == 3600

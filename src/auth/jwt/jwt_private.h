@@ -46,6 +46,8 @@ int jwt_service_get(struct request *req, const json_t *config, bool is_unfit, js
 /* ---- role.c ---- */
 
 #define ROLE_REBOUND "is_rebound" /* in a role: what it requires of claims has changed since it was created */
+/* Set in an imported role: Vault and OpenBao refuse a token that lacks its groups_claim. */
+#define ROLE_REQUIRES_GROUPS "requires_groups"
 
 int jwt_role_write(struct request *req);
 int jwt_role_exists(struct request *req, bool *ret_exists);

@@ -86,7 +86,9 @@ static int find_groups(struct request *req, const json_t *role, const json_t *cl
         return OK;
     const json_t *said = claim_get(claims, claim);
     if (said == NULL || json_is_null(said))
-        return OK;
+        return json_flag(role, ROLE_REQUIRES_GROUPS, false)
+                   ? fail(req, ERR_INVALID, "failed to fetch groups: \"%.128s\" claim not found in token", claim)
+                   : OK;
     json_t *list = claim_list(said);
     request_own(req, list);
     if (list == NULL)

@@ -9,6 +9,7 @@
 #include "core/engine/request.h"
 #include "core/engine/token_params.h"
 #include "core/engine/ttl.h"
+#include "import/import.h"
 
 /* What is kept as it was given; what never was is shown as the value of its kind. */
 static const struct {
@@ -219,6 +220,8 @@ int jwt_role_write(struct request *req)
     if (rc == OK)
         rc = check_bounds(req, role);
     note_rebinding(role, before);
+    if (import_is_caller(req))
+        json_object_set_new(role, ROLE_REQUIRES_GROUPS, json_true());
     return rc == OK ? record_save(req, &role_records, name, role) : rc;
 }
 

@@ -96,15 +96,25 @@ static const char *signature_algorithm(json_int_t number)
     return is_known ? names[number] : "";
 }
 
-static json_t *issuer_params(const json_t *value)
+static const char *not_after_behavior(struct import *import, const json_t *issuer)
 {
-    static const char *const behaviors[] = {"err", "truncate", "permit"};
-    json_int_t behavior = json_int(value, "not_after_behavior", 0);
-    json_t *params =
-        json_pack("{s:s, s:o, s:s, s:s}", "issuer_name", json_str(value, "name", ""), "usage",
-                  usage_names(json_int(value, "usage", 0)), "leaf_not_after_behavior",
-                  behaviors[behavior >= 0 && behavior < 3 ? behavior : 0], "revocation_signature_algorithm",
-                  signature_algorithm(json_int(value, "revocation_signature_algorithm", 0)));
+    static const char *const names[] = {"err", "truncate", "permit"};
+    json_int_t number = json_int(issuer, "not_after_behavior", 0);
+    if (number >= 0 && number < (json_int_t)(sizeof names / sizeof names[0]))
+        return names[number];
+    import_lose_restriction(import, "issuer#leaf_not_after_behavior",
+                            "An issuer has a value that Coffer lacks, such as always_enforce_err. It would get err.",
+                            "Look up leaf_not_after_behavior in the old server's API documentation: err does not "
+                            "refuse requests for CA certificates.");
+    return names[0];
+}
+
+static json_t *issuer_params(struct import *import, const json_t *value)
+{
+    json_t *params = json_pack("{s:s, s:o, s:s, s:s}", "issuer_name", json_str(value, "name", ""), "usage",
+                               usage_names(json_int(value, "usage", 0)), "leaf_not_after_behavior",
+                               not_after_behavior(import, value), "revocation_signature_algorithm",
+                               signature_algorithm(json_int(value, "revocation_signature_algorithm", 0)));
     json_t *urls = json_map_at(value, "aia_uris");
     for (size_t i = 0; url_kinds[i] != NULL; i++)
         if (json_list_at(urls, url_kinds[i]) != NULL)
@@ -140,7 +150,7 @@ static int import_issuer_settings(struct import *import, const char *id, json_t 
     import_check_members(import, "issuer", json_map_at(value, "aia_uris"),
                          "issuing_certificates crl_distribution_points delta_crl_distribution_points ocsp_servers "
                          "enable_templating");
-    int rc = import_write(import, path_of(import, "issuer/", id), issuer_params(value), &done);
+    int rc = import_write(import, path_of(import, "issuer/", id), issuer_params(import, value), &done);
     return rc == OK && done ? note_revoked_issuer(import, id, value) : rc;
 }
 

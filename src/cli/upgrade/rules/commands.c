@@ -91,5 +91,13 @@ const struct upgrade_rule upgrade_command_rules[] = {
                "for 32 days, and did not apply `max_lease_ttl` of `auth/token` in namespaces.",
      .advice = "If you imported: write those quotas again with their whole `path`, write the policies again, "
                "soft-delete the keys, write to `database/rotate-role/NAME`, and tune `auth/token` in each namespace."},
+    {.id = "import-logins",
+     .from = UP_TO_A40FF679,
+     .needs_action = true,
+     .change = "Earlier imports ignored policies of entities and groups that were named with capitals, even their "
+               "`deny` rules. They stored 0 for lockout settings that were not set, and let JWT roles admit tokens "
+               "without their `groups_claim`. An issuer's `always_enforce_err` became `err` without `-accept`.",
+     .advice = "If you imported: write the `policies` of such entities and groups again, tune each lockout setting "
+               "that reads 0, and add the groups to `bound_claims`."},
     {0},
 };
