@@ -248,7 +248,7 @@ static const struct route routes[] = {
      "Read what is missing after the restore of a salvaged snapshot.", NULL, NULL},
     {"storage/raft/salvage/accept", OP_UPDATE, sys_salvage_accept, ROUTE_SUDO,
      "Accept the losses of a salvaged snapshot, and serve all clients again.", NULL, NULL},
-    {"storage/raft/quarantine", OP_READ, sys_quarantine_read, ROUTE_SUDO,
+    {"storage/raft/quarantine", OP_READ, sys_quarantine_read, ROUTE_SUDO | ROUTE_BLOCKS,
      "List the expired leases that are in quarantine.", sys_quarantine_fields, NULL},
     {"storage/raft/quarantine/revoke", OP_UPDATE, sys_quarantine_revoke, ROUTE_SUDO | ROUTE_FREES | ROUTE_BLOCKS,
      "End the quarantine and revoke the expired leases.", NULL, NULL},

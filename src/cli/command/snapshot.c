@@ -191,6 +191,7 @@ static int quarantine_list(struct cli *cli)
         return cli_success(cli, "Nothing is in quarantine.");
     if (cli->format != FORMAT_TABLE)
         return output_secret(cli, secret);
+    output_warnings(secret);
     data = json_map_at(secret, "data");
     table_init(&table, &cli->arena, 4);
     table_header(&table, "Lease ID", "Expire Time", "State", "Ended");

@@ -153,6 +153,7 @@ struct request {
     json_t *given_once;      /* what a handler got outside for a code that is good once, for when it starts over */
     struct fetched *fetched; /* the responses that auth/fetch.h keeps for that case; of the arena */
     bool is_internal;        /* made by this node itself: revocation, renewal */
+    bool is_requested;       /* internal, but continues a revocation that a client has asked for */
     /* request_reset() clears `mount`, and all that follows it. */
     const struct mount *mount;
     const struct route *route;

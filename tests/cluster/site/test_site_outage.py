@@ -28,6 +28,7 @@ from lib.incident import ALLOW_EC2
 from lib.process import wait_for
 from lib.sites import Site
 from lib.strict_iam import StrictIam
+from lib.tenants import ONE_SHARE
 from lib.wired_sites import WiredSite, cut, heal, wired_sites
 
 pytestmark = pytest.mark.coffer_only
@@ -155,6 +156,46 @@ def test_work_that_was_unfinished_at_the_outage_waits_unless_a_client_asks_for_i
     east.root.write("sys/leases/revoke-prefix/db/creds/later", sync=False).ok()
     wait_dropped(database, asked_before, asked_later, of_child)
     assert logs_in(database, failing) and database.may("app", "of-west")
+
+
+def test_a_clients_revocation_that_was_failing_at_the_outage_goes_on(nodes: Any, database: PostgreSQL) -> None:
+    east, west = two_sites(nodes, faults=True)
+    node = east.leader()
+    mount_database(east.root, database)
+    east.root.write("auth/token/roles/person", allowed_entity_aliases="*").ok()
+    east.root.write("sys/policies/acl/db", policy='path "db/*" { capabilities = ["create", "update", "read"] }').ok()
+    person = east.root.write("auth/token/create/person", entity_alias="ann", policies=["db"]).ok(200).auth
+    parent = new_token(east.root, ttl="9h")
+    holders = [parent, new_token(node.client(parent), ttl="9h"), person["client_token"]]
+    users = [*(new_user(node.client(token), "long", default_ttl="9h") for token in holders), new_user(east.root, "other")]
+    west.cluster.stop()
+    database.stop()
+    east.root.write("auth/token/revoke", token=parent).ok()
+    east.root.write(f"identity/entity/id/{person['entity_id']}/revoke").ok()
+    east.root.write("sys/leases/revoke-prefix/db/creds/other", sync=False).ok()
+    for user in users:
+        wait_for("its revocation fails", lambda u=user: "revoke_error" in east.root.write("sys/leases/lookup", lease_id=u.lease_id).data)
+    node.kill()
+    database.start()
+    restart_at(east, HOUR)
+    wait_dropped(database, *users)
+    assert is_waiting(east)
+
+
+def test_the_wait_lists_the_leases_of_namespaces_and_lets_none_fill_a_quota(nodes: Any, database: PostgreSQL) -> None:
+    east, west = two_sites(nodes, faults=True)
+    east.root.write("sys/namespaces/team").ok()
+    east.root.write("sys/namespaces/closed", seal=ONE_SHARE).ok()
+    mount_database(team := east.root.within("team"), database)
+    user = new_user(team, "short", default_ttl="10m")
+    east.root.write("sys/quotas/lease-count/one", path="team/db", max_leases=1).ok()
+    west.cluster.stop()
+    restart_at(east, HOUR)
+    held = east.root.read(QUARANTINE).ok(200)
+    assert [(lease["namespace_path"], lease["lease_id"]) for lease in held.data["leases"]] == [("team/", user.lease_id)]
+    assert "not listed" in held.warnings[0] and logs_in(database, team.read("db/creds/short").ok(200))
+    assert "such as closed/" in east.root.write(f"{QUARANTINE}/extend").ok(200).warnings[0]
+    team.read("db/creds/short").refused(429)
 
 
 def test_elections_and_rolling_restarts_are_no_outage_and_do_not_end_the_wait_after_one(nodes: Any, database: PostgreSQL) -> None:

@@ -300,6 +300,16 @@ def test_a_rotation_of_two_users_finishes_by_itself_once_the_password_logs_in(ad
     assert mariadb.may(*mount.static())
 
 
+def test_a_namespace_with_a_static_role_is_deleted_and_leaves_its_password(server: Node, mariadb: Database, unique: str) -> None:
+    server.root.write(f"sys/namespaces/{unique}").ok()
+    mount = Mount(server.root.within(unique), unique, mariadb)
+    mount.static_role().ok(204)
+    login = mount.static()
+    server.root.delete(f"sys/namespaces/{unique}").ok()
+    wait_for("it is gone", lambda: server.root.read(f"sys/namespaces/{unique}").status == 404)
+    assert mariadb.may(*login)
+
+
 def test_a_change_that_retains_the_current_password_is_not_queued_twice(server: Node, mariadb: Database, unique: str) -> None:
     mount = Mount(server.root, unique, mariadb)
     mount.static_role(rotation_statements=RETAINING).ok(204)

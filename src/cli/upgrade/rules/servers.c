@@ -121,6 +121,15 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .change = "`quarantine extend` also extends the credentials of renewable leases, as a renewal does. A database "
                "login could expire while its lease lived.",
      .page = "operating/snapshots.md#quarantine"},
+    {.id = "quarantine-namespaces",
+     .from = UP_TO_A40FF679,
+     .change = "The list of the quarantine has the leases of child namespaces too. It left them out, although "
+               "`quarantine revoke` ended them.",
+     .page = "operating/snapshots.md#quarantine"},
+    {.id = "namespace-timers",
+     .from = UP_TO_A40FF679,
+     .change = "A namespace with a static role is deleted without `force`. Its deletion never finished, and the "
+               "password went on rotating."},
     {.id = "replaced-files",
      .from = UP_TO_A63F8F64,
      .change = "A node whose data directory is replaced while it runs answers writes with 503. They were acknowledged "
@@ -128,6 +137,7 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .page = "operating/recovery.md#files-replaced-under-a-running-node"},
     {.id = "site-outage",
      .from = FROM_A40FF679,
+     .needs_action = true,
      .change = "After an outage, a primary site revokes and rotates nothing by itself until its secondaries have "
                "answered. It could lock out a promoted secondary and its users.",
      .advice = "Revoke secondaries that no longer exist, and load the alert `CofferRevocationOnHold`.",

@@ -12,6 +12,7 @@
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn.h"
@@ -33,6 +34,7 @@ static int expire_token(struct request *req, const struct due *due, bool *ret_mo
     int rc = txn_get(req->txn, due->entry, &entry);
     if (rc != OK) /* a renewal was quicker, and has filed it for later */
         return rc == ERR_NOTFOUND ? OK : rc;
+    req->is_requested = quarantine_is_exempt(entry);
     json_decref(entry);
     if ((rc = token_find_in_grace(req, due->target, due->when_s, &token)) != OK)
         return rc;

@@ -13,7 +13,8 @@
 #include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
-#include "core/records/namespace/realm.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/namespace/realm_private.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "storage/barrier/realm.h"
@@ -126,7 +127,9 @@ static int add_lease(struct request *req, const char *id, const char *reason, js
     if (rc != OK || lease->comes_round) /* a mount's own timer is no client's lease */
         return rc;
     json_t *all = lease_describe(req, lease);
-    json_array_append_new(leases, json_pack("{s:s, s:O?, s:O?, s:s, s:s}", "lease_id", id, "issue_time",
+    const char *namespace = namespace_whole_path(req, id, "");
+    json_array_append_new(leases, json_pack("{s:s, s:s*, s:O?, s:O?, s:s, s:s}", "lease_id", id, "namespace_path",
+                                            *namespace != '\0' ? namespace : NULL, "issue_time",
                                             json_object_get(all, "issue_time"), "expire_time",
                                             json_object_get(all, "expire_time"), "state", state_name(lease->state),
                                             "ended", reason));
@@ -159,18 +162,37 @@ static int add_due(struct request *req, const struct due *due, json_t *leases, j
     return rc;
 }
 
-static int gather(struct request *req, const struct due_list *list, size_t limit, json_t *data)
+struct page {
+    struct due_list *list;
+    size_t limit;
+    json_t *data;
+};
+
+/* An internal request, since a client's reaches only the leases of its own namespace. */
+static int gather(struct request *req, void *arg)
 {
-    json_t *leases = json_array();
+    const struct page *page = arg;
+    const struct due_list *list = page->list;
+    json_t *leases = json_array(), *data = page->data;
     json_int_t tokens = 0;
     size_t i = 0;
     int rc = OK;
-    for (; rc == OK && i < list->n && json_array_size(leases) < limit; i++)
+    for (; rc == OK && i < list->n && json_array_size(leases) < page->limit; i++)
         rc = add_due(req, &list->items[i], leases, &tokens);
     json_object_set_new(data, "leases", leases);
     json_object_set_new(data, "tokens", json_integer(tokens));
     if (rc == OK && i > 0 && (i < list->n || list->more))
         json_object_set_new(data, "next", json_string(list->items[i - 1].entry + strlen("/" EXPIRY_DIR)));
+    return rc;
+}
+
+static int warn_of_unlisted(struct request *req)
+{
+    json_t *realms;
+    int rc = realm_list(req, &realms);
+    if (rc == OK && json_array_size(realms) > 0)
+        reply_warn(req, "The leases of namespaces with their own seal are in quarantine too, but are not listed. "
+                        "Unseal those namespaces before you extend.");
     return rc;
 }
 
@@ -181,7 +203,7 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
     int rc = quarantine_until(req, &until_s);
     if (rc == OK && until_s == 0 && waiting_s == 0)
         rc = ERR_NOTFOUND;
-    if (rc != OK)
+    if (rc != OK || (rc = warn_of_unlisted(req)) != OK)
         return rc;
     struct due_list *list = due_list_new("/");
     json_t *data = json_object();
@@ -197,7 +219,7 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
     if (rc == OK)
         rc = due_list_fill(req, list);
     if (rc == OK)
-        rc = gather(req, list, limit, data);
+        rc = request_run_internal(req->core, req->epoch, gather, &(struct page){list, limit, data}, &req->err);
     due_list_free(list);
     if (rc == OK)
         *ret_data = data;
@@ -365,6 +387,19 @@ static int replace_wait(struct request *req)
     return rc == OK ? site_end_wait(req) : rc;
 }
 
+static int warn_of_sealed(struct request *req)
+{
+    json_t *paths = json_array();
+    request_own(req, paths);
+    int rc = realm_list_sealed(req, paths);
+    if (json_array_size(paths) > 0)
+        reply_warn(req,
+                   "Nothing was extended in sealed namespaces, such as %s. Their expired leases are revoked when they "
+                   "are unsealed.",
+                   json_string_value(json_array_get(paths, 0)));
+    return rc;
+}
+
 int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
 {
     int64_t until_s;
@@ -375,7 +410,7 @@ int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
         rc = replace_wait(req);
     else if (rc == OK && until_s == 0)
         rc = fail(req, ERR_INVALID, "nothing is in quarantine");
-    if (rc != OK)
+    if (rc != OK || (rc = warn_of_sealed(req)) != OK)
         return rc;
     rc = extend_all(req, &extension, &err);
     due_list_free(extension.list);

@@ -133,6 +133,7 @@ static int revoke_one(struct request *req, void *arg)
 static int revoke_page(struct request *req, void *arg)
 {
     struct step *step = arg;
+    req->is_requested = true;
     for (size_t i = 0; i < json_array_size(step->found); i++) {
         const struct namespace *namespace;
         step->place = json_array_get(step->found, i);

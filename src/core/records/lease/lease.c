@@ -149,7 +149,7 @@ static json_t *entry_of(struct request *req, const struct lease *lease)
     json_t *entry = json_pack("{s:s, s:s}", "to", lease->id, "mount", lease_queue(req, lease));
     set_flag(entry, "cleanup", lease->needs_cleanup);
     set_flag(entry, "rotation", lease->comes_round);
-    set_flag(entry, "requested", json_flag(lease->record, "requested", false));
+    set_flag(entry, "requested", quarantine_is_exempt(lease->record));
     set_flag(entry, "held", json_flag(lease->record, "held", false));
     return entry;
 }

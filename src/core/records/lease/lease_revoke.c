@@ -146,6 +146,8 @@ static int begin_calls(struct request *req, struct attempt *attempt)
 static int take_back(struct request *req, void *arg)
 {
     struct attempt *attempt = arg;
+    if (attempt->comes_round && req->namespace->is_tainted) /* a timer ends with its namespace */
+        return OK;
     if (must_wait(req, attempt)) {
         attempt->again_s = ARRIVES_S;
         return OK;

@@ -18,6 +18,7 @@ static int expire(struct request *own, void *id)
     int rc = lease_get(own, id, &lease);
     if (rc != OK)
         return rc == ERR_INVALID ? OK : rc;
+    own->is_requested = true;
     return lease_is_being_revoked(own, lease) ? OK : lease_expire_now(own, lease);
 }
 

@@ -102,6 +102,7 @@ struct sweep {
     char *after; /* up to here it is done */
     json_t *paths;
     bool more;
+    bool is_requested; /* by a client */
 };
 
 static int sweep_list(struct request *req, void *arg)
@@ -117,6 +118,7 @@ static int sweep_end(struct request *req, void *arg)
     struct sweep *sweep = arg;
     size_t n = json_array_size(sweep->paths);
     int rc = OK;
+    req->is_requested = sweep->is_requested;
     for (size_t i = 0; rc == OK && i < n && i < SWEEP_MAX; i++)
         rc = end_leaf(req, sweep->root, json_string_value(json_array_get(sweep->paths, i)));
     return rc;
@@ -150,12 +152,13 @@ static void sweep_close(struct sweep *sweep)
 static int leave_to_worker(struct request *own, void *arg)
 {
     const struct sweep *sweep = arg;
+    own->is_requested = sweep->is_requested;
     return lease_file_sweep(own, sweep->root, sweep->after);
 }
 
 static int expire_tree(struct request *req, const char *root)
 {
-    struct sweep sweep = {.root = root, .after = strdup("")};
+    struct sweep sweep = {.root = root, .after = strdup(""), .is_requested = true};
     struct err err = {0};
     int rc = OK;
     sweep.more = true;
@@ -177,6 +180,7 @@ static int expire_one(struct request *own, void *arg)
     struct one *one = arg;
     struct lease *lease;
     int rc = lease_get(own, one->id, &lease);
+    own->is_requested = true;
     one->found = rc == OK;
     if (rc == ERR_INVALID)
         return OK;
@@ -246,6 +250,7 @@ static int note_progress(struct request *own, void *arg)
     if (!progress->sweep->more)
         return txn_delete(own->txn, entry);
     json_t *value = json_pack("{s:s, s:s}", "to", progress->sweep->root, "after", progress->sweep->after);
+    own->is_requested = progress->sweep->is_requested;
     quarantine_exempt(own, value);
     int rc = txn_put(own->txn, entry, value);
     json_decref(value);
@@ -259,6 +264,7 @@ static int check_wish(struct request *own, void *arg)
     json_t *entry;
     int rc = txn_get(own->txn, progress->due->entry, &entry);
     progress->sweep->more = rc == OK;
+    progress->sweep->is_requested = rc == OK && quarantine_is_exempt(entry);
     if (rc == OK)
         json_decref(entry);
     return rc == ERR_NOTFOUND ? OK : rc;

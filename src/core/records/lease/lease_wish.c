@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "storage/txn/txn.h"
@@ -35,9 +36,10 @@ static const char *abroad_dir(struct request *req, const char *token_hash)
 static int wish(struct request *req, const char *realm, const char *kind, const char *token_hash,
                 const char *namespace_id)
 {
+    json_t *record = json_pack("{s:s, s:s}", "token", token_hash, "in", namespace_id);
+    quarantine_exempt(req, record);
     req->expiry_changed = true;
-    return put(req, arena_join(&req->arena, WISHED, realm, "/", kind, token_hash, namespace_id, NULL),
-               json_pack("{s:s, s:s}", "token", token_hash, "in", namespace_id));
+    return put(req, arena_join(&req->arena, WISHED, realm, "/", kind, token_hash, namespace_id, NULL), record);
 }
 
 int lease_note_abroad(struct request *req, const char *token_hash, const char *lease_id)
@@ -102,6 +104,7 @@ static int take(struct request *req, const char *realm, const char *name)
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
     request_own(req, wished);
+    req->is_requested = quarantine_is_exempt(wished);
     const char *token_hash = json_str(wished, "token", "");
     if (name[0] == 'l')
         rc = end_leases(req, realm, token_hash);

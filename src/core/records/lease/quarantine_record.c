@@ -65,12 +65,17 @@ bool quarantine_holds_entry(char kind, const json_t *entry)
 {
     if (json_flag(entry, "rotation", false))
         return json_flag(entry, "held", false);
-    return (kind == 'l' || kind == 't' || kind == 'd') && !json_flag(entry, "requested", false);
+    return (kind == 'l' || kind == 't' || kind == 'd') && !quarantine_is_exempt(entry);
+}
+
+bool quarantine_is_exempt(const json_t *record)
+{
+    return json_flag(record, "requested", false);
 }
 
 /* Nothing expires during the wait, so whatever the worker ends then follows from a client's request. */
 void quarantine_exempt(struct request *req, json_t *record)
 {
-    if (!req->is_internal || quarantine_awaits_sites(req->core))
+    if (!req->is_internal || req->is_requested || quarantine_awaits_sites(req->core))
         json_object_set_new(record, "requested", json_true());
 }

@@ -35,5 +35,6 @@ bool quarantine_awaits_sites(struct core *core);
 bool quarantine_holds_entry(char kind, const json_t *entry);
 /* Exempts a revocation's entry or lease from that wait, if a client has asked for it. */
 void quarantine_exempt(struct request *req, json_t *record);
+bool quarantine_is_exempt(const json_t *record);
 
 #endif

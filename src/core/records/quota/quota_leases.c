@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/context/core_private.h"
+#include "core/records/lease/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/records/namespace/realm_usage.h"
@@ -113,10 +114,16 @@ static struct lease_rule *rule_of(const struct lease_quotas *quotas, const struc
 
 /* ---- For who makes and removes leases ---- */
 
+/* Nothing expires while a primary waits for its secondaries, so any quota would soon stop all logins. */
+static bool is_suspended(const struct lease_quotas *quotas)
+{
+    return quarantine_awaits_sites(quotas->core);
+}
+
 int lease_quota_check(struct request *req, const char *path)
 {
     struct lease_quotas *quotas = req->core->lease_quotas;
-    if (atomic_load(&quotas->n_rules) == 0)
+    if (atomic_load(&quotas->n_rules) == 0 || is_suspended(quotas))
         return OK;
     path = request_whole_path(req, path);
     pthread_rwlock_rdlock(&quotas->lock);
@@ -137,6 +144,7 @@ void lease_quota_note(struct request *req, const char *name, const char *path, u
     size_t rule_number = 0;
     if (atomic_load(&quotas->n_rules) > 0) {
         const char *whole = namespace_whole_path(req, name, path);
+        flags |= is_suspended(quotas) ? LEASE_IS_FREE : 0;
         pthread_rwlock_rdlock(&quotas->lock);
         const struct lease_rule *rule = find_rule(quotas, whole, strlen(whole) - strlen(path));
         generation = quotas->generation;
