@@ -2,16 +2,32 @@
 /*
  * approle_login.c — a role_id, and as a rule a secret_id, become a token.
  */
+#include <ctype.h>
 #include <string.h>
 
 #include "auth/approle/approle_private.h"
 #include "base/cidr.h"
 #include "base/json.h"
 
-/* Whichever of the two is wrong, the answer is the same. */
+static bool is_uuid(const char *text)
+{
+    for (const char *form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"; *form != '\0'; form++, text++) {
+        if (*form == '-' ? *text != '-' : !isxdigit((unsigned char)*text))
+            return false;
+    }
+    return text[strspn(text, " \r\n")] == '\0';
+}
+
+/*
+ * Whichever of the two is wrong, the answer is the same. A random UUID cannot be guessed, so a wrong one is a stale
+ * secret ID. Counting it would let one copy of a service lock out all others.
+ */
 static int refuse(struct request *req)
 {
-    return login_refuse(req, ERR_INVALID, "invalid role or secret ID");
+    const char *message = "invalid role or secret ID";
+    if (is_uuid(field_str(req, "secret_id", "")))
+        return fail(req, ERR_INVALID, "%s", message);
+    return login_refuse(req, ERR_INVALID, message);
 }
 
 static int check_address(struct request *req, const json_t *blocks, const char *whose)

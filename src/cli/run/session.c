@@ -103,6 +103,29 @@ static void take_token(struct cli *cli, struct session *session, const json_t *a
     lease_start(&session->lease, asked_ms, json_int(auth, "lease_duration", 0), json_flag(auth, "renewable", false));
 }
 
+/* Other refusals may pass by themselves, as a lockout or an identity provider's outage does. */
+static bool is_credential_wrong(struct cli *cli)
+{
+    static const char *const signs[] = {"invalid role or secret ID", "invalid username or password",
+                                        "failed to bind as user"};
+    for (size_t i = 0; cli->status == 400 && i < sizeof signs / sizeof *signs; i++) {
+        if (strstr(buf_str(&cli->failure), signs[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Sending a wrong credential again could only lock out everybody who shares the name. */
+static int send_login(struct cli *cli, struct session *session, json_t **ret_secret)
+{
+    if (json_equal(session->parameters, session->refused))
+        return cli_refuse("coffer run: the login was refused, and is tried again only if its files change");
+    int code = login_with_method(cli, session->method, cli_keep(cli, json_copy(session->parameters)), ret_secret);
+    json_decref(session->refused);
+    session->refused = code != EXIT_OK && is_credential_wrong(cli) ? json_copy(session->parameters) : NULL;
+    return code;
+}
+
 /* The token in use stays if the login fails. */
 static int log_in(struct cli *cli, struct session *session)
 {
@@ -111,7 +134,7 @@ static int log_in(struct cli *cli, struct session *session)
     json_t *secret = NULL;
     int code = take_parameters(cli, session);
     if (code == EXIT_OK)
-        code = login_with_method(cli, session->method, cli_keep(cli, json_copy(session->parameters)), &secret);
+        code = send_login(cli, session, &secret);
     api_set_token(cli, before);
     if (code != EXIT_OK || cli->is_dry_run)
         return code;
@@ -186,4 +209,5 @@ bool session_log_out(struct cli *cli, struct session *session)
 void session_close(struct session *session)
 {
     json_decref(session->parameters);
+    json_decref(session->refused);
 }

@@ -12,6 +12,7 @@
 struct session {
     const char *method;    /* NULL: the user's token, which is renewed but never revoked */
     json_t *parameters;    /* of the last login */
+    json_t *refused;       /* the parameters that the server last called wrong; or NULL */
     bool is_revocable;     /* the login gave a service token that has not been revoked */
     bool has_limited_uses; /* or that is unknown */
     struct lease lease;    /* of the token */

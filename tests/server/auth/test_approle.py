@@ -75,8 +75,7 @@ def test_a_secret_id_of_n_uses_serves_n_of_many_concurrent_logins(server, root, 
     secret_id = make_secret(root, mount)["secret_id"]
     with concurrent.futures.ThreadPoolExecutor(16) as pool:
         answers = list(pool.map(lambda _: login(server, mount, role_id, secret_id).status, range(32)))
-    # After five that came too late, the role is locked out: test_lockout.py.
-    assert (answers.count(200), answers.count(400), answers.count(403)) == (5, 5, 22)
+    assert (answers.count(200), answers.count(400)) == (5, 27)
 
 
 def test_a_secret_id_ends_with_its_time(server, root, mount):

@@ -214,7 +214,19 @@ def test_a_signal_is_refused_for_a_credential_in_a_variable(shop: Shop, env: Env
 def test_a_login_that_is_refused_stops_the_program_once_the_token_has_expired(shop: Shop, env: Env) -> None:
     with Run(env, shop.option, "-on-expiry=restart", *shop.approle(env, token_ttl=3, token_max_ttl=3, secret_id_num_uses=1)) as run:
         assert run.wait() == 2
-        assert "invalid role or secret ID" in run.errors() and "has expired and cannot be replaced" in run.errors()
+        assert run.errors().count("invalid role or secret ID") == 1 and "has expired and cannot be replaced" in run.errors()
+
+
+def test_a_refused_secret_id_is_followed_by_the_next_one_in_its_file(shop: Shop, env: Env, tmp_path: pathlib.Path) -> None:
+    login, role = shop.approle(env, token_explicit_max_ttl=9, secret_id_num_uses=1), f"auth/{shop.name}/role/app"
+    (tmp_path / "id").write_text(env["COFFER_SECRET_ID"])
+    (tmp_path / "next").write_text(shop.root.write(f"{role}/secret-id").data["secret_id"])
+    with Run(env, shop.option, "-on-expiry=restart", *login, "-login=secret_id=@id", program=ANNOUNCE) as run:
+        first = run.line()
+        shop.root.write(role, token_explicit_max_ttl="1h").ok()
+        wait_for("the login is refused", lambda: "invalid role or secret ID" in run.errors())
+        (tmp_path / "next").replace(tmp_path / "id")
+        assert run.line() != first
 
 
 def test_a_new_coffer_login_keeps_the_program_running(shop: Shop, env: Env, tmp_path: pathlib.Path) -> None:

@@ -189,6 +189,22 @@ def test_role_ids_are_locked_out_as_names_are(server, root, unique):
     approle(secret_id).ok(200)
 
 
+@pytest.mark.coffer_only
+def test_a_stale_secret_id_locks_nobody_out_and_a_lockout_is_logged(server, root, unique):
+    role = f"auth/{unique}/role/r"
+    root.write(f"sys/auth/{unique}", type="approle").ok(204)
+    root.write(role, role_id="hidden-role-id").ok(204)
+    stale, valid = (root.write(f"{role}/secret-id").data["secret_id"] for _ in range(2))
+    root.write(f"{role}/secret-id/destroy", secret_id=stale).ok(204)
+
+    def statuses(*secrets):
+        return [server.client().write(f"auth/{unique}/login", role_id="hidden-role-id", secret_id=one).status for one in secrets]
+    assert statuses(*[stale] * 6, valid) == [400] * 6 + [200]
+    assert statuses(stale[:-1], stale + "0", "g" + stale[1:], stale.replace("-", "0"), "guess", valid) == [400] * 5 + [403]
+    wait_for("it is logged", lambda: f"{accessor(root, unique)} is locked out for 900s" in server.process.text())
+    assert "hidden-role-id" not in server.process.text()
+
+
 # ---- The whole server ----
 
 @pytest.fixture

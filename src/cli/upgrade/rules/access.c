@@ -161,5 +161,12 @@ const struct upgrade_rule upgrade_access_rules[] = {
      .change = "After a failed fetch, the keys of a JWT issuer are fetched again within a minute. A withdrawn key used "
                "to be accepted for another 15 minutes.",
      .page = "using/auth/jwt.md"},
+    {.id = "lockout-stale-secret-id",
+     .from = UP_TO_A40FF679,
+     .change =
+         "A wrong secret ID in the form of a UUID does not count towards the lockout, and `coffer run` does not resend "
+         "a wrong secret ID or password. One client with a stale secret ID locked out all others of its role.",
+     .advice = "If you set custom secret IDs in that form, make sure that they are random.",
+     .page = "using/auth/lockout.md"},
     {0},
 };

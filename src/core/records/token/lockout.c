@@ -8,6 +8,7 @@
 #include "base/encoding.h"
 #include "base/failpoint.h"
 #include "base/json.h"
+#include "base/log.h"
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "core/records/mount/mount.h"
@@ -212,6 +213,17 @@ int login_refuse(struct request *req, int code, const char *sentence)
 
 /* ---- The pipeline's ---- */
 
+/* Not the name, which may be a secret role ID. Nor unknown names, with which anybody could flood the log. */
+static void log_lockout(struct request *req, const struct rules *rules)
+{
+    if (strcmp(req->login.path, path_of(req, req->login.mac, true)) == 0)
+        log_warn(
+            "core",
+            "a user or role of %s is locked out for %llds after failed logins, the last from %s; see sys/locked-users",
+            req->mount->accessor, (long long)rules->duration_s,
+            req->remote_addr != NULL ? req->remote_addr : "this host");
+}
+
 int lockout_count(struct request *req)
 {
     struct rules rules = rules_of(req, req->mount);
@@ -223,10 +235,12 @@ int lockout_count(struct request *req)
     /* Others were quicker: what this one guessed is not told either. */
     if (is_locked(req, &rules, count))
         return refuse_locked(req);
+    int64_t failed = failures(req, &rules, count) + 1;
+    if (failed >= rules.threshold)
+        log_lockout(req, &rules);
     return mount_put_new(req, login->path,
                          json_pack("{s:s, s:s, s:I, s:I}", "alias", login->alias, "mac", login->mac, "failed",
-                                   (json_int_t)(failures(req, &rules, count) + 1), "last",
-                                   (json_int_t)(core_time_ms(req->core) / 1000)));
+                                   (json_int_t)failed, "last", (json_int_t)(core_time_ms(req->core) / 1000)));
 }
 
 int lockout_forget(struct request *req)
