@@ -90,7 +90,7 @@ static bool empty_fields(const struct config_listener *listener, json_t *status)
         {"cluster_name", listener->redact_cluster_name}, {"version", listener->redact_version},
         {"build_date", listener->redact_version},
     };
-    bool has_any = false;
+    bool has_any = listener->redact_addresses && json_array_clear(json_list_at(status, "api_addresses")) == 0;
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
         if (fields[i].is_redacted)
             has_any |= json_string_set(json_object_get(status, fields[i].name), "") == 0;

@@ -154,6 +154,17 @@ static const char *cluster_url(struct request *req, const char *addr)
     return addr[0] != '\0' ? arena_printf(&req->arena, "https://%s", addr) : "";
 }
 
+static json_t *api_addresses(struct core *core)
+{
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
+    uint64_t index;
+    int n = cluster_members(core_cluster(core), members, &index);
+    json_t *addresses = json_array();
+    for (int i = 0; i < n; i++)
+        json_array_append_new(addresses, json_string(members[i].api_addr));
+    return addresses;
+}
+
 int sys_leader(struct request *req)
 {
     enum core_standing standing = core_standing(req->core);
@@ -171,6 +182,8 @@ int sys_leader(struct request *req)
         clock_format_rfc3339(core_active_since_ns(req->core), since, sizeof since);
         json_object_set_new(data, "active_time", json_string(since));
     }
+    if (is_set(req, "api_addresses"))
+        json_object_set_new(data, "api_addresses", api_addresses(req->core));
     reply_data(req, data);
     return OK;
 }

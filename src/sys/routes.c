@@ -82,7 +82,8 @@ static const struct route routes[] = {
     {"unseal", OP_UPDATE, sys_unseal, BARE | ROUTE_BLOCKS, "Enter one unseal key share.", sys_unseal_fields, NULL},
     {"health", OP_READ, sys_health, BARE,
      "Check this node's health; the status code tells load balancers whether to send it requests.", NULL, NULL},
-    {"leader", OP_READ, sys_leader, ROUTE_NAMESPACED | BARE, "Read which node is active.", NULL, NULL},
+    {"leader", OP_READ, sys_leader, ROUTE_NAMESPACED | BARE,
+     "Read which node is active; with api_addresses=true, also the addresses of all nodes.", NULL, NULL},
     {"storage/raft/join", OP_UPDATE, sys_raft_join, BARE | ROUTE_BLOCKS, "Join this new node to a cluster.",
      sys_raft_join_fields, NULL},
 

@@ -6,6 +6,8 @@
 #include "cli/client/api.h"
 #include "cli/options.h"
 
+#define PROBE_TIMEOUT_MS 2000
+
 static bool is_https(const char *address)
 {
     return strncmp(address, "https://", 8) == 0;
@@ -30,19 +32,67 @@ void failover_add(struct failover *failover, struct cli *cli, const char *addres
         json_array_append_new(failover->addresses, json_string(address));
 }
 
-void failover_init(struct failover *failover, struct cli *cli)
+/* Needs no token. Returns whether the node answered, even if sealed. The outcome of the last call is preserved. */
+static bool probe(struct cli *cli, json_t **ret_addresses)
+{
+    const struct buf body = cli->body, failure = cli->failure;
+    long status = cli->status;
+    int64_t timeout_ms = json_int(cli->options, "timeout in use", 0);
+    json_t *reply = NULL;
+    cli->body = cli->failure = (struct buf)BUF_INIT;
+    api_set_timeout(cli, PROBE_TIMEOUT_MS);
+    int rc = api_call(cli, "GET", "sys/leader", json_pack("{s:s}", "api_addresses", "true"), NULL, &reply);
+    bool is_reachable = cli->status != 0;
+    *ret_addresses = rc == OK ? json_list_at(reply, "api_addresses") : NULL;
+    api_set_timeout(cli, timeout_ms);
+    buf_close(&cli->body);
+    buf_close(&cli->failure);
+    cli->body = body;
+    cli->failure = failure;
+    cli->status = status;
+    return is_reachable;
+}
+
+/* Returns whether the server named any. */
+static bool learn_addresses(struct failover *failover, struct cli *cli)
+{
+    json_t *addresses;
+    if (!probe(cli, &addresses) || json_array_size(addresses) == 0)
+        return false;
+    while (json_array_size(failover->addresses) > 1)
+        json_array_remove(failover->addresses, 1);
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        failover_add(failover, cli, cli_text(json_array_get(addresses, i)));
+    return true;
+}
+
+/* For other servers, and listeners that redact addresses. The token needs a rule for it. */
+static void learn_from_ha_status(struct failover *failover, struct cli *cli)
 {
     json_t *reply, *node;
     size_t i;
-    failover_init_single(failover, cli);
     api_set_optional(cli, true);
-    if (!is_direct(cli) || api_call(cli, "GET", "sys/ha-status", NULL, NULL, &reply) != OK)
+    if (api_call(cli, "GET", "sys/ha-status", NULL, NULL, &reply) != OK)
         reply = NULL;
     api_set_optional(cli, false);
     json_array_foreach(json_list_at(json_map_at(reply, "data"), "nodes"), i, node)
     {
         failover_add(failover, cli, json_str(node, "api_address", ""));
     }
+}
+
+void failover_init(struct failover *failover, struct cli *cli)
+{
+    failover_init_single(failover, cli);
+    failover->probes = is_direct(cli);
+    if (failover->probes && !learn_addresses(failover, cli))
+        learn_from_ha_status(failover, cli);
+}
+
+void failover_refresh(struct failover *failover, struct cli *cli)
+{
+    if (failover->probes)
+        learn_addresses(failover, cli);
 }
 
 bool failover_may_help(const struct cli *cli)
@@ -54,8 +104,11 @@ bool failover_may_help(const struct cli *cli)
 void failover_next(struct failover *failover, struct cli *cli)
 {
     size_t n = json_array_size(failover->addresses);
-    if (n < 2)
+    json_t *unused;
+    if (n == 0 || (n == 1 && failover->current == 0))
         return;
     failover->current = (failover->current + 1) % n;
     json_object_set(cli->options, "address", json_array_get(failover->addresses, failover->current));
+    if (failover->probes && failover->current != 0 && !probe(cli, &unused))
+        json_object_set(cli->options, "address", json_array_get(failover->addresses, 0));
 }

@@ -10,13 +10,16 @@
 struct failover {
     json_t *addresses; /* the configured one first; owned by the command */
     size_t current;
+    bool probes; /* clients behind a load balancer may be unable to reach the addresses that the server gave */
 };
 
 /*
- * Asks the server for the addresses of its nodes, which are trusted as far as its redirects are. It learns none if the
- * token may not read sys/ha-status, if redirects are disabled, or through an agent or a Unix socket.
+ * Asks the server for the addresses of its nodes, which are trusted as far as its redirects are. It learns none if
+ * redirects are disabled, or through an agent or a Unix socket.
  */
 void failover_init(struct failover *failover, struct cli *cli);
+/* Asks again, since nodes get replaced. Without an answer, the known addresses stay. */
+void failover_refresh(struct failover *failover, struct cli *cli);
 /* Only the configured address, for a caller that learns the others elsewhere and adds them. */
 void failover_init_single(struct failover *failover, struct cli *cli);
 void failover_add(struct failover *failover, struct cli *cli, const char *address);

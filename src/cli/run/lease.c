@@ -128,6 +128,7 @@ void lease_maintain(struct cli *cli, struct failover *failover, struct lease *le
     if (request_renewal(cli, lease, lease->ttl_s, &secret) == OK) {
         const json_t *grant = lease->id != NULL ? secret : json_map_at(secret, "auth");
         extend(lease, now, json_int(grant, "lease_duration", 0), json_flag(grant, "renewable", false));
+        failover_refresh(failover, cli);
     } else if (failover_may_help(cli)) {
         retry_later(cli, failover, lease);
     } else {

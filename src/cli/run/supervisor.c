@@ -120,6 +120,7 @@ static int replace(struct run *run)
     if (read_replacements(run, &fresh, &environment) == EXIT_OK) {
         run_wait_for_iam(run, &fresh);
         retire_current(run, &fresh);
+        failover_refresh(&run->session.failover, run->cli);
         return EXIT_OK;
     }
     bool is_refused = !failover_may_help(run->cli);

@@ -161,6 +161,11 @@ def test_a_listener_redacts_the_status(site: Site, path: str, fields: str) -> No
     site.client("redacted").read("sys/replication/status").refused(404)
 
 
+def test_anybody_learns_the_addresses_of_the_nodes_unless_they_are_redacted(site: Site) -> None:
+    plain, redacted = (site.client(name, anonymous=True).read("sys/leader", api_addresses="true").json for name in ("pem", "redacted"))
+    assert plain["leader_address"] in plain["api_addresses"] and redacted["api_addresses"] == []
+
+
 @pytest.mark.parametrize(("path", "field"), [("sys/seal-status", "version"), ("sys/%6ceader", "leader_address")])
 def test_a_listener_redacts_a_status_that_was_forwarded_but_no_secret(site: Site, unique: str, path: str, field: str) -> None:
     site.root.write(f"sys/namespaces/{unique}").ok(200)

@@ -23,7 +23,7 @@ from lib.running import Run, client_env
 pytestmark = pytest.mark.coffer_only
 
 Env = dict[str, str]
-SUBSCRIBE = 'path "sys/events/subscribe/*" { capabilities = ["read"] }\npath "sys/ha-status" { capabilities = ["read"] }\n'
+SUBSCRIBE = 'path "sys/events/subscribe/*" { capabilities = ["read"] }\n'
 ANNOUNCE = ("sh", "-c", "echo $KEY$DB_PASSWORD; exec sh")
 
 

@@ -91,7 +91,7 @@ def test_psql_and_boto3_work_across_a_failover_and_beyond_the_first_ttl_and_not_
     ttl, root = 12, cluster.root
     shop = Shop(root, "shop", database)
     shop.set_ttl(f"{ttl}s", "1h")
-    shop.allow('path "aws/creds/app" { capabilities = ["read"] }\npath "sys/ha-status" { capabilities = ["read"] }')
+    shop.allow('path "aws/creds/app" { capabilities = ["read"] }')
     root.write("sys/mounts/aws", type="aws").ok()
     root.write("aws/config/root", **moto.root_config()).ok()
     root.write("aws/config/lease", lease=f"{ttl}s", lease_max="1h").ok()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """From "New application" to a running program: in a namespace, behind a load balancer, and without a root token."""
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -12,7 +13,7 @@ from lib.fixtures import _Nodes
 from lib.pages import rules, visit
 from lib.process import wait_for
 from lib.production import NAMESPACE, Production
-from lib.running import client_env
+from lib.running import Run, client_env
 
 pytestmark = pytest.mark.coffer_only
 
@@ -75,6 +76,25 @@ def test_the_command_of_a_new_application_gives_it_exactly_its_secrets(team: Pro
     admin.confirm("Delete", "approle-shop is deleted too")
     admin.sees("was deleted")
     assert [team.admin.read(path).status for path in ("auth/approle/role/shop", "sys/policies/acl/approle-shop")] == [404, 404]
+
+
+def test_the_command_outlives_a_maximum_ttl_and_a_rotation(team: Production, admin: Browser, site_database: PostgreSQL, tmp_path: Path) -> None:
+    user = team.admin.read("db/creds/reader").data["username"]
+    team.admin.write("db/static-roles/fixed", db_name="shop", username=user, rotation_period="1h").ok()
+    team.admin.write("db/roles/brief", db_name="shop", creation_statements=PostgreSQL.creation, default_ttl=2, max_ttl=2).ok()
+    admin.fill(name="lasting", secrets="secret/common/\nflat/old/one\ndb/creds/brief\ndb/static-creds/fixed")
+    admin.press("Create")
+    admin.sees("-secret=db/static-creds/fixed")
+    options = shlex.split(admin.driver.find_element("css selector", "pre").text.replace("\\\n", ""))[2:-2]
+    (tmp_path / "lasting.secret-id").write_text(team.admin.write("auth/approle/role/lasting/secret-id").data["secret_id"])
+    env, program = client_env(team.cluster.nodes[0], tmp_path, None), ("sh", "-c", "echo $PGPASSWORD; exec sh")
+    with Run(env, *options, program=program) as run:
+        assert run.line() == run.line()
+    team.admin.write("db/roles/brief", default_ttl="1h", max_ttl="1h").ok()
+    with Run(env, *options, program=program) as run:
+        run.line()
+        team.admin.write("db/rotate-role/fixed").ok()
+        assert site_database.may(user, run.line())
 
 
 def test_a_mistake_in_the_form_creates_and_overwrites_nothing(team: Production, admin: Browser) -> None:

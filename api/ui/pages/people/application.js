@@ -8,7 +8,7 @@ import {lines, policyChoices, select, text} from "../../base/inputs.js";
 import {action, button, copier, download, head, incomplete, panel} from "../../base/parts.js";
 import {namespace} from "../../base/session.js";
 import {shellLine} from "../../base/shell.js";
-import {policyFor, secretsOf} from "./application_policy.js";
+import {followsChanges, policyFor, secretsOf} from "./application_policy.js";
 import {mountsOf} from "./methods.js";
 import {EARLIER_STAY_VALID, roleSecretIds} from "./secret_ids.js";
 
@@ -59,12 +59,13 @@ async function newPage() {
 
 // ---- Running ----
 
-function command({mount}, roleId, secretIdFile, secrets) {
+function command({mount}, roleId, secretIdFile, {secrets, policy}) {
   const rows = [
     ["coffer", "run", `-address=${location.origin}`, namespace() && `-namespace=${namespace()}`],
     ["-method=approle", mount !== DEFAULT_MOUNT && `-login=mount=${mount.slice(0, -1)}`, `-login=role_id=${roleId}`],
     [`-login=secret_id=@${secretIdFile}`],
-    ...secrets.map(path => [`-secret=${path.replace(/[%#?|,]/g, encodeURIComponent)}`]),
+    ["-on-expiry=restart", policy && followsChanges(policy.policy) && "-on-change=restart"],
+    ...(secrets ?? ["PATH"]).map(path => [`-secret=${path.replace(/[%#?|,]/g, encodeURIComponent)}`]),
     ["--", "./your-program"],
   ];
   return rows.map(shellLine).join(" \\\n  ");
@@ -81,13 +82,13 @@ function secretIdView(app, file, secretIds) {
   return [h("div", {className: "actions"}, button("New secret ID", issue, {kind: "main", needs: `update ${app.path}/secret-id`})), shown];
 }
 
-async function runPanel(app, secrets, secretIds) {
+async function runPanel(app, record, secretIds) {
   const {value, refused} = await attempt(dataAt(`${app.path}/role-id`));
   if (!value) return incomplete("The command that runs it is not shown", refused);
-  const file = `${app.name}.secret-id`, line = command(app, value.role_id, file, secrets ?? ["PATH"]);
+  const file = `${app.name}.secret-id`, line = command(app, value.role_id, file, record);
   return panel("Run it",
     h("p", null, "1. Save a secret ID as ", h("code", null, file), " where the application runs. It is shown only once."), secretIdView(app, file, secretIds),
-    h("p", {className: "result"}, "2. Start your program like this. The fields of its secrets become environment variables."), h("pre", null, line), copier(() => line, "Copy the command"),
+    h("p", {className: "result"}, "2. Start your program like this. The fields of its secrets become environment variables. It is restarted with new credentials before they expire."), h("pre", null, line), copier(() => line, "Copy the command"),
     location.protocol === "https:" && h("p", {className: "quiet-text"}, "If that machine does not trust the server's certificate, set ", h("code", null, "COFFER_CACERT"), " to the file of its CA."));
 }
 
@@ -117,7 +118,7 @@ async function editPage(app) {
   const hasOwnPolicy = Boolean(record.secrets), secretIds = h("div", null, await roleSecretIds(path));
   const drop = deletion({what, path, record: record.role, href: link("people", "applications"), dependent: hasOwnPolicy && {path: app.policyPath, record: record.policy},
     about: `It cannot log in any more.${hasOwnPolicy ? ` Its policy ${app.policy} is deleted too.` : ""}`});
-  return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record.secrets, secretIds), secretIds, editForm({
+  return [head(name, {trail: TRAIL, actions: drop, about: `Logs in at ${app.mount}`}), await runPanel(app, record, secretIds), secretIds, editForm({
     what, path, record, load: () => load(app), save: (changes, theirs) => save(app, changes, theirs, hasOwnPolicy), fields: await inputs(record, app.policy), canRecreate: false,
     actions: action("All options", link("paths", `auth/${app.mount}`, {at: "/role/{role_name}", role_name: name}), {kind: "quiet"}),
   })];

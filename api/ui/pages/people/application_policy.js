@@ -6,8 +6,10 @@ import {storeAt} from "../../engines/kv/store.js";
 
 const PATTERN = /[*+\p{Cc}]|[{$]\{/u; // in a policy, these would match other paths too
 const CREDENTIALS = /^(creds|sts|static-creds?)\/[^/*]+$/;
+const HAVE_EVENTS = ["kv", "database", "aws"];
+const FOLLOWS = "# It is restarted when a secret changes, since static roles are rotated.\n";
 
-/** {path, mount, key, isFolder, store}; only kv has a store. "folder/" is taken as "folder/*". */
+/** {path, mount, type, key, isFolder, store}; only kv has a store. "folder/" is taken as "folder/*". */
 function locate(typed, engines) {
   const path = typed.replace(/^\/+/, "").replace(/\/$/, "/*"), isFolder = path.endsWith("/*");
   const mount = Object.keys(engines).find(one => path.startsWith(one));
@@ -15,17 +17,27 @@ function locate(typed, engines) {
   if (PATTERN.test(isFolder ? path.slice(0, -1) : path)) throw new Error(`${typed} is a pattern. Name a secret, or a folder with a slash at its end.`);
   const key = path.slice(mount.length), store = engines[mount].type === "kv" && storeAt(mount, engines[mount]);
   if (!store && !CREDENTIALS.test(key)) throw new Error(`${typed} is neither a key/value secret nor the credentials of a role, such as database/creds/reader.`);
-  return {path, mount, key, isFolder, store};
+  return {path, mount, type: engines[mount].type, key, isFolder, store};
 }
 
-const rule = (path, ...capabilities) => `path ${JSON.stringify(path)} {\n  capabilities = ${JSON.stringify(capabilities)}\n}\n`;
+const rule = (path, capabilities, events) => `path ${JSON.stringify(path)} {\n  capabilities = ${JSON.stringify(events ? [...capabilities, "subscribe"] : capabilities)}\n`
+  + `${events ? `  subscribe_event_types = ["${events}"]\n` : ""}}\n`;
 
-function rulesFor({path, key, isFolder, store}) {
-  if (!store.hasVersions) return isFolder ? rule(path, "read", "list") : rule(path, "read");
-  return rule(store.writable(key), "read") + (isFolder ? rule(store.above(key), "list") : "");
+const isRotated = ({key, store}) => !store && key.startsWith("static-");
+const eventsOf = secret => (secret.store || isRotated(secret)) && HAVE_EVENTS.includes(secret.type) && `${secret.type}*`;
+
+function rulesFor({path, key, isFolder, store}, events) {
+  if (!store.hasVersions) return rule(path, isFolder ? ["read", "list"] : ["read"], events);
+  return rule(store.writable(key), ["read"], events) + (isFolder ? rule(store.above(key), ["list"]) : "");
 }
 
-const textFor = secrets => ["# Written by the application's form in the web UI.\n", ...secrets.map(secret => `# secret: ${secret.path}\n${rulesFor(secret)}`)].join("\n");
+const subscriptionRules = secrets => [...new Set(secrets.map(eventsOf).filter(Boolean))].map(events => rule(`sys/events/subscribe/${events}`, ["read"])).join("");
+
+const textFor = (secrets, follows) => ["# Written by the application's form in the web UI.\n",
+  ...secrets.map(secret => `# secret: ${secret.path}\n${rulesFor(secret, follows && eventsOf(secret))}`), ...(follows ? [FOLLOWS + subscriptionRules(secrets)] : [])].join("\n");
+
+/** Whether the policy has the rules that -on-change needs. */
+export const followsChanges = policy => policy.includes(FOLLOWS);
 
 async function locateAll(paths) {
   const {secret: engines} = await mounts();
@@ -45,11 +57,11 @@ export async function policyFor(paths) {
   if (missing.length > 0)
     await sure(`There is nothing at ${missing.join(", ")} yet. Save anyway?`, {verb: "Save anyway",
       about: 'The application cannot start until there is. Write paths without "data/", and folders with a slash at the end.'});
-  return textFor(secrets);
+  return textFor(secrets, secrets.some(isRotated));
 }
 
 /** The paths that a policy was made for; null if it was written or changed by hand, so that the form never drops a rule. */
 export async function secretsOf(policy) {
   const paths = [...policy.matchAll(/^# secret: (.*)$/gm)].map(([, path]) => path);
-  return await locateAll(paths).then(textFor, () => null) === policy ? paths : null;
+  return await locateAll(paths).then(secrets => textFor(secrets, followsChanges(policy)), () => null) === policy ? paths : null;
 }
