@@ -167,10 +167,33 @@ int secrets_read(struct cli *cli, struct secrets *secrets, const char *source)
 
 const struct secret *secrets_find(const struct secrets *secrets, const char *source)
 {
-    const struct secret *secret = secrets->first;
-    while (secret != NULL && strcmp(secret->source, source) != 0)
-        secret = secret->next;
-    return secret;
+    for (; secrets != NULL; secrets = secrets->fallback) {
+        for (const struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
+            if (strcmp(secret->source, source) == 0)
+                return secret;
+        }
+    }
+    return NULL;
+}
+
+static void adopt(struct secrets *secrets, struct secret *old)
+{
+    const struct location location = {
+        .path = old->path, .mount_len = old->mount_len, .engine = old->engine, .is_versioned = old->is_versioned};
+    struct secret *secret = add(secrets, old->source, &location, old->data);
+    secret->is_certificate = old->is_certificate;
+    secret->lease = old->lease;
+    secret->lease.name = secret->source;
+    secret->lease.id = old->lease.id != NULL ? arena_strdup(&secrets->arena, old->lease.id) : NULL;
+    old->lease = (struct lease){0};
+}
+
+void secrets_adopt_missing(struct secrets *secrets, struct secrets *old)
+{
+    for (struct secret *secret = old->first; secret != NULL; secret = secret->next) {
+        if (secrets_find(secrets, secret->source) == NULL)
+            adopt(secrets, secret);
+    }
 }
 
 /* The field "ttl" of a static role counts down, which is no change. */
@@ -214,12 +237,24 @@ bool secrets_have_certificate(const struct secrets *secrets)
 }
 
 /* AWS cannot revoke a session, so there is nothing to do for one. */
+static void revoke_secret(struct cli *cli, struct failover *failover, struct secret *secret)
+{
+    if (secret->lease.id != NULL && secret->lease.ttl_s != 0 && secret_aws_session_token(secret->data) == NULL)
+        lease_revoke(cli, failover, &secret->lease);
+}
+
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets)
 {
-    for (struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (secret->lease.id != NULL && secret->lease.ttl_s != 0 && secret_aws_session_token(secret->data) == NULL)
-            lease_revoke(cli, failover, &secret->lease);
-    }
+    for (struct secret *secret = secrets->first; secret != NULL; secret = secret->next)
+        revoke_secret(cli, failover, secret);
+}
+
+void secrets_drop_newest(struct cli *cli, struct failover *failover, struct secrets *secrets)
+{
+    struct secret *secret = secrets->first;
+    revoke_secret(cli, failover, secret);
+    json_decref(secret->data);
+    secrets->first = secret->next;
 }
 
 void secrets_close(struct secrets *secrets)

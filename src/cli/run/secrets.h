@@ -24,6 +24,7 @@ struct secret {
 struct secrets {
     struct arena arena;
     struct secret *first;
+    const struct secrets *fallback; /* where secrets_find() looks next; or NULL */
 };
 
 /* Reads a secret and adds it. Prints the error and returns its exit code. */
@@ -32,6 +33,10 @@ int secrets_read(struct cli *cli, struct secrets *secrets, const char *source) M
 const struct secret *secrets_find(const struct secrets *secrets, const char *source);
 /* Swaps the data of each secret in `some` with that of the same source in `all`. */
 void secrets_swap_data(struct secrets *all, struct secrets *some);
+/* Adds those of `old` whose source is missing, and takes over their leases. */
+void secrets_adopt_missing(struct secrets *secrets, struct secrets *old);
+/* Revokes and removes the one that was read last. */
+void secrets_drop_newest(struct cli *cli, struct failover *failover, struct secrets *secrets);
 bool secrets_have_lease(const struct secrets *secrets);
 bool secrets_have_certificate(const struct secrets *secrets);
 void secrets_revoke(struct cli *cli, struct failover *failover, struct secrets *secrets);

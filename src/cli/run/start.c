@@ -27,19 +27,13 @@ void run_renew_all(struct run *run)
 
 /* ---- Reading ---- */
 
-int run_read_all(struct run *run, struct secrets *secrets)
+int run_read(struct run *run, struct secrets *secrets, const char *source)
 {
-    const json_t *sources = run->settings->manifest.sources;
-    int code = EXIT_OK;
-    for (size_t i = 0; i < json_array_size(sources) && code == EXIT_OK && !child_pending_signal(); i++) {
-        const char *source = cli_text(json_array_get(sources, i));
-        code = secrets_find(secrets, source) != NULL ? EXIT_OK : secrets_read(run->cli, secrets, source);
-    }
+    int code = secrets_read(run->cli, secrets, source);
+    struct secret *secret = code == EXIT_OK ? secrets->first : NULL;
     /* A certificate needs no server while it is valid, so an early replacement outlasts a long outage. */
-    for (struct secret *secret = secrets->first; secret != NULL; secret = secret->next) {
-        if (secret->is_certificate && reaction_replaces(run->settings->on_expiry))
-            secret->lease.margin_ms = secret->lease.ttl_s * 1000 / 3;
-    }
+    if (secret != NULL && secret->is_certificate && reaction_replaces(run->settings->on_expiry))
+        secret->lease.margin_ms = secret->lease.ttl_s * 1000 / 3;
     return code;
 }
 
@@ -195,7 +189,13 @@ static int log_in(struct run *run)
 
 static int read_current(struct run *run)
 {
-    return run_read_all(run, &run->current);
+    const json_t *sources = run->settings->manifest.sources;
+    int code = EXIT_OK;
+    for (size_t i = 0; i < json_array_size(sources) && code == EXIT_OK && !child_pending_signal(); i++) {
+        const char *source = cli_text(json_array_get(sources, i));
+        code = secrets_find(&run->current, source) != NULL ? EXIT_OK : run_read(run, &run->current, source);
+    }
+    return code;
 }
 
 static int log_in_and_read(struct run *run)

@@ -28,17 +28,15 @@ static void discard(struct run *run, struct secrets *secrets)
 
 /* ---- Replacing ---- */
 
-static int read_replacements(struct run *run, struct secrets *fresh, struct environment *ret_environment)
+static enum refresh read_replacements(struct run *run, struct secrets *fresh)
 {
-    int code = EXIT_OK;
     run->cli->status = 200; /* an error before the first call is no outage */
-    if (lease_ends_ms(&run->session.lease) <= lease_now_ms() || lease_token_is_invalid(run->cli))
-        code = session_replace_token(run->cli, &run->session);
-    if (code == EXIT_OK)
-        code = run_read_all(run, fresh);
-    if (code == EXIT_OK && child_pending_signal())
-        code = EXIT_LOCAL;
-    return code != EXIT_OK ? code : run_build_environment(run, fresh, ret_environment);
+    if (lease_ends_ms(&run->session.lease) <= lease_now_ms() || lease_token_is_invalid(run->cli)) {
+        if (session_replace_token(run->cli, &run->session) != EXIT_OK)
+            return failover_may_help(run->cli) ? REFRESH_OUTAGE : REFRESH_REFUSED;
+        run->expiry.has_new_token = true;
+    }
+    return run_refresh(run, NULL, fresh);
 }
 
 static int restart(struct run *run, struct environment *environment)
@@ -116,16 +114,16 @@ static int retry_or_give_up(struct run *run, bool is_refused)
 static int replace(struct run *run)
 {
     struct secrets fresh = {0};
-    struct environment environment;
-    if (read_replacements(run, &fresh, &environment) == EXIT_OK) {
+    enum refresh result = read_replacements(run, &fresh);
+    if (result == REFRESH_DONE) {
         run_wait_for_iam(run, &fresh);
+        secrets_adopt_missing(&fresh, &run->current);
         retire_current(run, &fresh);
         failover_refresh(&run->session.failover, run->cli);
         return EXIT_OK;
     }
-    bool is_refused = !failover_may_help(run->cli);
     discard(run, &fresh);
-    return retry_or_give_up(run, is_refused);
+    return retry_or_give_up(run, result == REFRESH_REFUSED);
 }
 
 static int replace_own_token(struct run *run)
@@ -155,7 +153,10 @@ static int begin_expiry(struct run *run, struct lease *lease)
         return cli_refuse("coffer run: %s can be renewed no further; stopping the program\n\n"
                           "Hint: with -on-expiry=restart, it starts again with new secrets.",
                           lease->name);
-    cli_mistake("coffer run: %s can be renewed no further", lease->name);
+    const struct secret *secret = secrets_find(&run->current, lease->name);
+    bool is_routine = secret != NULL && secret->is_certificate && reaction_replaces(run->settings->on_expiry);
+    cli_mistake("coffer run: %s %s", lease->name,
+                is_routine ? "is due for a new certificate" : "can be renewed no further");
     if (run->settings->on_expiry.action == ACTION_IGNORE)
         *lease = (struct lease){0};
     else
@@ -164,21 +165,6 @@ static int begin_expiry(struct run *run, struct lease *lease)
 }
 
 /* ---- Changes ---- */
-
-typedef bool secret_test(const struct secret *secret);
-
-/* A secret that is gone, or that the token may no longer read, keeps its value. Returns false in an outage. */
-static bool read_watched(struct run *run, secret_test *is_watched, struct secrets *fresh)
-{
-    for (const struct secret *secret = run->current.first; secret != NULL; secret = secret->next) {
-        if (!is_watched(secret) || secrets_read(run->cli, fresh, secret->source) == EXIT_OK)
-            continue;
-        if (failover_may_help(run->cli))
-            return false;
-        cli_mistake("coffer run: the program keeps the old value of %s", secret->source);
-    }
-    return true;
-}
 
 /* A write of the same values, or of a field that the program does not get, changes nothing. */
 static bool is_different(const struct run *run, const struct environment *environment)
@@ -200,19 +186,16 @@ static void take_values(struct run *run, struct secrets *fresh)
 {
     struct environment environment;
     secrets_swap_data(&run->current, fresh);
-    if (run_build_environment(run, &run->current, &environment) != EXIT_OK) {
-        cli_mistake("coffer run: the program keeps its old secrets");
-        secrets_swap_data(&run->current, fresh);
-    } else if (run->change_ms == LEASE_NEVER && run->hand_over_ms == LEASE_NEVER && is_different(run, &environment)) {
+    if (run->change_ms == LEASE_NEVER && run->hand_over_ms == LEASE_NEVER &&
+        run_build_environment(run, &run->current, &environment) == EXIT_OK && is_different(run, &environment))
         run->change_ms = splayed(run, INT64_MAX);
-    }
 }
 
 /* Credentials with a lease stay as they are. Returns false in an outage. */
 static bool look_for_changes(struct run *run, secret_test *is_watched)
 {
     struct secrets fresh = {0};
-    bool is_read = read_watched(run, is_watched, &fresh);
+    bool is_read = run_refresh(run, is_watched, &fresh) != REFRESH_OUTAGE;
     if (!is_read)
         failover_next(&run->session.failover, run->cli);
     if (fresh.first != NULL)

@@ -17,7 +17,8 @@ struct expiry {
     const char *name; /* NULL: there is none */
     int64_t at_ms;
     int64_t retry_ms, pause_ms;
-    bool is_own_token; /* only `coffer run` needs it, so the program is left alone */
+    bool has_new_token; /* the current leases end with the former one */
+    bool is_own_token;  /* only `coffer run` needs it, so the program is left alone */
 };
 
 struct run {
@@ -44,11 +45,18 @@ static inline bool reaction_replaces(struct reaction reaction)
 
 /* These print their errors, and return exit codes. Logs in, reads the secrets, and launches the program. */
 int run_start(struct run *run) MUST_CHECK;
-/* Reads those of the manifest's secrets that the set lacks. */
-int run_read_all(struct run *run, struct secrets *secrets) MUST_CHECK;
+int run_read(struct run *run, struct secrets *secrets, const char *source) MUST_CHECK;
 int run_build_environment(struct run *run, const struct secrets *secrets, struct environment *ret) MUST_CHECK;
 int run_write_files(struct run *run, struct environment *environment) MUST_CHECK;
 int run_launch(struct run *run, struct environment *environment) MUST_CHECK;
+
+enum refresh { REFRESH_DONE, REFRESH_OUTAGE, REFRESH_REFUSED };
+typedef bool secret_test(const struct secret *secret);
+/*
+ * refresh.c: reads the selected secrets (NULL: all) again, into the empty set `fresh`. One that is gone, denied or
+ * unusable is named and left out. That is REFRESH_REFUSED only if its old value is about to expire.
+ */
+enum refresh run_refresh(struct run *run, secret_test *is_selected, struct secrets *fresh) MUST_CHECK;
 
 void run_renew_all(struct run *run);
 void run_wait_for_iam(struct run *run, struct secrets *fresh);

@@ -224,3 +224,34 @@ def test_nginx_serves_tls_for_three_lifetimes_of_its_certificate_and_across_a_fa
         assert is_alive(master)
         run.process.terminate()
         assert run.wait() == 0
+
+
+# ---- Secrets that are gone ----
+
+@pytest.mark.parametrize("source", ["folder/*", "folder/db"])
+def test_a_deleted_field_keeps_its_value_and_a_deleted_override_does_not(env: Env, root: Client, secret: str, unique: str, source: str) -> None:
+    root.write(f"{unique}/folder/db", KEY="override", PASSWORD="kept", OTHER="1").ok()
+    root.write(f"{unique}/folder/web", OTHER="1").ok()
+    with Run(env, f"-secret={secret}", f"-secret={unique}/{source}", "-on-change=restart", program=("sh", "-c", "echo $KEY $PASSWORD; exec sh")) as run:
+        assert run.line() == "override kept"
+        (root.delete(f"{unique}/folder/db") if "*" in source else root.write(f"{unique}/folder/db", OTHER="1")).ok()
+        assert run.line() == "first kept" and f'"PASSWORD" is gone from {unique}/{source}' in run.errors()
+
+
+def test_a_certificate_is_replaced_although_other_sources_are_gone(env: Env, root: Client, secret: str, unique: str) -> None:
+    pki = f"{unique}-pki"
+    root.write(f"sys/mounts/{pki}", type="pki").ok()
+    root.write(f"{pki}/root/generate/internal", common_name="root", key_type="ec", ttl="24h").ok()
+    for role, ttl in {"short": 5, "long": 3600}.items():
+        root.write(f"{pki}/roles/{role}", allow_localhost=True, key_type="ec", ttl=ttl, generate_lease=role == "long").ok()
+    options = [f"-env={role}=coffer://{pki}/issue/{role}?common_name=localhost#serial_number" for role in ("short", "long")]
+    with Run(env, f"-secret={secret}", *options, "-on-expiry=restart", program=("sh", "-c", "echo $KEY $short $long; exec sh")) as run:
+        _, first, _ = run.line().split()
+        root.delete(secret).ok()
+        root.delete(f"{pki}/roles/long").ok()
+        run.line()  # this one may have been read before the deletions
+        key, later, kept = run.line().split()
+        assert key == "first" and later != first and root.read(f"{pki}/cert/{kept}").data["revocation_time"] == 0
+        assert f"keeps the old value of {secret}" in run.errors() and "no further" not in run.errors()
+        assert run.finish() == 0
+    assert root.read(f"{pki}/cert/{kept}").data["revocation_time"] > 0

@@ -99,5 +99,10 @@ const struct upgrade_rule upgrade_command_rules[] = {
                "without their `groups_claim`. An issuer's `always_enforce_err` became `err` without `-accept`.",
      .advice = "If you imported: write the `policies` of such entities and groups again, tune each lockout setting "
                "that reads 0, and add the groups to `bound_claims`."},
+    {.id = "run-missing-secret",
+     .from = FROM_A63F8F64 | FROM_A40FF679,
+     .change = "`coffer run` keeps the value of a secret or field that is gone, and replaces the others. It restarted "
+               "the program without the variable, or stopped it at the next expiry.",
+     .page = "using/run.md#when-a-secret-is-gone"},
     {0},
 };
