@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/client/advice.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "cli/client/api.h"
@@ -49,6 +50,18 @@ static bool waits_to_join(struct cli *cli)
 static bool generates_root(struct cli *cli)
 {
     return strcmp(cli->command->name, "operator generate-root") == 0;
+}
+
+static bool lacks_token_for_root(struct cli *cli)
+{
+    return generates_root(cli) && !option_flag(cli, "dr-token") && has_bare_denial(cli);
+}
+
+/* By the URL in the error, since many commands can log in. */
+static bool logs_in(struct cli *cli)
+{
+    const char *failure = buf_str(&cli->failure);
+    return fnmatch("*URL: P*/auth/*/login[/\n]*", failure, 0) == 0 && has_bare_denial(cli);
 }
 
 static bool is_site_command(struct cli *cli)
@@ -127,6 +140,15 @@ static const struct {
     {403, "", lacks_token_at_secondary,
      "a secondary site has no logins. Set COFFER_TOKEN to a token that it has copied from the primary, or to one from "
      "\"coffer operator generate-root -dr-token\"."},
+    {403, "", lacks_token_for_root,
+     "this needs a valid token. If nobody can log in, set disable_unauthed_generate_root_endpoints = false in the "
+     "nodes' listeners, restart them, and run this without a token."},
+    {403, "/sys/mfa/validate", NULL,
+     "the second factor was refused. Wait for the next code. If you have no authenticator yet, ask an administrator to "
+     "enrol one."},
+    {403, "", logs_in,
+     "the login itself was refused. The name may be locked out after failed logins (see sys/locked-users), disabled or "
+     "bound to other addresses, or its credential or second factor is wrong. The audit log has the reason."},
     {403, "", has_no_token, "no token is set. Log in with \"coffer login\", or set COFFER_TOKEN."},
     {403, "", misses_namespace,
      "the token belongs to a namespace. Set -namespace or COFFER_NAMESPACE to where the path is."},
