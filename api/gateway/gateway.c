@@ -29,6 +29,7 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/findings.h"
 #include "core/node/node.h"
 #include "core/node/site/site.h"
 #include "core/pipeline/pipeline.h"
@@ -393,6 +394,20 @@ static long count_connections(void *ctx)
     return http_server_connections(gateway->server);
 }
 
+static void add_certificate(void *list, const char *file, int64_t not_before, int64_t not_after)
+{
+    json_array_append_new(list, json_pack("{s:s, s:I, s:I}", "file", file, "not_before", (json_int_t)not_before,
+                                          "not_after", (json_int_t)not_after));
+}
+
+static json_t *list_certificates(void *ctx)
+{
+    const struct gateway *gateway = ctx;
+    json_t *list = json_array();
+    http_server_each_certificate(gateway->server, add_certificate, list);
+    return list;
+}
+
 static struct gateway *gateway_new(struct core *core, const struct config *config)
 {
     size_t n = config->n_listeners;
@@ -443,6 +458,7 @@ int gateway_start(struct core *core, const struct config *config, struct gateway
     }
     gateway->forward_server = forward_serve(core, gateway->server);
     core_set_connections(core, count_connections, gateway);
+    findings_set_certificates(core, list_certificates, gateway);
     *ret_gateway = gateway;
     return OK;
 }
@@ -457,6 +473,7 @@ void gateway_stop(struct gateway *gateway, int idle_ms, int drain_ms)
     if (gateway == NULL)
         return;
     core_set_connections(gateway->core, NULL, NULL);
+    findings_set_certificates(gateway->core, NULL, NULL);
     end_tls_watches(gateway);
     forward_serve_stop(gateway->forward_server);
     if (http_server_stop(gateway->server, idle_ms, drain_ms))

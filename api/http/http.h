@@ -140,6 +140,9 @@ int http_server_start(const struct http_listener *listeners, size_t n, int threa
                       struct err *err) MUST_CHECK;
 /* Connections that are open; from any thread. */
 long http_server_connections(struct http_server *server);
+/* Visits each certificate that a listener serves, those of its chain too. The times are Unix times. */
+typedef void http_certificate_fn(void *arg, const char *file, int64_t not_before, int64_t not_after);
+void http_server_each_certificate(struct http_server *server, http_certificate_fn *visit, void *arg);
 /* Reads certificates and keys again; keeps the old ones where the new ones are bad. */
 int http_server_reload(struct http_server *server, struct err *err) MUST_CHECK;
 /* The same for one listener with TLS, counted from 0; from any thread. */

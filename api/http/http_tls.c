@@ -349,3 +349,33 @@ int tls_context_new(const struct listener *listener, SSL_CTX **ret_ssl, struct e
     *ret_ssl = ssl;
     return OK;
 }
+
+/* ---- The certificates in use ---- */
+
+static int64_t unix_time(const ASN1_TIME *time)
+{
+    struct tm parts;
+    return ASN1_TIME_to_tm(time, &parts) == 1 ? (int64_t)timegm(&parts) : 0;
+}
+
+static void visit_chain(const struct listener *listener, http_certificate_fn *visit, void *arg)
+{
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get0_chain_certs(listener->ssl, &chain);
+    const X509 *certificate = SSL_CTX_get0_certificate(listener->ssl);
+    for (int i = 0; certificate != NULL; i++) {
+        visit(arg, listener->cert_file, unix_time(X509_get0_notBefore(certificate)),
+              unix_time(X509_get0_notAfter(certificate)));
+        certificate = i < sk_X509_num(chain) ? sk_X509_value(chain, i) : NULL;
+    }
+}
+
+void http_server_each_certificate(struct http_server *server, http_certificate_fn *visit, void *arg)
+{
+    pthread_mutex_lock(&server->reload_lock);
+    for (size_t i = 0; i < server->n_listeners; i++) {
+        if (server->listeners[i].is_tls)
+            visit_chain(&server->listeners[i], visit, arg);
+    }
+    pthread_mutex_unlock(&server->reload_lock);
+}

@@ -55,6 +55,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.node_id }} is far slower than those of the other nodes, or hangs."
+      - alert: CofferDiskFilling
+        expr: coffer_findings{kind="disk_filling"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A disk of {{ $labels.instance }} is filling up: see coffer status."
+      - alert: CofferCertificateExpiring
+        expr: coffer_findings{kind="certificate_expiring"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} needs renewal: see coffer status."
+      - alert: CofferSnapshotsFailing
+        expr: coffer_findings{kind="snapshot_failing"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled snapshots fail on {{ $labels.instance }}: see coffer status."
       - alert: CofferStateDamaged
         expr: max by (coffer_site, node_id) (coffer_raft_state_damaged) == 1
         for: 5m

@@ -180,6 +180,6 @@ int sys_autopilot_state(struct request *req)
     if (json_array_size(tally.non_voters) > 0)
         json_object_set(data, "non_voters", tally.non_voters);
     json_decref(tally.non_voters);
-    reply_data(req, data);
+    reply_data(req, sys_with_findings(req, data));
     return OK;
 }

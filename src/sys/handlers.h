@@ -47,6 +47,8 @@ extern const struct field sys_rekey_fields[], sys_share_fields[], sys_root_token
 /* health.c */
 int sys_health(struct request *req);
 int sys_leader(struct request *req);
+/* Returns `data`, to which it adds the cluster's findings if the query has findings=true. */
+json_t *sys_with_findings(struct request *req, json_t *data);
 int sys_ha_status(struct request *req);
 
 /* metrics.c */

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
+#include "core/node/findings.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/snapshot/quarantine.h"
@@ -186,6 +187,13 @@ int sys_leader(struct request *req)
         json_object_set_new(data, "api_addresses", api_addresses(req->core));
     reply_data(req, data);
     return OK;
+}
+
+json_t *sys_with_findings(struct request *req, json_t *data)
+{
+    if (is_set(req, "findings"))
+        json_object_set_new(data, "findings", findings_of_cluster(req->core));
+    return data;
 }
 
 static json_t *describe_node(struct request *req, const struct cluster_member *member)

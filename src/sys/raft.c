@@ -70,7 +70,8 @@ int sys_raft_configuration(struct request *req)
     cluster_status(core_cluster(req->core), &status);
     for (int i = 0; i < n; i++)
         json_array_append_new(servers, describe_member(&members[i], status.last_index));
-    reply_data(req, json_pack("{s:{s:o, s:I}}", "config", "servers", servers, "index", (json_int_t)index));
+    reply_data(req, sys_with_findings(
+                        req, json_pack("{s:{s:o, s:I}}", "config", "servers", servers, "index", (json_int_t)index)));
     return OK;
 }
 

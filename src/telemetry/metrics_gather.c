@@ -17,6 +17,7 @@
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
 #include "core/node/events/events.h"
+#include "core/node/findings.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
 #include "core/node/usage.h"
@@ -57,6 +58,8 @@ static void add_standing(json_t *list, struct core *core)
     add(list, M_UNSEALED, !barrier_is_sealed(core_barrier(core)));
     add_seals(list, core);
     add(list, M_ACTIVE, core_standing(core) == CORE_ACTIVE);
+    for (enum finding_kind kind = 0; kind < FINDING_KINDS; kind++)
+        add_labelled(list, M_FINDINGS, finding_kind_names[kind], findings_count(core, kind));
     add(list, M_IN_FLIGHT, core_in_flight(core));
 }
 

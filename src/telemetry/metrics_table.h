@@ -12,6 +12,7 @@ enum metric_id {
     M_UNSEALED,
     M_SEAL_HEALTHY,
     M_ACTIVE,
+    M_FINDINGS,
     M_IN_FLIGHT,
     M_REQUEST,
     M_LOGIN,

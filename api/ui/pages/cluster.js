@@ -56,7 +56,7 @@ export default async function clusterPage() {
   return [
     head("Cluster", {actions: action("Namespaces", link("namespaces"), {image: "folder"}), about: health.version && `${health.cluster_name}, version ${health.version}`}),
     await live(async () => {
-      const [{data: state}, now, leadership] = await Promise.all([read("sys/storage/raft/autopilot/state"), healthNow(), leader()]);
+      const [{data: state}, now, leadership] = await Promise.all([read("sys/storage/raft/autopilot/state", {findings: "true"}), healthNow(), leader()]);
       if (now.replication_dr_mode === "secondary") return again();
       const sites = now.replication_dr_mode === "primary" ? await siteStatus() : null;
       return [findingsView(state, now, checks, sites), nodesView(state, leadership), secondariesView(sites)];

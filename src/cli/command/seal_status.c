@@ -189,12 +189,16 @@ static void add_nodes(struct cli *cli, json_t *status)
     /* A standby sends to the active node, and that may be what is broken. */
     api_set_timeout(cli, NODES_TIMEOUT_MS);
     api_set_optional(cli, true);
-    if (!api_is_coffer(cli) || api_preflight(cli, "sys/storage/raft/configuration", &secret))
+    if (!api_is_coffer(cli) ||
+        api_preflight_query(cli, "sys/storage/raft/configuration", json_pack("{s:s}", "findings", "true"), &secret))
         secret = NULL;
     api_set_optional(cli, false);
     nodes = json_list_at(json_map_at(json_map_at(secret, "data"), "config"), "servers");
     if (json_object_get(json_array_get(nodes, 0), "behind") != NULL)
         json_object_set(status, "nodes", nodes);
+    json_t *findings = json_list_at(json_map_at(secret, "data"), "findings");
+    if (json_array_size(findings) > 0)
+        json_object_set(status, "findings", findings);
 }
 
 static void put_node_rows(struct cli *cli, const json_t *status, struct table *table)
@@ -207,12 +211,24 @@ static void put_node_rows(struct cli *cli, const json_t *status, struct table *t
     }
 }
 
+static void put_finding_rows(struct cli *cli, const json_t *status, struct table *table)
+{
+    json_t *finding;
+    size_t i;
+    json_array_foreach(json_list_at(status, "findings"), i, finding)
+    {
+        table_row(table, "Needs Attention",
+                  cli_printf(cli, "%s: %s", json_str(finding, "node_id", ""), json_str(finding, "message", "")));
+    }
+}
+
 static void put_server_rows(struct cli *cli, const json_t *status, struct table *table)
 {
     put_version_rows(status, table);
     put_fault_row(status, table);
     put_leader_rows(cli, status, table);
     put_node_rows(cli, status, table);
+    put_finding_rows(cli, status, table);
 }
 
 static int print_status(struct cli *cli, const json_t *status, bool is_server)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_core_node SOURCES
-    data_dir.c lifecycle.c log_stream.c tidy.c watchdog.c metrics.c node.c proposal.c usage.c version.c
+    data_dir.c findings.c findings_checks.c lifecycle.c log_stream.c tidy.c watchdog.c metrics.c node.c proposal.c usage.c version.c
     cluster/authority.c cluster/autopilot.c cluster/discover.c cluster/drain.c cluster/join.c cluster/join_ask.c cluster/join_leader.c
     cluster/locate.c
     cluster/join_trust.c cluster/leadership.c

@@ -20,6 +20,7 @@
 #include "core/node/cluster/locate.h"
 #include "core/node/node_private.h"
 #include "core/node/data_dir.h"
+#include "core/node/findings.h"
 #include "core/node/site/site.h"
 #include "core/node/watchdog.h"
 #include "core/pipeline/in_flight.h"
@@ -76,6 +77,7 @@ static struct core *core_new(const struct core_options *options)
     json_incref(core->options.audit);
     core->node->lock_fd = -1;
     core->node->seal_peers = seal_peers_new();
+    core->node->findings = findings_new();
     if (core->options.default_lease_ttl_s == 0)
         core->options.default_lease_ttl_s = DEFAULT_TTL_S;
     if (core->options.max_lease_ttl_s == 0)
@@ -150,6 +152,7 @@ static void on_note(void *ctx, const char *node_id, const void *note, size_t len
     if (!events_take_note(core->node->events, node_id, note, len) &&
         !plugin_monitor_take_note(core->plugin_monitor, node_id, note, len) &&
         !site_take_note(core->node->site, node_id, note, len) &&
+        !findings_take_note(core->node->findings, node_id, note, len) &&
         !seal_peers_take_note(core->node->seal_peers, node_id, note, len))
         realm_on_note(ctx, node_id, note, len);
 }
@@ -209,6 +212,7 @@ void core_close_files(struct core *core)
     plugin_monitor_free(core->plugin_monitor);
     seal_monitor_free(core->node->seal_monitor);
     seal_peers_free(core->node->seal_peers);
+    findings_free(core->node->findings);
     json_decref(core->node->reloaded_seals);
     shares_free(core->node->unsealing);
     seal_migrate_hold(core, NULL);
@@ -279,6 +283,7 @@ int core_open(const struct core_options *options, struct core **ret_core, struct
     lifecycle_start(core);
     core->node->realm_keeper = realm_keeper_start(core);
     tidy_timer_start(core);
+    findings_start(core);
     join_retry_start(core);
     core->node->locator = locator_start(core);
     seal_auto_start(core);
@@ -298,6 +303,7 @@ bool core_must_close_files(struct core *core)
 void core_end_work(struct core *core, int drain_ms)
 {
     watchdog_stop(core);
+    findings_stop(core);
     job_stop(&core->node->tidy_job);
     join_retry_stop(core);
     locator_stop(core->node->locator);

@@ -68,6 +68,7 @@ struct node {
     struct background_job log_review; /* log_stream.c; it starts with the first stream */
     atomic_bool has_log_review;
     struct watchdog *watchdog;
+    struct findings *findings;
 
     json_t *deletions; /* the jobs of namespace/namespace_jobs.c; under the mutex; or NULL */
 

@@ -137,6 +137,8 @@ SITUATIONS = {
     "the primary is lost": (site_series("east", "primary", up=0) | site_series("west", "secondary", connected=0),
                             "NobodyActive NodeDown NoPrimary SecondaryDisconnected"),
     "the same without labels": (site_series("", "primary", up=0) | site_series("", "secondary", connected=0), "NodeDown NoPrimary SecondaryDisconnected"),
+    "slow failures": (EAST | {f'coffer_findings{{kind="{kind}"}}': 1 for kind in ("disk_filling", "certificate_expiring", "snapshot_failing")},
+                      "DiskFilling CertificateExpiring SnapshotsFailing"),
     "two primaries": (EAST | site_series("west", "primary"), "TwoPrimaries"),
     "the primary waits after an outage": (site_series("east", "primary", connected=0, awaited=1), "SecondaryDisconnected RevocationOnHold"),
     "the secondary has no leader": (EAST | site_series("west", "secondary"), "SecondaryLeaderless"),

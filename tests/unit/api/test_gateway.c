@@ -23,6 +23,7 @@
 #include "core/context/core.h"
 #include "core/context/metrics.h"
 #include "core/engine/request.h"
+#include "core/node/findings.h"
 #include "core/node/node.h"
 #include "core/node/snapshot/snapshot.h"
 #include "core/pipeline/pipeline.h"
@@ -160,6 +161,11 @@ void subscribe_or_reply(struct core *core, struct http_call *call, const struct 
 void core_set_connections(struct core *core, long (*count)(void *ctx), void *ctx)
 {
     (void)core, (void)count, (void)ctx;
+}
+
+void findings_set_certificates(struct core *core, certificate_source *source, void *ctx)
+{
+    (void)core, (void)source, (void)ctx;
 }
 
 int request_preview_asker(struct core *core, enum operation operation, const char *namespace, const char *path,

@@ -42,13 +42,17 @@ function aboutRestore({since, leases = [], tokens = 0, forced_promotion: isPromo
 }
 
 const aboutHealth = health => [
-  health.disk_space !== undefined && health.disk_space !== "enough" && ["The disk is filling up", "Nothing can be written once it is full."],
   Math.abs(health.clock_skew_ms) > SKEW_MS && ["The clocks of the nodes differ", `By ${health.clock_skew_ms} ms. Check that NTP is running.`],
 ];
 
-const aboutSnapshots = all => (all.length === 0
-  ? [["No snapshots are scheduled", "Without one, a mistake or the loss of all nodes cannot be undone.", action("Schedule snapshots", link("snapshots", "", {new: 1}))]]
-  : all.filter(({consecutive_errors: errors}) => errors > 0).map(one => [`The snapshots "${one.name}" fail`, one.last_snapshot_error, action("Settings", link("snapshots", one.name))]));
+const TITLES = {snapshot_failing: "Backups fail", certificate_expiring: "A certificate needs renewal", disk_filling: "A disk is filling up"};
+
+/** The slow failures that the nodes have found themselves. */
+const fromServer = ({findings = []}) => findings.map(({kind, node_id: node, subject, message}) =>
+  [`${TITLES[kind] ?? kind} on ${node}`, message, ...(kind === "snapshot_failing" ? [action("View snapshots", link("snapshots")), action("Settings", link("snapshots", subject))] : [])]);
+
+const aboutSnapshots = all => [all.length === 0
+  && ["No snapshots are scheduled", "Without one, a mistake or the loss of all nodes cannot be undone.", action("Schedule snapshots", link("snapshots", "", {new: 1}))]];
 
 const aboutAudit = devices => [Object.keys(devices ?? {}).length === 0
   && ["There is no audit log", "There is no record of who read which secret.", action("Enable one", link("audit", "", {new: 1}))]];
@@ -74,7 +78,7 @@ export const findingsList = findings => h("ul", {className: "findings"}, finding
   h("li", null, h("div", null, h("strong", null, what), h("p", null, why)), ways.length > 0 && h("div", {className: "actions"}, ways))));
 
 export function findingsView(state, health, checks, sites) {
-  const findings = [...aboutNodes(state), ...aboutHealth(health), ...aboutSecondaries(sites), ...checks.flatMap(check => check.findings?.() ?? [])].filter(Boolean);
+  const findings = [...aboutNodes(state), ...fromServer(state), ...aboutHealth(health), ...aboutSecondaries(sites), ...checks.flatMap(check => check.findings?.() ?? [])].filter(Boolean);
   const unchecked = checks.filter(check => !check.findings).map(({subject}) => subject);
   const gap = unchecked.length > 0 && h("p", {className: "quiet-text"}, `Not checked, because your policies do not allow it: ${unchecked.join(", ")}.`);
   if (findings.length === 0) return notice("", h("p", null, h("strong", null, gap ? "The nodes are in order." : "Everything is in order.")), gap);

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* findings_checks.c — what counts as a slow failure. */
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "core/node/findings.h"
+#include "core/node/node_private.h"
+#include "core/node/snapshot/snapshot_auto.h"
+#include "core/records/audit/audit.h"
+#include "core/records/audit/audit_writer.h"
+#include "core/records/request/request_run.h"
+
+/* The last fifth of a lifetime or a disk is reported, up to these. Automatic renewals usually come at a third. */
+#define WARNING_PART      5
+#define WARNING_S_MAX     (INT64_C(30) * 86400)
+#define WARNING_BYTES_MAX (UINT64_C(10) << 30)
+
+struct check {
+    struct core *core;
+    json_t *findings;
+    json_t *audit_devices;
+};
+
+/* Takes over the message. */
+static void add(struct check *check, enum finding_kind kind, const char *subject, json_t *message)
+{
+    json_array_append_new(check->findings,
+                          json_pack("{s:s, s:s, s:s, s:o}", "kind", finding_kind_names[kind], "node_id",
+                                    check->core->options.node_id, "subject", subject, "message", message));
+}
+
+static void check_certificate(struct check *check, const json_t *certificate)
+{
+    const char *file = json_str(certificate, "file", "");
+    int64_t end_s = json_int(certificate, "not_after", 0), left_s = end_s - clock_wall_ms() / 1000;
+    char end[40];
+    if (left_s > MIN((end_s - json_int(certificate, "not_before", 0)) / WARNING_PART, WARNING_S_MAX))
+        return;
+    clock_format_rfc3339(MAX(0, end_s) * 1000000000, end, sizeof end);
+    add(check, FINDING_CERTIFICATE, file,
+        json_sprintf("A certificate from %s %s at %s. Renew it, and reload the node.", file,
+                     left_s > 0 ? "expires" : "expired", end));
+}
+
+static void check_disk(struct check *check, const char *path)
+{
+    struct statvfs disk;
+    if (statvfs(path, &disk) != 0)
+        return;
+    uint64_t size = (uint64_t)disk.f_blocks * disk.f_frsize, left = (uint64_t)disk.f_bavail * disk.f_frsize;
+    if (left < MIN(size / WARNING_PART, WARNING_BYTES_MAX))
+        add(check, FINDING_DISK, path,
+            json_sprintf("The disk of %s has %llu MiB left. Requests fail once it is full.", path,
+                         (unsigned long long)(left >> 20)));
+}
+
+/* A file system that hangs is the watchdog's business, and would hold up this thread too. */
+static void check_audit_disks(struct check *check)
+{
+    const char *name;
+    json_t *device;
+    struct stat file;
+    json_object_foreach(check->audit_devices, name, device)
+    {
+        const json_t *options = json_map_at(device, "options");
+        const char *path = json_str(options, "file_path", json_str(options, "path", ""));
+        if (!audit_writer_any_stuck() && stat(path, &file) == 0 && S_ISREG(file.st_mode))
+            check_disk(check, path);
+    }
+}
+
+/* The error itself is only for those who may read the schedule. */
+static void check_schedule(struct request *req, struct check *check, const char *name)
+{
+    json_t *status = NULL;
+    if (snapshot_auto_status(req, name, &status) == OK && json_int(status, "consecutive_errors", 0) > 0)
+        add(check, FINDING_SNAPSHOT, name,
+            json_sprintf("The snapshots \"%s\" fail. Their status and the server's log have the reason.", name));
+    json_decref(status);
+}
+
+/* It comes first, and starts afresh if it is repeated. */
+static int check_records(struct request *req, void *arg)
+{
+    struct check *check = arg;
+    json_t *names = NULL;
+    json_array_clear(check->findings);
+    int rc = snapshot_auto_list(req, &names);
+    for (size_t i = 0; i < json_array_size(names); i++)
+        check_schedule(req, check, json_string_value(json_array_get(names, i)));
+    json_decref(names);
+    return rc == OK && check->audit_devices == NULL ? audit_describe(req, &check->audit_devices) : rc;
+}
+
+json_t *findings_check(struct core *core, const json_t *certificates)
+{
+    struct check check = {.core = core, .findings = json_array()};
+    uint64_t epoch = core_epoch(core);
+    if (epoch != 0 && request_run_internal(core, epoch, check_records, &check, NULL) == OK)
+        check_audit_disks(&check);
+    json_decref(check.audit_devices);
+    check_disk(&check, core->options.data_dir);
+    for (size_t i = 0; i < json_array_size(certificates); i++)
+        check_certificate(&check, json_array_get(certificates, i));
+    return check.findings;
+}

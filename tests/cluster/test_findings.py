@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Slow failures of any node show in its metrics, in `coffer status` and in the web UI, until they are mended."""
+import datetime
+import json
+import re
+import signal
+from pathlib import Path
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+
+from lib.browser import Browser
+from lib.certs import DAY
+from lib.fixtures import _Nodes
+from lib.node import Node
+from lib.pages import log_in
+from lib.process import wait_for
+
+pytestmark = pytest.mark.coffer_only
+
+
+def serve_certificate(node: Node, age_days: int, days_left: int) -> None:
+    old, now = x509.load_pem_x509_certificate(node.cert_file.read_bytes()), datetime.datetime.now(datetime.UTC)
+    builder = x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), 1, now - age_days * DAY, now + days_left * DAY, list(old.extensions))
+    node.cert_file.write_bytes(builder.sign(node.authority.key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
+    node.process.signal(signal.SIGHUP)
+
+
+def subjects(node: Node, token: str, kind: str) -> set[str]:
+    findings = json.loads(node.cli("status", "-format=json", token=token).stdout).get("findings", [])
+    return {finding["subject"] for finding in findings if finding["kind"] == kind}
+
+
+def gauge(node: Node, token: str, kind: str) -> int:
+    text = node.client(token).read("sys/metrics", format="prometheus").raw.decode()
+    return int(re.findall(rf'coffer_findings{{kind="{kind}"}} (\d+)', text)[0])
+
+
+def test_a_standbys_certificate_and_failing_snapshots_are_reported_until_they_are_mended(nodes: _Nodes, browser: Browser, tmp_path: Path) -> None:
+    cluster = nodes.cluster(2, config_extra="ui = true\n").ready()
+    leader, standby, token = cluster.wait_leader(), cluster.standbys()[0], cluster.root_token
+    schedule, obstacle = "sys/storage/raft/snapshot-auto/config/hourly", tmp_path / "backups"
+    options = {"interval": "1h", "storage_type": "local", "path_prefix": str(obstacle), "local_max_space": 1 << 30}
+    obstacle.touch()
+    cluster.root.write(schedule, **options).ok()
+    serve_certificate(leader, age_days=2, days_left=1)  # short-lived, and not overdue
+    serve_certificate(standby, age_days=340, days_left=25)
+
+    def reported() -> list[set[str]]:
+        return [subjects(standby, token, kind) for kind in ("snapshot_failing", "certificate_expiring")]
+    wait_for("both are reported", lambda: reported() == [{"hourly"}, {str(standby.cert_file)}], every=0.5)
+    assert (gauge(leader, token, "snapshot_failing"), gauge(leader, token, "certificate_expiring")) == (1, 0)
+    assert 'The snapshots "hourly" fail' in leader.cli("status", token=token).stdout
+    log_in(leader, browser, token, "#/cluster")
+    browser.sees(f"A certificate needs renewal on {standby.name}")
+    browser.sees('The snapshots "hourly" fail')
+    assert "unrecognized" not in browser.text()
+
+    obstacle.unlink()
+    obstacle.mkdir()
+    cluster.root.write(schedule, **options, retain=2).ok()
+    serve_certificate(standby, age_days=330, days_left=35)
+    wait_for("neither is reported", lambda: not any(reported()), every=0.5)
+
+
+def test_a_filling_disk_is_reported_while_requests_still_succeed(node: Node, small_disk: Path) -> None:
+    root, log = node.ready().root, str(small_disk / "audit.log")
+    root.write("sys/audit/file", type="file", options={"file_path": log}).ok()
+    (small_disk / "ballast").write_bytes(bytes(13 << 20))
+    wait_for("it is reported", lambda: log in subjects(node, root.token, "disk_filling"), every=0.5)
+    assert gauge(node, root.token, "disk_filling") > 0
+    node.stop()
