@@ -75,14 +75,20 @@ function where() {
       h("li", null, h("a", {href: link("namespaces")}, "All namespaces"))));
 }
 
+/** A login is managed in the namespace that it is from. */
+function accountLink() {
+  const home = (me.namespace_path ?? "").replace(/\/$/, "");
+  return h("a", {href: (home === namespace() ? "" : homeOf(home)) + link("account"), ariaCurrent: current() === "account" ? "page" : null}, icon("people"), "My account");
+}
+
 const who = () => h("div", {className: "who"},
   me && [h("b", null, me.display_name), h("span", null, `Policies: ${[...new Set([...me.policies, ...me.identity_policies ?? []])].join(", ")}`), h("br"), me.expire_time ? ["Session expires in ", countdown(left())] : "Session does not expire"],
-  h("div", {className: "session"}, copier(() => session.token, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
+  h("div", {className: "session"}, me?.entity_id && accountLink(), copier(() => session.token, "Copy token"), me && revocation(), button("Log out", logOut, {image: "door"})));
 
 /** Which of the menu the page belongs to: what is below a mount, to the engines or the login methods. */
 function current() {
   const [, name = "secrets", path = ""] = /^#\/(\w+)\/?([^?]*)/.exec(location.hash) ?? [];
-  if (name === "namespaces") return name;
+  if (name === "namespaces" || name === "account") return name;
   if (name === "paths" ? path === "sys/" : name !== "enable" && MENU.some(([, items]) => items.some(({page}) => page === name))) return name;
   return path.startsWith("auth") ? "logins" : "secrets";
 }

@@ -3,11 +3,11 @@
 import {orElse, read, write} from "../base/api.js";
 import {go, h, link} from "../base/dom.js";
 import {createForm, deletion, form} from "../base/form.js";
-import {hiddenValues} from "../base/hidden.js";
 import {icon} from "../base/icons.js";
 import {password, select, text} from "../base/inputs.js";
 import {filtered, listing, listView, longList} from "../base/list.js";
 import {action, button, copier, countdown, empty, head, notice, panel} from "../base/parts.js";
+import {newKeyView} from "../base/totp_key.js";
 
 const trailOf = mount => [["Secrets", link("secrets")], [mount, link("totp", mount)]];
 
@@ -22,17 +22,7 @@ async function overview(mount) {
   ];
 }
 
-/** On a canvas, because the Content-Security-Policy allows no images from data. */
-async function qrCode(png) {
-  const image = await createImageBitmap(new Blob([Uint8Array.from(atob(png), one => one.charCodeAt(0))]));
-  const canvas = h("canvas", {width: image.width, height: image.height, className: "qr", role: "img", ariaLabel: "QR code of the key"});
-  canvas.getContext("2d").drawImage(image, 0, 0);
-  return canvas;
-}
-
-const generatedView = async (page, {barcode, url}) => [
-  notice("warn", h("p", null, "Scan this with an authenticator app now. The key is shown only once.")),
-  await qrCode(barcode), hiddenValues({url}, {actions: action("Continue", page, {kind: "main"})})];
+const generatedView = (page, key) => newKeyView(key, action("Continue", page, {kind: "main"}));
 
 /** Services show a key as a URL, or in groups of four characters. */
 function keyOf({source, secret, issuer, account_name}) {

@@ -189,6 +189,11 @@ static const struct field method_fields[] = {
     {"max_validation_attempts", FIELD_INT, "Maximum number of wrong codes per period; default 5."},
     {0},
 };
+static const struct field key_status_fields[] = {
+    {"entity_id", FIELD_STRING, "The ID of the entity. Default: the caller's."},
+    {0},
+};
+
 static const struct field factor_key_fields[] = {
     {"method_id", FIELD_STRING, "ID of the method that the key is for."},
     {"entity_id", FIELD_STRING, "ID of the entity that the key belongs to."},
@@ -327,6 +332,10 @@ static const struct route routes[] = {
     {TOTP "/:method_id", OP_UPDATE, mfa_method_write, 0, "Update a TOTP method.", method_fields, NULL},
     {TOTP "/:method_id", OP_DELETE, mfa_method_delete, 0, "Delete a TOTP method that no login enforcement uses.",
      method_fields, NULL},
+    {"mfa/keys", OP_READ, mfa_key_status, ROUTE_CHECKS_RIGHTS,
+     "Read the MFA methods that an entity can use, and whether it has a key for each. Needs the right to generate that "
+     "key.",
+     key_status_fields, NULL},
     {"mfa/method/:method_id", OP_READ, mfa_method_read, 0, "Read an MFA method.", method_fields, NULL},
     {"mfa/login-enforcement/", OP_LIST, mfa_enforcement_list, 0,
      "List the login enforcements, which require MFA at logins.", NULL, NULL},

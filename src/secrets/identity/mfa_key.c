@@ -7,12 +7,25 @@
 #include "secrets/identity/mfa_private.h"
 #include "core/records/namespace/namespace_former.h"
 
+static int find_keys(struct request *req, const char *entity_id, const char **ret_entity_id, json_t **ret_keys)
+{
+    const json_t *entity;
+    int rc =
+        *entity_id != '\0' && namespace_owns_name(req, entity_id) ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
+    if (rc == ERR_NOTFOUND)
+        return fail(req, ERR_INVALID, "invalid entity ID");
+    if (rc != OK)
+        return rc;
+    *ret_entity_id = json_str(entity, "id", "");
+    return mfa_keys(req, *ret_entity_id, ret_keys);
+}
+
 /* ret_method, ret_keys: of the entity; both the request's. */
 static int find(struct request *req, const char *entity_id, const char **ret_entity_id, const json_t **ret_method,
                 json_t **ret_keys)
 {
     const char *id = field_str(req, "method_id", "");
-    const json_t *methods, *entity;
+    const json_t *methods;
     if (id[0] == '\0')
         return fail(req, ERR_INVALID, "missing method ID");
     if (entity_id[0] == '\0')
@@ -20,14 +33,7 @@ static int find(struct request *req, const char *entity_id, const char **ret_ent
     int rc = mfa_usable_methods(req, &methods);
     if (rc == OK && (*ret_method = json_object_get(methods, id)) == NULL)
         return fail(req, ERR_INVALID, "configuration for method ID \"%.64s\" does not exist", id);
-    if (rc == OK)
-        rc = namespace_owns_name(req, entity_id) ? holder_find(req, entity_id, &entity) : ERR_NOTFOUND;
-    if (rc == ERR_NOTFOUND)
-        return fail(req, ERR_INVALID, "invalid entity ID");
-    if (rc != OK)
-        return rc;
-    *ret_entity_id = json_str(entity, "id", "");
-    return mfa_keys(req, *ret_entity_id, ret_keys);
+    return rc == OK ? find_keys(req, entity_id, ret_entity_id, ret_keys) : rc;
 }
 
 static int generate(struct request *req, const char *of)
@@ -75,4 +81,45 @@ int mfa_key_admin_destroy(struct request *req)
         return rc;
     json_object_del(keys, json_str(method, "id", ""));
     return mfa_keys_put(req, entity_id, keys);
+}
+
+/* ---- Who has a key ---- */
+
+/* entity_id: NULL for the caller. */
+static int check_may_generate(struct request *req, const char *entity_id)
+{
+    const char *path = entity_id != NULL ? "mfa/method/totp/admin-generate" : "mfa/method/totp/generate";
+    json_t *body = json_pack("{s:s*}", "entity_id", entity_id);
+    bool is_allowed = false;
+    int rc = request_would_be_allowed(req, OP_UPDATE, path, body, &is_allowed);
+    json_decref(body);
+    return rc == OK && !is_allowed ? fail(req, ERR_DENIED, "permission denied") : rc;
+}
+
+static json_t *describe_methods(const json_t *methods, const json_t *keys)
+{
+    json_t *list = json_array(), *method;
+    const char *id;
+    json_object_foreach((json_t *)methods, id, method)
+    {
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:b}", "method_id", id, "name",
+                                              json_str(method, "name", ""), "issuer", json_str(method, "issuer", ""),
+                                              "has_key", json_object_get(keys, id) != NULL));
+    }
+    return list;
+}
+
+int mfa_key_status(struct request *req)
+{
+    const char *entity_id = field_str(req, "entity_id", NULL);
+    const json_t *methods = NULL;
+    json_t *keys = NULL;
+    int rc = check_may_generate(req, entity_id);
+    if (rc == OK)
+        rc = find_keys(req, entity_id != NULL ? entity_id : req->token->entity_id, &entity_id, &keys);
+    if (rc == OK)
+        rc = mfa_usable_methods(req, &methods);
+    if (rc == OK)
+        reply_data(req, json_pack("{s:o}", "methods", describe_methods(methods, keys)));
+    return rc;
 }

@@ -20,6 +20,7 @@ int mfa_method_read(struct request *req);
 int mfa_method_write(struct request *req);
 int mfa_method_delete(struct request *req);
 int mfa_key_generate(struct request *req);
+int mfa_key_status(struct request *req);
 int mfa_key_admin_generate(struct request *req);
 int mfa_key_admin_destroy(struct request *req);
 int mfa_enforcement_list(struct request *req);

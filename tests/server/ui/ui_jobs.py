@@ -358,6 +358,9 @@ JOBS = SECRETS | ENGINES | ACCESS | SERVER
 
 # Jobs that end the session or need servers of their own, with the test that does them in all three ways.
 DONE_ELSEWHERE = {
+    "pages/account:passwordForm": "test_people_change_their_own_password_and_enrol_an_authenticator",
+    "pages/people/authenticators:methodRow": "test_an_administrator_unlocks_a_person_and_replaces_their_authenticator",
+    "pages/people/lockouts:lockoutNotice": "test_an_administrator_unlocks_a_person_and_replaces_their_authenticator",
     "frame:revocation": "test_revoking_the_token_asks_first",
     "pages/cluster:nodesView": "test_the_leadership_is_handed_over_and_nodes_are_removed_and_sealed",
     "pages/cluster:removal": "test_the_leadership_is_handed_over_and_nodes_are_removed_and_sealed",

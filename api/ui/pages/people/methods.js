@@ -6,8 +6,8 @@ import {listing} from "../../base/list.js";
 /** Where each method keeps its roles, and what its path calls their name. */
 export const ROLES = {approle: ["role", "role_name"], kubernetes: ["role", "name"], jwt: ["role", "name"], oidc: ["role", "name"], aws: ["role", "role"], cert: ["certs", "name"]};
 
-/** [{path, type}] of those that the token may know of. */
-export const mountsOf = async types => Object.entries((await mounts()).auth).filter(([, {type}]) => types.includes(type)).map(([path, {type}]) => ({path, type}));
+/** [{path, type, accessor}] of those that the token may know of. */
+export const mountsOf = async types => Object.entries((await mounts()).auth).filter(([, {type}]) => types.includes(type)).map(([path, {type, accessor}]) => ({path, type, accessor}));
 
 /** {found: [{name, path, type}], refused}: what is in a directory of each of these methods. */
 export async function namesAt(types, directoryOf) {

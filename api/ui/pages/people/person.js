@@ -7,7 +7,9 @@ import {policyChoices} from "../../base/inputs.js";
 import {announce} from "../../base/messages.js";
 import {action, asked, badge, button, head, notice, panel, table} from "../../base/parts.js";
 import {ifAllowed} from "../../base/rights.js";
+import {authenticatorsPanel} from "./authenticators.js";
 import {grantsPanel, loginSource} from "./grants.js";
+import {lockoutNotices} from "./lockouts.js";
 import {aliasName, allEntities, mountsOf, nameOf} from "./methods.js";
 
 const TRAIL = [["People", link("people")]];
@@ -43,9 +45,10 @@ export async function userPage(place) {
   if (!record) throw new Error(`There is no user ${name} at ${path}.`);
   const entity = entities.find(({aliases}) => aliases.some(alias => alias.mount_path === `auth/${path}` && alias.name === name));
   if (entity) return entityPage(entity.id);
-  const user = {name, path, mount_type: mounts.find(mount => mount.path === path)?.type}, isLdap = user.mount_type === "ldap";
+  const mount = mounts.find(one => one.path === path), user = {name, path, mount_type: mount?.type, mount_accessor: mount?.accessor}, isLdap = user.mount_type === "ldap";
   return [
     head(name, {trail: TRAIL, about: !refused && "Has not logged in yet.", actions: userActions(user, () => go(link("people")))}),
+    await lockoutNotices([user]),
     grantsPanel([await loginSource(user), {policies: [], gap: refused && "You may not list entities, so their groups are not known."}]),
     await policiesPanel("Change the policies of this login", isLdap ? "policies" : "token_policies", {what: `the user ${name}`, path: at, record,
       save: (changes, {groups}) => write(at, isLdap ? {groups, ...changes} : changes)}), // an LDAP user is written whole
@@ -73,9 +76,11 @@ export async function entityPage(id) {
   return [
     head(nameOf(entity), {trail: TRAIL, actions: [action("Tokens and credentials", link("people", `credentials/${id}`), {needs: `sudo ${path}/credentials`}), locking(path, entity)]}),
     entity.disabled && notice("warn", h("p", null, "Locked out: no login and no token of theirs works. ", KEYS_STAY)),
+    await lockoutNotices(aliases),
     grantsPanel([...logins, {through: "assigned directly", policies: entity.policies ?? []}, ...groups]),
     await policiesPanel("Change the directly assigned policies", "policies", {what: `the policies of ${nameOf(entity)}`, path, record: entity}),
     groups.length > 0 && panel("Groups", groups.map(group => [h("a", {href: group.href}, group.through), " ", isInherited(group) && badge("through another group"), h("br")])),
     panel("Ways to log in", table(["Name", "Method", ""], aliases.map(one => [aliasName(one), h("a", {href: link("paths", one.mount_path)}, one.path), userActions(one, again)]))),
+    await authenticatorsPanel(id),
   ];
 }

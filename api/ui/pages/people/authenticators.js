@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// Somebody's second factors. Without an entity ID they are the caller's, who may add one but not replace it.
+import {orElse, read, write} from "../../base/api.js";
+import {again, h} from "../../base/dom.js";
+import {badge, button, panel, table} from "../../base/parts.js";
+import {may} from "../../base/rights.js";
+import {newKeyView} from "../../base/totp_key.js";
+
+const TOTP = "identity/mfa/method/totp";
+
+export const generatePath = entityId => `${TOTP}/${entityId ? "admin-generate" : "generate"}`;
+
+function methodRow({method_id, name, issuer, has_key: hasKey}, entityId, content) {
+  const body = {method_id, entity_id: entityId}, label = name ? `${issuer} (${name})` : issuer;
+  const enrol = async () => {
+    const key = (await write(generatePath(entityId), body))?.data;
+    if (!key?.url) return again(); // somebody else was first, as the server's warning says
+    const done = h("button", {type: "button", className: "main", onclick: () => again()}, "Done");
+    content.replaceChildren(h("div", null, await newKeyView(key, done)));
+    return done.focus();
+  };
+  const reset = entityId && button("Reset", () => write(`${TOTP}/admin-destroy`, body).then(again), {kind: "quiet danger", needs: `update ${TOTP}/admin-destroy`,
+    asks: [`Reset the authenticator for ${label}?`, {about: "Its codes stop working. Where a code is required, they cannot log in until you enrol a new one.", verb: "Reset"}]});
+  return [label, hasKey ? badge("enrolled", "good") : badge("not enrolled"), h("div", {className: "actions"}, hasKey ? reset : button("Enrol", enrol))];
+}
+
+/** Nothing if there is no method, or the token may not enrol. */
+export async function authenticatorsPanel(entityId) {
+  const status = await may(`update ${generatePath(entityId)}`) && await orElse(null, read("identity/mfa/keys", entityId && {entity_id: entityId}));
+  if (!status || status.data.methods.length === 0) return null;
+  const content = h("div");
+  content.append(table(["Method", "State", ""], status.data.methods.map(method => methodRow(method, entityId, content))));
+  return panel("Authenticator", content, !entityId && h("p", {className: "quiet-text"}, "If you lose it, an administrator can reset it."));
+}
