@@ -103,6 +103,8 @@ async function show() {
   if (shown !== null && shown !== location.hash) {
     scrollTo(0, 0);
     title?.focus();
+  } else if (shown !== null && document.activeElement === document.body) {
+    title?.focus({preventScroll: true});
   }
   main.querySelector("[data-first]")?.focus();
   shown = location.hash;

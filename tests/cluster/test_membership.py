@@ -84,6 +84,12 @@ def test_a_node_that_waits_to_join_says_for_whom_and_does_not_advise_to_make_ano
         assert "coffer status" in advice and "operator init" not in advice
 
 
+def test_a_node_that_does_not_trust_its_join_target_says_so(node, nodes):
+    joiner = nodes.node(storage_extra=f'retry_join {{ leader_api_addr = "{node.address}" }}')
+    joiner.start()
+    wait_for("the status names the certificate", lambda: "certificate" in joiner.status()["joining"].partition("TLS fails")[2])
+
+
 def test_retry_join_finds_the_cluster_by_itself(cluster, nodes):
     body = f'''retry_join {{ leader_api_addr = "https://127.0.0.1:1" }}
   retry_join {{

@@ -77,6 +77,7 @@ export function button(text, work, {kind = "", image, needs, asks, ...properties
     event.preventDefault();
     said.replaceChildren();
     clearMessages();
+    const hadFocus = document.activeElement === element; // a disabled button loses it
     element.disabled = true;
     element.ariaBusy = "true";
     try {
@@ -89,6 +90,7 @@ export function button(text, work, {kind = "", image, needs, asks, ...properties
     }
     element.disabled = false;
     element.ariaBusy = null;
+    if (hadFocus && document.activeElement === document.body) element.focus({preventScroll: true});
   };
   const element = h("button", {type: "submit", className: kind, onclick: pressed, ...properties}, image && icon(image), text);
   return [ifAllowed(needs, element), said];

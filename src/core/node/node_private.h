@@ -49,12 +49,13 @@ struct node {
     long (*count_connections)(void *ctx);
     void *count_connections_ctx;
 
-    pthread_mutex_t seal_mutex; /* one init, unseal, seal or join at a time; guards the five below */
+    pthread_mutex_t seal_mutex; /* one init, unseal, seal or join at a time; guards the six below */
     struct shares *unsealing;   /* what was given so far */
     unsigned char *held_key;    /* seal_migrate.c: of people who have unsealed; or NULL */
     json_t *old_stored;         /* what of the seal was stored when a former key had encrypted it; or NULL */
     json_t *recovered_stored;   /* the same when the recovery keys alone unsealed this node; or NULL */
     struct joining *joining;
+    struct err join_tls_error;                       /* of the last round of retry_join */
     struct background_job retry_job;                 /* join.c: asks the configured nodes */
     struct background_job auto_job;                  /* seal_auto.c: unseals */
     struct seal_keeper *seal_keepers[SEALS_MAX + 1]; /* seal_keep.c: of each seal, and of the disabled one; or NULL */

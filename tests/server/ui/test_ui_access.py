@@ -106,3 +106,12 @@ def test_a_secret_is_found_and_shown_without_a_mouse(site, inside):
         inside.type(Keys.TAB)
     inside.type(Keys.ENTER)
     inside.sees("s3cret")
+
+
+def test_the_focus_returns_to_its_button_and_no_heading_is_broken_within_a_word(inside: Browser) -> None:
+    visit(inside, "#/cluster")
+    inside.press("Seal this node")
+    inside.confirm("Cancel", "Seal")
+    inside.waits()
+    assert inside.driver.switch_to.active_element.text == "Seal this node"
+    assert inside.driver.find_element("css selector", "thead th").value_of_css_property("overflow-wrap") == "normal"

@@ -106,6 +106,8 @@ static bool put_awaited(struct core *core, struct buf *ret)
         buf_printf(ret, "%s%s", i > 0 ? " or " : "", place);
     }
     buf_puts(ret, " to be reachable and unsealed");
+    if (core->node->join_tls_error.code != OK)
+        buf_printf(ret, ", but TLS fails: %s", err_text(&core->node->join_tls_error));
     return true;
 }
 
@@ -448,24 +450,35 @@ void join_proof(const unsigned char secret[32], const char *challenge, const cha
 
 /* ---- retry_join ---- */
 
+/* Returns whether the search is over. Waiting does not mend a wrong certificate, so the status names it. */
+static bool try_all_targets(struct core *core, bool logs)
+{
+    struct err tls_error = {0};
+    json_t *target;
+    size_t i;
+    json_array_foreach(core->options.retry_join, i, target)
+    {
+        struct err err = {0};
+        if (core_standing(core) != CORE_UNINITIALIZED ||
+            try_target(core, target, join_first, &(bool){true}, &err) == OK)
+            return true;
+        if (logs)
+            log_info("core", "cannot join yet: %s. Retrying", err_text(&err));
+        if (strstr(err_text(&err), "certificate") != NULL)
+            tls_error = err;
+    }
+    pthread_mutex_lock(&core->node->seal_mutex);
+    core->node->join_tls_error = tls_error;
+    pthread_mutex_unlock(&core->node->seal_mutex);
+    return false;
+}
+
 static int64_t retry_join(void *arg)
 {
     struct core *core = arg;
-    for (int round = 0; !atomic_load(&core->node->retry_job.is_stopping) && core_standing(core) == CORE_UNINITIALIZED;
-         round++) {
-        json_t *target;
-        size_t i;
-        json_array_foreach(core->options.retry_join, i, target)
-        {
-            struct err err = {0};
-            if (core_standing(core) != CORE_UNINITIALIZED ||
-                try_target(core, target, join_first, &(bool){true}, &err) == OK)
-                return JOB_DONE;
-            if (round % 15 == 0)
-                log_info("core", "cannot join yet: %s. Retrying", err_text(&err));
-        }
+    for (int round = 0; !atomic_load(&core->node->retry_job.is_stopping) && !try_all_targets(core, round % 15 == 0);
+         round++)
         job_sleep(&core->node->retry_job, 2000);
-    }
     return JOB_DONE;
 }
 
