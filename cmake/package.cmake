@@ -9,6 +9,7 @@ install(FILES deploy/coffer.hcl.example DESTINATION share/doc/coffer RENAME coff
 install(FILES README.md deploy/prometheus/rules.yml src/cli/setup/templates/admin-policy.hcl DESTINATION share/doc/coffer)
 install(DIRECTORY docs/operating/ DESTINATION share/doc/coffer)
 install(FILES LICENSE DESTINATION share/doc/coffer RENAME copyright)
+install(FILES deploy/package/logrotate.conf DESTINATION libexec/coffer)
 if(COFFER_PORTABLE) # written by deploy/release/build.sh
     install(FILES ${CMAKE_BINARY_DIR}/THIRD-PARTY-NOTICES DESTINATION share/doc/coffer)
 endif()
@@ -34,6 +35,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 # Those that are loaded by their names (src/base/library.h). What is linked is found out, or is this:
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "librnp0, libpq5, libmariadb3, liboath0, libqrencode4, libidn2-0, libnghttp2-14, libpng16-16 | libpng16-16t64, libldap2 | libldap-2.5-0")
+string(APPEND CPACK_DEBIAN_PACKAGE_RECOMMENDS ", logrotate")
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, openssl, passwd, libcrypt1")
 if(COFFER_PORTABLE)
     string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libc6 (>= 2.34), libssl3 (>= 3.0.0)")
@@ -61,7 +63,7 @@ set(CPACK_RPM_SPEC_MORE_DEFINE "%define _buildhost localhost
 %define use_source_date_epoch_as_buildtime 1
 %define clamp_mtime_to_source_date_epoch 1
 Recommends: libpq.so.5()(64bit), libmariadb.so.3()(64bit), libldap.so.2()(64bit), libidn2.so.0()(64bit), libpng16.so.16()(64bit)
-Recommends: librnp.so.0()(64bit), liboath.so.0()(64bit), libqrencode.so.4()(64bit), libnghttp2.so.14()(64bit)")
+Recommends: librnp.so.0()(64bit), liboath.so.0()(64bit), libqrencode.so.4()(64bit), libnghttp2.so.14()(64bit), logrotate")
 set(CPACK_RPM_POST_INSTALL_SCRIPT_FILE ${SCRIPTS}/rpm-post)
 set(CPACK_RPM_PRE_UNINSTALL_SCRIPT_FILE ${SCRIPTS}/rpm-preun)
 set(CPACK_RPM_POST_UNINSTALL_SCRIPT_FILE ${SCRIPTS}/rpm-postun)
