@@ -301,15 +301,22 @@ def cpu_name():
     return platform.machine()
 
 
+def rounded(value: float) -> str:
+    """To two significant digits."""
+    return f"{float(f'{value:.2g}'):,g}"
+
+
+def headline_column(figures: dict) -> list[str]:
+    rates = [rounded(figures[1]["work"][work, HEADLINE_CONNECTIONS]["rate"]) for work in ("kv v2 read", "kv v2 write")]
+    return [*rates, f"{rounded(figures[1]['new'])} MB", f"{rounded(statistics.median(figures[3]['failover']))} s"]
+
+
 def headline(ours, theirs):
     """For the README."""
-    (reads, their_reads), (writes, their_writes) = ([figures[1]["work"][work, HEADLINE_CONNECTIONS]["rate"] for figures in (ours, theirs)]
-                                                    for work in ("kv v2 read", "kv v2 write"))
-    return [f"On {os.cpu_count()} cores, over {HEADLINE_CONNECTIONS} connections, one node answers {reads:,.0f} reads or {writes:,.0f} "
-            f"writes per second: {reads / their_reads:.1f} and {writes / their_writes:.1f} times as many as OpenBao",
-            f"on the same machine. An idle node takes {ours[1]['new']:.0f} MB of memory (OpenBao: {theirs[1]['new']:.0f}). "
-            "When the leader is killed, a write succeeds again after",
-            f"{statistics.median(ours[3]['failover']):.2f} s. See [all figures](docs/developing/performance.md)."]
+    rows = (f"reads per second (one node, {HEADLINE_CONNECTIONS} connections)", "writes per second", "memory of an idle node",
+            "pause in writes when the leader is killed")
+    return [f"| on {os.cpu_count()} cores ([all figures](docs/developing/performance.md)) | Coffer | OpenBao |", "|---|--:|--:|",
+            *(f"| {' | '.join(cells)} |" for cells in zip(rows, headline_column(ours), headline_column(theirs)))]
 
 
 def arguments():

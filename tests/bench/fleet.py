@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from bench import VALUE, say
 from fleet_pods import AUDIENCE, Crowd, RealApi, Result, StandIn, build, client, request
-from sections import publish, save
+from sections import publish
 
 from lib import production
 from lib.certs import Authority
@@ -208,9 +208,6 @@ def report(columns: dict[str, dict], sizes: dict[Callable, int], is_real: bool) 
     api = "a real kube-apiserver" if is_real else "a stand-in that takes 250 ms for a review"
     publish("fleet", [f"The Kubernetes API is {api}.", "", f"| | {' | '.join(columns)} |", "|---" * (len(columns) + 1) + "|",
                       *(f"| {ROWS[row][1].format(size)} | {' | '.join(cells[row] for cells in columns.values())} |" for row, size in sizes.items())])
-    if Fleet.balancer in sizes and len(columns) == len(SERVERS):
-        save("fleet-headline", f"{ROWS[Fleet.balancer][1].format(sizes[Fleet.balancer])}: {columns['Coffer'][Fleet.balancer]}\n"
-                               f"(OpenBao: {columns['OpenBao'][Fleet.balancer]}).")
 
 
 def main() -> None:
