@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from .administrator import admin_token
 from .databases import PostgreSQL
 from .node import Node
 
@@ -89,8 +90,8 @@ def tab(site: Node, chromium: Browser) -> Iterator[Browser]:
 
 @pytest.fixture
 def inside(site: Node, tab: Browser) -> Browser:
-    """Logged in with the root token."""
-    log_in(site, tab, site.keys.root_token)
+    """Logged in as an administrator."""
+    log_in(site, tab, admin_token(site))
     return tab
 
 

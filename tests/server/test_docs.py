@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What README.md, CONTRIBUTING.md and the pages below docs/ tell to type is typed here, and does what they say.
 
-The ```sh blocks of a page are one session, on a server of its own that is unsealed by two of three shares: $KEY1, $KEY2, $KEY3.
+The ```sh blocks of a page are one administrator's session, on a server of its own that is unsealed by two of three shares: $KEY1, $KEY2, $KEY3.
 A block without a language right below one of them is the end of what that one prints. Tokens, times and other chance are masked, and … stands
 for anything. ```hcl is a policy or belongs to a server's configuration, and must be valid. What cannot run here has a line before it
 that readers do not see:
@@ -28,6 +28,7 @@ import pytest
 
 from server.cli.cli_play import mask
 from lib import conda, own_machine, settings
+from lib.administrator import admin_token
 from lib.certs import Authority
 from lib.databases import PASSWORD, PostgreSQL
 from lib.kubernetes_api import Kubernetes
@@ -277,7 +278,10 @@ def follow(page, examples, node, request, place):
     first = re.findall("<!-- first: (.+) -->", page.read_text())
     script = "set -eu\n" + "".join(f"({line}) >/dev/null\n" for line in first) + "".join(f"{example.text}\necho '{END}'\n" for example in examples)
     script = as_written(script, request) if page.parent.name == "how-to" else adapted(script, request, place)
-    output, errors, code = run(with_moto(script, page, request), place, session_env(place, node))
+    env = session_env(place, node)
+    if node and page.name != "hardening.md":  # which creates the administrator
+        env["VAULT_TOKEN"] = admin_token(node)
+    output, errors, code = run(with_moto(script, page, request), place, env)
     printed = output.split(f"{END}\n")
     assert code == 0, f"{is_named(page)}:{examples[min(len(printed), len(examples)) - 1].line} fails:\n{printed[-1]}{errors}"
     wrong = [f"{is_named(page)}:{example.line} prints\n{text}" for example, text in zip(examples, printed)

@@ -6,6 +6,8 @@ import re
 import pytest
 from test_docs import PAGES, TOP, headings_of, is_named, links_of
 
+from lib import administrator
+
 pytestmark = pytest.mark.coffer_only
 
 README = TOP / "README.md"
@@ -40,6 +42,11 @@ def test_a_new_users_question_is_answered_within_two_links_from_the_readme(quest
 
 def test_the_readme_has_fewer_than_120_lines() -> None:
     assert len(README.read_text().splitlines()) < 120
+
+
+def test_the_only_administrators_policy_in_the_manual_is_the_one_that_setup_writes() -> None:
+    (text,) = [page.read_text() for page in PAGES if re.search(r'path \\?"\*\\?" \{[^}]*sudo', page.read_text())]
+    assert administrator.POLICY in text
 
 
 def test_each_page_is_in_the_index_or_in_a_list_that_it_links_to() -> None:

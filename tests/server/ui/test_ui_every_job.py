@@ -12,6 +12,7 @@ from ui_job import Job, Request, Step
 from ui_jobs import CONNECTION, DONE_ELSEWHERE, JOBS, NO_JOBS
 
 from lib import settings
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.client import Answer
 from lib.databases import PASSWORD, PostgreSQL
@@ -121,8 +122,8 @@ def run(request: pytest.FixtureRequest, site: Node, tab: Browser, tmp_path: Path
     made.send_all(job.cleanup)
 
 
-def test_root_can(site: Node, run: Run) -> None:
-    run.begin(site.keys.root_token)
+def test_an_administrator_can(site: Node, run: Run) -> None:
+    run.begin(admin_token(site))
     run.finish(run.job.steps[-1])
 
 
@@ -133,9 +134,9 @@ def test_a_team_member_can(site: Node, run: Run) -> None:
     site.root.delete(f"sys/policies/acl/{policy}").ok()
 
 
-def test_nothing_of_a_colleague_who_was_first_is_lost_when_root_tries_to(site: Node, run: Run) -> None:
+def test_nothing_of_a_colleague_who_was_first_is_lost_when_an_administrator_tries_to(site: Node, run: Run) -> None:
     job = run.job
-    run.begin(site.keys.root_token)
+    run.begin(admin_token(site))
     run.send_all(job.colleague)
     theirs = job.record and run.record()
     run.do(job.steps[-1])

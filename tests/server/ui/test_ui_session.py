@@ -63,7 +63,8 @@ def test_a_second_tab_shares_the_login_and_its_end(site: Node, inside: Browser) 
     try:
         inside.open(f"{site.address}/ui/#/kv/secret/app/db")
         inside.sees("Version 1")
-        assert site.keys.root_token not in inside.driver.execute_script("return JSON.stringify(localStorage) + document.cookie")
+        token = inside.driver.execute_script("return sessionStorage.getItem('token')")
+        assert token not in inside.driver.execute_script("return JSON.stringify(localStorage) + document.cookie")
         inside.press("Log out")
         inside.sees("Log in to Coffer")
     finally:
