@@ -278,6 +278,8 @@ static void on_call(void *ctx, struct http_call *call)
         return;
     if (gateway->config->ui && ui_answer(gateway->core, !gateway->config->request_forwarding, call))
         return;
+    if (!gateway->config->ui && ui_answer_disabled(call))
+        return;
     if (forwarded_for(&gateway->forwarded_for[call->listener], call, arena, &refusal) == OK)
         serve(gateway, call);
     else

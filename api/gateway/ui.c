@@ -104,9 +104,14 @@ static const char *elsewhere(struct core *core, const struct http_call *call, st
     return redirect_is_loop(call->host, location) ? NULL : location;
 }
 
+static bool is_entry_path(const char *path)
+{
+    return strcmp(path, "/") == 0 || strcmp(path, "/ui") == 0;
+}
+
 bool ui_answer(struct core *core, bool follows, struct http_call *call)
 {
-    bool is_entry = strcmp(call->path, "/") == 0 || strcmp(call->path, "/ui") == 0;
+    bool is_entry = is_entry_path(call->path);
     struct arena arena;
     if (!is_entry && strncmp(call->path, FOLDER, strlen(FOLDER)) != 0)
         return false;
@@ -121,5 +126,18 @@ bool ui_answer(struct core *core, bool follows, struct http_call *call)
     else
         send_file(core, call, call->path + strlen(FOLDER));
     arena_close(&arena);
+    return true;
+}
+
+bool ui_answer_disabled(struct http_call *call)
+{
+    static const struct refusal disabled = {.status = 404,
+                                            .text = "the web UI is off: set ui = true in the server's configuration"};
+    if (!is_entry_path(call->path) && strcmp(call->path, FOLDER) != 0)
+        return false;
+    const char *accept = http_call_header(call, "accept");
+    if (accept == NULL || strncmp(accept, "text/html", strlen("text/html")) != 0)
+        return false;
+    call_refuse(call, &disabled);
     return true;
 }

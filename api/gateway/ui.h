@@ -28,5 +28,7 @@ extern const char ui_build[];           /* another one whenever a file has chang
  * since a browser keeps an answer of another address from the page.
  */
 bool ui_answer(struct core *core, bool follows, struct http_call *call);
+/* Without `ui = true`: tells a browser that asks for it how to turn it on. false: the call is another. */
+bool ui_answer_disabled(struct http_call *call);
 
 #endif

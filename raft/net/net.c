@@ -135,8 +135,10 @@ int net_renew(struct net *net, const char *identity_dir, struct err *err)
     if (rc == OK)
         rc = identity_own(as_server, named, sizeof named, err);
     if (rc == OK && strcmp(named, net->node_id) != 0)
-        rc = err_set(err, ERR_INVALID, "the certificate in %s is for node %s, this is node %s", identity_dir, named,
-                     net->node_id);
+        rc = err_set(err, ERR_INVALID,
+                     "the certificate in %s is for node %s, this is node %s. A member cannot be renamed: set node_id = "
+                     "\"%s\"",
+                     identity_dir, named, net->node_id, named);
     if (rc == OK)
         rc = identity_own_key(as_server, net->key, err);
     SSL_CTX_free(rc == OK ? net->as_server : as_server);
