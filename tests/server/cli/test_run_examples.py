@@ -97,7 +97,7 @@ def test_the_command_of_the_unit_logs_in_with_its_credentials(env: Env, admin: C
     admin.write("auth/approle/role/shop-web", role_id="web", token_policies="shop").ok()
     (tmp_path / "role-id").write_text("web")
     (tmp_path / "secret-id").write_text(admin.write("auth/approle/role/shop-web/secret-id").data["secret_id"])
-    env |= dict(pair.split("=") for pair in unit["Environment"].split()) | {"COFFER_ADDR": env["VAULT_ADDR"]}
+    env |= dict(pair.split("=") for pair in unit["Environment"].split()) | {"VAULT_ADDR": env["VAULT_ADDR"]}
     with Run(env, *options_of(shlex.split(unit["ExecStart"].replace("%d", "."))), program=("./server",)) as run:
         assert run.line() == PASSWORD_LINE
         run.process.terminate()
@@ -113,5 +113,5 @@ def test_the_ci_job_logs_in_with_its_id_token(env: Env, admin: Client, tmp_path:
     admin.write("auth/jwt/role/shop-deploy", role_type="jwt", user_claim="sub", bound_audiences=claims["aud"], token_policies="shop").ok()
     write_program(tmp_path / "deploy.sh", '#!/bin/sh\ngrep password "$CONFIG"\n')
     token = jwt.encode({"alg": "ES256"}, claims | {"sub": "shop/web", "exp": int(time.time()) + 3600, "iat": int(time.time())}, key)
-    env |= job["variables"] | {"COFFER_ADDR": env["VAULT_ADDR"], variable: token}
+    env |= job["variables"] | {"VAULT_ADDR": env["VAULT_ADDR"], variable: token}
     assert shell("\n".join(job["script"]), env).strip() == PASSWORD_LINE
