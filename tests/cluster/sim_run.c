@@ -152,6 +152,26 @@ static void free_world(struct world *world)
     free(world);
 }
 
+/* It has stored nothing yet, and every member that it was told of has been destroyed, so it rightly trusts nobody. */
+static bool is_stranded(struct node *node)
+{
+    if (node->driver == NULL || node->invited == 0 || node->driver->raft.configuration.n > 0)
+        return false;
+    for (unsigned i = 0; i < node->driver->told.n; i++)
+        if (sim_node_by_id(node->world, node->driver->told.servers[i].id) != NULL)
+            return false;
+    return true;
+}
+
+/* As an operator would. */
+static void rejoin_stranded(struct world *world)
+{
+    for (unsigned i = 0; i < world->n; i++)
+        for (unsigned k = 0; k < world->n && is_stranded(&world->nodes[i]); k++)
+            if (sim_node_leads(&world->nodes[k]))
+                sim_node_invite(&world->nodes[k], &world->nodes[i]);
+}
+
 /* Whether all is well again some time after the faults ended. */
 static bool recovers(struct world *world)
 {
@@ -159,6 +179,8 @@ static bool recovers(struct world *world)
     sim_calm(world);
     while (world->now < end && !world->failed) {
         sim_run_until(world, world->now + 20);
+        if (world->now > end - CALM_MS / 2)
+            rejoin_stranded(world);
         if (sim_random(world, 20) == 0)
             sim_tell_traits(world);
         if (world->stats.acked < acked + CALM_ACKED)
