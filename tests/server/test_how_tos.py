@@ -118,3 +118,18 @@ def test_a_person_in_two_namespaces_is_offboarded_with_the_listed_permissions(no
     other = Example(0, "ENTITY=$(coffer entity revoke -dry-run ann | awk '/coffer entity revoke/ {print $NF}')")
     follow(page, [rehearsal, staged_in_pay(node, page, iam), *first, other, revoke, rotate, check], node, request, place)
     assert not iam.live_keys() and [node.root.read(f"{namespace}auth/userpass/users/ann").status for namespace in ("", "pay/")] == [404, 404]
+
+
+@pytest.mark.parametrize(("namespace", "status"), [("shop", 404), ("pay/eu", 200)])  # the listed permissions reach one level
+def test_offboarding_deletes_no_namesake(nodes: Any, iam: StrictIam, request: pytest.FixtureRequest, place: pathlib.Path, namespace: str, status: int) -> None:  # noqa: F811
+    page, node = TOP / "docs/operating/how-to/offboarding.md", new_server(nodes)
+    staged = staged_in_pay(node, page, iam)
+    for path in ("sys/namespaces/shop", "pay/sys/namespaces/eu"):
+        node.root.write(path).ok()
+    mounts = ["auth/userpass", f"{namespace}/auth/userpass", f"{namespace}/auth/corp"]
+    for mount in mounts:
+        node.root.write(mount.replace("auth/", "sys/auth/"), type="userpass").ok()
+        node.root.write(f"{mount}/users/ann", password="p").ok()
+    entity = node.client().write(f"{mounts[2]}/login/ann", password="p").auth["entity_id"]
+    follow(page, [staged, Example(0, f"set +e; ENTITY={entity}"), examples_of(page)[2]], node, request, place)
+    assert [node.root.read(f"{mount}/users/ann").status for mount in mounts] == [200, 200, status]

@@ -14,7 +14,7 @@ const valuesOf = ({data, auth}) => (data?.metadata && data.data) || data || auth
 
 async function open(token) {
   try {
-    return valuesOf(await ask("POST", "sys/wrapping/unwrap", {token, body: {}}));
+    return valuesOf(await ask("POST", "sys/wrapping/unwrap", {token, body: session.token ? {recipient_token: session.token} : {}}));
   } catch (error) {
     if ([400, 403].includes(error.status)) throw new Error(USED);
     throw error;

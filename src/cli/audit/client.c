@@ -6,6 +6,7 @@
 #include "cli/options.h"
 
 #define TOKEN_CREATE "auth/token/create"
+#define UNWRAP       "sys/wrapping/unwrap"
 
 void log_client_init(struct log_client *client, struct cli *cli, struct coverage *coverage)
 {
@@ -23,18 +24,16 @@ void log_client_init(struct log_client *client, struct cli *cli, struct coverage
 static int add_found(struct log_client *client, const char *text, const json_t *found)
 {
     json_t *entity = NULL, *item;
-    const char *id;
     size_t i;
     int code = entity_choose(client->cli, text, found, &entity);
+    if (entity != NULL && *json_str(entity, "entity_name", "") == '\0' &&
+        json_array_size(json_list_at(entity, "logins")) == 0)
+        coverage_warn(client->coverage, "no entity has the ID %s: it is mistyped, deleted, or a login name", text);
     json_array_extend(client->entities, json_list_at(entity, "entity_ids"));
     json_array_foreach(json_list_at(entity, "logins"), i, item)
     {
         if (*json_str(item, "display_name", "") != '\0')
             json_array_append(client->logins, json_object_get(item, "display_name"));
-    }
-    json_object_foreach(json_map_at(found, "related"), id, item)
-    {
-        json_object_set_new(client->related, id, json_string(entity_title(client->cli, item)));
     }
     return code;
 }
@@ -64,12 +63,17 @@ static int add_record(struct log_client *client, const char *text)
 /* An ID needs no server, which may be down. */
 int log_client_add_entity(struct log_client *client, const char *text)
 {
-    json_t *found = NULL;
+    json_t *found = NULL, *item;
+    const char *id;
     int rc = *api_token(client->cli) != '\0' ? entity_lookup(client->cli, text, NULL, &found) : ERR_DENIED;
     if (client->cli->is_dry_run)
         return EXIT_OK;
     if (json_flag(found, "related_partial", true))
         coverage_warn(client->coverage, "could not look for other entities of %s in all namespaces", text);
+    json_object_foreach(json_map_at(found, "related"), id, item)
+    {
+        json_object_set_new(client->related, id, json_string(entity_title(client->cli, item)));
+    }
     return rc == OK && json_object_size(json_map_at(found, "entities")) > 0 ? add_found(client, text, found)
                                                                             : add_record(client, text);
 }
@@ -100,25 +104,36 @@ static bool is_any_selected(const struct log_client *client, struct json_span or
     return is_any;
 }
 
-/* Earlier versions do not log a token's creator. */
-static void follow_new_token(const struct log_client *client, const struct log_entry *entry)
+/* A token's own entries do not name who unwrapped it, nor its creator if that has no entity or the log is old. */
+static void add_new_token(json_t *tokens, const struct log_entry *entry)
 {
-    const char *created = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
-    if (*created != '\0' && strncmp(entry->local_path, TOKEN_CREATE, strlen(TOKEN_CREATE)) == 0 &&
-        !json_list_has(client->entities, entry->new_entity_id))
-        json_object_set(client->tokens, created, json_true());
+    const char *token = *entry->new_token != '\0' ? entry->new_token : entry->wrapped_accessor;
+    if (*token != '\0' &&
+        (strncmp(entry->local_path, TOKEN_CREATE, strlen(TOKEN_CREATE)) == 0 || strcmp(entry->local_path, UNWRAP) == 0))
+        json_object_set(tokens, token, json_true());
 }
 
-bool log_client_matches(struct log_client *client, const struct log_entry *entry)
+bool log_tokens_follow(json_t *tokens, struct log_entry *entry)
+{
+    const char *recipient =
+        strcmp(entry->local_path, UNWRAP) == 0 ? log_entry_string(entry, entry->request_data, "recipient_token") : "";
+    if (*entry->token != '\0' && json_object_get(tokens, entry->accessor) != NULL)
+        json_object_set(tokens, entry->token, json_true());
+    if (json_object_get(tokens, entry->token) == NULL && json_object_get(tokens, recipient) == NULL)
+        return false;
+    add_new_token(tokens, entry);
+    return true;
+}
+
+bool log_client_matches(struct log_client *client, struct log_entry *entry)
 {
     if (json_array_size(client->entities) + json_array_size(client->display_names) == 0)
         return true;
     bool is_match = is_selected(client, entry->entity_id, entry->display_name) ||
-                    json_object_get(client->tokens, entry->token) != NULL ||
-                    json_object_get(client->tokens, entry->accessor) != NULL ||
-                    is_any_selected(client, entry->created_by) || is_any_selected(client, entry->received_by);
-    if (is_match)
-        follow_new_token(client, entry);
+                    log_tokens_follow(client->tokens, entry) || is_any_selected(client, entry->created_by) ||
+                    is_any_selected(client, entry->received_by);
+    if (is_match && !json_list_has(client->entities, entry->new_entity_id))
+        add_new_token(client->tokens, entry);
     return is_match;
 }
 

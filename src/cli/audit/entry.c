@@ -39,6 +39,7 @@ static const struct member request_members[] = {
     {0},
 };
 static const struct member new_auth_members[] = {
+    {"accessor", STRING, AT(new_accessor)},
     {"client_token", STRING, AT(new_token)},
     {"entity_id", STRING, AT(new_entity_id)},
     {0},
@@ -180,11 +181,17 @@ json_t *log_span_parse(struct json_span span)
     return span.len > 0 && json_parse_exactly_up_to(VALUES_MAX, span.text, span.len, &value, NULL) == OK ? value : NULL;
 }
 
+const char *log_entry_string(struct log_entry *entry, struct json_span object, const char *name)
+{
+    json_t *value = log_span_parse(log_span_member(object, name));
+    const char *text =
+        json_is_string(value) && json_is_plain(value) ? arena_strdup(&entry->arena, json_string_value(value)) : "";
+    json_decref(value);
+    return text;
+}
+
 const char *log_entry_path_field(struct log_entry *entry, const char *field)
 {
-    json_t *value = log_span_parse(log_span_member(entry->request_data, field));
-    const char *text = json_is_string(value) && json_is_plain(value) ? json_string_value(value) : "";
-    const char *name = arena_join(&entry->arena, entry->namespace, text + strspn(text, "/"), NULL);
-    json_decref(value);
-    return name;
+    const char *text = log_entry_string(entry, entry->request_data, field);
+    return arena_join(&entry->arena, entry->namespace, text + strspn(text, "/"), NULL);
 }

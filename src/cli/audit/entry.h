@@ -17,7 +17,7 @@ struct log_entry {
     const char *operation, *namespace, *local_path;
     const char *path, *mount; /* with the namespace */
     const char *mount_type, *mount_accessor;
-    const char *lease_id, *new_token, *new_entity_id, *wrapping_token, *wrapped_accessor;
+    const char *lease_id, *new_token, *new_accessor, *new_entity_id, *wrapping_token, *wrapped_accessor;
     struct {
         const char *node, *device, *start, *key_id;
         int64_t number; /* 0 in logs of older versions */
@@ -36,6 +36,8 @@ bool log_entry_is_device_test(const struct log_entry *entry);
 
 /* A member of an object; empty if there is none. */
 struct json_span log_span_member(struct json_span object, const char *name);
+/* A string member of an object; "" if there is none. */
+const char *log_entry_string(struct log_entry *entry, struct json_span object, const char *name);
 /* A string member of the request's data that is a path, with the entry's namespace before it. */
 const char *log_entry_path_field(struct log_entry *entry, const char *field);
 /* A new reference; NULL if the span is no valid JSON. */

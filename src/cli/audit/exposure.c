@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/audit/copies.h"
 #include "cli/audit/expiring.h"
+#include "cli/audit/independent.h"
 #include "cli/audit/values.h"
 #include "cli/output/text.h"
 
@@ -16,8 +17,9 @@
 #define SNAPSHOT "sys/storage/raft/snapshot"
 
 struct exposed_secret {
-    json_t *seen;    /* a set of values, as logged */
-    json_t *current; /* its newest known fields; or NULL */
+    json_t *seen;     /* a set of values, as logged */
+    json_t *current;  /* its newest known fields; or NULL */
+    json_t *username; /* of a static role, as logged; or NULL */
     int64_t version, last_seen_ns, key_generation;
     bool awaits_values;   /* it was read wrapped; the next read shows what was in it */
     bool is_incomparable; /* what was seen is unknown, or was hashed with another key */
@@ -29,6 +31,7 @@ struct exposure {
     json_t *index; /* name → position in secrets */
     struct buf secrets;
     struct copies copies;
+    struct independent independent;
     json_t *expiring; /* see expiring.h */
     char key_id[32];
     int64_t key_generation; /* counts the changes of the HMAC key */
@@ -56,6 +59,7 @@ struct exposure *exposure_new(void)
 {
     struct exposure *exposure = must_have(calloc(1, sizeof *exposure));
     exposure->index = json_object();
+    independent_init(&exposure->independent);
     copies_init(&exposure->copies);
     exposure->expiring = json_object();
     return exposure;
@@ -68,9 +72,11 @@ void exposure_free(struct exposure *exposure)
     for (size_t i = 0; i < exposure->secrets.len / sizeof(struct exposed_secret); i++) {
         json_decref(secret_at(exposure, i)->seen);
         json_decref(secret_at(exposure, i)->current);
+        json_decref(secret_at(exposure, i)->username);
     }
     buf_close(&exposure->secrets);
     json_decref(exposure->index);
+    independent_close(&exposure->independent);
     copies_close(&exposure->copies);
     json_decref(exposure->expiring);
     free(exposure);
@@ -193,6 +199,13 @@ static bool is_credential(const char *mount_type, const char *name, bool is_writ
     return false;
 }
 
+/* Such as a list of capabilities, or of the credentials that a search has found. */
+static bool is_own_listing(const struct log_entry *entry, struct json_span value)
+{
+    return value.len > 0 && value.text[0] == '[' &&
+           (glob_fits("*system", entry->mount_type) || glob_fits("*identity", entry->mount_type));
+}
+
 static void add_credentials(struct log_entry *entry, bool is_written, json_t *fields)
 {
     struct json_span data = is_written ? entry->request_data : entry->response_data, key;
@@ -201,7 +214,7 @@ static void add_credentials(struct log_entry *entry, bool is_written, json_t *fi
     while (json_walk_member(&walk, &key)) {
         struct json_span value = json_walk_value(&walk);
         const char *name = arena_strndup(&entry->arena, key.text, key.len);
-        if (is_credential(entry->mount_type, name, is_written) &&
+        if (is_credential(entry->mount_type, name, is_written) && (is_written || !is_own_listing(entry, value)) &&
             strcmp(name, "last_password") != 0) /* it was rotated */
             json_object_set_new(fields, name, log_span_parse(value));
     }
@@ -229,11 +242,41 @@ static void add_opaque(struct exposure *exposure, const struct log_entry *entry)
     json_decref(values);
 }
 
+/* The static role no longer manages the account that was seen, so its later passwords prove no rotation. */
+static void abandon_account(struct exposed_secret *secret)
+{
+    json_t *unchanged = values_find(secret->seen, secret->current);
+    secret->is_incomparable |= json_array_size(unchanged) > 0;
+    json_decref(unchanged);
+}
+
+static void note_username(struct exposed_secret *secret, const struct log_entry *entry)
+{
+    json_t *username = log_span_parse(log_span_member(entry->response_data, "username"));
+    if (secret->username != NULL && !json_equal(secret->username, username))
+        abandon_account(secret);
+    json_decref(secret->username);
+    secret->username = username;
+}
+
+static void note_deleted_role(const struct exposure *exposure, struct log_entry *entry)
+{
+    const char *role = strstr(entry->path, "/static-role");
+    if (role == NULL || strcmp(entry->operation, "delete") != 0)
+        return;
+    const char *mount = arena_strndup(&entry->arena, entry->path, (size_t)(role - entry->path));
+    struct exposed_secret *secret =
+        find(exposure, arena_join(&entry->arena, mount, "/static-cred", role + strlen("/static-role"), NULL));
+    if (secret != NULL)
+        abandon_account(secret);
+}
+
 /* What has a lease is revoked, not rotated. Only for a static role does a later response replace an earlier one. */
 static void add_other(struct exposure *exposure, struct log_entry *entry, bool is_exposed)
 {
     bool is_login = *entry->new_token != '\0' || *entry->wrapped_accessor != '\0';
-    if (is_login || *entry->lease_id != '\0' || (!is_exposed && strstr(entry->path, "/static-cred") == NULL))
+    bool is_plain_lease = *entry->lease_id != '\0' && *entry->wrapping_token == '\0';
+    if (is_login || is_plain_lease || (!is_exposed && strstr(entry->path, "/static-cred") == NULL))
         return;
     json_t *fields = json_object();
     add_credentials(entry, true, fields);
@@ -244,6 +287,7 @@ static void add_other(struct exposure *exposure, struct log_entry *entry, bool i
     else if (json_object_size(fields) > 0)
         secret = is_exposed ? expose(exposure, entry->path, entry->time_ns) : find(exposure, entry->path);
     if (secret != NULL) {
+        note_username(secret, entry);
         if (is_exposed)
             see(exposure, secret, fields);
         set_current(exposure, secret, fields, true);
@@ -266,10 +310,12 @@ void exposure_add(struct exposure *exposure, struct log_entry *entry, const stru
 {
     note_key(exposure, entry);
     note_restore(exposure, entry);
+    independent_add(&exposure->independent, entry, is_exposed);
     if (access->action != KV_NONE && access->action != KV_MOVE) {
         copies_add(&exposure->copies, entry, access);
         add_kv(exposure, entry, access, is_exposed);
     } else if (access->name == NULL && log_entry_succeeded(entry)) {
+        note_deleted_role(exposure, entry);
         add_other(exposure, entry, is_exposed);
         if (is_exposed)
             expiring_add(exposure->expiring, entry, clock_wall_ns());
@@ -309,7 +355,7 @@ static json_t *report_secrets(const struct exposure *exposure)
 
 json_t *exposure_report(const struct exposure *exposure, const char *namespace)
 {
-    return json_pack("{s:o, s:o, s:o}", "secrets", report_secrets(exposure), "copies",
+    return json_pack("{s:o, s:o, s:o, s:O}", "secrets", report_secrets(exposure), "copies",
                      copies_report(&exposure->copies, namespace, exposure->index), "unexpired",
-                     expiring_report(exposure->expiring));
+                     expiring_report(exposure->expiring), "independent", exposure->independent.rows);
 }

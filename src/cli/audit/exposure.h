@@ -20,7 +20,8 @@ void exposure_move(struct exposure *exposure, const struct move *move);
 
 /*
  * A new reference to three lists, sorted by path: "secrets" with {"path", "state", "fields", "last_seen"}; "copies"
- * in or below the namespace, with {"path", "fields"}; and "unexpired", as in expiring.h.
+ * in or below the namespace, with {"path", "fields"}; and "unexpired", as in expiring.h. A fourth,
+ * "independent", is as in independent.h.
  */
 json_t *exposure_report(const struct exposure *exposure, const char *namespace);
 

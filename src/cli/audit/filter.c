@@ -73,6 +73,7 @@ static void add_needle(struct log_filter *filter, const char *text, size_t len)
     json_put_string(&quoted, text, len);
     json_array_append_new(filter->needles, json_string(buf_str(&quoted)));
     buf_close(&quoted);
+    json_object_setn(filter->tokens, text, len, json_true());
 }
 
 static int add_literal(struct log_filter *filter, const char *text, size_t len)
@@ -207,6 +208,8 @@ int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage 
                                   .values = cli_keep(cli, json_array()),
                                   .needles = cli_keep(cli, json_array()),
                                   .key_ids = cli_keep(cli, json_object())};
+    if (option_flag(cli, "to-rotate") && option_is_set(cli, "value"))
+        filter->tokens = cli_keep(cli, json_object());
     log_client_init(&filter->client, cli, coverage);
     return read_options(filter);
 }
@@ -218,11 +221,13 @@ int log_filter_test(struct log_filter *filter, struct log_entry *entry, const st
     if ((!filter->takes_requests && strcmp(entry->type, "request") == 0) || log_entry_is_device_test(entry))
         return EXIT_OK;
     bool is_client = log_client_matches(&filter->client, entry), is_path = matches_path(filter, entry, access);
-    if (!is_client || !is_path || entry->time_ns < filter->since_ns || entry->time_ns > filter->until_ns)
+    bool is_in_scope = is_client && is_path && entry->time_ns >= filter->since_ns && entry->time_ns <= filter->until_ns;
+    if (!is_in_scope && filter->tokens == NULL)
         return EXIT_OK;
     bool needs_hashes =
         json_array_size(filter->values) > 0 && json_object_get(filter->key_ids, entry->sequence.key_id) == NULL;
     int code = needs_hashes ? hash_values(filter, entry) : EXIT_OK;
-    *ret_is_match = code == EXIT_OK && matches_value(filter, entry);
+    bool is_of_token = filter->tokens != NULL && log_tokens_follow(filter->tokens, entry);
+    *ret_is_match = code == EXIT_OK && is_in_scope && (is_of_token || matches_value(filter, entry));
     return code;
 }

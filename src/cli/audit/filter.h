@@ -18,6 +18,7 @@ struct log_filter {
     json_t *patterns;
     json_t *values;  /* those to be hashed */
     json_t *needles; /* the values and their hashes, as JSON text */
+    json_t *tokens;  /* with -value and -to-rotate, a set: the needles, and the tokens that those have obtained */
     json_t *key_ids; /* a set: the HMAC keys for which there are needles */
 };
 

@@ -109,6 +109,23 @@ static void print_unexpired(struct cli *cli, const json_t *rows)
     output_table(&table);
 }
 
+static void print_independent(struct cli *cli, const json_t *rows)
+{
+    struct table table;
+    json_t *row;
+    size_t i;
+    puts("\nMAY STILL WORK: what they unwrapped, and tokens that may be orphans, with their leases.\n"
+         "Revoke or rotate each, unless you have:\n");
+    table_init(&table, &cli->arena, 4);
+    table_header(&table, "Issued By", "Type", "Issued", "Lease Or Accessor");
+    json_array_foreach(rows, i, row)
+    {
+        table_row(&table, json_str(row, "path", ""), json_str(row, "type", ""),
+                  in_seconds(cli, json_str(row, "issue_time", "")), json_str(row, "id", ""));
+    }
+    output_table(&table);
+}
+
 void log_report_exposed(struct cli *cli, const json_t *report)
 {
     print_secrets(cli, json_list_at(report, "secrets"));
@@ -116,6 +133,8 @@ void log_report_exposed(struct cli *cli, const json_t *report)
         print_copies(cli, json_list_at(report, "copies"));
     if (json_array_size(json_list_at(report, "unexpired")) > 0)
         print_unexpired(cli, json_list_at(report, "unexpired"));
+    if (json_array_size(json_list_at(report, "independent")) > 0)
+        print_independent(cli, json_list_at(report, "independent"));
 }
 
 void log_report_unused(struct cli *cli, const json_t *report)

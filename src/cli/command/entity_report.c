@@ -151,19 +151,23 @@ void entity_report_others(struct cli *cli, FILE *out, const char *title, json_t 
         fprintf(out, "\n%s (%zu):\n", title, json_object_size(entities));
     json_object_foreach(entities, id, entity)
     {
-        fprintf(out, "\n  %s%s\n    coffer entity revoke%s%s %s\n", entity_title(cli, entity),
+        fprintf(out, "\n  %s%s\n    coffer entity revoke%s%s%s%s %s\n", entity_title(cli, entity),
                 strcmp(json_str(entity, "reason", ""), "same_login") == 0 ? ", which has had the same login" : "",
                 credential_namespace_flag(cli, json_str(entity, "entity_namespace", NULL)),
+                option_flag(cli, "created") ? " -created" : "", option_flag(cli, "secret-ids") ? " -secret-ids" : "",
                 option_flag(cli, "dry-run") ? " -dry-run" : "", credential_shell_word(cli, id));
     }
 }
 
-static void print_secret_ids(struct cli *cli, const json_t *report)
+static void print_secret_ids(struct cli *cli, const json_t *report, bool are_uncertain, const char *title)
 {
-    const json_t *kept = with_outcome(cli, json_list_at(report, "secret_ids"), "kept");
+    json_t *kept = with_outcome(cli, json_list_at(report, "secret_ids"), "kept");
+    for (size_t i = json_array_size(kept); i > 0; i--)
+        if (json_flag(json_array_get(kept, i - 1), "uncertain", false) != are_uncertain)
+            json_array_remove(kept, i - 1);
     size_t n = json_array_size(kept);
     if (n > 0)
-        printf("\nSecret IDs that LOG IN AGAIN once it is enabled; -secret-ids destroys all (%zu):\n", n);
+        printf("\n%s (%zu):\n", title, n);
     for (size_t i = 0; i < n && i < ROWS_MAX; i++) {
         const json_t *one = json_array_get(kept, i);
         printf("\n  issued %s, expires %s\n    %s\n", json_str(one, "issue_time", "at an unknown time"),
@@ -173,6 +177,19 @@ static void print_secret_ids(struct cli *cli, const json_t *report)
         printf("... and %zu more; -format=json lists all.\n", n - ROWS_MAX);
 }
 
+static void print_deleted_creators(struct cli *cli, const json_t *report)
+{
+    const json_t *ids = json_list_at(report, "deleted_entity_ids");
+    if (json_array_size(ids) == 0 || !option_flag(cli, "created"))
+        return;
+    puts("\nNOT REVOKED: a deleted entity of this login may have been somebody else's.\n"
+         "To revoke the credentials and batch tokens that it created:\n");
+    for (size_t i = 0; i < json_array_size(ids); i++)
+        printf("    coffer entity revoke%s -created%s %s\n", credential_namespace_flag(cli, NULL),
+               option_flag(cli, "dry-run") ? " -dry-run" : "",
+               credential_shell_word(cli, cli_text(json_array_get(ids, i))));
+}
+
 static void print_not_covered(struct cli *cli, const json_t *report)
 {
     const json_t *login;
@@ -180,19 +197,23 @@ static void print_not_covered(struct cli *cli, const json_t *report)
     puts("\nNot covered:");
     json_array_foreach(json_list_at(report, "logins"), i, login)
     {
-        printf("  - The login %s at %s%s, once the entity is enabled or deleted.\n",
+        if (json_flag(login, "former", false)) /* a warning or a related entity names it */
+            continue;
+        printf("  - The login %s at %s%s, once the entity is enabled, merged or deleted.\n",
                credential_printable(cli, json_str(login, "name", "")), json_str(report, "entity_namespace", ""),
                credential_printable(cli, json_str(login, "mount", "")));
     }
     if (json_flag(report, "related_partial", false))
-        puts("  - Their entities in namespaces that are sealed, or that you may not search.");
+        puts("  - Their entities in namespaces that are sealed or very large, or that you may not search.");
     if (!option_flag(cli, "created"))
         puts("  - Without -created: batch tokens that it created for others.");
     puts("  - Logins under another name, also with a password or secret ID that it created.\n"
+         "  - Accounts with which they have never logged in.\n"
+         "  - Until you revoke them: tokens, secret IDs and leases that it has unwrapped.\n"
          "  - Until they expire: AWS sessions whose lease had ended, SSH and no_store\n"
          "    certificates, identity tokens, and wrapped responses.\n"
          "  - Until you rotate them: the static secrets that it has seen.\n\n"
-         "The audit log has the last two:");
+         "The audit log has the last three:");
     printf("\n    coffer audit search%s -entity=%s -to-rotate FILE...\n", credential_namespace_flag(cli, NULL),
            json_str(report, "entity_id", ""));
 }
@@ -208,7 +229,9 @@ int entity_report_print(struct cli *cli, const json_t *report)
     print_warnings(cli, report);
     entity_report_others(cli, stdout, "NOT REVOKED; run the command for each that is the same person",
                          entity_report_unrevoked(cli, report));
-    print_secret_ids(cli, report);
+    print_deleted_creators(cli, report);
+    print_secret_ids(cli, report, false, "Secret IDs that LOG IN AGAIN once it is enabled; -secret-ids destroys all");
+    print_secret_ids(cli, report, true, "Secret IDs of a former role that STILL LOG IN; destroy them if it is theirs");
     print_not_covered(cli, report);
     return EXIT_OK;
 }

@@ -48,6 +48,12 @@ static bool has_state(const json_t *credential, const char *state)
     return strcmp(json_str(credential, "state", ""), state) == 0;
 }
 
+/* It may be somebody else's, so no option revokes it. */
+static bool is_uncertain(const json_t *credential)
+{
+    return json_flag(credential, "uncertain", false);
+}
+
 static void set_outcome(json_t *credential, const char *outcome)
 {
     json_object_set_new(credential, "outcome", json_string(outcome));
@@ -56,8 +62,9 @@ static void set_outcome(json_t *credential, const char *outcome)
 static void take_credential(struct revocation *revocation, json_t *credential)
 {
     bool is_held = json_flag(credential, "held", false);
-    bool is_target = revocation->has_begun ? json_flag(credential, "revoked", false)
-                                           : is_held || option_flag(revocation->cli, "created");
+    bool is_target = revocation->has_begun
+                         ? json_flag(credential, "revoked", false)
+                         : is_held || (option_flag(revocation->cli, "created") && !is_uncertain(credential));
     if (has_state(credential, "verifying"))
         return;
     if (!is_target) {
@@ -203,8 +210,9 @@ static bool settle_secret_ids(const struct revocation *revocation)
     size_t i;
     json_array_foreach(secret_ids, i, secret_id)
     {
-        set_outcome(secret_id, is_wanted && !revocation->has_begun ? "would_revoke" : "kept");
-        if (is_wanted && revocation->has_begun && is_complete)
+        bool is_target = is_wanted && !is_uncertain(secret_id);
+        set_outcome(secret_id, is_target && !revocation->has_begun ? "would_revoke" : "kept");
+        if (is_target && revocation->has_begun && is_complete)
             is_complete = destroy_secret_id(revocation->cli, secret_id);
         if (strcmp(json_str(secret_id, "outcome", ""), "kept") != 0)
             json_object_set(revocation->targets, json_str(secret_id, "id", ""), secret_id);
@@ -227,12 +235,25 @@ static bool leaves_related(const struct revocation *revocation)
     return false;
 }
 
+static bool leaves_uncertain(const struct revocation *revocation, const char *option, const char *list)
+{
+    const json_t *credential;
+    size_t i;
+    json_array_foreach(json_list_at(revocation->listing, list), i, credential)
+    {
+        if (is_uncertain(credential) && !json_flag(credential, "revoked", false))
+            return option_flag(revocation->cli, option);
+    }
+    return false;
+}
+
 static int report(const struct revocation *revocation)
 {
     json_t *credentials = json_array(), *listing = revocation->listing, *credential;
     const char *key;
     size_t i;
-    bool is_complete = settle_secret_ids(revocation);
+    bool is_complete = settle_secret_ids(revocation) && !leaves_uncertain(revocation, "secret-ids", "secret_ids") &&
+                       !leaves_uncertain(revocation, "created", "credentials");
     json_object_foreach(revocation->targets, key, credential) json_array_append(credentials, credential);
     json_array_foreach(json_list_at(listing, "credentials"), i, credential)
     {

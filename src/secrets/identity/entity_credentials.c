@@ -8,6 +8,8 @@
 #include "core/records/identity/origin.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "secrets/identity/history.h"
 #include "secrets/identity/identity_private.h"
 #include "secrets/identity/subject.h"
 
@@ -17,7 +19,9 @@
 struct listing {
     struct subject subject;
     json_t *revocations, *warnings;
-    json_t *login_dirs, *secret_ids;
+    json_t *creators;   /* the revocations that "created" applies to */
+    json_t *login_dirs; /* directory → whether it may be somebody else's */
+    json_t *secret_ids;
     json_t *origins; /* one for each entity and display name */
     json_int_t n_unattributed;
 };
@@ -33,11 +37,17 @@ static void note_origins(struct request *req, const struct listing *listing, jso
 
 static int list_if_login(struct request *req, const struct listing *listing, const struct credential *credential)
 {
-    json_t *item;
-    for (size_t i = 0; credential->kind == CREDENTIAL_STORED && i < json_array_size(listing->login_dirs); i++) {
-        const char *dir = text_at(listing->login_dirs, i);
-        if (strncmp(arena_join(&req->arena, credential->dir, credential->name, NULL), dir, strlen(dir)) == 0)
-            return credential_append(req, credential, listing->secret_ids, &item);
+    json_t *item = NULL, *uncertain;
+    const char *dir;
+    if (credential->kind != CREDENTIAL_STORED)
+        return OK;
+    json_object_foreach(listing->login_dirs, dir, uncertain)
+    {
+        if (strncmp(arena_join(&req->arena, credential->dir, credential->name, NULL), dir, strlen(dir)) != 0)
+            continue;
+        int rc = credential_append(req, credential, listing->secret_ids, &item);
+        json_object_set(item, "uncertain", uncertain);
+        return rc;
     }
     return OK;
 }
@@ -56,6 +66,8 @@ static int list_if_theirs(struct request *req, const struct listing *listing, co
     lease_warnings_merge(listing->warnings, warnings);
     json_object_update_new(item, json_pack("{s:b, s:b, s:b}", "held", match.is_held, "revoked", match.is_revoked,
                                            "outlives_lease", json_object_size(warnings) > 0));
+    if (!match.is_held && !origin_match(credential->origin, listing->creators).is_created)
+        json_object_set(item, "uncertain", json_true());
     return OK;
 }
 
@@ -75,32 +87,60 @@ static int add_revocation(struct request *req, const struct listing *listing, co
     if (rc == OK)
         rc = entity_sweep_warnings(req, id, &warnings);
     json_object_set(listing->revocations, id, revocation);
+    if (!json_list_has(listing->subject.deleted_ids, id))
+        json_object_set(listing->creators, id, revocation);
     lease_warnings_merge(listing->warnings, warnings);
     return rc;
 }
 
-static int add_login_dir(struct request *req, const struct listing *listing, const json_t *login)
+/* A role that only its name leads to has either a new role ID, or was deleted and created for somebody else. */
+static int add_login_dir(struct request *req, const struct listing *listing, const json_t *login, bool is_uncertain)
 {
     const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(login, "accessor", ""));
-    const char *dir;
-    int rc = credential_login_dir(req, mount, json_str(login, "name", ""), json_str(login, "role", ""), &dir);
-    if (rc == OK)
-        json_array_append_new(listing->login_dirs, json_string(dir));
+    const char *name = json_str(login, "name", ""), *dir;
+    int rc = credential_login_dir(req, mount, name, "", &dir);
+    is_uncertain |= rc == ERR_NOTFOUND;
+    if (rc == ERR_NOTFOUND)
+        rc = credential_login_dir(req, mount, name, json_str(login, "role", ""), &dir);
+    if (rc == OK && json_flag(listing->login_dirs, dir, true))
+        json_object_set_new(listing->login_dirs, dir, json_boolean(is_uncertain));
     return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* A login without an alias gets a new entity, which is not disabled. */
+static int add_if_unblocked(struct request *req, const struct listing *listing, const json_t *login)
+{
+    const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(login, "accessor", ""));
+    const char *owner;
+    json_t *ids;
+    if (mount == NULL)
+        return OK;
+    int rc = history_owners(req, mount->accessor, json_str(login, "name", ""), &ids, &owner);
+    if (rc != OK || owner != NULL)
+        return rc;
+    const char *text = arena_printf(&req->arena,
+                                    "The former login \"%s\" at %s%s is NOT BLOCKED, because it has no alias. If it is "
+                                    "still theirs, delete it, or replace its password or secret IDs",
+                                    subject_login_name(mount, login), req->namespace->path, mount->path);
+    json_object_set_new(listing->warnings, text, json_integer(0));
+    return add_login_dir(req, listing, login, true);
 }
 
 static int begin_listing(struct request *req, struct listing *listing)
 {
     *listing = (struct listing){.revocations = owned(req, json_object()),
                                 .warnings = owned(req, json_object()),
-                                .login_dirs = owned(req, json_array()),
+                                .creators = owned(req, json_object()),
+                                .login_dirs = owned(req, json_object()),
                                 .secret_ids = owned(req, json_array()),
                                 .origins = owned(req, json_object())};
     int rc = entity_load_subject(req, &listing->subject);
     for (size_t i = 0; rc == OK && i < json_array_size(listing->subject.ids); i++)
         rc = add_revocation(req, listing, text_at(listing->subject.ids, i));
     for (size_t i = 0; rc == OK && i < json_array_size(listing->subject.logins); i++)
-        rc = add_login_dir(req, listing, json_array_get(listing->subject.logins, i));
+        rc = add_login_dir(req, listing, json_array_get(listing->subject.logins, i), false);
+    for (size_t i = 0; rc == OK && i < json_array_size(listing->subject.all_logins); i++)
+        rc = add_if_unblocked(req, listing, json_array_get(listing->subject.all_logins, i));
     return rc;
 }
 

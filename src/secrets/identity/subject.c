@@ -87,7 +87,7 @@ static int add_history(struct request *req, struct subject *subject, const char 
 
 static int load_entity(struct request *req, const char *id, struct subject *ret)
 {
-    *ret = (struct subject){.all_logins = owned(req, json_array())};
+    *ret = (struct subject){.all_logins = owned(req, json_array()), .deleted_ids = owned(req, json_array())};
     int rc = follow_merges(req, id, &ret->id);
     if (rc == OK)
         rc = registry_get(req, ENTITY, ret->id, &ret->entity);
@@ -113,6 +113,8 @@ static int add_if_predecessor(struct request *req, struct subject *subject, cons
         if (!has_login(req, subject->logins, json_array_get(other.all_logins, i)))
             return OK;
     json_array_extend(subject->ids, other.ids);
+    if (other.entity == NULL)
+        json_array_extend(subject->deleted_ids, other.ids);
     subject->is_revoked &= other.is_revoked;
     return OK;
 }
@@ -146,22 +148,23 @@ const char *subject_login_name(const struct mount *mount, const json_t *login)
 }
 
 /* NULL if its mount is gone. */
-static json_t *describe_login(struct request *req, const json_t *login)
+static json_t *describe_login(struct request *req, const json_t *login, bool is_former)
 {
     const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(login, "accessor", ""));
     if (mount == NULL)
         return NULL;
     const char *name = subject_login_name(mount, login);
-    return json_pack("{s:s, s:s, s:s, s:s}", "mount", mount->path, "type", mount->type, "name", name, "display_name",
-                     *name != '\0' ? token_login_name(req, mount, name) : "");
+    return json_pack("{s:s, s:s, s:s, s:s, s:b}", "mount", mount->path, "type", mount->type, "name", name,
+                     "display_name", *name != '\0' ? token_login_name(req, mount, name) : "", "former", is_former);
 }
 
 json_t *subject_describe(struct request *req, const struct subject *subject)
 {
     json_t *logins = json_array();
     for (size_t i = 0; i < json_array_size(subject->logins); i++)
-        json_array_append_new(logins, describe_login(req, json_array_get(subject->logins, i)));
-    return owned(req, json_pack("{s:s, s:s, s:s, s:O, s:o, s:b}", "entity_id", subject->id, "entity_name",
+        json_array_append_new(logins, describe_login(req, json_array_get(subject->logins, i), !subject->has_aliases));
+    return owned(req, json_pack("{s:s, s:s, s:s, s:O, s:O, s:o, s:b}", "entity_id", subject->id, "entity_name",
                                 json_str(subject->entity, "name", ""), "entity_namespace", req->namespace->path,
-                                "entity_ids", subject->ids, "logins", logins, "entity_revoked", subject->is_revoked));
+                                "entity_ids", subject->ids, "deleted_entity_ids", subject->deleted_ids, "logins",
+                                logins, "entity_revoked", subject->is_revoked));
 }

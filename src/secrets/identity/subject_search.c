@@ -13,7 +13,8 @@
 #include "secrets/identity/subject.h"
 #include "storage/txn/names.h"
 
-#define NAME_BYTES_MAX 8192
+#define NAME_BYTES_MAX      8192
+#define SCANNED_ALIASES_MAX 50000 /* locking somebody out waits for the scan */
 
 static int add_related(struct request *req, struct related *related, const char *id, const char *reason)
 {
@@ -46,6 +47,7 @@ struct search {
     struct related *related;
     const json_t *names;
     struct acl *acl;
+    size_t n_scanned;
 };
 
 static int search_name(struct request *req, struct related *related, const char *name)
@@ -60,13 +62,53 @@ static int search_name(struct request *req, struct related *related, const char 
     return rc == OK ? add_related(req, related, id, "same_name") : rc == ERR_NOTFOUND ? OK : rc;
 }
 
+static bool has_case_sensitive_mount(const struct request *req)
+{
+    for (size_t i = 0; i < mount_table_count(req->mounts); i++)
+        if (json_flag(mount_table_at(req->mounts, i)->config, CASE_SENSITIVE_ALIAS, false))
+            return true;
+    return false;
+}
+
+static int compare_alias(struct request *req, const struct search *search, const char *id)
+{
+    json_t *alias;
+    int rc = registry_look(req, ENTITY_ALIAS, id, &alias);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    for (size_t i = 0; rc == OK && i < json_array_size(search->names); i++)
+        if (strcasecmp(json_str(alias, "name", ""), text_at(search->names, i)) == 0)
+            rc = add_related(req, search->related, json_str(alias, "of", ""), "same_name");
+    json_decref(alias);
+    return rc;
+}
+
+/* At a case-sensitive mount, no index leads to all spellings of a name. */
+static int scan_aliases(struct request *req, struct search *search)
+{
+    size_t n = 0;
+    int rc = registry_count(req, ENTITY_ALIAS, &n);
+    if (rc != OK || search->n_scanned + n > SCANNED_ALIASES_MAX) {
+        search->related->is_partial = true;
+        return rc;
+    }
+    search->n_scanned += n;
+    struct names *ids = names_new(NULL, 0);
+    rc = registry_ids(req, ENTITY_ALIAS, ids);
+    names_sort(ids);
+    for (size_t i = 0; rc == OK && i < names_count(ids); i++)
+        rc = compare_alias(req, search, names_at(ids, i));
+    names_free(ids);
+    return rc;
+}
+
 static int search_names(struct request *req, void *arg)
 {
-    const struct search *search = arg;
+    struct search *search = arg;
     int rc = OK;
     for (size_t i = 0; rc == OK && i < json_array_size(search->names); i++)
         rc = search_name(req, search->related, text_at(search->names, i));
-    return rc;
+    return rc == OK && has_case_sensitive_mount(req) ? scan_aliases(req, search) : rc;
 }
 
 /* A request with sudo covers the namespaces below its own. Elsewhere, the caller must be allowed to ask directly. */
@@ -274,6 +316,8 @@ int lookup_entities(struct request *req)
     int rc = request_takes_time(req);
     if (rc == OK)
         rc = (is_id ? look_up_id : look_up_name)(req, &lookup);
+    if (rc == OK && is_id && !subject_is_known(&lookup.subject)) /* login names can be UUIDs too */
+        rc = search_namespaces(req, &lookup.related, owned(req, json_pack("[s]", lookup.name)));
     if (rc == OK)
         reply_data(req, json_pack("{s:O, s:O, s:b}", "entities", lookup.matches, "related", lookup.related.found,
                                   "related_partial", lookup.related.is_partial));

@@ -5,7 +5,9 @@ import dataclasses
 import datetime
 import gzip
 import json
+import os
 import pathlib
+import re
 import subprocess
 import uuid
 from typing import Any
@@ -14,6 +16,7 @@ import pytest
 
 from lib import settings
 from lib.client import Client
+from lib.databases import PASSWORD, PostgreSQL
 from lib.incident import ALLOW_EC2
 from lib.node import Node
 from lib.process import wait_for
@@ -347,3 +350,79 @@ def test_a_moved_mount_is_followed(scene: Scene, nodes: Any, release: str | None
 def test_a_file_with_the_newest_lines_first_is_refused(scene: Scene, count: int) -> None:
     done = scene.run("-to-rotate", "-", stdin="".join(scene.node.audit_file.read_text().splitlines(keepends=True)[::-1][:count]))
     assert done.returncode == 1 and "time runs backwards" in done.stderr and not done.stdout
+
+
+def run_from_manual(node: Node, page: str, variable: str, value: str) -> str:
+    """Runs the example that uses the variable."""
+    [example] = (text for text in re.findall(r"```sh\n(.*?)```", (settings.TOP / "docs/operating" / page).read_text(), re.DOTALL) if f"${variable}" in text)
+    env = {"PATH": os.environ["PATH"], "HOME": str(node.folder), "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file), "VAULT_TOKEN": node.root.token, variable: value}
+    script = f'coffer() {{ "{settings.coffer_bin()}" "$@"; }}\n{example}'
+    return subprocess.run(["sh", "-ec", script], env=env, cwd=node.audit_file.parent, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def test_a_leaked_token_leads_to_its_orphans_and_to_what_its_tokens_have_read(scene: Scene) -> None:
+    leaked, other = (scene.admin.write("auth/token/create-orphan", policies=["all"]).auth for _ in range(2))
+    service = scene.node.client(leaked["client_token"])
+    tokens = {"own": leaked, "other": other, "child": service.write("auth/token/create").auth, "orphan": service.write("auth/token/create", no_parent=True).auth}
+    for name, auth in tokens.items():
+        scene.put(name, a=name)
+        scene.node.client(auth["client_token"]).read(f"{scene.kv}/data/{name}").ok(200)
+    report = scene.search(f"-value={leaked['accessor']}", "-to-rotate")
+    assert [row["path"] for row in report["secrets"]] == [f"{scene.kv}/{name}" for name in ("child", "orphan", "own")]
+    _, orphan = report["independent"]  # the first is the leaked one
+    run_from_manual(scene.node, "audit.md", "HASH", orphan["id"])
+    assert [scene.node.client(auth["client_token"]).read("auth/token/lookup-self").status for auth in tokens.values()] == [200, 200, 200, 403]
+
+
+def test_each_credential_that_was_handed_over_is_listed_by_its_source(scene: Scene) -> None:
+    scene.admin.write("sys/mounts/ssh", type="ssh").ok()
+    scene.admin.write("ssh/roles/r", key_type="otp", default_user="u", cidr_list="127.0.0.0/8").ok()
+    scene.admin.write("sys/auth/approle", type="approle").ok()
+    scene.admin.write("auth/approle/role/r", role_id="r").ok()
+    kinds = {"auth/token/create-orphan": "token", "ssh/creds/r": "lease", "auth/approle/role/r/secret-id": "secret_id", "sys/wrapping/wrap": "response"}
+    token, lease, *others = (scene.admin.request("POST", path, body={"ip": "127.0.0.1"}, headers=WRAPPED).json["wrap_info"]["token"] for path in kinds)
+    received = scene.node.client(scene.node.cli("unwrap", "-field=token", token, token=scene.alice.token).stdout)
+    rewrapped = scene.admin.write("sys/wrapping/rewrap", token=lease).json["wrap_info"]["token"]
+    answers = [received.write("sys/wrapping/unwrap", token=wrapper).ok(200) for wrapper in (rewrapped, *others)]
+    assert {row["path"]: row["type"] for row in scene.search(f"-entity={scene.entity}", "-to-rotate")["independent"]} == kinds
+    assert answers[0].lease_id in scene.run(f"-entity={scene.entity}", "-to-rotate", scene.node.audit_file).stdout
+
+
+def test_the_search_after_a_restore_shows_revoked_entities_and_new_passwords(scene: Scene) -> None:
+    paths = {f"identity/entity/id/{scene.entity}/revoke", f"auth/{scene.kv}/users/alice/password"}
+    for path in paths:
+        scene.admin.write(path, password="new").ok(200, 202, 204)
+    assert paths <= set(run_from_manual(scene.node, "snapshots.md", "TIME", "1h").split())
+
+
+def test_an_id_that_no_entity_has_is_warned_of_and_tried_as_a_login_name(scene: Scene) -> None:
+    name = str(uuid.UUID(int=1))
+    scene.admin.write(f"auth/{scene.kv}/users/{name}", password="pw").ok()
+    entity = scene.node.client().write(f"auth/{scene.kv}/login/{name}", password="pw").auth["entity_id"]
+    warnings = scene.run(f"-entity={name}", "-to-rotate", scene.node.audit_file).stderr
+    assert f"no entity has the ID {name}" in warnings and f"add -entity={entity}" in warnings
+
+
+def test_a_list_of_credentials_or_capabilities_is_no_secret(scene: Scene) -> None:
+    scene.alice.read(f"identity/entity/id/{scene.entity}/credentials").ok(200)
+    scene.alice.write("sys/capabilities-self", paths="a/password").ok(200)
+    assert scene.to_rotate() == {}
+
+
+def test_the_password_of_another_account_is_no_rotation(scene: Scene, request: pytest.FixtureRequest) -> None:
+    database = PostgreSQL()
+    request.addfinalizer(database.close)
+    database.do("CREATE USER rotated; CREATE USER replaced; CREATE USER successor")
+    scene.admin.write("sys/mounts/db", type="database").ok()
+    scene.admin.write("db/config/db", plugin_name=database.plugin, connection_url=database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
+    seen = {}
+    for name in ("rotated", "replaced"):
+        scene.admin.write(f"db/static-roles/{name}", db_name="db", username=name, rotation_period="24h").ok()
+        seen[name] = scene.alice.read(f"db/static-creds/{name}").ok(200).data["password"]
+    scene.admin.write("db/rotate-role/rotated").ok()
+    scene.admin.delete("db/static-roles/replaced").ok()
+    scene.admin.write("db/static-roles/replaced", db_name="db", username="successor", rotation_period="24h").ok()
+    for name in seen:
+        scene.admin.read(f"db/static-creds/{name}").ok(200)
+    assert [name for name, password in seen.items() if database.may(name, password)] == ["replaced"]
+    assert scene.to_rotate() == {"db/static-creds/replaced": ["unknown"]}

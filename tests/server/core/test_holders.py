@@ -239,7 +239,6 @@ def test_a_chain_of_entity_aliases_does_not_hide_who_began_it(team: Tenant) -> N
 def test_the_secret_ids_that_it_logs_in_with_are_listed_and_destroyed_on_request(team: Tenant) -> None:
     for name in ("app", "app", "app", "other"):
         team.log_in(name)
-    team.root.write("auth/approle/role/app/role-id", role_id="renewed").ok()
     report = team.cli("entity", "revoke", "app").stdout
     assert report.count("secret-id-accessor/destroy") == 3
     assert team.cli("write", *shlex.split(report.split("    coffer write ")[1].splitlines()[0])).returncode == 0
@@ -251,6 +250,23 @@ def test_the_secret_ids_that_it_logs_in_with_are_listed_and_destroyed_on_request
 
 
 # ---- Finding ----
+
+@pytest.mark.parametrize("change", ["new role ID", "new role", "merge"])
+def test_the_secret_ids_of_a_former_role_are_only_named(team: Tenant, change: str) -> None:
+    entity, role = entity_of(team.log_in("app")), "auth/approle/role/app"
+    if change == "new role":
+        team.root.delete(role).ok()
+    if change == "merge":
+        into = team.root.read(f"identity/entity/id/{entity_of(team.log_in('other'))}").data
+        team.root.write("identity/entity/merge", from_entity_ids=entity, to_entity_id=into["id"], conflicting_alias_ids_to_keep=into["aliases"][0]["id"]).ok()
+        entity = into["id"]
+    else:
+        team.root.write(role, role_id="renewed").ok()
+    accessor = team.root.write(f"{role}/secret-id").data["secret_id_accessor"]
+    done = team.cli("entity", "revoke", "-secret-ids", entity)
+    assert done.returncode == 2 and accessor in done.stdout.partition("STILL LOG IN")[2]
+    assert accessor in team.root.list(f"{role}/secret-id").data["keys"]
+
 
 def test_a_lease_leads_to_its_one_token(team: Tenant) -> None:
     other = team.log_in("app")

@@ -213,3 +213,31 @@ def test_what_the_last_release_moved_merged_or_deleted_is_named(nodes: Any) -> N
         assert office.revoke(name) == (2, {login.entity})
         office.revoke(login.entity)
         assert not office.keeps(login)
+
+
+def test_all_spellings_of_a_name_are_named(office: Office) -> None:
+    logins = [office.log_in("klee"), office.log_in("Klee"), office.log_in("KLee", "guests"), office.log_in("KLEE", "guests")]
+    office.log_in("kleene")
+    assert office.revoke(logins[0].entity) == (2, {login.entity for login in logins[1:]}) and all(map(office.keeps, logins[1:]))
+
+
+@pytest.mark.parametrize("has_another", [False, True])
+def test_a_login_without_an_alias_is_reported_as_not_blocked(office: Office, has_another: bool) -> None:
+    ann = office.log_in("ann")
+    alias = office.root.read(f"identity/entity/id/{ann.entity}").data["aliases"][0]["id"]
+    if has_another:
+        merge(office.root, office.log_in("a.smith", "guests").entity, ann.entity)
+    office.root.delete(f"identity/entity-alias/id/{alias}").ok()
+    report = " ".join(office.cli("entity", "revoke", ann.entity).stdout.split())
+    assert re.findall(r'"(\S+)" at \S+ is NOT BLOCKED', report) == ["ann"] and "The login ann" not in report
+
+
+def test_what_an_earlier_owner_of_the_name_created_is_revoked_only_by_their_id(office: Office) -> None:
+    earlier = office.log_in("jo")
+    orphan = office.root.within(office.root.namespace, earlier.client.write("auth/token/create-orphan").auth["client_token"])
+    office.delete(earlier.entity)
+    office.log_in("jo")
+    assert office.revoke("-created", "jo") == (2, {earlier.entity})
+    orphan.read("auth/token/lookup-self").ok(200)
+    assert office.revoke("-created", earlier.entity) == (0, set())
+    orphan.read("auth/token/lookup-self").refused(403)

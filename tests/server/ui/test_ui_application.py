@@ -150,8 +150,25 @@ def test_a_leaked_secret_id_is_ended_from_its_application_or_its_holder(team: Pr
     entity = team.admin.write("auth/machines/login", role_id="leaky", secret_id=other["secret_id"]).ok(200).auth["entity_id"]
     visit(admin, f"#/people/credentials/{entity}")
     admin.sees("Possibly the same person")
+    late = team.admin.write(f"{role}/secret-id").data["secret_id_accessor"]
     admin.press("Revoke all 2 secret IDs")
     admin.confirm("Revoke", "all 2 secret IDs")
+    admin.sees(late)
+    visit(admin, "#/people/application/machines/leaky")
+    admin.press(f"Revoke the secret ID {late}")
+    later = team.admin.write(f"{role}/secret-id").data["secret_id_accessor"]
+    admin.confirm("Revoke", late)
+    admin.press(f"Revoke the secret ID {later}")
+    admin.confirm("Revoke", later)
     admin.sees("There is no secret ID.")
     team.admin.list(f"{role}/secret-id").refused(404)
     team.admin.delete("sys/auth/machines").ok()
+
+
+def test_opening_a_wrapped_secret_names_the_recipient_in_the_audit_log(team: Production, admin: Browser) -> None:
+    wrapper = team.admin.request("GET", "flat/old/one", headers={"X-Vault-Wrap-TTL": "600"}).json["wrap_info"]["token"]
+    visit(admin, "#/unwrap")
+    admin.fill(token=wrapper)
+    admin.press("Open")
+    admin.sees("Your secret")
+    assert any("received_by" in entry.get("auth", {}) for entry in team.audit_entries())

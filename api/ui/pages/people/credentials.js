@@ -14,7 +14,7 @@ const PAUSE_MS = 500;
 
 async function load(id) {
   const all = await search(cursor => read(`identity/entity/id/${id}/credentials`, {cursor}));
-  return {...all, credentials: all.credentials.filter(({state}) => state !== "verifying")};
+  return {...all, id, credentials: all.credentials.filter(({state}) => state !== "verifying")};
 }
 
 const stateOf = ({state, revoked, revoke_error: error}) => (state === "failing" ? [badge("cannot be revoked", "bad"), h("small", null, " ", error)] : revoked && badge("being revoked", "warn"));
@@ -31,14 +31,24 @@ function relatedPanel({related}) {
   return open.length > 0 && panel("Possibly the same person", longTable(["Entity", "Logins", ""], open, relatedRow));
 }
 
+function secretIdsView({id, secretIds}) {
+  const own = secretIds.filter(one => !one.uncertain), uncertain = secretIds.filter(one => one.uncertain);
+  const reload = async () => view.replaceWith(secretIdsView(await load(id)));
+  const view = h("div", null,
+    (own.length > 0 || uncertain.length === 0) && secretIdsPanel(own, "These log in whenever the entity is not locked out. After a leak, revoke them too.", reload),
+    uncertain.length > 0 && secretIdsPanel(uncertain, "These belong to a former role, and log in even while the entity is locked out. Revoke them only if that role is still theirs.", reload));
+  return view;
+}
+
 const listingView = listing => [
   !listing.name && notice("warn", h("p", null, "The entity was deleted, so it cannot be locked out. Remove its logins.")),
   sealedNotice(listing),
   [...listing.warnings].map(([text, until]) => notice("warn", h("p", null, text, until > 0 && ` until ${new Date(until * 1000).toLocaleString()}`, "."))),
   listing.unattributed > 0 && notice("warn", h("p", null, `No holder is recorded for ${counted(listing.unattributed, "lease")} that an earlier version issued to batch tokens.`)),
   relatedPanel(listing),
-  listing.secretIds.length > 0 && secretIdsPanel(listing.secretIds, "These log in whenever the entity is not locked out. After a leak, revoke them too."),
-  listPanel("Created by them, and possibly used by others", listing.credentials.filter(({held}) => !held)),
+  listing.secretIds.length > 0 && secretIdsView(listing),
+  listPanel("Created by them, and possibly used by others", listing.credentials.filter(({held, uncertain}) => !held && !uncertain)),
+  listPanel("Created by a deleted entity of this login, and not revoked with this one", listing.credentials.filter(({uncertain}) => uncertain)),
   listPanel("Held", listing.credentials.filter(({held}) => held)),
 ];
 
@@ -52,7 +62,7 @@ function doneView(id, targets, {warnings, sealed, unattributed, isPartial}) {
   return [
     notice(hasGaps ? "warn" : "", h("p", null, `Revoked ${counted(targets.length - surviving.length, "credential")}, and any batch tokens.`,
       hasGaps && " Some may still work: see the warnings below.")),
-    panel("What is left to do", h("p", null, "Their own password or secret IDs, AWS sessions whose lease had ended, SSH and unstored certificates, identity tokens, and the static secrets that they have read are not revoked.",
+    panel("What is left to do", h("p", null, "Their own password or secret IDs, AWS sessions whose lease had ended, SSH and unstored certificates, identity tokens, what they have unwrapped, and the static secrets that they have read are not revoked.",
       isPartial && " They may have other entities in namespaces that you cannot search.", " This lists what to rotate, and what works until when:"),
       h("pre", null, command), copier(() => command)),
     listPanel("Still working, because revoking the lease does not end them", surviving.map(one => ({...one, revoked: false}))),
@@ -89,7 +99,7 @@ export async function credentialsPage(id) {
   const name = entity ? nameOf(entity) : listing.name || "a deleted entity";
   const place = h("div", null, listingView(listing), listing.credentials.length === 0 && empty("They have no service token and no lease."));
   const revoking = (text, created) => {
-    const targets = () => listing.credentials.filter(({held}) => held || created);
+    const targets = () => listing.credentials.filter(({held, uncertain}) => held || (created && !uncertain));
     const work = async () => {
       await write(`${path}/revoke`, created ? {created} : {});
       listing = await follow(id, targets(), place).catch(error => place.prepend(problem(error))) ?? listing;

@@ -11,23 +11,20 @@ const ABOUT = "Tokens from earlier logins keep working.";
 
 const timeView = time => (time === null ? "never" : time && when(time));
 
-/** secretIds: [{id, issue_time, expire_time, revoke: {path}}]; a time is undefined if it is unknown. Revoked ones are removed from it. */
-export function secretIdsPanel(secretIds, about) {
-  const place = h("div");
+/** secretIds: [{id, issue_time, expire_time, revoke: {path}}]; a time is undefined if it is unknown. reload() replaces the panel: others may have been issued meanwhile. */
+export function secretIdsPanel(secretIds, about, reload) {
   const destroy = async one => {
     await write(one.revoke.path, {secret_id_accessor: one.id});
     secretIds.splice(secretIds.indexOf(one), 1);
   };
-  const revoking = (text, what, some) => button(text, () => each(some.filter(one => secretIds.includes(one)), destroy).then(show),
+  const revoking = (text, what, some) => button(text, () => each(some.filter(one => secretIds.includes(one)), destroy).then(reload),
     {kind: "danger", ariaLabel: `Revoke ${what}`, needs: `update ${some[0].revoke.path}`, asks: [`Revoke ${what}?`, {about: ABOUT, verb: "Revoke"}]});
   const row = one => [h("code", null, one.id), timeView(one.issue_time), timeView(one.expire_time),
     h("div", {className: "actions"}, revoking("Revoke", `the secret ID ${one.id}`, [one]))];
-  const show = () => place.replaceChildren(panel("Secret IDs", secretIds.length === 0 ? h("p", null, "There is no secret ID.") : [
+  return h("div", null, panel("Secret IDs", secretIds.length === 0 ? h("p", null, "There is no secret ID.") : [
     h("p", null, about), longTable(["Accessor", "Created", "Expires", ""], secretIds, row),
     secretIds.length > 1 && h("div", {className: "actions"}, revoking("Revoke all", `all ${counted(secretIds.length, "secret ID")}`, secretIds)),
   ]));
-  show();
-  return place;
 }
 
 async function addTimes(role, one) {
@@ -42,5 +39,6 @@ export async function roleSecretIds(role) {
   const all = accessors.map(id => ({id, revoke: {path: `${role}/secret-id-accessor/destroy`}}));
   await each(all.slice(0, DETAILED_MAX), one => addTimes(role, one));
   all.sort((a, b) => (b.issue_time ?? "").localeCompare(a.issue_time ?? ""));
-  return secretIdsPanel(all, "Each of these logs in as this application.");
+  const view = secretIdsPanel(all, "Each of these logs in as this application.", async () => view.replaceWith(await roleSecretIds(role)));
+  return view;
 }

@@ -52,7 +52,8 @@ const struct upgrade_rule upgrade_command_rules[] = {
     {.id = "audit-search-complete",
      .from = FROM_A40FF679,
      .change = "`audit search -to-rotate` keeps a changed secret, in the state `changed`; it dropped secrets that were "
-               "only edited. `-entity` includes former entities, and `-path` earlier names. A file with the newest "
+               "only edited. It follows a token in `-value` to those that it created. `-entity` includes former "
+               "entities and unwrapped tokens, and `-path` earlier names. A file with the newest "
                "lines first exits with 1 instead of giving wrong results.",
      .advice = "A script that waits for an empty list must leave out `changed`.",
      .page = "operating/audit.md#what-to-rotate"},

@@ -388,7 +388,7 @@ static void add_response(const struct audit_format *format, struct buf *out, con
     (req->rc == OK ? add_response_data : add_said)(format, out, req);
     add_mount(out, req);
     add_text(out, "redirect", req->redirect);
-    if (req->wrap_info == NULL && req->lease != NULL) {
+    if (req->lease != NULL) {
         json_put_name(out, "secret");
         buf_puts(out, "{");
         json_add_text(out, "lease_id", req->lease->id);

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* independent.h — credentials that do not end with the token that obtained them: orphans, and what it unwrapped. */
+#ifndef COFFER_CLI_AUDIT_INDEPENDENT_H
+#define COFFER_CLI_AUDIT_INDEPENDENT_H
+
+#include "cli/audit/entry.h"
+
+struct independent {
+    json_t *wrapped; /* wrapping token, as logged → the row for its content */
+    json_t *rows;    /* {"path", "type", "issue_time", "id"}, in the order of receipt */
+};
+
+void independent_init(struct independent *independent);
+void independent_close(struct independent *independent);
+/* Takes all entries, oldest first. */
+void independent_add(const struct independent *independent, struct log_entry *entry, bool is_exposed);
+
+#endif
