@@ -131,6 +131,12 @@ bool cors_answer(struct core *core, struct http_call *call)
     return false;
 }
 
+bool ui_answer_disabled(struct http_call *call)
+{
+    (void)call;
+    return false;
+}
+
 bool ui_answer(struct core *core, bool follows, struct http_call *call)
 {
     (void)core;
