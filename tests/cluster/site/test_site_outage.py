@@ -158,7 +158,8 @@ def test_work_that_was_unfinished_at_the_outage_waits_unless_a_client_asks_for_i
     assert logs_in(database, failing) and database.may("app", "of-west")
 
 
-def test_a_clients_revocation_that_was_failing_at_the_outage_goes_on(nodes: Any, database: PostgreSQL) -> None:
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_clients_revocation_that_was_failing_at_the_outage_goes_on(nodes: Any, database: PostgreSQL, is_lost: bool) -> None:
     east, west = two_sites(nodes, faults=True)
     node = east.leader()
     mount_database(east.root, database)
@@ -168,18 +169,44 @@ def test_a_clients_revocation_that_was_failing_at_the_outage_goes_on(nodes: Any,
     parent = new_token(east.root, ttl="9h")
     holders = [parent, new_token(node.client(parent), ttl="9h"), person["client_token"]]
     users = [*(new_user(node.client(token), "long", default_ttl="9h") for token in holders), new_user(east.root, "other")]
-    west.cluster.stop()
     database.stop()
     east.root.write("auth/token/revoke", token=parent).ok()
     east.root.write(f"identity/entity/id/{person['entity_id']}/revoke").ok()
     east.root.write("sys/leases/revoke-prefix/db/creds/other", sync=False).ok()
     for user in users:
         wait_for("its revocation fails", lambda u=user: "revoke_error" in east.root.write("sys/leases/lookup", lease_id=u.lease_id).data)
+    west.wait_level(east)
+    west.cluster.stop()
     node.kill()
     database.start()
-    restart_at(east, HOUR)
+    restart_at(site := west if is_lost else east, HOUR)
+    if is_lost:
+        west.dr("secondary/promote", force=True).ok(200)
     wait_dropped(database, *users)
-    assert is_waiting(east)
+    assert is_waiting(site)
+
+
+@pytest.mark.quick
+def test_extending_keeps_all_that_would_end_with_an_expired_token_and_a_bare_one_is_not_held(nodes: Any, database: PostgreSQL) -> None:
+    east, west = two_sites(nodes, faults=True)
+    node = east.leader()
+    [key] = east.root.write("sys/namespaces/own", seal=ONE_SHARE).ok().data["key_shares"]
+    east.root.write("sys/namespaces/own/unseal", key=key).ok()
+    for client in east.root, east.root.within("own"):
+        mount_database(client, database)
+    parent, abroad, _bare = (node.client(new_token(east.root, ttl="10m")) for _ in range(3))
+    grandchild = node.client(new_token(node.client(new_token(parent, ttl="9h")), ttl="9h"))
+    users = [new_user(client, "long", default_ttl="9h") for client in (grandchild, abroad.within("own"))]
+    west.cluster.stop()
+    restart_at(east, HOUR)
+    east.root.write("sys/namespaces/own/unseal", key=key).ok()
+    tokens = "sys/leases/lookup/auth/token/create"
+    wait_for("the bare token is removed", lambda: len(east.root.list(tokens).ok(200).data["keys"]) == 4)
+    assert {lease["lease_id"] for lease in east.root.read(QUARANTINE).ok(200).data["leases"]} == {user.lease_id for user in users}
+    assert east.root.write(f"{QUARANTINE}/extend").ok(200).data["leases"] == 2
+    wait_for("all tokens are removed", lambda: east.root.list(tokens).status == 404)
+    let_worker_pass(east.root, database)
+    assert all(logs_in(database, user) for user in users)
 
 
 def test_the_wait_lists_the_leases_of_namespaces_and_lets_none_fill_a_quota(nodes: Any, database: PostgreSQL) -> None:

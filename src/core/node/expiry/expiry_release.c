@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * expiry_release.c — takes out of a forced promotion's quarantine what the promotion has renewed
- * (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it: rotation_is_held().
+ * expiry_release.c — takes out of a forced promotion's quarantine the revocations that clients had asked for, what the
+ * promotion has renewed (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it:
+ * rotation_is_held().
  */
 #include <sys/param.h>
 
@@ -10,6 +11,7 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/lease/quarantine_record.h"
 #include "core/records/request/request_run.h"
+#include "storage/txn/txn.h"
 
 #define RELEASED_AT_ONCE 128
 
@@ -23,7 +25,8 @@ static int release_lease(struct request *req, const struct due *due)
 {
     struct lease *lease;
     int rc = lease_get(req, due->target, &lease);
-    if (rc == OK && lease->filed_s == due->when_s && (lease->comes_round || lease_is_in_grace(req, lease)))
+    if (rc == OK && lease->filed_s == due->when_s &&
+        (req->is_requested || lease->comes_round || lease_is_in_grace(req, lease)))
         return lease_refile(req, lease, request_time_s(req));
     return rc == ERR_INVALID ? OK : rc;
 }
@@ -37,17 +40,38 @@ static int release_token(struct request *req, const struct due *due)
     return token != NULL ? token_settle_grace(req, token) : token_deny_grace(req, due->target, due->when_s);
 }
 
+/* The rest of a token's, a prefix's or an entity's revocation. */
+static int release_job(struct request *req, const struct due *due, json_t *entry)
+{
+    int64_t when_s;
+    int rc = expiry_outside_quarantine(req, request_time_s(req), &when_s);
+    if (rc != OK || (rc = txn_delete(req->txn, due->entry)) != OK)
+        return rc;
+    return due->kind == 'd' ? lease_file_sweep(req, due->target, due->after)
+                            : expiry_file_entry(req, when_s, due->kind, due->target, json_incref(entry));
+}
+
+static int release_one(struct request *req, const struct due *due)
+{
+    json_t *entry;
+    int rc = txn_get(req->txn, due->entry, &entry);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    request_own(req, entry);
+    req->is_requested = due->kind == 'e' || quarantine_is_exempt(entry);
+    if (due->kind == 'l')
+        return release_lease(req, due);
+    if (req->is_requested)
+        return release_job(req, due, entry);
+    return due->kind == 't' ? release_token(req, due) : OK;
+}
+
 static int release_some(struct request *req, void *arg)
 {
     const struct release *release = arg;
     int rc = OK;
-    for (size_t i = release->first; rc == OK && i < MIN(release->list->n, release->first + RELEASED_AT_ONCE); i++) {
-        const struct due *due = &release->list->items[i];
-        if (due->kind == 'l')
-            rc = release_lease(req, due);
-        else if (due->kind == 't')
-            rc = release_token(req, due);
-    }
+    for (size_t i = release->first; rc == OK && i < MIN(release->list->n, release->first + RELEASED_AT_ONCE); i++)
+        rc = release_one(req, &release->list->items[i]);
     return rc;
 }
 

@@ -16,7 +16,7 @@
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/realm_private.h"
 #include "core/records/request/request_run.h"
-#include "core/records/token/token.h"
+#include "core/records/token/token_private.h"
 #include "storage/barrier/realm.h"
 #include "storage/snapshot/restore.h"
 #include "storage/txn/batch.h"
@@ -88,26 +88,75 @@ static bool is_in_grace(struct request *req, const struct due *due)
     return due->kind == 'l' && lease_get(req, due->target, &lease) == OK && lease_is_in_grace(req, lease);
 }
 
-/* The ids of a token's leases, at most `limit`; a new reference. */
-static int leases_of_token(struct request *req, const char *hash, size_t limit, json_t **ret_ids)
+struct page {
+    struct due_list *list;
+    size_t limit;     /* no further entry is begun once it has so many leases */
+    size_t per_token; /* the most leases of one token and its descendants; 0: all */
+    size_t n_entries, n_tokens;
+    json_t *leases; /* by ID, what has ended: "lease" or "token" */
+};
+
+static int collect_dir(struct request *req, const char *dir, size_t limit, json_t *leases)
 {
-    const char *dir = lease_token_dir(req, hash, hash);
-    json_t *names, *name, *ids = json_array();
-    size_t i;
+    json_t *names = NULL, *id;
     int rc = txn_list(req->txn, dir, NULL, limit, &names);
-    if (rc != OK) {
-        json_decref(ids);
-        return rc;
-    }
-    json_array_foreach(names, i, name)
-    {
-        json_t *id;
-        if (txn_get(req->txn, arena_printf(&req->arena, "%s%s", dir, json_string_value(name)), &id) == OK)
-            json_array_append_new(ids, id);
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
+        rc = txn_get(req->txn, arena_join(&req->arena, dir, json_string_value(json_array_get(names, i)), NULL), &id);
+        if (rc == OK) {
+            json_object_set_new(leases, json_string_value(id), json_string("token"));
+            json_decref(id);
+        }
     }
     json_decref(names);
-    *ret_ids = ids;
-    return OK;
+    return rc == ERR_SEALED ? OK : rc;
+}
+
+/* Also appends its children to `family`. A token without a record was revoked, so nothing of it is to be kept. */
+static int collect_token(struct request *req, const char *hash, json_t *family, struct page *page)
+{
+    json_t *dirs = json_array(), *record = NULL, *children = NULL;
+    int rc = txn_get(req->txn, token_record_path(req, hash), &record);
+    if (rc == OK)
+        rc = lease_token_dirs(req, hash, dirs);
+    for (size_t i = 0; rc == OK && i < json_array_size(dirs); i++)
+        rc = collect_dir(req, json_string_value(json_array_get(dirs, i)), page->per_token, page->leases);
+    if (rc == OK && (rc = txn_list(req->txn, token_child_path(req, hash, ""), NULL, 0, &children)) == OK)
+        json_array_extend(family, children);
+    json_decref(children);
+    json_decref(record);
+    json_decref(dirs);
+    return rc == ERR_NOTFOUND || rc == ERR_SEALED ? OK : rc;
+}
+
+/* A token's descendants end with it, whatever their own time. */
+static int collect_family(struct request *req, const char *hash, struct page *page)
+{
+    json_t *family = json_pack("[s]", hash);
+    size_t before = json_object_size(page->leases);
+    int rc = OK;
+    page->n_tokens++;
+    for (size_t i = 0; rc == OK && i < json_array_size(family); i++)
+        if (page->per_token == 0 || json_object_size(page->leases) - before < page->per_token)
+            rc = collect_token(req, json_string_value(json_array_get(family, i)), family, page);
+    json_decref(family);
+    return rc;
+}
+
+/* For an internal request, since a client's reaches only the leases of its own namespace. */
+static int collect(struct request *req, void *arg)
+{
+    struct page *page = arg;
+    int rc = OK;
+    json_object_clear(page->leases);
+    page->n_entries = page->n_tokens = 0;
+    while (rc == OK && page->n_entries < page->list->n && json_object_size(page->leases) < page->limit) {
+        const struct due *due = &page->list->items[page->n_entries++];
+        if (due->kind == 'l' && !is_in_grace(req, due))
+            json_object_set_new(page->leases, due->target, json_string("lease"));
+        else if (due->kind == 't' && !is_in_grace(req, due))
+            rc = collect_family(req, due->target, page);
+    }
+    return rc;
 }
 
 static const char *state_name(enum lease_state state)
@@ -139,50 +188,29 @@ static int add_lease(struct request *req, const char *id, const char *reason, js
 
 #define LEASES_OF_TOKEN_SHOWN 1000
 
-static int add_due(struct request *req, const struct due *due, json_t *leases, json_int_t *tokens)
-{
-    json_t *ids, *id;
-    size_t i;
-    if (is_in_grace(req, due))
-        return OK;
-    if (due->kind == 'l')
-        return add_lease(req, due->target, "lease", leases);
-    if (due->kind != 't')
-        return OK;
-    ++*tokens;
-    int rc = leases_of_token(req, due->target, LEASES_OF_TOKEN_SHOWN, &ids);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(ids, i, id)
-    {
-        if ((rc = add_lease(req, json_string_value(id), "token", leases)) != OK)
-            break;
-    }
-    json_decref(ids);
-    return rc;
-}
-
-struct page {
-    struct due_list *list;
-    size_t limit;
+struct listing {
+    struct page page;
     json_t *data;
 };
 
-/* An internal request, since a client's reaches only the leases of its own namespace. */
 static int gather(struct request *req, void *arg)
 {
-    const struct page *page = arg;
-    const struct due_list *list = page->list;
-    json_t *leases = json_array(), *data = page->data;
-    json_int_t tokens = 0;
-    size_t i = 0;
-    int rc = OK;
-    for (; rc == OK && i < list->n && json_array_size(leases) < page->limit; i++)
-        rc = add_due(req, &list->items[i], leases, &tokens);
-    json_object_set_new(data, "leases", leases);
-    json_object_set_new(data, "tokens", json_integer(tokens));
-    if (rc == OK && i > 0 && (i < list->n || list->more))
-        json_object_set_new(data, "next", json_string(list->items[i - 1].entry + strlen("/" EXPIRY_DIR)));
+    struct listing *listing = arg;
+    struct page *page = &listing->page;
+    json_t *leases = json_array(), *reason;
+    const char *id;
+    request_own(req, page->leases = json_object());
+    int rc = collect(req, page);
+    json_object_foreach(page->leases, id, reason)
+    {
+        rc = rc == OK ? add_lease(req, id, json_string_value(reason), leases) : rc;
+    }
+    json_object_set_new(listing->data, "leases", leases);
+    json_object_set_new(listing->data, "tokens", json_integer((json_int_t)page->n_tokens));
+    size_t n = page->n_entries;
+    if (n > 0 && (n < page->list->n || page->list->more))
+        json_object_set_new(listing->data, "next",
+                            json_string(page->list->items[n - 1].entry + strlen("/" EXPIRY_DIR)));
     return rc;
 }
 
@@ -207,6 +235,7 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
         return rc;
     struct due_list *list = due_list_new("/");
     json_t *data = json_object();
+    struct listing listing = {{.list = list, .limit = limit, .per_token = LEASES_OF_TOKEN_SHOWN}, data};
     list->is_of_quarantine = true;
     clock_format_rfc3339((until_s != 0 ? until_s : waiting_s) * 1000000000, text, sizeof text);
     json_object_set_new(data, "since", json_string(text));
@@ -219,7 +248,7 @@ int quarantine_list(struct request *req, const char *after, size_t limit, json_t
     if (rc == OK)
         rc = due_list_fill(req, list);
     if (rc == OK)
-        rc = request_run_internal(req->core, req->epoch, gather, &(struct page){list, limit, data}, &req->err);
+        rc = request_run_internal(req->core, req->epoch, gather, &listing, &req->err);
     due_list_free(list);
     if (rc == OK)
         *ret_data = data;
@@ -251,8 +280,8 @@ int quarantine_revoke(struct request *req)
 
 struct extension {
     int64_t ttl_s;
-    struct due_list *list;
-    size_t at, next; /* in the list: done up to here, and up to there once this transaction is committed */
+    json_t *leases;  /* those of a page, by ID */
+    void *at, *next; /* in them: done up to here, and up to there once this transaction is committed */
     size_t n, page;  /* leases so far, and in this transaction */
     bool has_untold; /* the target of some lease will not learn of its new end */
 };
@@ -290,66 +319,36 @@ static int extend_lease(struct request *req, struct extension *extension, const 
     return lease_refile(req, lease, tells_target ? now_s : lease->expires_s);
 }
 
-/* ret_done: all of this entry. */
-static int extend_due(struct request *req, struct extension *extension, const struct due *due, bool *ret_done)
-{
-    json_t *ids, *id;
-    size_t i;
-    *ret_done = true;
-    if (is_in_grace(req, due))
-        return OK;
-    if (due->kind == 'l')
-        return extend_lease(req, extension, due->target);
-    if (due->kind != 't')
-        return OK;
-    int rc = leases_of_token(req, due->target, EXTENDED_AT_ONCE, &ids);
-    if (rc != OK)
-        return rc;
-    size_t before = extension->page;
-    json_array_foreach(ids, i, id)
-    {
-        if ((rc = extend_lease(req, extension, json_string_value(id))) != OK)
-            break;
-    }
-    /* Those that were extended are not listed again; those that cannot be remain, and are not waited for. */
-    *ret_done = json_array_size(ids) < EXTENDED_AT_ONCE || extension->page == before;
-    json_decref(ids);
-    return rc;
-}
-
 static int extend_some(struct request *req, void *arg)
 {
     struct extension *extension = arg;
-    size_t at = extension->at;
     int rc = OK;
     extension->page = 0;
-    while (rc == OK && at < extension->list->n && extension->page < EXTENDED_AT_ONCE) {
-        bool is_done;
-        rc = extend_due(req, extension, &extension->list->items[at], &is_done);
-        if (!is_done)
-            break;
-        at++;
+    extension->next = extension->at;
+    for (int i = 0; rc == OK && extension->next != NULL && i < EXTENDED_AT_ONCE; i++) {
+        rc = extend_lease(req, extension, json_object_iter_key(extension->next));
+        extension->next = json_object_iter_next(extension->leases, extension->next);
     }
-    extension->next = at;
     return rc;
 }
 
 /* Of one realm, or of the cluster. */
 static int extend_in(struct request *req, struct extension *extension, const char *common, struct err *err)
 {
+    struct page page = {.list = due_list_new(common), .limit = SIZE_MAX, .leases = extension->leases};
     int rc;
-    due_list_free(extension->list);
-    extension->list = due_list_new(common);
-    extension->list->is_of_quarantine = true;
+    page.list->is_of_quarantine = true;
     do {
-        rc = request_run_internal(req->core, req->epoch, due_list_fill, extension->list, err);
-        extension->at = 0;
-        while (rc == OK && extension->at < extension->list->n) {
+        rc = request_run_internal(req->core, req->epoch, due_list_fill, page.list, err);
+        if (rc == OK)
+            rc = request_run_internal(req->core, req->epoch, collect, &page, err);
+        for (extension->at = json_object_iter(page.leases); rc == OK && extension->at != NULL;
+             extension->at = extension->next) {
             rc = request_run_internal(req->core, req->epoch, extend_some, extension, err);
-            extension->at = extension->next;
             extension->n += extension->page;
         }
-    } while (rc == OK && extension->list->more);
+    } while (rc == OK && page.list->more);
+    due_list_free(page.list);
     return rc;
 }
 
@@ -412,8 +411,9 @@ int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
         rc = fail(req, ERR_INVALID, "nothing is in quarantine");
     if (rc != OK || (rc = warn_of_sealed(req)) != OK)
         return rc;
+    extension.leases = json_object();
     rc = extend_all(req, &extension, &err);
-    due_list_free(extension.list);
+    json_decref(extension.leases);
     if (rc != OK)
         return fail_with(req, &err);
     if (extension.has_untold)

@@ -20,6 +20,7 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/lease/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/token/token_private.h"
 #include "storage/txn/txn.h"
 
 #define DAY_S        86400
@@ -168,6 +169,23 @@ struct walk {
     bool is_over;      /* the list is full, or the rest is not due */
 };
 
+/* Removing such a token changes nothing outside the server, and frees its share of the quotas. */
+static bool is_bare_token(struct request *req, const char *hash)
+{
+    json_t *dirs = json_array();
+    bool has_remains = true;
+    bool is_bare = token_has_remains(req, hash, &has_remains) == OK && !has_remains &&
+                   lease_token_dirs(req, hash, dirs) == OK && json_array_size(dirs) == 1;
+    json_decref(dirs);
+    return is_bare;
+}
+
+static bool awaits_sites(const struct walk *walk, char kind, const json_t *entry, const char *uid)
+{
+    return walk->awaits_sites && quarantine_holds_entry(kind, entry) &&
+           !(kind == 't' && is_bare_token(walk->req, json_str(entry, "to", uid)));
+}
+
 static int take_entry(struct walk *walk, const char *dir, const char *name, int64_t when_s)
 {
     struct request *req = walk->req;
@@ -177,13 +195,13 @@ static int take_entry(struct walk *walk, const char *dir, const char *name, int6
     int rc = txn_get(req->txn, path, &value);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    bool is_held = when_s <= walk->until_s || (walk->awaits_sites && quarantine_holds_entry(plain(name)[2], value));
+    const char *uid = arena_join(&req->arena, name[0] == '~' ? "~" : "", plain(name) + 3, NULL);
+    bool is_held = when_s <= walk->until_s || awaits_sites(walk, plain(name)[2], value, uid);
     walk->n_read++;
     if (is_held != list->is_of_quarantine) {
         json_decref(value);
         return OK;
     }
-    const char *uid = arena_join(&req->arena, name[0] == '~' ? "~" : "", plain(name) + 3, NULL);
     list->items[list->n++] = (struct due){.kind = plain(name)[2],
                                           .entry = must_have(strdup(path)),
                                           .target = must_have(strdup(json_str(value, "to", uid))),

@@ -138,6 +138,8 @@ int lease_wish_ends_abroad(struct request *req, const char *token_hash) MUST_CHE
 int lease_wish_token_end(struct request *req, const char *token_hash) MUST_CHECK;
 /* And of what a token keeps in a namespace there. */
 int lease_wish_cubbyhole_end(struct request *req, const char *token_hash, const char *namespace_id) MUST_CHECK;
+/* Appends the directories that may have a token's leases: that of its own realm, then those of others. */
+int lease_token_dirs(struct request *req, const char *token_hash, json_t *dirs) MUST_CHECK;
 /* For request_run_internal(): files what was wished for a realm (arg, its id), which is open. */
 int lease_take_wishes(struct request *req, void *realm) MUST_CHECK;
 

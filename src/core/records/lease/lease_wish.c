@@ -70,6 +70,23 @@ int lease_wish_ends_abroad(struct request *req, const char *token_hash)
     return rc;
 }
 
+static const char *token_dir_in(struct request *req, const char *realm, const char *token_hash)
+{
+    return lease_token_dir(req, arena_join(&req->arena, ".", namespace_id_of_realm(req, realm), NULL), token_hash);
+}
+
+int lease_token_dirs(struct request *req, const char *token_hash, json_t *dirs)
+{
+    json_t *realms = NULL;
+    int rc = txn_list(req->txn, abroad_dir(req, token_hash), NULL, 0, &realms);
+    json_array_append_new(dirs, json_string(lease_token_dir(req, token_hash, token_hash)));
+    for (size_t i = 0; i < json_array_size(realms); i++)
+        json_array_append_new(dirs,
+                              json_string(token_dir_in(req, json_string_value(json_array_get(realms, i)), token_hash)));
+    json_decref(realms);
+    return rc;
+}
+
 int lease_wish_token_end(struct request *req, const char *token_hash)
 {
     return wish(req, namespace_realm(req, namespace_id_in(token_hash)), "t:", token_hash, "");
@@ -81,12 +98,6 @@ int lease_wish_cubbyhole_end(struct request *req, const char *token_hash, const 
 }
 
 /* ---- The worker's part ---- */
-
-static int end_leases(struct request *req, const char *realm, const char *token_hash)
-{
-    const char *name = arena_join(&req->arena, ".", namespace_id_of_realm(req, realm), NULL);
-    return lease_file_sweep(req, lease_token_dir(req, name, token_hash), "");
-}
 
 static int end_cubbyhole(struct request *req, const char *namespace_id, const char *token_hash, bool *ret_more)
 {
@@ -107,7 +118,7 @@ static int take(struct request *req, const char *realm, const char *name)
     req->is_requested = quarantine_is_exempt(wished);
     const char *token_hash = json_str(wished, "token", "");
     if (name[0] == 'l')
-        rc = end_leases(req, realm, token_hash);
+        rc = lease_file_sweep(req, token_dir_in(req, realm, token_hash), "");
     else if (name[0] == 'c')
         rc = end_cubbyhole(req, json_str(wished, "in", ""), token_hash, &more);
     else
