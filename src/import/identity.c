@@ -15,6 +15,7 @@
 #include "core/engine/request.h"
 #include "core/engine/token_params.h"
 #include "import/import_private.h"
+#include "import/names.h"
 #include "core/records/namespace/namespace_former.h"
 #include "import/fields.h"
 
@@ -223,6 +224,16 @@ static void normalize_policies(json_t *record)
         json_object_set_new(record, "policies", token_policies_clean(names));
 }
 
+/* There may be thousands of entity aliases, so they are accepted together. */
+static void check_aliases(struct import *import, const json_t *record)
+{
+    const json_t *aliases = json_list_at(record, "aliases");
+    const char *name = json_str(json_map_at(record, "alias"), "name", "");
+    import_check_case(import, arena_join(&import_request(import)->arena, "group-alias/", name, NULL), name);
+    for (size_t i = 0; i < json_array_size(aliases); i++)
+        import_check_case(import, "entity-alias", json_str(json_array_get(aliases, i), "name", ""));
+}
+
 static int import_item(struct import *import, const struct protobuf_field *item, const struct kind *kind)
 {
     struct protobuf_field id = {0}, any = {0}, message = {0};
@@ -234,6 +245,7 @@ static int import_item(struct import *import, const struct protobuf_field *item,
     if (record != NULL)
         import_check_fields(import, kind->name, message.data, message.len, kind->rows, unused);
     normalize_policies(record);
+    check_aliases(import, record);
     int rc = record != NULL ? kind->put(import, name, record) : ERR_INVALID;
     json_decref(record);
     if (rc == ERR_INVALID)

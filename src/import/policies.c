@@ -7,6 +7,7 @@
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "import/import_private.h"
+#include "import/names.h"
 
 #define POLICY_MEMBERS                                                                                                 \
     "Raw DataVersion Modified Expiration CASRequired AllowSlashesInIdentityTemplates "                                 \
@@ -40,6 +41,7 @@ static int import_policy(struct import *import, const char *name, json_t *value,
     if (strcmp(name, "response-wrapping") == 0) /* the server's own */
         return OK;
     import_check_members(import, "sys/policies/acl", value, POLICY_MEMBERS);
+    import_check_case(import, arena_join(&req->arena, "sys/policies/acl/", name, NULL), name);
     if (policy_take_over(req, &record) != OK)
         lose_policy(import, name);
     else

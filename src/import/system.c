@@ -26,6 +26,18 @@ static void normalize_flags(json_t *options)
     }
 }
 
+/* Vault ignores the case of these values. */
+static void normalize_keywords(json_t *options)
+{
+    static const struct {
+        const char *option, *value;
+    } keywords[] = {
+        {"format", "json"}, {"file_path", "stdout"}, {"file_path", "discard"}, {"path", "stdout"}, {"path", "discard"}};
+    for (size_t i = 0; i < sizeof keywords / sizeof keywords[0]; i++)
+        if (strcasecmp(json_str(options, keywords[i].option, ""), keywords[i].value) == 0)
+            json_object_set_new(options, keywords[i].option, json_string(keywords[i].value));
+}
+
 /* With the salt that it has, so that the hashes in its log go on. */
 static int import_device(struct import *import, const json_t *row)
 {
@@ -36,6 +48,7 @@ static int import_device(struct import *import, const json_t *row)
                          "namespace_id");
     import_check_members(import, "sys/audit", json_map_at(row, "config"), "");
     normalize_flags(json_map_at(row, "options"));
+    normalize_keywords(json_map_at(row, "options"));
     struct buf salt = BUF_INIT;
     int rc = import_get(import, arena_join(&req->arena, "audit/", json_str(row, "uuid", ""), "/salt", NULL), &salt);
     if (rc == OK || rc == ERR_NOTFOUND) /* a device that has never hashed anything has none yet */
@@ -43,6 +56,10 @@ static int import_device(struct import *import, const json_t *row)
     buf_close(&salt);
     if (rc == OK)
         import_count(import, "audit devices");
+    else if (strcasecmp(json_str(json_map_at(row, "options"), "format", ""), "jsonx") == 0)
+        import_leave_out(import, arena_join(&req->arena, "audit device ", path, NULL),
+                         "Coffer does not write the format jsonx.",
+                         "Enable the device with the format json before you let clients in.");
     else
         import_leave_out(import, arena_join(&req->arena, "audit device ", path, NULL),
                          "This node cannot write to the audit device as it was configured.",

@@ -5,10 +5,12 @@ import contextlib
 import json
 from collections.abc import Iterator
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
+from server.auth.test_aws_auth import Mount
 from server.importing.test_import_aws import POLICY
 from server.importing.test_import_limits import report_of, run_import, started
 
@@ -248,3 +250,38 @@ def test_a_restriction_that_a_user_has_set_stops_the_import_under_its_name_in_th
                                                                       "auth/cert/certs#AllowedOrganizations": "allowed_organizations"}
     report_of(run_import(coffer, vault, file, "-format=json", *(f"-accept={row['name']}" for row in lost)))
     assert coffer.root.read("auth/cert/certs/app").data["ocsp_this_update_max_age"] == 3600
+
+
+def test_a_token_of_an_aws_login_is_renewed_while_its_role_admits_the_caller(nodes: Any, moto: Moto) -> None:
+    vault, coffer = started(nodes.node(cls=Vault)), started(nodes.node())
+    aws = Mount(vault, moto, "aws")
+    arn, keys = aws.assume("web")
+    aws.role(arn, "by-id").ok()
+    aws.role(arn, "by-arn", resolve_aws_unique_ids=False).ok()
+    tokens = [aws.login(keys, role)["client_token"] for role in ("by-id", "by-arn")]
+    report_of(run_import(coffer, vault, vault.export(), "-format=json"))
+    for token in tokens:
+        coffer.client(token).write("auth/token/renew-self").ok(200)
+    coffer.root.write("auth/aws/role/by-arn", bound_iam_principal_arn=f"{arn}-other").ok()
+    coffer.client(tokens[1]).write("auth/token/renew-self").refused(400, "does not belong to the role")
+
+
+def test_names_whose_case_would_begin_to_matter_stop_the_import(nodes: Any) -> None:
+    vault, coffer = started(nodes.node(cls=Vault)), started(nodes.node())
+    for mount in "ldap", "exact":
+        vault.root.write(f"sys/auth/{mount}", type="ldap").ok()
+        vault.root.write(f"auth/{mount}/config", url="ldap://127.0.0.1", case_sensitive_names=mount == "exact").ok()
+        for name in "groups/Équipe externe", "groups/Staff", "groups/開発", "users/Özil":
+            vault.root.write(f"auth/{mount}/{quote(name)}", policies="app").ok()
+    vault.root.write(quote("sys/policies/acl/Ärzte"), policy='path "kv/*" { capabilities = ["deny"] }').ok()
+    accessor = vault.root.read("sys/auth").data["ldap/"]["accessor"]
+    group = vault.root.write("identity/group", type="external").data["id"]
+    vault.root.write("identity/group-alias", name="админы", canonical_id=group, mount_accessor=accessor).ok()
+    vault.root.write("identity/entity-alias", name="Émile", mount_accessor=accessor).ok()
+    file = vault.export()
+    assert "nothing was imported" in run_import(coffer, vault, file).stderr
+    names = {"auth/ldap/groups/équipe externe#case", "auth/ldap/users/özil#case", "sys/policies/acl/ärzte#case",
+             "identity/group-alias/админы#case", "identity/entity-alias#case"}
+    report = report_of(run_import(coffer, vault, file, "-format=json", *(f"-accept={name}" for name in names)))
+    assert {row["name"] for row in report["lost_restrictions"]} == names
+    coffer.root.read(quote("auth/ldap/groups/équipe externe")).ok(200)

@@ -75,12 +75,13 @@ static int import_role(struct import *import, const char *name, json_t *value, v
     return bind(import, name, value);
 }
 
-/* What renewing a token asks for. */
+/* What renewing a token asks for. The metadata names the caller only if iam_metadata says so. */
 static json_t *import_login(const json_t *token, const json_t *auth)
 {
-    const json_t *meta = json_map_at(token, "meta");
-    return json_pack("{s:s, s:s, s:s}", "role", json_str(json_map_at(auth, "internal_data"), "role_name", ""), "arn",
-                     json_str(meta, "client_arn", ""), "id", json_str(meta, "client_user_id", ""));
+    const json_t *meta = json_map_at(token, "meta"), *internal = json_map_at(auth, "internal_data");
+    const char *arn = json_str(internal, "canonical_arn", json_str(meta, "client_arn", ""));
+    const char *id = json_str(internal, "client_user_id", json_str(meta, "client_user_id", ""));
+    return json_pack("{s:s, s:s, s:s}", "role", json_str(internal, "role_name", ""), "arn", arn, "id", id);
 }
 
 static int import_all(struct import *import)

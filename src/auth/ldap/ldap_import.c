@@ -2,7 +2,9 @@
 /* ldap_import.c — settings, groups and users of OpenBao and Vault. */
 #include "auth/ldap/ldap_private.h"
 #include "base/json.h"
+#include "core/engine/request.h"
 #include "import/import.h"
+#include "import/names.h"
 #include "import/params.h"
 
 static const struct import_param config_params[] = {
@@ -34,9 +36,25 @@ static json_t *import_login(const json_t *token, const json_t *auth)
                      import_own_policies(token));
 }
 
+static int check_name(struct import *import, const char *name, const struct buf *value, void *route)
+{
+    (void)value;
+    import_check_case(import, arena_join(&import_request(import)->arena, (const char *)route, name, NULL), name);
+    return OK;
+}
+
+static int check_names(struct import *import)
+{
+    if (ldap_keeps_case(import_request(import)))
+        return OK;
+    int rc = import_each(import, "group/", check_name, (void *)"groups/");
+    return rc == OK ? import_each(import, "user/", check_name, (void *)"users/") : rc;
+}
+
 static int import_all(struct import *import)
 {
-    return import_records(import, records);
+    int rc = import_records(import, records);
+    return rc == OK ? check_names(import) : rc;
 }
 
 static const char *const restrictions[] = {"group", "user", NULL};

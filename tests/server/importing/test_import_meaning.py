@@ -37,7 +37,8 @@ def as_vault_stores_it(records: dict[str, bytes]) -> None:
     for path in [path for path in records if "/packer/" in path]:
         records[path] = uncompressed(records[path]).replace(b"nopayroll", b"NoPayroll").replace(b"devops", b"DevOps")
     device = {"path": "file/", "type": "file", "uuid": "none", "options": {"file_path": "discard", "hmac_accessor": "False"}}
-    records["core/audit"] = json.dumps({"type": "audit", "entries": [device]}).encode()
+    capitals = device | {"path": "capitals/", "options": {"file_path": "STDOUT", "format": "JSON"}}
+    records["core/audit"] = json.dumps({"type": "audit", "entries": [device, capitals]}).encode()
 
 
 @pytest.fixture(scope="module")
@@ -73,3 +74,7 @@ def test_only_an_imported_role_refuses_a_token_without_its_groups_claim(imported
 
 def test_an_audit_device_keeps_a_flag_that_is_spelled_with_a_capital(imported: Node) -> None:
     assert imported.root.read("sys/audit").ok(200).data["file/"]["options"]["hmac_accessor"] == "false"
+
+
+def test_an_audit_device_keeps_keywords_that_are_spelled_in_capitals(imported: Node) -> None:
+    assert imported.root.read("sys/audit").ok(200).data["capitals/"]["options"] == {"file_path": "stdout", "format": "json"}

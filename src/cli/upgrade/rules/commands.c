@@ -97,9 +97,12 @@ const struct upgrade_rule upgrade_command_rules[] = {
      .needs_action = true,
      .change = "Earlier imports ignored policies of entities and groups that were named with capitals, even their "
                "`deny` rules. They stored 0 for lockout settings that were not set, and let JWT roles admit tokens "
-               "without their `groups_claim`. An issuer's `always_enforce_err` became `err` without `-accept`.",
+               "without their `groups_claim`. An issuer's `always_enforce_err` became `err` without `-accept`. Nor did "
+               "they stop at names with letters such as `ä`, whose case matters here. Imported tokens of `auth/aws` "
+               "could not be renewed.",
      .advice = "If you imported: write the `policies` of such entities and groups again, tune each lockout setting "
-               "that reads 0, and add the groups to `bound_claims`."},
+               "that reads 0, and add the groups to `bound_claims`. Check the spelling of such policies, aliases and "
+               "LDAP names, and have AWS clients log in again."},
     {.id = "run-missing-secret",
      .from = FROM_A63F8F64 | FROM_A40FF679,
      .change = "`coffer run` keeps the value of a secret or field that is gone, and replaces the others. It restarted "
