@@ -27,7 +27,18 @@ set_address() {
     export "COFFER_$1=${url%%://*}://{{ GetInterfaceIP \"$2\" }}:${url##*:}"
 }
 
+# A mounted directory keeps the local.json that another image wrote. If it equals the variable, only the file is read.
+adds_local_config() {
+    [ -n "$(setting LOCAL_CONFIG)" ] || return 1
+    for file in /vault/config/local.json /openbao/config/local.json; do
+        [ "$(cat "$file" 2>/dev/null)" != "$(setting LOCAL_CONFIG)" ] || return 1
+    done
+}
+
 write_local_config() {
+    for file in /vault/config/local.json /openbao/config/local.json; do
+        [ ! -e "$file" ] || echo "WARNING! VAULT_LOCAL_CONFIG does not replace $file. Delete that file if another image wrote it." >&2
+    done
     (umask 077 && mkdir -p /tmp/coffer && printf '%s\n' "$(setting LOCAL_CONFIG)" >/tmp/coffer/local.hcl)
 }
 
@@ -35,7 +46,7 @@ write_local_config() {
 means_local_config() {
     case ${1%/} in
     /vault/config | /openbao/config | /vault/config/local.json | /openbao/config/local.json)
-        [ -n "$(setting LOCAL_CONFIG)" ] && ! finds "$1" -name '*.hcl' -o -name '*.json'
+        adds_local_config
         ;;
     *) false ;;
     esac
@@ -45,9 +56,9 @@ means_local_config() {
 configurations() {
     for dir in /vault/config /openbao/config /etc/coffer; do
         case $dir\ $* in /etc/coffer*-config* | /etc/coffer*-dev*) continue ;; esac # it stands back where another is named
-        [ -z "$(find "$dir/" -name '*.hcl' -o -name '*.json' 2>/dev/null)" ] || printf ' -config=%s' "$dir"
+        [ -z "$(find "$dir/" -maxdepth 1 -name '*.hcl' -o -name '*.json' 2>/dev/null)" ] || printf ' -config=%s' "$dir"
     done
-    [ -n "$(setting LOCAL_CONFIG)" ] || return 0
+    adds_local_config || return 0
     write_local_config
     printf ' -config=/tmp/coffer'
 }
@@ -119,7 +130,12 @@ for word; do
     "-config "* | "--config "* | *" -config="* | *" --config="*)
         if means_local_config "${word#-*config=}"; then
             write_local_config
-            word=${word%%/*}/tmp/coffer
+            if finds "${word#-*config=}" -maxdepth 1 -name '*.hcl' -o -name '*.json'; then
+                set -- "$@" "$word"
+                word=-config=/tmp/coffer
+            else
+                word=${word%%/*}/tmp/coffer
+            fi
         fi
         ;;
     esac

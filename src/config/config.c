@@ -413,12 +413,30 @@ static int check_initialize(const struct config *config, struct err *err)
     return err_set(err, ERR_INVALID, "\"initialize\" needs auto-unseal: without it, nobody would get the unseal keys");
 }
 
+static bool listeners_conflict(const struct config_listener *a, const struct config_listener *b)
+{
+    return !a->is_unix && !b->is_unix && strcmp(a->address, b->address) == 0 && !json_equal(a->stated, b->stated);
+}
+
+/* Both could bind (SO_REUSEPORT), and each connection would get the settings of either. */
+static int check_listeners(const struct config *config, struct err *err)
+{
+    for (size_t i = 0; i < config->n_listeners; i++)
+        for (size_t j = 0; j < i; j++)
+            if (listeners_conflict(&config->listeners[i], &config->listeners[j]))
+                return err_set(err, ERR_INVALID, "two listeners on %s have different settings; remove one of them",
+                               config->listeners[i].address);
+    return OK;
+}
+
 int config_load(const char *const *paths, size_t n, struct config **ret_config, struct err *err)
 {
     struct config *config = must_have(calloc(1, sizeof *config));
     int rc = config_load_over(paths, n, config, err);
     if (rc == OK)
         rc = check_initialize(config, err);
+    if (rc == OK)
+        rc = check_listeners(config, err);
     if (rc == OK)
         *ret_config = config;
     else

@@ -291,7 +291,7 @@ def follow(page, examples, node, request, place):
 
 # ---- What is no session ----
 
-BASE = 'storage "raft" {\n  path = "/var/lib/coffer"\n}\nlistener "tcp" {\n  address = "127.0.0.1:8200"\n  tls_disable = true\n}\n'
+BASE = 'storage "raft" {\n  path = "/var/lib/coffer"\n}\nlistener "tcp" {\n  address = "127.0.0.1:8190"\n  tls_disable = true\n}\n'
 
 
 @pytest.mark.parametrize("page", [page for page in PAGES if "```hcl" in page.read_text()], ids=is_named)

@@ -86,7 +86,8 @@ static int plan_kms_seal(struct setup *setup, struct err *err)
 /* Loads the file as the server will, beside the settings that every configuration needs. */
 static int check_seal(struct setup *setup, struct err *err)
 {
-    const char *text = "storage \"raft\" { path = \"data\" }\nlistener \"tcp\" { tls_disable = true }\n";
+    const char *text =
+        "storage \"raft\" { path = \"data\" }\nlistener \"tcp\" { address = \"127.0.0.1:1\"\ntls_disable = true }\n";
     struct config *config;
     int fd, rc = file_make_in_memory(text, strlen(text), &fd, err);
     if (rc != OK)

@@ -146,6 +146,31 @@ def test_the_local_configuration_is_found_where_vaults_image_writes_it(service: 
     vault(service, "read", "sys/seal-status")
 
 
+def leave_local_json(service: Service) -> str:
+    configure(service)
+    folder = service.mounts["/vault/config"]
+    return (folder / "vault.json").rename(folder / "local.json").read_text()
+
+
+@pytest.mark.parametrize("command", ["server", "vault server -config=/vault/config/local.json", "vault server -config /vault/config"])
+def test_a_listener_in_a_stale_local_json_does_not_share_its_port_with_a_changed_one(service: Service, command: str) -> None:
+    service.env["VAULT_LOCAL_CONFIG"] = leave_local_json(service).replace('"tls_disable"', '"redact_version": true, "tls_disable"')
+    code, text = service.run(*command.split())
+    assert code == 1 and "two listeners on [::]:8300" in text and "does not replace /vault/config/local.json" in text
+
+
+def test_a_local_json_that_equals_the_variable_is_read_once(service: Service) -> None:
+    service.env["VAULT_LOCAL_CONFIG"] = leave_local_json(service)
+    text = service.up("server").text()
+    assert "Listener 1" in text and "Listener 2" not in text
+
+
+def test_files_in_a_subdirectory_do_not_hide_the_local_configuration(service: Service) -> None:
+    service.env["VAULT_LOCAL_CONFIG"] = leave_local_json(service)
+    os.renames(service.mounts["/vault/config"] / "local.json", service.mounts["/vault/config"] / "policies/a.json")
+    service.up("server")
+
+
 def test_a_development_server_runs_as_any_user(service: Service) -> None:
     service.user = "12345:0"
     process = service.up("server", "-dev")

@@ -84,6 +84,13 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "`VAULT_DEV_ROOT_TOKEN_ID` and no command, configuration or data, it starts a development server. "
                "`server -dev` keeps running if it cannot store its token.",
      .page = "operating/deploying.md#container-image"},
+    {.id = "listener-conflict",
+     .from = UP_TO_A40FF679,
+     .needs_action = true,
+     .change = "A server does not start if two listeners have the same address and different settings. Each connection "
+               "got the settings of either. The image no longer ignores `VAULT_LOCAL_CONFIG` for `vault server "
+               "-config=/vault/config`.",
+     .advice = "Remove one of two such listeners. If Vault's image has left `/vault/config/local.json`, delete it."},
     {.id = "health-codes",
      .from = UP_TO_A63F8F64,
      .change = "`sys/health` returns 530 on a removed node, 474 without a leader, and 503 while requests make no "
