@@ -14,6 +14,12 @@
 set -u
 cd "$(dirname "$0")/.."
 TOP=$PWD
+# Runs in one clone share build/logs, and so their verdicts: they take turns.
+if [ "${COFFER_RUN_LOCKED:-}" != "$TOP" ]; then
+    mkdir -p build
+    flock -n build/run.lock true || echo "run: waiting for another run in this clone" >&2
+    exec env COFFER_RUN_LOCKED="$TOP" flock -o build/run.lock sh tests/run.sh "$@"
+fi
 VENV=$TOP/build/venv
 FUZZ_SECONDS=${FUZZ_SECONDS:-60} # for each target
 SIM_SEEDS=${SIM_SEEDS:-1000}
@@ -35,6 +41,7 @@ WRAP=
 NICE=
 MARKS=
 WORKERS=
+WORKERS_MAX=8 # as many as tests/lib/settings.py has ranges of ports
 # shellcheck source=tests/lib/verdict.sh
 . tests/lib/verdict.sh
 
@@ -147,7 +154,8 @@ pytest() {
     COFFER_BIN=$TOP/build/$1/coffer
     export COFFER_BIN
     shift
-    judge_pytest "${WORKERS:-$((CORES + 2))}" alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini "$@"
+    wanted=${WORKERS:-$((CORES + 2))}
+    judge_pytest $((wanted < WORKERS_MAX ? wanted : WORKERS_MAX)) alone $WRAP "$VENV/bin/python" -m pytest -c tests/pytest.ini "$@"
 }
 
 # The guarantees of the manual, on the real program.
@@ -249,7 +257,7 @@ chaos_lacks() {
 
 # chaos_run SCRIPT ARGUMENT …
 chaos_run() {
-    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" "$@" --seed $((SEED_OFFSET + 1))
+    COFFER_BIN=$TOP/build/test/coffer "$VENV/bin/python" "$@" --seed "${CHAOS_SEED:-$((SEED_OFFSET + 1))}"
 }
 
 # Short forms of what docs/developing/reliability.md describes. How soon service is back is judged there, on an idle machine.

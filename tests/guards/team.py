@@ -86,5 +86,5 @@ class Team:
         wait_for(f"{prefix} has no leases", lambda: self.admin.list(f"sys/leases/lookup/{prefix}/").status == 404, timeout=30)
 
     def pass_time(self, seconds: int) -> None:
-        self.node.faults.skip(seconds)
+        self.node.faults.skip(seconds + seconds // 500)  # the cluster slews back by a thousandth, towards the wall clock
         child(self.admin, ttl=1)  # wakes the expiry worker

@@ -130,3 +130,13 @@ def test_a_lease_that_is_being_issued_is_not_logged_as_left_by_a_former_leader(t
         team.wait_revoked(issued)  # so the worker has had its turn
     asked.result().ok(200)
     assert "when leadership changed" not in team.node.process.text()
+
+
+def test_an_expired_secret_id_is_refused(team: Team) -> None:
+    team.log_in("ann")
+    team.admin.write("auth/approle/role/app", role_id="app", secret_id_ttl=300).ok()
+    login = {"role_id": "app", "secret_id": team.admin.write("auth/approle/role/app/secret-id").ok(200).data["secret_id"]}
+    team.anonymous.write("auth/approle/login", **login).ok(200)
+    with Hold(team.node, "expiry.before_walk"):
+        team.pass_time(302)
+        team.anonymous.write("auth/approle/login", **login).refused(400)

@@ -145,3 +145,19 @@ def test_the_overdue_metric_has_the_age_of_the_oldest_revocation_that_fails(team
         wait_for("it has failed", lambda i=lease_id: team.admin.write("sys/leases/lookup", lease_id=i).data.get("revoke_error"))
     gauges = {gauge["Name"]: gauge["Value"] for gauge in team.node.root.read("sys/metrics").ok(200).json["Gauges"]}
     assert gauges["coffer.revocation.overdue_seconds"] >= 1000
+
+
+def test_disabling_a_mount_ends_its_keys_and_tokens(team: Team, iam: StrictIam) -> None:
+    team.admin.read("aws/creds/user").ok(200)
+    ann = team.log_in("ann")
+    team.admin.delete("sys/mounts/aws").ok()
+    team.admin.delete("sys/auth/approle").ok()
+    assert not iam.live_keys() and not works(ann)
+
+
+def test_no_route_revokes_the_lease_of_a_sibling_namespace(team: Team) -> None:
+    own, sibling = (Team(team.node, team.admin, name) for name in ("own", "sibling"))
+    issued = lease(sibling.admin)
+    for route in "revoke", "revoke-prefix", "revoke-force":
+        own.admin.write(f"sys/leases/{route}/{issued.lease_id}")
+    assert sibling.has(issued)
