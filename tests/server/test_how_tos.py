@@ -133,3 +133,13 @@ def test_offboarding_deletes_no_namesake(nodes: Any, iam: StrictIam, request: py
     entity = node.client().write(f"{mounts[2]}/login/ann", password="p").auth["entity_id"]
     follow(page, [staged, Example(0, f"set +e; ENTITY={entity}"), examples_of(page)[2]], node, request, place)
     assert [node.root.read(f"{mount}/users/ann").status for mount in mounts] == [200, 200, status]
+
+
+def test_a_key_that_outlives_its_revoked_token_is_listed_with_the_listed_permissions(nodes: Any, iam: StrictIam, request: pytest.FixtureRequest, place: pathlib.Path) -> None:  # noqa: F811
+    page, node = TOP / "docs/operating/how-to/leaked-key.md", new_server(nodes)
+    staged, [listing] = staged_in_pay(node, page, iam), re.findall("`(coffer lease list .*?)`", page.read_text())
+    node.root.write("pay/aws/config/root", **iam.root_config() | {"secret_key": "wrong"}).ok()
+    revoke = Example(0, 'coffer token revoke -namespace=pay -accessor "$(coffer lease find -field=accessor "$KEY")"')
+    checks = [Example(0, f"{listing} -namespace=pay | grep aws/creds/app"), Example(0, f"{listing} 2>&1 | grep -i 'no leases'")]
+    follow(page, [staged, revoke, *checks], node, request, place)
+    assert iam.live_keys()

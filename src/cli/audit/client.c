@@ -117,6 +117,8 @@ bool log_tokens_follow(json_t *tokens, struct log_entry *entry)
 {
     const char *recipient =
         strcmp(entry->local_path, UNWRAP) == 0 ? log_entry_string(entry, entry->request_data, "recipient_token") : "";
+    if (*entry->new_token != '\0' && json_object_get(tokens, entry->new_accessor) != NULL)
+        json_object_set(tokens, entry->new_token, json_true());
     if (*entry->token != '\0' && json_object_get(tokens, entry->accessor) != NULL)
         json_object_set(tokens, entry->token, json_true());
     if (json_object_get(tokens, entry->token) == NULL && json_object_get(tokens, recipient) == NULL)

@@ -33,6 +33,7 @@ struct exposure {
     struct copies copies;
     struct independent independent;
     json_t *expiring; /* see expiring.h */
+    json_t *db_names; /* path of a static role → its db_name, as logged */
     char key_id[32];
     int64_t key_generation; /* counts the changes of the HMAC key */
 };
@@ -62,6 +63,7 @@ struct exposure *exposure_new(void)
     independent_init(&exposure->independent);
     copies_init(&exposure->copies);
     exposure->expiring = json_object();
+    exposure->db_names = json_object();
     return exposure;
 }
 
@@ -79,6 +81,7 @@ void exposure_free(struct exposure *exposure)
     independent_close(&exposure->independent);
     copies_close(&exposure->copies);
     json_decref(exposure->expiring);
+    json_decref(exposure->db_names);
     free(exposure);
 }
 
@@ -259,10 +262,20 @@ static void note_username(struct exposed_secret *secret, const struct log_entry 
     secret->username = username;
 }
 
-static void note_deleted_role(const struct exposure *exposure, struct log_entry *entry)
+/* Returns whether the request may have given the static role another connection. */
+static bool note_db_name(const struct exposure *exposure, struct log_entry *entry)
+{
+    const char *db_name = log_entry_string(entry, entry->request_data, "db_name");
+    if (*db_name == '\0' || strcmp(db_name, json_str(exposure->db_names, entry->path, "")) == 0)
+        return false;
+    json_object_set_new(exposure->db_names, entry->path, json_string(db_name));
+    return true;
+}
+
+static void note_role_change(const struct exposure *exposure, struct log_entry *entry)
 {
     const char *role = strstr(entry->path, "/static-role");
-    if (role == NULL || strcmp(entry->operation, "delete") != 0)
+    if (role == NULL || (strcmp(entry->operation, "delete") != 0 && !note_db_name(exposure, entry)))
         return;
     const char *mount = arena_strndup(&entry->arena, entry->path, (size_t)(role - entry->path));
     struct exposed_secret *secret =
@@ -315,7 +328,7 @@ void exposure_add(struct exposure *exposure, struct log_entry *entry, const stru
         copies_add(&exposure->copies, entry, access);
         add_kv(exposure, entry, access, is_exposed);
     } else if (access->name == NULL && log_entry_succeeded(entry)) {
-        note_deleted_role(exposure, entry);
+        note_role_change(exposure, entry);
         add_other(exposure, entry, is_exposed);
         if (is_exposed)
             expiring_add(exposure->expiring, entry, clock_wall_ns());

@@ -171,6 +171,18 @@ static bool matches_value(const struct log_filter *filter, const struct log_entr
     return json_array_size(filter->needles) == 0;
 }
 
+/* An unwrap has only its recipient's token. If the files lack that token's creation, its accessor shows too late. */
+static bool matches_token(const struct log_filter *filter, struct log_entry *entry)
+{
+    bool is_match = log_tokens_follow(filter->tokens, entry);
+    if (!is_match && entry->received_by.len > 0)
+        json_object_set(filter->recipients, log_entry_string(entry, entry->request_data, "recipient_token"),
+                        json_true());
+    if (is_match && json_object_del(filter->recipients, entry->token) == 0)
+        coverage_warn(filter->coverage, "add -value=%s to include what this token unwrapped earlier", entry->token);
+    return is_match;
+}
+
 /* ---- All together ---- */
 
 static int add_each(struct log_filter *filter, const char *option,
@@ -207,6 +219,7 @@ int log_filter_init(struct log_filter *filter, struct cli *cli, struct coverage 
                                   .moves = moves,
                                   .values = cli_keep(cli, json_array()),
                                   .needles = cli_keep(cli, json_array()),
+                                  .recipients = cli_keep(cli, json_object()),
                                   .key_ids = cli_keep(cli, json_object())};
     if (option_flag(cli, "to-rotate") && option_is_set(cli, "value"))
         filter->tokens = cli_keep(cli, json_object());
@@ -227,7 +240,7 @@ int log_filter_test(struct log_filter *filter, struct log_entry *entry, const st
     bool needs_hashes =
         json_array_size(filter->values) > 0 && json_object_get(filter->key_ids, entry->sequence.key_id) == NULL;
     int code = needs_hashes ? hash_values(filter, entry) : EXIT_OK;
-    bool is_of_token = filter->tokens != NULL && log_tokens_follow(filter->tokens, entry);
+    bool is_of_token = filter->tokens != NULL && matches_token(filter, entry);
     *ret_is_match = code == EXIT_OK && is_in_scope && (is_of_token || matches_value(filter, entry));
     return code;
 }

@@ -16,10 +16,11 @@ struct log_filter {
     struct log_client client;
     const struct moves *moves;
     json_t *patterns;
-    json_t *values;  /* those to be hashed */
-    json_t *needles; /* the values and their hashes, as JSON text */
-    json_t *tokens;  /* with -value and -to-rotate, a set: the needles, and the tokens that those have obtained */
-    json_t *key_ids; /* a set: the HMAC keys for which there are needles */
+    json_t *values;     /* those to be hashed */
+    json_t *needles;    /* the values and their hashes, as JSON text */
+    json_t *tokens;     /* with -value and -to-rotate, a set: the needles, and the tokens that those have obtained */
+    json_t *recipients; /* a set: the other tokens that have unwrapped something */
+    json_t *key_ids;    /* a set: the HMAC keys for which there are needles */
 };
 
 /* Both may call the server. They print their errors, and return exit codes. */

@@ -30,18 +30,34 @@ static const char *or_none(const char *text)
     return *text != '\0' ? text : "n/a";
 }
 
+/* The client of an unwrap is often the wrapping token, which has the sender's name. */
+static const char *recipient_note(struct arena *arena, const struct log_entry *entry)
+{
+    json_t *origins = log_span_parse(entry->received_by);
+    const json_t *recipient = json_array_get(origins, 0);
+    const char *note = "";
+    if (recipient != NULL)
+        note = arena_printf(arena, "  (received by %s, entity %s)", json_str(recipient, "display_name", "n/a"),
+                            json_str(recipient, "entity_id", "n/a"));
+    json_decref(origins);
+    return note;
+}
+
 void log_report_entry(const struct log_entry *entry, const char *path, bool is_first)
 {
     const char *outcome = *entry->error != '\0' ? entry->error : entry->lease_id;
     const char *note = strcmp(entry->type, "request") == 0 ? "request" : outcome;
+    struct arena arena = {0};
     char time[40];
     if (is_first) {
         print_line(stdout, ENTRY_COLUMNS, "Time", "Client", "Address", "Operation", "Path");
         print_line(stdout, ENTRY_COLUMNS, "----", "------", "-------", "---------", "----");
     }
     clock_format_rfc3339(entry->time_ns - entry->time_ns % 1000000000, time, sizeof time);
-    print_line(stdout, ENTRY_COLUMNS "%s%s%s", time, or_none(entry->display_name), or_none(entry->address),
-               entry->operation, path, *note != '\0' ? "  (" : "", note, *note != '\0' ? ")" : "");
+    print_line(stdout, ENTRY_COLUMNS "%s%s%s%s", time, or_none(entry->display_name), or_none(entry->address),
+               entry->operation, path, *note != '\0' ? "  (" : "", note, *note != '\0' ? ")" : "",
+               recipient_note(&arena, entry));
+    arena_close(&arena);
 }
 
 static const char *in_seconds(struct cli *cli, const char *time)
@@ -115,7 +131,7 @@ static void print_independent(struct cli *cli, const json_t *rows)
     json_t *row;
     size_t i;
     puts("\nMAY STILL WORK: what they unwrapped, and tokens that may be orphans, with their leases.\n"
-         "Revoke or rotate each, unless you have:\n");
+         "Revoke or rotate each, unless you have. For a hashed accessor, see docs/operating/audit.md.\n");
     table_init(&table, &cli->arena, 4);
     table_header(&table, "Issued By", "Type", "Issued", "Lease Or Accessor");
     json_array_foreach(rows, i, row)

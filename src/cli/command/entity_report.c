@@ -177,12 +177,12 @@ static void print_secret_ids(struct cli *cli, const json_t *report, bool are_unc
         printf("... and %zu more; -format=json lists all.\n", n - ROWS_MAX);
 }
 
-static void print_deleted_creators(struct cli *cli, const json_t *report)
+static void print_former_creators(struct cli *cli, const json_t *report)
 {
-    const json_t *ids = json_list_at(report, "deleted_entity_ids");
+    const json_t *ids = json_list_at(report, "former_entity_ids");
     if (json_array_size(ids) == 0 || !option_flag(cli, "created"))
         return;
-    puts("\nNOT REVOKED: a deleted entity of this login may have been somebody else's.\n"
+    puts("\nNOT REVOKED: a former entity of this login may have been somebody else's.\n"
          "To revoke the credentials and batch tokens that it created:\n");
     for (size_t i = 0; i < json_array_size(ids); i++)
         printf("    coffer entity revoke%s -created%s %s\n", credential_namespace_flag(cli, NULL),
@@ -209,6 +209,7 @@ static void print_not_covered(struct cli *cli, const json_t *report)
         puts("  - Without -created: batch tokens that it created for others.");
     puts("  - Logins under another name, also with a password or secret ID that it created.\n"
          "  - Accounts with which they have never logged in.\n"
+         "  - Logins whose alias was deleted under 2.2.0 or earlier.\n"
          "  - Until you revoke them: tokens, secret IDs and leases that it has unwrapped.\n"
          "  - Until they expire: AWS sessions whose lease had ended, SSH and no_store\n"
          "    certificates, identity tokens, and wrapped responses.\n"
@@ -229,7 +230,7 @@ int entity_report_print(struct cli *cli, const json_t *report)
     print_warnings(cli, report);
     entity_report_others(cli, stdout, "NOT REVOKED; run the command for each that is the same person",
                          entity_report_unrevoked(cli, report));
-    print_deleted_creators(cli, report);
+    print_former_creators(cli, report);
     print_secret_ids(cli, report, false, "Secret IDs that LOG IN AGAIN once it is enabled; -secret-ids destroys all");
     print_secret_ids(cli, report, true, "Secret IDs of a former role that STILL LOG IN; destroy them if it is theirs");
     print_not_covered(cli, report);

@@ -113,6 +113,9 @@ static int token_revoke(struct cli *cli)
         return code;
     if (api_write(cli, revoke_path(cli), named_token(cli), &secret))
         return cli_fail(cli, "Error revoking token");
+    output_warnings(secret);
+    if (option_flag(cli, "accessor") && json_array_size(json_list_at(secret, "warnings")) > 0)
+        fputs("Hint: An accessor needs its token's -namespace, and cannot be a hash from the audit log.\n", stderr);
     return cli_success(cli, "Success! Revoked token (if it existed)");
 }
 

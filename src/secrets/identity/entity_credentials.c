@@ -87,7 +87,7 @@ static int add_revocation(struct request *req, const struct listing *listing, co
     if (rc == OK)
         rc = entity_sweep_warnings(req, id, &warnings);
     json_object_set(listing->revocations, id, revocation);
-    if (!json_list_has(listing->subject.deleted_ids, id))
+    if (!json_list_has(listing->subject.former_ids, id))
         json_object_set(listing->creators, id, revocation);
     lease_warnings_merge(listing->warnings, warnings);
     return rc;
@@ -107,14 +107,26 @@ static int add_login_dir(struct request *req, const struct listing *listing, con
     return rc == ERR_NOTFOUND ? OK : rc;
 }
 
+/* The login's name is left out: without the mount, it cannot be told from a role ID. */
+static void warn_of_missing_mount(struct request *req, const struct listing *listing, const json_t *login)
+{
+    const char *text = arena_printf(&req->arena,
+                                    "Their login at the auth method %s is NOT BLOCKED if that was moved to another "
+                                    "namespace, or disabled and set up again. Look for their account there",
+                                    json_str(login, "accessor", ""));
+    json_object_set_new(listing->warnings, text, json_integer(0));
+}
+
 /* A login without an alias gets a new entity, which is not disabled. */
 static int add_if_unblocked(struct request *req, const struct listing *listing, const json_t *login)
 {
     const struct mount *mount = mount_table_by_accessor(req->mounts, json_str(login, "accessor", ""));
     const char *owner;
     json_t *ids;
-    if (mount == NULL)
+    if (mount == NULL) {
+        warn_of_missing_mount(req, listing, login);
         return OK;
+    }
     int rc = history_owners(req, mount->accessor, json_str(login, "name", ""), &ids, &owner);
     if (rc != OK || owner != NULL)
         return rc;

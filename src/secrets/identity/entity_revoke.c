@@ -33,7 +33,7 @@ static int revoke_ids(struct request *req, const struct subject *subject)
     request_own(req, revocations);
     for (size_t i = 0; i < json_array_size(subject->ids); i++) {
         const char *id = json_string_value(json_array_get(subject->ids, i));
-        bool with_created = field_bool(req, "created", false) && !json_list_has(subject->deleted_ids, id);
+        bool with_created = field_bool(req, "created", false) && !json_list_has(subject->former_ids, id);
         int rc = origin_revoke(req, id, with_created, &revocation);
         if (rc == OK)
             rc = history_set_revoked(req, id, true);

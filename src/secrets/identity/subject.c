@@ -87,7 +87,7 @@ static int add_history(struct request *req, struct subject *subject, const char 
 
 static int load_entity(struct request *req, const char *id, struct subject *ret)
 {
-    *ret = (struct subject){.all_logins = owned(req, json_array()), .deleted_ids = owned(req, json_array())};
+    *ret = (struct subject){.all_logins = owned(req, json_array()), .former_ids = owned(req, json_array())};
     int rc = follow_merges(req, id, &ret->id);
     if (rc == OK)
         rc = registry_get(req, ENTITY, ret->id, &ret->entity);
@@ -113,8 +113,7 @@ static int add_if_predecessor(struct request *req, struct subject *subject, cons
         if (!has_login(req, subject->logins, json_array_get(other.all_logins, i)))
             return OK;
     json_array_extend(subject->ids, other.ids);
-    if (other.entity == NULL)
-        json_array_extend(subject->deleted_ids, other.ids);
+    json_array_extend(subject->former_ids, other.ids);
     subject->is_revoked &= other.is_revoked;
     return OK;
 }
@@ -165,6 +164,6 @@ json_t *subject_describe(struct request *req, const struct subject *subject)
         json_array_append_new(logins, describe_login(req, json_array_get(subject->logins, i), !subject->has_aliases));
     return owned(req, json_pack("{s:s, s:s, s:s, s:O, s:O, s:o, s:b}", "entity_id", subject->id, "entity_name",
                                 json_str(subject->entity, "name", ""), "entity_namespace", req->namespace->path,
-                                "entity_ids", subject->ids, "deleted_entity_ids", subject->deleted_ids, "logins",
-                                logins, "entity_revoked", subject->is_revoked));
+                                "entity_ids", subject->ids, "former_entity_ids", subject->former_ids, "logins", logins,
+                                "entity_revoked", subject->is_revoked));
 }

@@ -12,12 +12,12 @@
 #include "core/engine/request.h"
 
 struct subject {
-    const char *id;      /* after all merges */
-    json_t *entity;      /* NULL if it was deleted: its credentials outlive it */
-    json_t *ids;         /* all that are certain */
-    json_t *deleted_ids; /* of those, its deleted predecessors: the login may have been reassigned since */
-    json_t *logins;      /* as in history.h: its aliases, or the former ones if it has none */
-    json_t *all_logins;  /* current and former */
+    const char *id;     /* after all merges */
+    json_t *entity;     /* NULL if it was deleted: its credentials outlive it */
+    json_t *ids;        /* all that are certain */
+    json_t *former_ids; /* of those, its predecessors: the login may have been reassigned since */
+    json_t *logins;     /* as in history.h: its aliases, or the former ones if it has none */
+    json_t *all_logins; /* current and former */
     bool has_aliases, is_revoked;
 };
 

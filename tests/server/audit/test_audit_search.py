@@ -352,10 +352,10 @@ def test_a_file_with_the_newest_lines_first_is_refused(scene: Scene, count: int)
     assert done.returncode == 1 and "time runs backwards" in done.stderr and not done.stdout
 
 
-def run_from_manual(node: Node, page: str, variable: str, value: str) -> str:
+def run_from_manual(node: Node, page: str, variable: str, value: str, token: str | None = None) -> str:
     """Runs the example that uses the variable."""
     [example] = (text for text in re.findall(r"```sh\n(.*?)```", (settings.TOP / "docs/operating" / page).read_text(), re.DOTALL) if f"${variable}" in text)
-    env = {"PATH": os.environ["PATH"], "HOME": str(node.folder), "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file), "VAULT_TOKEN": node.root.token, variable: value}
+    env = {"PATH": os.environ["PATH"], "HOME": str(node.folder), "VAULT_ADDR": node.address, "VAULT_CACERT": str(node.authority.ca_file), "VAULT_TOKEN": token or node.root.token, variable: value}
     script = f'coffer() {{ "{settings.coffer_bin()}" "$@"; }}\n{example}'
     return subprocess.run(["sh", "-ec", script], env=env, cwd=node.audit_file.parent, stdout=subprocess.PIPE, text=True, check=True).stdout
 
@@ -412,17 +412,47 @@ def test_a_list_of_credentials_or_capabilities_is_no_secret(scene: Scene) -> Non
 def test_the_password_of_another_account_is_no_rotation(scene: Scene, request: pytest.FixtureRequest) -> None:
     database = PostgreSQL()
     request.addfinalizer(database.close)
-    database.do("CREATE USER rotated; CREATE USER replaced; CREATE USER successor")
+    database.do("CREATE USER rotated; CREATE USER replaced; CREATE USER successor; CREATE USER repointed")
     scene.admin.write("sys/mounts/db", type="database").ok()
-    scene.admin.write("db/config/db", plugin_name=database.plugin, connection_url=database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
+    for name in ("db", "other"):
+        scene.admin.write(f"db/config/{name}", plugin_name=database.plugin, connection_url=database.url, username="admin", password=PASSWORD, allowed_roles="*").ok()
     seen = {}
-    for name in ("rotated", "replaced"):
+    for name in ("rotated", "replaced", "repointed"):
         scene.admin.write(f"db/static-roles/{name}", db_name="db", username=name, rotation_period="24h").ok()
         seen[name] = scene.alice.read(f"db/static-creds/{name}").ok(200).data["password"]
-    scene.admin.write("db/rotate-role/rotated").ok()
+    for name, connection in {"rotated": "db", "repointed": "other"}.items():
+        scene.admin.write(f"db/static-roles/{name}", db_name=connection).ok()
+        scene.admin.write(f"db/rotate-role/{name}").ok()
     scene.admin.delete("db/static-roles/replaced").ok()
     scene.admin.write("db/static-roles/replaced", db_name="db", username="successor", rotation_period="24h").ok()
     for name in seen:
         scene.admin.read(f"db/static-creds/{name}").ok(200)
     assert [name for name, password in seen.items() if database.may(name, password)] == ["replaced"]
-    assert scene.to_rotate() == {"db/static-creds/replaced": ["unknown"]}
+    assert scene.to_rotate() == {"db/static-creds/replaced": ["unknown"], "db/static-creds/repointed": ["unknown"]}
+
+
+def test_the_manuals_loop_revokes_nothing_without_hashes(scene: Scene) -> None:
+    scene.admin.write("sys/policies/acl/tokens", policy='path "auth/token/*" { capabilities = ["list", "update", "sudo"] }').ok()
+    token = scene.admin.write("auth/token/create", policies=["tokens"]).auth["client_token"]
+    assert run_from_manual(scene.node, "audit.md", "HASH", "", token) == ""
+    scene.alice.read("auth/token/lookup-self").ok(200)
+
+
+def test_an_accessor_leads_to_what_its_token_unwrapped_first(scene: Scene, tmp_path: pathlib.Path) -> None:
+    leaked = scene.admin.write("auth/token/create", policies=["all"]).auth
+    created_at = scene.node.audit_file.stat().st_size
+    scene.put("seen", a="1")
+    wrapper = scene.admin.request("POST", "auth/token/create-orphan", body={"policies": ["all"]}, headers=WRAPPED).json["wrap_info"]["token"]
+    scene.node.client(scene.node.cli("unwrap", "-field=token", wrapper, token=leaked["client_token"]).stdout).read(f"{scene.kv}/data/seen").ok(200)
+    scene.node.client(leaked["client_token"]).read("auth/token/lookup-self").ok(200)
+    later = tmp_path / "later.log"
+    later.write_bytes(scene.node.audit_file.read_bytes()[created_at:])
+    [advised] = re.findall(r"add (-value=\S+)", scene.run(f"-value={leaked['accessor']}", "-to-rotate", later).stderr)
+    for report in (scene.search(f"-value={leaked['accessor']}", "-to-rotate"), scene.search(advised, "-to-rotate", files=[later])):
+        assert f"{scene.kv}/seen" in [row["path"] for row in report["secrets"]]
+
+
+def test_the_row_of_an_unwrap_names_its_recipient(scene: Scene) -> None:
+    wrapper = scene.admin.request("POST", "sys/wrapping/wrap", body={"key": scene.kv}, headers=WRAPPED).json["wrap_info"]["token"]
+    scene.node.cli("unwrap", wrapper, token=scene.alice.token)
+    assert f"(received by {scene.kv}-alice, entity {scene.entity})" in scene.run(f"-value={scene.kv}", scene.node.audit_file).stdout

@@ -95,6 +95,8 @@ WANTED = [
     Wanted("Where there is no namespace, it does not say that only the path is empty.", OTHER_CLIENT,
            "(kv get|read|list) -ns=nobodys .*", r"stderr|words\.0", ("namespaces",)),
     Wanted("A warning of the server is shown.", OTHER_CLIENT, "kv enable-versioning old", "stderr", ("kv",)),
+    Wanted("The warning that no token has the accessor is shown.", OTHER_CLIENT, r"token revoke -accessor \$acc", "stderr",
+           ("policies and tokens",)),
     Wanted("What is wrapped is printed as asked for; bao looks for the secret in it.", OTHER_CLIENT,
            r"kv get -wrap-ttl=5m -field=wrapping_token kv/w|unwrap -field=wrapping_token \$wrap", "exit code|stderr|words.0",
            ("kv",)),

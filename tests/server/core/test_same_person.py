@@ -16,6 +16,7 @@ from lib import released, settings
 from lib.client import Client
 from lib.incident import merge, move_aliases
 from lib.node import Node
+from lib.process import wait_for
 from lib.tenants import ADMIN, below, create_sealable
 
 pytestmark = pytest.mark.coffer_only
@@ -232,12 +233,37 @@ def test_a_login_without_an_alias_is_reported_as_not_blocked(office: Office, has
     assert re.findall(r'"(\S+)" at \S+ is NOT BLOCKED', report) == ["ann"] and "The login ann" not in report
 
 
-def test_what_an_earlier_owner_of_the_name_created_is_revoked_only_by_their_id(office: Office) -> None:
+@pytest.mark.parametrize("is_kept", [False, True])
+def test_what_an_earlier_owner_of_the_name_created_is_revoked_only_by_their_id(office: Office, is_kept: bool) -> None:
     earlier = office.log_in("jo")
     orphan = office.root.within(office.root.namespace, earlier.client.write("auth/token/create-orphan").auth["client_token"])
-    office.delete(earlier.entity)
+    if is_kept:
+        office.revoke("jo")
+        alias = office.root.read(f"identity/entity/id/{earlier.entity}").data["aliases"][0]["id"]
+        office.root.delete(f"identity/entity-alias/id/{alias}").ok()
+    else:
+        office.delete(earlier.entity)
     office.log_in("jo")
     assert office.revoke("-created", "jo") == (2, {earlier.entity})
     orphan.read("auth/token/lookup-self").ok(200)
     assert office.revoke("-created", earlier.entity) == (0, set())
     orphan.read("auth/token/lookup-self").refused(403)
+
+
+@pytest.mark.parametrize("is_moved", [False, True])
+def test_a_login_whose_auth_method_is_gone_is_reported_as_not_blocked(office: Office, is_moved: bool) -> None:
+    ann, accessor = office.log_in("ann"), office.root.read("sys/auth/sso").data["accessor"]
+    if is_moved:
+        office.root.write("sys/namespaces/pay").ok()
+        office.root.write("sys/remount", **{"from": "auth/sso", "to": "pay/auth/sso"}).ok()
+    else:
+        office.root.delete("sys/auth/sso").ok()
+    wait_for("the method is gone", lambda: "sso/" not in office.root.read("sys/auth").data)
+    assert f"{accessor} is NOT BLOCKED" in " ".join(office.cli("entity", "revoke", ann.entity).stdout.split())
+
+
+def test_revoking_an_accessor_of_another_namespace_warns(office: Office) -> None:
+    accessor = office.root.write("auth/token/create-orphan", policies=["staff"]).auth["accessor"]
+    missed, revoked = office.cli("token", "revoke", "-accessor", accessor, token=office.node.root.token, env={}), office.cli("token", "revoke", "-accessor", accessor)
+    assert (missed.returncode, missed.stdout) == (0, revoked.stdout)
+    assert "No token found with this accessor" in missed.stderr and not revoked.stderr

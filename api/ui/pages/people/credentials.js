@@ -48,7 +48,7 @@ const listingView = listing => [
   relatedPanel(listing),
   listing.secretIds.length > 0 && secretIdsView(listing),
   listPanel("Created by them, and possibly used by others", listing.credentials.filter(({held, uncertain}) => !held && !uncertain)),
-  listPanel("Created by a deleted entity of this login, and not revoked with this one", listing.credentials.filter(({uncertain}) => uncertain)),
+  listPanel("Created by a former entity of this login, and not revoked with this one", listing.credentials.filter(({uncertain}) => uncertain)),
   listPanel("Held", listing.credentials.filter(({held}) => held)),
 ];
 

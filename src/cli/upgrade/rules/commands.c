@@ -45,7 +45,8 @@ const struct upgrade_rule upgrade_command_rules[] = {
      .from = FROM_A40FF679,
      .change = "`entity revoke` exits with 2 while another entity with the same login or name, in or below its "
                "namespace, is not revoked. It reported success although that person could keep their access. It now "
-               "accepts an ID of a namespace below, and a deleted entity that holds nothing.",
+               "accepts an ID of a namespace below, and a deleted entity that holds nothing. With `-created`, it also "
+               "exits with 2 while something that a former entity of the login created is left.",
      .advice = "Revoke the entities in `related` too, if they are the same person. Add `identity/lookup/entities` to "
                "the policy.",
      .page = "using/holders.md#who-somebody-is"},
