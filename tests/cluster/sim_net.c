@@ -158,7 +158,7 @@ void sim_deliver(struct world *world, struct sim_event *event)
         driver_peer_committed(to->driver, from->id, status->committed);
         driver_peer_told(to->driver, from->id, &status->traits);
     } else {
-        if (from->driver != NULL && sim_random(world, 30) == 0)
+        if (from->driver != NULL && sim_random(world, 30) == 0 && from->driver->raft.state == RAFT_LEADER)
             driver_alive(to->driver, from->id, from->driver->raft.current_term); /* as if it came in parts */
         driver_receive(to->driver, from->id, event->type, event->payload, event->len);
     }
