@@ -4,6 +4,7 @@ import os
 import pathlib
 import struct
 import subprocess
+import time
 
 from .node import Node
 from .process import wait_for
@@ -35,14 +36,23 @@ def checksum(key: bytes, value: bytes) -> bytes:
                           input=key + value, capture_output=True, check=True).stdout
 
 
+def _flipped(record: bytes, at: int, bit: int, unnoticeably: bool) -> bytes:
+    changed = bytearray(record)
+    changed[at] ^= 1 << bit
+    if unnoticeably:
+        changed[KEY:KEY + CHECKSUM] = checksum(changed[:KEY], changed[KEY + CHECKSUM:])
+    return bytes(changed)
+
+
 def flip(path: pathlib.Path, at: int = KEY - 1, unnoticeably: bool = False, bit: int = 0) -> None:
     """Flips a bit of the secret's record, by default in its key. unnoticeably: and makes the checksum fit."""
     copies = wait_for("the secret is in the file", lambda: copies_of_secret(path))
+    changes = {record: _flipped(record, at, bit, unnoticeably) for _, record in copies}
     with open(path, "r+b", buffering=0) as file:
-        for offset, record in copies:
-            changed = bytearray(record)
-            changed[at] ^= 1 << bit
-            if unnoticeably:
-                changed[KEY:KEY + CHECKSUM] = checksum(changed[:KEY], changed[KEY + CHECKSUM:])
-            if os.pread(file.fileno(), len(record), offset) == record:  # a running server may have reused a free page meanwhile
-                os.pwrite(file.fileno(), changed, offset)
+        same_file = pathlib.Path(f"/proc/self/fd/{file.fileno()}")  # a repair puts another one at the path
+        while copies:
+            for offset, record in copies:
+                if os.pread(file.fileno(), len(record), offset) == record:  # a running server may have reused a free page meanwhile
+                    os.pwrite(file.fileno(), changes[record], offset)
+            time.sleep(0.1)  # it may also have copied the page before the flip, and be about to write the copy
+            copies = [copy for copy in copies_of_secret(same_file) if copy[1] in changes and copy[1] not in changes.values()]

@@ -84,7 +84,7 @@ class _Nodes:
 
     def cluster(self, size=3, **options):
         # Registered before it starts: a start that fails must not leave processes behind.
-        made = Cluster(self._new_folder(), self.authority, 0, is_steady=self.is_steady and size > 1, **options)
+        made = Cluster(self._new_folder(), self.authority, 0, is_steady=self.is_steady, **options)
         self.made.append(made)
         for number in range(1, size + 1):
             made.add_node(f"node{number}")
