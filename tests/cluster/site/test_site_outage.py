@@ -186,6 +186,27 @@ def test_a_clients_revocation_that_was_failing_at_the_outage_goes_on(nodes: Any,
     assert is_waiting(site)
 
 
+@pytest.mark.parametrize("event", ["outage", "restore"])
+def test_a_clients_revocation_goes_on_although_the_expiry_had_failed_before_it(nodes: Any, database: PostgreSQL, event: str) -> None:
+    east, west = two_sites(nodes, faults=True)
+    mount_database(east.root, database)
+    asked, expired = (new_user(east.root, name, default_ttl="10m") for name in ("asked", "expired"))
+    database.stop()
+    restart_at(east, 700)
+    for user in (asked, expired):
+        wait_for("its revocation fails", lambda u=user: "revoke_error" in east.root.write("sys/leases/lookup", lease_id=u.lease_id).data)
+    east.root.write("sys/leases/revoke-prefix/db/creds/asked", sync=False).ok()
+    snapshot = east.root.read("sys/storage/raft/snapshot").ok(200).raw
+    if event == "outage":
+        west.cluster.stop()
+    restart_at(east, HOUR)
+    if event == "restore":
+        east.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok(204)
+    database.start()
+    wait_dropped(database, asked)
+    assert is_waiting(east) and expired.data["username"] in database.users()
+
+
 @pytest.mark.quick
 def test_extending_keeps_all_that_would_end_with_an_expired_token_and_a_bare_one_is_not_held(nodes: Any, database: PostgreSQL) -> None:
     east, west = two_sites(nodes, faults=True)

@@ -99,3 +99,46 @@ def test_the_quarantine_needs_sudo(restored):
     token = restored.root.write("auth/token/create", policies=["default"]).ok(200).auth["client_token"]
     assert restored.client(token).read("sys/storage/raft/quarantine").status == 403
     assert restored.client(token).write("sys/storage/raft/quarantine/revoke").status == 403
+
+
+@pytest.mark.quick
+def test_held_tokens_do_not_stop_logins_under_a_quota_which_still_has_a_bound(nodes) -> None:
+    def logins(n: int) -> list[int]:
+        return [node.client().write("auth/approle/login", role_id="app").status for _ in range(n)]
+
+    node = nodes.node(faults=True)
+    node.start()
+    node.ready().root.write("sys/auth/approle", type="approle").ok()
+    node.root.write("auth/approle/role/app", role_id="app", bind_secret_id=False, token_bound_cidrs="127.0.0.1", token_ttl="10m").ok()
+    node.root.write("sys/quotas/lease-count/few", path="auth/approle/", max_leases=3).ok()
+    wait_for("the leases are counted", lambda: logins(1) == [200])
+    assert logins(3) == [200, 200, 429]
+    snapshot = node.root.read("sys/storage/raft/snapshot").ok(200).raw
+    node.faults.skip(3600)
+    wait_for("the snapshot is restored", lambda: node.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).status == 204)
+    wait_for("a login succeeds", lambda: logins(1) == [200])
+    assert logins(3) == [200, 200, 429]
+    node.root.write("sys/storage/raft/quarantine/revoke").ok()
+    wait_for("the held tokens are gone", lambda: len(node.root.list("sys/leases/lookup/auth/approle/login").data["keys"]) == 3)
+    assert logins(1) == [429]
+
+
+def test_a_restore_does_not_hold_the_rest_of_a_tokens_revocation(nodes, moto, tmp_path) -> None:
+    hold = tmp_path / "hold"
+    node = nodes.node(env={"COFFER_FAILPOINTS": f"expiry.before_walk=hold:{hold}"})
+    node.start()
+    root = node.ready().root
+    root.write("sys/mounts/aws", type="aws").ok(204)
+    root.write("aws/config/root", **moto.root_config()).ok(204)
+    root.write("aws/roles/r", credential_type="iam_user", policy_document=json.dumps(EC2_ONLY)).ok(204)
+    parent = root.write("auth/token/create").ok(200).auth["client_token"]
+    child = node.client(parent).write("auth/token/create").ok(200).auth["client_token"]
+    lease = node.client(child).read("aws/creds/r").ok(200).lease_id
+    hold.touch()
+    root.write("auth/token/revoke", token=parent).ok()
+    snapshot = root.read("sys/storage/raft/snapshot").ok(200).raw
+    assert root.write("sys/leases/lookup", lease_id=lease).ok(200).data["ttl"] > 0
+    hold.unlink()
+    root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok(204)
+    wait_for("the lease is gone", lambda: root.write("sys/leases/lookup", lease_id=lease).status == 400)
+    assert node.status()["quarantine"] is True

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * expiry_release.c — takes out of a forced promotion's quarantine the revocations that clients had asked for, what the
- * promotion has renewed (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it:
+ * expiry_release.c — takes out of a quarantine the revocations that clients had asked for. After a forced promotion,
+ * also what it has renewed (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it:
  * rotation_is_held().
  */
 #include <sys/param.h>
 
+#include "core/context/core_private.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/lease/quarantine_record.h"
+#include "core/records/quota/quota_leases.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
@@ -20,13 +22,19 @@ struct release {
     size_t first;
 };
 
+static bool is_released(struct request *req, struct lease *lease)
+{
+    if (req->is_requested && !lease->comes_round)
+        return true;
+    return quarantine_is_of_promotion(req) && (lease->comes_round || lease_is_in_grace(req, lease));
+}
+
 /* It is due at once, since its target must learn of the new end. */
 static int release_lease(struct request *req, const struct due *due)
 {
     struct lease *lease;
     int rc = lease_get(req, due->target, &lease);
-    if (rc == OK && lease->filed_s == due->when_s &&
-        (req->is_requested || lease->comes_round || lease_is_in_grace(req, lease)))
+    if (rc == OK && lease->filed_s == due->when_s && is_released(req, lease))
         return lease_refile(req, lease, request_time_s(req));
     return rc == ERR_INVALID ? OK : rc;
 }
@@ -63,7 +71,7 @@ static int release_one(struct request *req, const struct due *due)
         return release_lease(req, due);
     if (req->is_requested)
         return release_job(req, due, entry);
-    return due->kind == 't' ? release_token(req, due) : OK;
+    return due->kind == 't' && quarantine_is_of_promotion(req) ? release_token(req, due) : OK;
 }
 
 static int release_some(struct request *req, void *arg)
@@ -79,15 +87,19 @@ static int release_page(struct expiry *expiry, struct due_list *list)
 {
     struct release release = {.list = list};
     int rc = request_run_internal(expiry->core, expiry->epoch, due_list_fill, list, NULL);
+    if (list->n > 0)
+        lease_quotas_note_held(expiry->core->lease_quotas, expiry->epoch);
     for (; rc == OK && release.first < list->n; release.first += RELEASED_AT_ONCE)
         rc = request_run_internal(expiry->core, expiry->epoch, release_some, &release, NULL);
     return rc;
 }
 
-static int check_quarantine(struct request *req, void *ret_is_of_promotion)
+static int check_quarantine(struct request *req, void *ret_is_on)
 {
-    *(bool *)ret_is_of_promotion = quarantine_is_of_promotion(req);
-    return OK;
+    int64_t until_s;
+    int rc = quarantine_until(req, &until_s);
+    *(bool *)ret_is_on = until_s != 0;
+    return rc;
 }
 
 bool expiry_release(struct expiry *expiry, const char *common)

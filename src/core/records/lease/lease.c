@@ -170,7 +170,8 @@ bool lease_awaits_sites(struct request *req, const struct lease *lease)
 
 bool lease_is_being_revoked(struct request *req, const struct lease *lease)
 {
-    return lease->state == LEASE_REVOKING && !lease_awaits_sites(req, lease);
+    bool lacks_exemption = quarantine_exempts(req) && !quarantine_is_exempt(lease->record);
+    return lease->state == LEASE_REVOKING && !lacks_exemption && !lease_awaits_sites(req, lease);
 }
 
 static int file(struct request *req, struct lease *lease, int64_t when_s)

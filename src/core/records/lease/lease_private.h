@@ -51,7 +51,7 @@ int lease_refile(struct request *req, struct lease *lease, int64_t when_s) MUST_
 int lease_quarantine(struct request *req, struct lease *lease) MUST_CHECK;
 /* Whether the worker must leave it alone: see quarantine_awaits_sites(). */
 bool lease_awaits_sites(struct request *req, const struct lease *lease);
-/* Whether the worker will revoke it without another request. */
+/* Whether the worker will revoke it without another request; for a client, also during a later quarantine. */
 bool lease_is_being_revoked(struct request *req, const struct lease *lease);
 /* Has the engine extend the credential to the lease's present end, as in a renewal. May change its data. Waits. */
 int lease_update_target(struct request *req, struct lease *lease) MUST_CHECK;

@@ -85,11 +85,12 @@ static int drop_stale_entry(struct request *req, const struct attempt *attempt)
 static int mark_revoking(struct request *req, const struct attempt *attempt, struct lease *lease)
 {
     int64_t now_s = lease_now_s(req);
+    req->is_requested = !attempt->is_background;
     if (lease_is_being_revoked(req, lease)) {
         lease_forecast_warnings(req, lease); /* for a client that asks after it was queued */
         return OK;
     }
-    if (!attempt->is_background)
+    if (req->is_requested)
         json_object_set_new(lease->record, "requested", json_true());
     return lease_mark_revoking(req, lease, lease->filed_s < now_s ? lease->filed_s : now_s);
 }

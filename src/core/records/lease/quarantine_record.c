@@ -73,9 +73,14 @@ bool quarantine_is_exempt(const json_t *record)
     return json_flag(record, "requested", false);
 }
 
+bool quarantine_exempts(const struct request *req)
+{
+    return !req->is_internal || req->is_requested;
+}
+
 /* Nothing expires during the wait, so whatever the worker ends then follows from a client's request. */
 void quarantine_exempt(struct request *req, json_t *record)
 {
-    if (!req->is_internal || req->is_requested || quarantine_awaits_sites(req->core))
+    if (quarantine_exempts(req) || quarantine_awaits_sites(req->core))
         json_object_set_new(record, "requested", json_true());
 }

@@ -33,7 +33,9 @@ int64_t quarantine_of_state(struct core *core);
 bool quarantine_awaits_sites(struct core *core);
 /* Whether that wait holds an entry of the order of expiry. */
 bool quarantine_holds_entry(char kind, const json_t *entry);
-/* Exempts a revocation's entry or lease from that wait, if a client has asked for it. */
+/* Whether a client has asked for what this request revokes. No quarantine holds that. */
+bool quarantine_exempts(const struct request *req);
+/* Marks a revocation's entry or lease, if so. */
 void quarantine_exempt(struct request *req, json_t *record);
 bool quarantine_is_exempt(const json_t *record);
 

@@ -40,6 +40,7 @@ struct lease_quotas {
     bool is_known;                           /* both, and what the rules count */
     uint64_t being_counted;                  /* the generation of which a count is under way; or 0 */
     bool wants_refresh;                      /* after that one */
+    atomic_uint_least64_t holding_epoch;     /* in which a quarantine was found to hold something */
 };
 
 struct lease_quotas *lease_quotas_new(struct core *core)
@@ -120,6 +121,19 @@ static bool is_suspended(const struct lease_quotas *quotas)
     return quarantine_awaits_sites(quotas->core);
 }
 
+void lease_quotas_note_held(struct lease_quotas *quotas, uint64_t epoch)
+{
+    quotas->holding_epoch = epoch;
+}
+
+/* What a quarantine holds can fill a quota once, and its clients then need as much again. */
+static bool is_in_reserve(struct request *req, const struct lease_rule *rule)
+{
+    int64_t excess = rule != NULL ? rule->n - rule->max : -1;
+    return excess >= 0 && excess < rule->max && req->core->lease_quotas->holding_epoch == req->epoch &&
+           quarantine_of_state(req->core) != 0;
+}
+
 int lease_quota_check(struct request *req, const char *path)
 {
     struct lease_quotas *quotas = req->core->lease_quotas;
@@ -128,7 +142,8 @@ int lease_quota_check(struct request *req, const char *path)
     path = request_whole_path(req, path);
     pthread_rwlock_rdlock(&quotas->lock);
     const struct lease_rule *rule = find_rule(quotas, path, strlen(req->namespace->path));
-    bool is_known = rule == NULL || has_count(quotas, rule), is_full = rule != NULL && rule->n >= rule->max;
+    bool is_known = rule == NULL || has_count(quotas, rule);
+    bool is_full = rule != NULL && rule->n >= rule->max && !is_in_reserve(req, rule);
     pthread_rwlock_unlock(&quotas->lock);
     if (!is_known)
         return fail(req, ERR_UNAVAILABLE, "the leases under a quota are being counted: try again in a moment");
@@ -144,9 +159,9 @@ void lease_quota_note(struct request *req, const char *name, const char *path, u
     size_t rule_number = 0;
     if (atomic_load(&quotas->n_rules) > 0) {
         const char *whole = namespace_whole_path(req, name, path);
-        flags |= is_suspended(quotas) ? LEASE_IS_FREE : 0;
         pthread_rwlock_rdlock(&quotas->lock);
         const struct lease_rule *rule = find_rule(quotas, whole, strlen(whole) - strlen(path));
+        flags |= is_suspended(quotas) || is_in_reserve(req, rule) ? LEASE_IS_FREE : 0;
         generation = quotas->generation;
         rule_number = rule != NULL ? (size_t)(rule - quotas->rules) + 1 : 0;
         pthread_rwlock_unlock(&quotas->lock);
