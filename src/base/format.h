@@ -12,7 +12,7 @@
  *   3  namespaces (core/records/namespace/namespace.h); tokens are stored by their accessor
  *      (core/records/token/token_name.c); a table of many mounts is stored in parts (core/records/mount/mount_record.c)
  *   4  namespaces with seals of their own (core/records/namespace/realm.h); mounts on their way to another namespace
- *      (core/records/mount/mount_carry.c)
+ *      (core/records/mount_admin/mount_carry.c)
  *   5  log entries contain events (storage/txn/batch.h, core/records/event/event_record.h)
  *   6  settings, records and messages of version 2.2 that an older member would ignore or misread
  */

@@ -14,6 +14,7 @@
 #include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/lockout.h"
 #include "import/import_private.h"

@@ -14,6 +14,7 @@
 #include "core/engine/internal.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/records/mount/mount.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "plugin/well_known.h"
 #include "plugin_mount/call.h"
 #include "plugin_mount/import.h"

@@ -16,7 +16,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/mount/mount.h"
 #include "core/records/request/request_run.h"
 #include "plugin/host.h"

@@ -19,6 +19,7 @@
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "core/records/request/request_run.h"
 #include "server/server_dev_tls.h"
 

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/records/mount/mount.h"
 #include "core/engine/request.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "sys/handlers.h"
 
 const struct field sys_mount_fields[] = {

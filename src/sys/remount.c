@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "core/records/mount/mount_move.h"
+#include "core/records/mount_admin/mount_move.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
 

@@ -143,7 +143,7 @@ enum txn_clear {
     TXN_CLEAR_KEYRING,    /* the keyring, encrypted by the root key */
     TXN_CLEAR_CLUSTER,    /* the cluster's name and id */
     TXN_CLEAR_QUARANTINE, /* since a restore: what had ended by then is left alone (core/node/snapshot/quarantine.h) */
-    TXN_CLEAR_PROMOTIONS, /* the times of forced promotions (core/records/lease/grace.h) */
+    TXN_CLEAR_PROMOTIONS, /* the times of forced promotions (core/records/expiry/grace.h) */
     /* The site's own records, which never leave their cluster (core/records/site/site_record.h). */
     TXN_CLEAR_SITE = 65,
     TXN_CLEAR_SITE_POSITION,

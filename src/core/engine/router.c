@@ -111,3 +111,15 @@ bool route_has_path(const struct route *routes, const char *path, unsigned flag)
             return true;
     return false;
 }
+
+const char *router_fold_path(struct arena *arena, const char *path, size_t n_segments)
+{
+    char *folded = arena_strdup(arena, path);
+    for (char *c = folded; *c != '\0'; c++) {
+        if (n_segments == 0)
+            *c = (char)tolower((unsigned char)*c);
+        else
+            n_segments -= *c == '/';
+    }
+    return folded;
+}

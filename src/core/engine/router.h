@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "base/arena.h"
 #include "core/engine/engine.h"
 
 /*
@@ -18,5 +19,8 @@ int router_match(const struct route *routes, const char *path, enum operation op
 
 /* Whether a path fits the pattern of a route; captures go into `captures` (an object, or NULL). */
 bool router_fits(const char *pattern, const char *path, json_t *captures);
+
+/* A path or a pattern, in lower case behind so many of its segments. */
+const char *router_fold_path(struct arena *arena, const char *path, size_t n_segments);
 
 #endif

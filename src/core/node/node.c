@@ -30,7 +30,7 @@
 #include "core/records/plugin/monitor.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_leases.h"
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 #include "core/node/namespace/realm_seal_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_peers.h"

@@ -4,14 +4,37 @@
  * leader, and its first period is short, so that neither elections nor restarts put the work off for ever.
  */
 #include "base/failpoint.h"
+#include "base/log.h"
 #include "base/pool.h"
+#include "core/engine/request.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/node/node_private.h"
 #include "core/records/mount/mount.h"
+#include "core/records/request/request_run.h"
 
 #define FIRST_MS    900000
 #define INTERVAL_MS 3600000
 #define STANDBY_MS  60000 /* how often a node whose turn has come checks whether it is active */
+
+static bool can_tidy(const struct mount *mount)
+{
+    return mount->engine != NULL && mount->engine->tidy != NULL;
+}
+
+static int tidy_mount(struct request *req, void *arg)
+{
+    (void)arg;
+    return req->mount->engine->tidy(req);
+}
+
+static void mount_tidy_all(void *arg)
+{
+    struct core *core = arg;
+    uint64_t epoch = core_epoch(core);
+    struct mount_work work = {.fits = can_tidy, .fn = tidy_mount};
+    if (epoch != 0 && mount_work_on_all(core, epoch, &work) != OK && core_epoch(core) == epoch)
+        log_info("core", "not all expired data could be deleted: %s. Retrying in an hour", err_text(&work.err));
+}
 
 static int64_t run(void *arg)
 {

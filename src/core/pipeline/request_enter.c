@@ -373,7 +373,7 @@ const char *request_guarded_path(struct request *req)
     if (!has_flag(req, ROUTE_FOLDS) || (keeps_case != NULL && keeps_case(req)))
         return path;
     req->folds_behind = policy_count_segments(req->namespace->path) + policy_count_segments(req->mount->path);
-    return policy_fold_path(&req->arena, path, req->folds_behind);
+    return router_fold_path(&req->arena, path, req->folds_behind);
 }
 
 /* A list that asks for all names, or for "max", gets as many as its rule allows. page_limit 0: all. */

@@ -172,4 +172,7 @@ int request_commit_use(struct request *req) MUST_CHECK;
 int request_recheck_token(struct request *req) MUST_CHECK;
 void request_forget_use(struct request *req);
 
+/* The token of a login: req->auth with the mount's limits, display name and metadata. Sets req->auth_reply. */
+int token_create_login(struct request *req) MUST_CHECK;
+
 #endif

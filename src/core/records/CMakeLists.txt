@@ -1,28 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
 coffer_layer(coffer_core_records SOURCES
-    audit/audit.c audit/audit_data.c audit/audit_entry.c audit/audit_hash.c audit/audit_headers.c audit/audit_keys.c audit/audit_preview.c audit/audit_store.c audit/audit_writer.c
+    audit/audit.c audit/audit_data.c audit/audit_entry.c audit/audit_hash.c audit/audit_headers.c audit/audit_keys.c audit/audit_preview.c
+    audit/audit_store.c audit/audit_writer.c
     browser/cors.c browser/ui_headers.c
     credential/credential.c credential/credential_walk.c credential/entity_sweep.c
-    event/event.c event/event_backfill.c event/event_record.c event/event_timer.c
+    event/event.c event/event_backfill.c event/event_outcome.c event/event_record.c event/event_timer.c
+    expiry/expiry_order.c expiry/grace.c expiry/lease_wish.c expiry/quarantine_record.c
     identity/holder.c identity/member.c identity/origin.c identity/registry.c
-    lease/expiry_order.c lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_failing.c lease/lease_list.c lease/lease_lock.c lease/lease_revoke.c
-    lease/lease_revoke_request.c lease/lease_rounds.c lease/lease_sweep.c lease/lease_walk.c lease/lease_warnings.c lease/lease_wish.c lease/orphans.c lease/orphans_claims.c
-    lease/grace.c lease/lease_event.c lease/lease_grace.c lease/lease_names.c lease/quarantine_record.c
+    lease/due_list.c lease/lease.c lease/lease_abandon.c lease/lease_begin.c lease/lease_event.c lease/lease_failing.c lease/lease_grace.c
+    lease/lease_list.c lease/lease_lock.c lease/lease_names.c lease/lease_revoke.c lease/lease_revoke_request.c lease/lease_rounds.c
+    lease/lease_sweep.c lease/lease_walk.c lease/lease_warnings.c lease/orphans.c lease/orphans_claims.c
     list/list_filter.c list/reply_list.c
     mfa/mfa.c mfa/mfa_check.c mfa/mfa_login.c
-    mount/mount.c mount/mount_admin.c mount/mount_cache.c mount/mount_carry.c mount/mount_disable.c mount/mount_keys.c mount/mount_migrations.c
-    mount/mount_move.c mount/mount_plugin.c mount/mount_record.c mount/mount_settings.c mount/mount_table.c mount/mount_tidy.c mount/mount_type.c mount/mount_upgrade.c
+    mount/mount.c mount/mount_cache.c mount/mount_keys.c mount/mount_record.c mount/mount_table.c mount/mount_type.c
+    mount_admin/mount_admin.c mount_admin/mount_carry.c mount_admin/mount_disable.c mount_admin/mount_migrations.c mount_admin/mount_move.c
+    mount_admin/mount_plugin.c mount_admin/mount_rows.c mount_admin/mount_settings.c mount_admin/mount_upgrade.c
     namespace/namespace.c namespace/namespace_cache.c namespace/namespace_former.c namespace/namespace_registry.c namespace/namespace_rules.c
     namespace/namespace_size.c namespace/realm.c namespace/realm_usage.c
     oidc/issuer.c oidc/mount_token.c oidc/signing_key.c
     plugin/catalog.c plugin/monitor.c plugin/needs.c plugin/uses.c
     policy/password.c policy/password_store.c policy/policy.c policy/policy_acl.c policy/policy_closure.c policy/policy_decide.c
-    policy/policy_describe.c policy/policy_match.c policy/policy_parameters.c policy/policy_record.c policy/policy_rights.c policy/policy_store.c
-    policy/policy_events.c policy/policy_values.c policy/salvage_lock.c
-    policy/policy_diff.c policy/policy_explain.c policy/policy_simulate.c policy/principal.c
-    quota/quota.c quota/quota_leases.c quota/quota_storage.c quota/quota_table.c
-    request/request_client.c request/request_room.c request/request_run.c request/request_state.c
-    request/event_outcome.c rotation/root_rotation.c rotation/rotation.c rotation/static_index.c
+    policy/policy_describe.c policy/policy_diff.c policy/policy_events.c policy/policy_explain.c policy/policy_match.c policy/policy_parameters.c
+    policy/policy_record.c policy/policy_rights.c policy/policy_simulate.c policy/policy_store.c policy/policy_values.c policy/principal.c
+    policy/salvage_lock.c
+    quota/quota.c quota/quota_leases.c quota/quota_table.c
+    request/quota_storage.c request/request_client.c request/request_each.c request/request_room.c request/request_run.c request/request_state.c
+    rotation/root_rotation.c rotation/rotation.c rotation/static_index.c
     site/operation_token.c site/site_record.c
     token/cubbyhole.c token/held.c token/lockout.c token/token.c token/token_batch.c token/token_batch_keys.c token/token_create.c token/token_end.c
     token/token_grace.c token/token_name.c

@@ -85,7 +85,7 @@ static int add_revocation(struct request *req, const struct listing *listing, co
     json_t *revocation = NULL, *warnings = NULL;
     int rc = origin_get_revocation(req, id, &revocation);
     if (rc == OK)
-        rc = entity_sweep_warnings(req, id, &warnings);
+        rc = lease_warnings_of_entity(req, id, &warnings);
     json_object_set(listing->revocations, id, revocation);
     if (!json_list_has(listing->subject.former_ids, id))
         json_object_set(listing->creators, id, revocation);

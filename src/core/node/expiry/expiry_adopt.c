@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/records/request/request_run.h"

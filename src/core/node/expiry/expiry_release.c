@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * expiry_release.c — takes out of a quarantine the revocations that clients had asked for. After a forced promotion,
- * also what it has renewed (core/records/lease/grace.h), and the mounts' timers. Those of rotations return to it:
+ * also what it has renewed (core/records/expiry/grace.h), and the mounts' timers. Those of rotations return to it:
  * rotation_is_held().
  */
 #include <sys/param.h>
 
 #include "core/context/core_private.h"
 #include "core/node/expiry/expiry_private.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"

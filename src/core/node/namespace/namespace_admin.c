@@ -13,7 +13,7 @@
 #include "core/node/node_private.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/namespace/namespace_rules.h"
 #include "core/records/policy/policy.h"

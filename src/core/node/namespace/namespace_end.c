@@ -14,7 +14,7 @@
 #include "core/records/event/event_record.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/quota/quota.h"

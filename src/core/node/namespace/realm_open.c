@@ -11,6 +11,7 @@
 #include "core/node/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/mount/mount.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "core/records/quota/quota_leases.h"
 #include "core/engine/internal.h"
 #include "core/node/namespace/realm_seal_private.h"

@@ -27,4 +27,10 @@ int realm_open(struct core *core, const char *realm, const unsigned char root_ke
 /* realm_restore.c. Whether a restore has sealed it, whatever its record says; true also if that cannot be read. */
 bool realm_is_sealed_by_restore(struct txn *txn, const char *realm);
 
+/*
+ * Before sealing: measures a realm and those within it that are open, and returns a new object with their figures by
+ * their IDs. What cannot be measured is left out, since nothing may prevent sealing. Waits.
+ */
+json_t *realm_usage_measure(struct request *req, const char *realm);
+
 #endif

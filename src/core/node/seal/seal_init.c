@@ -15,6 +15,7 @@
 #include "core/node/node_private.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
+#include "core/records/mount_admin/mount_admin.h"
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/node/seal/recipients.h"

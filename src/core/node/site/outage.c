@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "core/node/site/history.h"
 #include "core/node/site/site_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 
 #define OUTAGE_MS   5000 /* longer than a failover */
 #define REMIND_MS   60000

@@ -14,7 +14,7 @@
 #include "core/records/mount/mount_cache.h"
 #include "core/records/quota/quota.h"
 #include "core/records/quota/quota_leases.h"
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 #include "core/engine/internal.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/txn/batch.h"

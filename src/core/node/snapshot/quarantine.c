@@ -10,7 +10,7 @@
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/node_private.h"
 #include "core/node/site/site.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace.h"

@@ -23,7 +23,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 
 struct core;
 struct request;
@@ -32,7 +32,7 @@ struct request;
 void quarantine_put_begin(struct core *core, struct buf *entry);
 /*
  * The same in the entry of a site's forced promotion. It also holds automatic rotation, and renews what was alive at
- * current_ms (core/records/lease/grace.h).
+ * current_ms (core/records/expiry/grace.h).
  */
 int quarantine_put_promotion(struct core *core, int64_t current_ms, struct buf *entry, struct err *err) MUST_CHECK;
 /* The same in a transaction. */

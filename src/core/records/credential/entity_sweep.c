@@ -10,54 +10,10 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/namespace/namespace_former.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
-#define SWEPT_FOR "swept_for" /* in a lease's record: the entity whose sweep has revoked it */
-#define QUEUE     "entities"  /* one for each tenant, so that sweeps do not hold up the removal of tokens */
-#define UNDATED_S 86400       /* how long a warning without a time is shown */
-
-/* ---- Warnings: {"warnings", "updated"} ---- */
-
-static const char *warnings_path(struct request *req, const char *entity_id)
-{
-    const char *root = namespace_root_of(req, namespace_current_name(req, entity_id));
-    return arena_join(&req->arena, root, "identity/revocation-warnings/", entity_id, NULL);
-}
-
-int entity_sweep_warnings(struct request *req, const char *entity_id, json_t **ret_warnings)
-{
-    json_t *record = NULL, *until;
-    const char *text;
-    *ret_warnings = json_object();
-    request_own(req, *ret_warnings);
-    int rc = txn_get(req->txn, warnings_path(req, entity_id), &record);
-    json_object_foreach(json_map_at(record, "warnings"), text, until)
-    {
-        int64_t until_s = json_integer_value(until);
-        if ((until_s != 0 ? until_s : json_int(record, "updated", 0) + UNDATED_S) > request_time_s(req))
-            json_object_set(*ret_warnings, text, until);
-    }
-    json_decref(record);
-    return rc == ERR_NOTFOUND ? OK : rc;
-}
-
-int entity_sweep_add_warnings(struct request *req, const struct lease *lease, const json_t *warnings)
-{
-    const char *entity_id = json_str(lease->record, SWEPT_FOR, NULL);
-    json_t *all;
-    if (entity_id == NULL || json_object_size(warnings) == 0)
-        return OK;
-    int rc = entity_sweep_warnings(req, entity_id, &all);
-    if (rc != OK || !lease_warnings_merge(all, warnings))
-        return rc;
-    json_t *record = json_pack("{s:O, s:I}", "warnings", all, "updated", (json_int_t)request_time_s(req));
-    request_own(req, record);
-    return txn_put(req->txn, warnings_path(req, entity_id), record);
-}
-
-/* ---- The sweep ---- */
+#define QUEUE "entities" /* one for each tenant, so that sweeps do not hold up the removal of tokens */
 
 int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revocations, int64_t delay_s)
 {
@@ -125,7 +81,7 @@ static int revoke_one(struct request *req, void *arg)
     int rc = credential_load(req, json_str(step->place, "dir", ""), json_str(step->place, "name", ""), &credential);
     if (rc == OK && credential.lease != NULL) {
         json_object_set(credential.lease->record, SWEPT_FOR, json_object_get(step->sweep, "entity"));
-        rc = entity_sweep_add_warnings(req, credential.lease, lease_preview_warnings(req, credential.lease));
+        rc = lease_warnings_add_to_entity(req, credential.lease, lease_preview_warnings(req, credential.lease));
     }
     return rc == OK ? credential_revoke(req, &credential) : rc;
 }

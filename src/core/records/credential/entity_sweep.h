@@ -18,10 +18,4 @@ int entity_sweep_begin(struct request *req, const char *entity_id, json_t *revoc
 /* The expiry worker's part. Waits. */
 int entity_sweep_run(struct core *core, uint64_t epoch, const struct due *due) MUST_CHECK;
 
-/* Warnings are objects as in core/records/lease/lease_warnings.h. Stores those about a lease that a sweep has revoked.
- */
-int entity_sweep_add_warnings(struct request *req, const struct lease *lease, const json_t *warnings) MUST_CHECK;
-/* Those that still apply. Owned by the request. */
-int entity_sweep_warnings(struct request *req, const char *entity_id, json_t **ret_warnings) MUST_CHECK;
-
 #endif

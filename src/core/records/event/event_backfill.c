@@ -16,7 +16,7 @@
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/event_schedule.h"
-#include "core/records/lease/lease_private.h"
+#include "core/records/expiry/expiry_order.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"

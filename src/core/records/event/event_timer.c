@@ -13,6 +13,7 @@
 #include "base/secret.h"
 #include "core/engine/event.h"
 #include "core/engine/event_schedule.h"
+#include "core/records/expiry/expiry_order.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"

@@ -7,9 +7,9 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/context/core.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota_leases.h"
@@ -20,11 +20,6 @@ int64_t lease_target_now_s(const struct request *req)
 {
     int64_t clocks_s = request_clock_s(req), cluster_s = core_time_ms(req->core) / 1000;
     return clocks_s > cluster_s ? clocks_s : cluster_s;
-}
-
-int64_t lease_now_s(const struct request *req)
-{
-    return (core_time_ms(req->core) + 999) / 1000;
 }
 
 static int put(struct request *req, const char *path, const json_t *value)
@@ -42,11 +37,6 @@ static int drop(struct request *req, const char *path)
 static const char *id_path(struct request *req, const char *id)
 {
     return arena_join(&req->arena, namespace_root_of(req, id), LEASE_ID_DIR, id, NULL);
-}
-
-const char *lease_token_dir(struct request *req, const char *name, const char *token_hash)
-{
-    return arena_join(&req->arena, namespace_common_of(req, name), LEASE_TOKEN_DIR, token_hash, "/", NULL);
 }
 
 static const char *token_path(struct request *req, const struct lease *lease)

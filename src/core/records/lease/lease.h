@@ -68,8 +68,6 @@ int lease_expire_now(struct request *req, struct lease *lease) MUST_CHECK;
  * When they are very many, the worker finds the rest. Commits.
  */
 int lease_expire_prefix(struct request *req, const char *prefix) MUST_CHECK;
-/* All leases of a token, found by the worker: one small write, however many they are. */
-int lease_expire_token(struct request *req, const char *token_hash) MUST_CHECK;
 /* Writes one of another server, or namespace, with this record, which it takes over. It is due when it was there. */
 int lease_take_over(struct request *req, json_t *record) MUST_CHECK;
 /* Removes the records of a lease, in the transaction. */
@@ -112,13 +110,6 @@ int lease_each_failing(struct request *req, bool with_below, size_t limit,
 int lease_count_failing(struct request *req, size_t *ret_n) MUST_CHECK;
 /* Has the worker try them now, or the first thousand: those in the request's namespace and below. */
 int lease_retry_failing(struct request *req) MUST_CHECK;
-
-/*
- * The order of expiry, for lease.c and token.c. kind: 'l' lease, 't' token, 'd' a directory of leases or tokens that
- * are all to end, 'e' the credentials of an entity.
- */
-int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid, const char *target) MUST_CHECK;
-int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid) MUST_CHECK;
 
 /* A lease's secret will not reach anybody: has it revoked soon. */
 void core_abandon_lease(struct core *core, const char *lease_id);

@@ -9,29 +9,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/records/expiry/expiry_order.h"
 #include "core/records/lease/lease.h"
 #include "storage/barrier/barrier.h"
-
-/*
- * Leases lie in their namespace (core/records/namespace/namespace.h); the rest is of all together that are in the same
- * realm (namespace_common_of()), so that one worker finds it.
- */
-#define LEASE_ID_DIR      "lease/id/"
-#define LEASE_TOKEN_DIR   "lease/token/"
-#define LEASE_PENDING_DIR "lease/pending/"
-#define LEASE_FAILING_DIR "lease/failing/"
-#define EXPIRY_DIR        "lease/expiry/"
-
-/* The worker looks at least so often; what ends later than that need not wake it. */
-#define EXPIRY_SLEEP_S_MAX 10
 
 /* A target that ends a credential by itself does so this long after its lease: calls take time, and clocks differ. */
 #define LEASE_GRACE_S 5
 /* How many leases of one mount, or of one place, are revoked at once. */
 #define LEASE_REVOKING_MAX 16
-
-/* Seconds of cluster time, rounded up: a lease of n seconds that begins now ends at no less than now + n. */
-int64_t lease_now_s(const struct request *req);
 
 /* Takes over the record; the lease lives as long as the request's transaction and what it keeps. */
 struct lease *lease_of(struct request *req, json_t *record);
@@ -69,10 +54,6 @@ const struct mount *lease_mount(struct request *req, const char *uuid);
 /* Whether it is left alone when all below a prefix is revoked: see lease_terms. */
 bool lease_is_kept(struct request *req, const struct lease *lease);
 
-/* What is to be done with a lease that is due; the most urgent first. */
-enum due_stage { STAGE_REVOKE, STAGE_ROTATE, STAGE_CLEANUP, STAGES };
-
-struct due;
 struct lease_progress {
     enum due_stage next; /* if later than the attempt's own stage: attempt it again as that */
     int64_t due_s;       /* after a failure: since when it should be revoked */
@@ -94,9 +75,6 @@ enum lease_outcome {
 int lease_revoke_one(struct core *core, uint64_t epoch, const char *id, bool force, enum lease_outcome *ret_outcome,
                      struct err *err) MUST_CHECK;
 int lease_say_at_work(struct err *err);
-
-/* Those that hang on a token, in the realm of `name`: "/lease/token/<hash>/". */
-const char *lease_token_dir(struct request *req, const char *name, const char *token_hash);
 
 /* ---- lease_warnings.c ---- */
 
@@ -128,25 +106,7 @@ bool lease_tell_expiring(struct request *req, const struct lease *lease);
 /* After each attempt that failed. */
 void lease_tell_failing(struct request *req, const struct lease *lease);
 
-/* ---- lease_wish.c: what hangs on a token may be in a realm that is sealed when the token ends ---- */
-
-/* A lease of a token is made in another realm than the token's. */
-int lease_note_abroad(struct request *req, const char *token_hash, const char *lease_id) MUST_CHECK;
-/* The token ends: the leases that it has in other realms are to end as soon as those are open. */
-int lease_wish_ends_abroad(struct request *req, const char *token_hash) MUST_CHECK;
-/* The same of a token in another realm. */
-int lease_wish_token_end(struct request *req, const char *token_hash) MUST_CHECK;
-/* And of what a token keeps in a namespace there. */
-int lease_wish_cubbyhole_end(struct request *req, const char *token_hash, const char *namespace_id) MUST_CHECK;
-/* Appends the directories that may have a token's leases: that of its own realm, then those of others. */
-int lease_token_dirs(struct request *req, const char *token_hash, json_t *dirs) MUST_CHECK;
-/* For request_run_internal(): files what was wished for a realm (arg, its id), which is open. */
-int lease_take_wishes(struct request *req, void *realm) MUST_CHECK;
-
 /* ---- lease_sweep.c: everything in a directory is to end ---- */
-
-/* Files that. */
-int lease_file_sweep(struct request *req, const char *root, const char *after) MUST_CHECK;
 
 /* Hands all leases whose ids begin with prefix to the worker. Waits. */
 int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix,
@@ -155,18 +115,8 @@ int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_
 /* The worker's part: ends what is in the directory of an entry of kind 'd', which goes when nothing is left. Waits. */
 int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct err *err) MUST_CHECK;
 
-/* ---- expiry_order.c ---- */
+/* ---- due_list.c ---- */
 
-/* One thing whose time has come. Strings are the gatherer's. */
-struct due {
-    char kind;
-    char *entry;  /* its path in the order; NULL in a retry ahead of its time */
-    char *target; /* lease id, token hash, or directory */
-    char *queue;  /* of a lease: lease_queue(), with its tenant as in base/turns.h; else "" */
-    char *after;  /* of a directory: up to here it is done; or "" */
-    int64_t when_s;
-    enum due_stage stage;
-};
 /* Leaves an empty one behind, for which due_close() is fine. */
 struct due due_move(struct due *due);
 void due_close(struct due *due);
@@ -201,17 +151,9 @@ int due_list_fill(struct request *req, void *arg) MUST_CHECK;
  */
 int64_t lease_target_now_s(const struct request *req);
 
-/* Where an entry stands in the order; of the request's arena. */
-const char *expiry_entry_path(struct request *req, int64_t when_s, char kind, const char *uid);
 /* The directory of a minute since 1970, owned by the request's arena; and the kind of an entry in it, by its name. */
 const char *expiry_minute_dir(struct request *req, const char *common, int64_t minute);
 char expiry_entry_kind(const char *name);
-/* What is filed anew during a quarantine is not in it: this time, or the first one after it. */
-int expiry_outside_quarantine(struct request *req, int64_t when_s, int64_t *ret_when_s) MUST_CHECK;
-/* The worker is to end a token now, or what is left of it. */
-int expiry_file_token_end(struct request *req, const char *token_hash) MUST_CHECK;
-/* Files an entry with more said about it than a target. Takes over the reference. */
-int expiry_file_entry(struct request *req, int64_t when_s, char kind, const char *uid, json_t *value) MUST_CHECK;
 
 /* ERR_UNAVAILABLE if the request's mount was disabled or moved since the request began. */
 int lease_check_mount(struct request *req) MUST_CHECK;

@@ -31,11 +31,11 @@
 #include "core/context/core.h"
 #include "core/engine/lease_lockout.h"
 #include "core/engine/rotation.h"
-#include "core/records/credential/entity_sweep.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_lock.h"
 #include "core/records/lease/lease_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
+#include "core/records/lease/lease_warnings.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
@@ -354,7 +354,7 @@ static int settle(struct request *req, void *arg)
     if (rc == ERR_INVALID)
         return OK;
     if (rc == OK)
-        rc = entity_sweep_add_warnings(req, lease, attempt->revocation.warnings);
+        rc = lease_warnings_add_to_entity(req, lease, attempt->revocation.warnings);
     if (rc != OK)
         return rc;
     if (attempt->force || attempt->mount_is_gone)

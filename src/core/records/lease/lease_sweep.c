@@ -14,7 +14,7 @@
 #include "base/secret.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
@@ -80,22 +80,6 @@ static int end_leaf(struct request *req, const char *root, const char *leaf)
 }
 
 /* ---- The wish, and its working off ---- */
-
-int lease_file_sweep(struct request *req, const char *root, const char *after)
-{
-    char random[25], namespace_id[NAMESPACE_ID_MAX + 1];
-    int64_t when_s;
-    int rc = expiry_outside_quarantine(req, core_time_ms(req->core) / 1000, &when_s);
-    if (rc != OK)
-        return rc;
-    random_base62(random, sizeof random - 1);
-    (void)namespace_in_path(root, namespace_id);
-    bool is_in_realm = namespace_realm(req, namespace_id)[0] != '\0';
-    const char *uid = is_in_realm ? arena_join(&req->arena, random, ".", namespace_id, NULL) : random;
-    json_t *entry = json_pack("{s:s, s:s}", "to", root, "after", after);
-    quarantine_exempt(req, entry);
-    return expiry_file_entry(req, when_s, 'd', uid, entry);
-}
 
 struct sweep {
     const char *root;
@@ -225,16 +209,6 @@ static int expire_leases(struct request *own, void *prefix)
 int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_id, const char *prefix, struct err *err)
 {
     return request_run_within(core, epoch, namespace_id, expire_leases, (void *)prefix, err);
-}
-
-int lease_expire_token(struct request *req, const char *token_hash)
-{
-    const char *dir = lease_token_dir(req, token_hash, token_hash);
-    bool has = false;
-    int rc = txn_has_dir(req->txn, dir, &has);
-    if (rc == OK && has)
-        rc = lease_file_sweep(req, dir + 1, ""); /* relative to the top, where the worker is */
-    return rc == OK ? lease_wish_ends_abroad(req, token_hash) : rc;
 }
 
 /* How far it has come, or that it is done. */

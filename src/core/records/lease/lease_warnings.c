@@ -17,6 +17,8 @@
 #include "base/log.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/namespace/namespace_former.h"
+#include "storage/txn/txn.h"
 
 #define RING_SIZE 16384
 #define SHOWN_MAX 20
@@ -168,4 +170,45 @@ json_t *lease_warnings(struct request *req, const struct lease_warning_filter *f
     json_decref(latest);
     request_own(req, warnings);
     return warnings;
+}
+
+/* ---- Those stored for a revoked entity: {"warnings", "updated"} ---- */
+
+#define UNDATED_S 86400 /* how long a warning without a time is shown */
+
+static const char *warnings_path(struct request *req, const char *entity_id)
+{
+    const char *root = namespace_root_of(req, namespace_current_name(req, entity_id));
+    return arena_join(&req->arena, root, "identity/revocation-warnings/", entity_id, NULL);
+}
+
+int lease_warnings_of_entity(struct request *req, const char *entity_id, json_t **ret_warnings)
+{
+    json_t *record = NULL, *until;
+    const char *text;
+    *ret_warnings = json_object();
+    request_own(req, *ret_warnings);
+    int rc = txn_get(req->txn, warnings_path(req, entity_id), &record);
+    json_object_foreach(json_map_at(record, "warnings"), text, until)
+    {
+        int64_t until_s = json_integer_value(until);
+        if ((until_s != 0 ? until_s : json_int(record, "updated", 0) + UNDATED_S) > request_time_s(req))
+            json_object_set(*ret_warnings, text, until);
+    }
+    json_decref(record);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+int lease_warnings_add_to_entity(struct request *req, const struct lease *lease, const json_t *warnings)
+{
+    const char *entity_id = json_str(lease->record, SWEPT_FOR, NULL);
+    json_t *all;
+    if (entity_id == NULL || json_object_size(warnings) == 0)
+        return OK;
+    int rc = lease_warnings_of_entity(req, entity_id, &all);
+    if (rc != OK || !lease_warnings_merge(all, warnings))
+        return rc;
+    json_t *record = json_pack("{s:O, s:I}", "warnings", all, "updated", (json_int_t)request_time_s(req));
+    request_own(req, record);
+    return txn_put(req->txn, warnings_path(req, entity_id), record);
 }

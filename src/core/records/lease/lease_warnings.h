@@ -23,4 +23,11 @@ json_t *lease_preview_warnings(struct request *req, const struct lease *lease);
 /* Adds one such object to another, up to a limit; the later time wins. Returns whether anything changed. */
 bool lease_warnings_merge(json_t *all, const json_t *more);
 
+#define SWEPT_FOR "swept_for" /* in a lease's record: the entity whose sweep has revoked it */
+
+/* Stores those about a lease that a sweep has revoked. */
+int lease_warnings_add_to_entity(struct request *req, const struct lease *lease, const json_t *warnings) MUST_CHECK;
+/* Those that still apply. Owned by the request. */
+int lease_warnings_of_entity(struct request *req, const char *entity_id, json_t **ret_warnings) MUST_CHECK;
+
 #endif

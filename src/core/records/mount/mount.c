@@ -9,8 +9,9 @@
 
 #include "base/json.h"
 #include "core/context/core_private.h"
+#include "core/engine/external.h"
 #include "core/records/mount/mount_cache.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount/mount_table.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 
@@ -56,6 +57,23 @@ bool mount_is_auth(const struct mount *mount)
 const char *mount_listed_path(const struct mount *mount)
 {
     return mount_is_auth(mount) ? mount->path + 5 : mount->path;
+}
+
+bool mount_is_protected(const char *path)
+{
+    static const char *const paths[] = {"audit/", "auth/", "sys/", "cubbyhole/", "identity/", "auth/token/", NULL};
+    for (size_t i = 0; paths[i] != NULL; i++)
+        if (strcmp(path, paths[i]) == 0)
+            return true;
+    return false;
+}
+
+static void mount_describe_plugin(const struct mount *mount, json_t *info)
+{
+    json_object_set_new(info, "plugin_version", json_string(json_str(mount->plugin, "version", "")));
+    json_object_set_new(info, "running_plugin_version", json_string(""));
+    if (mount->engine != NULL)
+        mount->engine->external->describe(mount, info);
 }
 
 json_t *mount_info(const struct mount *mount)

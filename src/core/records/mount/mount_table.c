@@ -8,7 +8,6 @@
 #include "base/json.h"
 #include "core/engine/internal.h"
 #include "core/engine/request.h"
-#include "core/records/mount/mount_private.h"
 #include "core/records/namespace/namespace.h"
 
 /* ---- Parts ---- */
@@ -257,4 +256,10 @@ const struct mount *mount_table_by_accessor(const struct mount_table *table, con
         if (strcmp(table->index[i]->mount.accessor, accessor) == 0)
             return &table->index[i]->mount;
     return NULL;
+}
+
+bool mount_row_is_elsewhere(const json_t *row)
+{
+    const json_t *move = json_object_get(row, "move");
+    return json_object_get(move, "from") != NULL || json_object_get(move, "has_left") != NULL;
 }

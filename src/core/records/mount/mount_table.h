@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * mount_table.h — the inside of a parsed mount table, for mount_record.c, which reads and writes it.
+ * mount_table.h — the inside of a parsed mount table, for those who read and write its records.
  *
  * A table consists of the parts in which its rows are stored, and a sorted index. Both are immutable. A new table
  * shares the unchanged parts of the previous one, so a change parses only a few rows, however many there are.
@@ -52,5 +52,14 @@ void mount_table_index(struct mount_table *table, const struct mount_table *befo
 const struct mount_entry *mount_table_entry(const struct mount_table *table, const char *path);
 /* The entries in stored order: the first one after NULL, and NULL after the last. The table may be NULL. */
 const struct mount_entry *mount_table_next(const struct mount_table *table, const struct mount_entry *entry);
+
+/* The strings of the result are owned by the row. */
+void mount_parse(const struct request *req, const json_t *row, struct mount *ret);
+/* Whether it is on its way from another namespace, or has left for one. */
+bool mount_row_is_elsewhere(const json_t *row);
+/* Reads and parses it. before: an earlier table, whose unchanged parts are not read again; or NULL. */
+int mount_record_read(struct request *req, const struct mount_table *before, struct mount_table **ret_table) MUST_CHECK;
+/* Where a part of a split table is stored; owned by the arena. */
+const char *mount_part_path(struct request *req, const char *name);
 
 #endif

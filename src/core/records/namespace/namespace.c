@@ -10,7 +10,6 @@
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/engine/request.h"
-#include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/txn.h"
 
@@ -236,6 +235,11 @@ int namespace_resolve(struct request *req, const char *path, const struct namesp
     return rc;
 }
 
+const char *request_whole_path(struct request *req, const char *path)
+{
+    return namespace_is_top(req->namespace) ? path : arena_join(&req->arena, req->namespace->path, path, NULL);
+}
+
 const char *namespace_whole_path(struct request *req, const char *name, const char *path)
 {
     const struct namespace *namespace;
@@ -284,67 +288,6 @@ int namespace_enter_id(struct request *req, const char *id)
     if (rc == OK)
         namespace_enter(req, namespace);
     return rc;
-}
-
-/* ---- All of them ---- */
-
-#define IDS_AT_ONCE 256
-
-struct page {
-    const char *dir; /* of a registry */
-    char after[NAMESPACE_ID_MAX + 1];
-    json_t *ids;
-};
-
-static int list_some(struct request *req, void *arg)
-{
-    struct page *page = arg;
-    json_decref(page->ids);
-    page->ids = NULL;
-    return txn_list_next(req->txn, page->dir, page->after[0] != '\0' ? page->after : NULL, IDS_AT_ONCE, &page->ids);
-}
-
-typedef void visit_fn(struct core *core, uint64_t epoch, const char *namespace_id, void *arg);
-
-static void each_in(struct core *core, uint64_t epoch, const char *dir, visit_fn *fn, void *arg)
-{
-    struct page page = {.dir = dir};
-    size_t n;
-    do {
-        json_t *id;
-        size_t i;
-        n = request_run_internal(core, epoch, list_some, &page, NULL) == OK ? json_array_size(page.ids) : 0;
-        json_array_foreach(page.ids, i, id)
-        {
-            snprintf(page.after, sizeof page.after, "%s", json_string_value(id));
-            if (!is_in_realm(page.after) || barrier_realm_is_open(core->barrier, page.after))
-                fn(core, epoch, page.after, arg);
-        }
-    } while (n == IDS_AT_ONCE && core_leader_epoch(core) == epoch);
-    json_decref(page.ids);
-}
-
-struct each {
-    struct core *core;
-    uint64_t epoch;
-    visit_fn *fn;
-    void *arg;
-};
-
-static void each_in_realm(void *arg, struct barrier *realm)
-{
-    const struct each *each = arg;
-    char dir[sizeof "/own//" REGISTRY + NAMESPACE_ID_LENGTH];
-    snprintf(dir, sizeof dir, "/own/%s/" REGISTRY, barrier_realm_id(realm));
-    each_in(each->core, each->epoch, dir, each->fn, each->arg);
-}
-
-void namespace_each(struct core *core, uint64_t epoch, visit_fn *fn, void *arg)
-{
-    struct each each = {.core = core, .epoch = epoch, .fn = fn, .arg = arg};
-    fn(core, epoch, "", arg);
-    each_in(core, epoch, "/" REGISTRY, fn, arg);
-    barrier_each_realm(core->barrier, each_in_realm, &each);
 }
 
 int namespace_next_in_realm(struct request *req, const char *after, const char **ret_id)

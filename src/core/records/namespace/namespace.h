@@ -116,12 +116,6 @@ const struct namespace *namespace_visit_of(struct request *req, const char *name
 /* The same as namespace_enter() by id, for a request of this node's own. ERR_NOTFOUND, said. */
 int namespace_enter_id(struct request *req, const char *id) MUST_CHECK;
 
-/*
- * Calls fn for the top and then each namespace that is not sealed, as long as this node leads; those that come or go
- * meanwhile may be missed, or be gone. Waits.
- */
-void namespace_each(struct core *core, uint64_t epoch,
-                    void (*fn)(struct core *core, uint64_t epoch, const char *namespace_id, void *arg), void *arg);
 /* Goes through those that are registered in the request's realm. after: "" at first. ret_id: NULL at the end. */
 int namespace_next_in_realm(struct request *req, const char *after, const char **ret_id) MUST_CHECK;
 

@@ -4,12 +4,8 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "core/context/core_private.h"
-#include "core/records/namespace/namespace_size.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm_private.h"
-#include "core/records/request/request_run.h"
-#include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
 #include "storage/txn/txn.h"
 
@@ -23,42 +19,4 @@ struct realm_usage realm_usage_of(struct txn *txn, const char *namespace_id)
     struct realm_usage usage = {.bytes = json_int(record, "bytes", 0), .leases = json_int(record, "leases", 0)};
     json_decref(record);
     return usage;
-}
-
-struct measuring {
-    const char *outermost;
-    json_t *figures;
-};
-
-static void measure_one(struct request *req, const struct measuring *job, const char *realm)
-{
-    const struct namespace *namespace;
-    struct namespace_size size;
-    bool is_meant;
-    if (barrier_realm_is_open(req->core->barrier, realm) &&
-        realm_is_within(req, realm, job->outermost, &is_meant) == OK && is_meant &&
-        namespace_find(req, namespace_id_of_realm(req, realm), &namespace) == OK &&
-        namespace_measure(req, namespace->path, &size) == OK)
-        json_object_set_new(
-            job->figures, realm,
-            json_pack("{s:I, s:I}", "bytes", (json_int_t)size.bytes, "leases", (json_int_t)size.leases));
-}
-
-static int measure_all(struct request *req, void *arg)
-{
-    json_t *realms, *realm;
-    size_t i;
-    int rc = realm_list(req, &realms);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(realms, i, realm) measure_one(req, arg, json_string_value(realm));
-    return OK;
-}
-
-/* In a transaction of its own that writes nothing, so that a busy namespace cannot make it conflict. */
-json_t *realm_usage_measure(struct request *req, const char *realm)
-{
-    struct measuring job = {.outermost = realm, .figures = json_object()};
-    (void)!request_run_internal(req->core, req->epoch, measure_all, &job, NULL);
-    return job.figures;
 }

@@ -18,10 +18,5 @@ struct realm_usage {
 
 /* By the ID of the namespace. Zero if it was not measured: it was sealed by a restart, or by an earlier version. */
 struct realm_usage realm_usage_of(struct txn *txn, const char *namespace_id);
-/*
- * Before sealing: measures a realm and those within it that are open, and returns a new object with their figures by
- * their IDs. What cannot be measured is left out, since nothing may prevent sealing. Waits.
- */
-json_t *realm_usage_measure(struct request *req, const char *realm);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
 void plugin_note_use(struct request *req, json_t *uses, const char *path, enum plugin_type type, const char *name,

@@ -95,8 +95,6 @@ struct acl *acl_filled(const struct acl *acl, const char *const *filled, const b
  */
 bool policy_takes_value(const char *value, const char *refused);
 
-/* A path or a pattern, in lower case behind so many of its segments. */
-const char *policy_fold_path(struct arena *arena, const char *path, size_t n_segments);
 /* Of a directory: as many as it has slashes. */
 size_t policy_count_segments(const char *path);
 

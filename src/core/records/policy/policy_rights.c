@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/cache.h"
 #include "base/json.h"
+#include "core/engine/router.h"
 #include "core/records/identity/holder.h"
 #include "core/records/identity/origin.h"
 #include "core/engine/template.h"
@@ -193,18 +194,6 @@ size_t policy_count_segments(const char *path)
     return n;
 }
 
-const char *policy_fold_path(struct arena *arena, const char *path, size_t n_segments)
-{
-    char *folded = arena_strdup(arena, path);
-    for (char *c = folded; *c != '\0'; c++) {
-        if (n_segments == 0)
-            *c = (char)tolower((unsigned char)*c);
-        else
-            n_segments -= *c == '/';
-    }
-    return folded;
-}
-
 /* "identity/entity/id/…": an ID ends in that of its namespace, whose case counts. */
 static bool is_by_id(const char *path)
 {
@@ -219,7 +208,7 @@ static const char *as_asked(struct request *req, const char *path)
     if (path != NULL && strncmp(path, req->namespace->path, len) == 0 && strncmp(path + len, "identity/", 9) == 0 &&
         !is_by_id(path + len))
         n_kept = policy_count_segments(req->namespace->path) + 1;
-    return path == NULL || n_kept == 0 ? path : policy_fold_path(&req->arena, path, n_kept);
+    return path == NULL || n_kept == 0 ? path : router_fold_path(&req->arena, path, n_kept);
 }
 
 /* Takes the place of an ACL whose templates matter. It is kept by what they have become. */

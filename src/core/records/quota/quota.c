@@ -11,10 +11,10 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/engine/router.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/policy/policy.h"
 #include "core/records/quota/quota_leases.h"
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 #include "core/engine/internal.h"
 #include "storage/txn/txn.h"
 
@@ -207,7 +207,7 @@ static bool is_exempt(const struct quotas *quotas, const char *path)
 static size_t rule_fits(const struct quota_rule *rule, struct request *req, const char *path, const char *role)
 {
     const char *wanted =
-        req->folds_behind > 0 ? policy_fold_path(&req->arena, rule->path, req->folds_behind) : rule->path;
+        req->folds_behind > 0 ? router_fold_path(&req->arena, rule->path, req->folds_behind) : rule->path;
     size_t fit = quota_fits(wanted, rule->is_inheritable, path, strlen(req->namespace->path));
     if (fit == 0 && has_flag(req, ROUTE_TRIMS))
         fit = quota_fits(wanted, rule->is_inheritable, arena_join(&req->arena, path, "/", NULL),

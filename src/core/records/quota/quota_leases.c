@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/context/core_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/records/namespace/realm_usage.h"

@@ -26,11 +26,6 @@ const char *request_namespace_id(const struct request *req)
     return req->namespace->id;
 }
 
-const char *request_whole_path(struct request *req, const char *path)
-{
-    return namespace_is_top(req->namespace) ? path : arena_join(&req->arena, req->namespace->path, path, NULL);
-}
-
 /* ---- Taking turns ---- */
 
 /* Whoever has an address of IPv6 has all of its network. */

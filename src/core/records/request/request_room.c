@@ -3,7 +3,7 @@
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "core/engine/room.h"
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/batch.h"
 

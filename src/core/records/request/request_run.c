@@ -12,7 +12,7 @@
 #include "core/context/core_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 #include "core/engine/internal.h"
 #include "core/records/request/request_run.h"
 

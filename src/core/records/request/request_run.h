@@ -45,4 +45,26 @@ int request_run_engine(struct core *core, uint64_t epoch, const char *namespace_
                        enum operation operation, int (*fn)(struct request *req, void *arg), void *arg,
                        struct err *err) MUST_CHECK;
 
+/* ---- request_each.c ---- */
+
+/*
+ * Calls fn for the top and then each namespace that is not sealed, as long as this node leads; those that come or go
+ * meanwhile may be missed, or be gone. Waits.
+ */
+void namespace_each(struct core *core, uint64_t epoch,
+                    void (*fn)(struct core *core, uint64_t epoch, const char *namespace_id, void *arg), void *arg);
+/* For each mount of all namespaces that fits, but for those that are being disabled or moved: a request of its own. */
+struct mount_work {
+    bool (*fits)(const struct mount *mount);
+    int (*fn)(struct request *req, void *arg); /* as for request_run_engine() */
+    void *arg;
+    bool stops_at_error; /* else the others have their turn all the same */
+    int rc;              /* of the last that failed; a mount that is gone has not */
+    struct err err;
+};
+/* Waits. Returns work->rc. */
+int mount_work_on_all(struct core *core, uint64_t epoch, struct mount_work *work);
+/* The same for the mounts of one namespace. */
+int mount_work_within(struct core *core, uint64_t epoch, const char *namespace_id, struct mount_work *work);
+
 #endif

@@ -5,7 +5,7 @@
 
 #include "base/json.h"
 #include "core/context/core_private.h"
-#include "core/records/lease/lease_private.h"
+#include "core/records/expiry/expiry_order.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/token_private.h"
 

@@ -84,8 +84,6 @@ int token_create(struct request *req, const struct token_order *order, json_t **
 int token_create_root(struct request *req, const char *id, json_t **ret_auth) MUST_CHECK;
 /* The display name of a login at an auth method of the request's namespace. `who` may be NULL. */
 const char *token_login_name(struct request *req, const struct mount *mount, const char *who);
-/* The token of a login: req->auth with the mount's limits, display name and metadata. Sets req->auth_reply. */
-int token_create_login(struct request *req) MUST_CHECK;
 
 /*
  * ERR_DENIED for one that is unknown, expired, malformed or used up. In req's arena and transaction. By its hash alone

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* token_grace.c — tokens after a forced promotion (core/records/lease/grace.h). */
+/* token_grace.c — tokens after a forced promotion (core/records/expiry/grace.h). */
 #include <string.h>
 #include <sys/param.h>
 
 #include "base/json.h"
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 #include "core/records/mount/mount.h"
 #include "core/records/token/token_private.h"
 #include "storage/txn/txn.h"

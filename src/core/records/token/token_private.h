@@ -52,4 +52,6 @@ int token_has_remains(struct request *req, const char *hash, bool *ret_has) MUST
 /* Whether a token made at a path counts as a lease. */
 bool token_has_lease(const char *path);
 
+#define LOGIN_ADDRESS "login_address" /* in a token's `internal` */
+
 #endif

@@ -6,8 +6,8 @@
  * The promotion only adds {current, promoted} to a list in clear, which other sites copy. The new end is computed
  * whenever a lease or token is loaded. The expiry worker stores it when the old end is due, and tells the target.
  */
-#ifndef COFFER_CORE_RECORDS_LEASE_GRACE_H
-#define COFFER_CORE_RECORDS_LEASE_GRACE_H
+#ifndef COFFER_CORE_RECORDS_EXPIRY_GRACE_H
+#define COFFER_CORE_RECORDS_EXPIRY_GRACE_H
 
 #include "base/buf.h"
 #include "core/engine/ttl.h"

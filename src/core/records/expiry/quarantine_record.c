@@ -2,7 +2,7 @@
 /*
  * quarantine_record.c — reads the record of a quarantine (core/node/snapshot/quarantine.h).
  */
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "base/json.h"
 #include "core/context/core_private.h"
 #include "core/engine/request.h"

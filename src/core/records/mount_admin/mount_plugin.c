@@ -11,7 +11,7 @@
 #include "core/engine/external.h"
 #include "core/engine/internal.h"
 #include "core/engine/plugin_lookup.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/request/request_run.h"
 
 int mount_say_no_plugin(struct request *req, const char *name, const char *version)
@@ -138,12 +138,4 @@ int mount_switch_plugin(struct request *req, const struct mount *mount, const js
     if (rc == OK)
         warn_of_nodes(req, &tuned);
     return rc;
-}
-
-void mount_describe_plugin(const struct mount *mount, json_t *info)
-{
-    json_object_set_new(info, "plugin_version", json_string(json_str(mount->plugin, "version", "")));
-    json_object_set_new(info, "running_plugin_version", json_string(""));
-    if (mount->engine != NULL)
-        mount->engine->external->describe(mount, info);
 }

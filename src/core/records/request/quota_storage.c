@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/quota/quota_storage.h"
+#include "core/records/request/quota_storage.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

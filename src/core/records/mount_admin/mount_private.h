@@ -5,15 +5,10 @@
 #ifndef COFFER_CORE_MOUNT_PRIVATE_H
 #define COFFER_CORE_MOUNT_PRIVATE_H
 
-#include "core/records/mount/mount.h"
+#include "core/records/mount/mount_table.h"
+#include "core/records/mount_admin/mount_admin.h"
 
-/* The strings of the result are owned by the row. */
-void mount_parse(const struct request *req, const json_t *row, struct mount *ret);
-
-/* ---- mount_record.c: the table of the request's namespace, as it is stored ---- */
-
-/* Reads and parses it. before: an earlier table, whose unchanged parts are not read again; or NULL. */
-int mount_record_read(struct request *req, const struct mount_table *before, struct mount_table **ret_table) MUST_CHECK;
+/* ---- mount_rows.c: the table of the request's namespace, as it is stored ---- */
 
 /* A copy of the row at exactly this path, owned by the request; NULL if there is none. */
 int mount_row_load(struct request *req, const char *path, json_t **ret_row) MUST_CHECK;
@@ -61,7 +56,6 @@ int mount_start_plugin(struct request *req, const json_t *row) MUST_CHECK;
 int mount_tune_plugin(struct request *req, const struct mount *mount, const char *version, json_t *row) MUST_CHECK;
 /* The last step of a tune: if the row has another version or options, commits it only after a trial with them. */
 int mount_switch_plugin(struct request *req, const struct mount *mount, const json_t *row) MUST_CHECK;
-void mount_describe_plugin(const struct mount *mount, json_t *info);
 
 /* mount_disable.c: revokes what a tainted mount has given out, wipes its storage and forgets it. */
 int mount_finish_disabling(struct core *core, uint64_t epoch, const char *namespace_id, const char *path,
@@ -97,8 +91,5 @@ int mount_carry_give_up(struct request *req, const struct mount_moving *job) MUS
 /* Wipes what is left behind, then forgets the mount here. The former waits. */
 int mount_carry_wipe(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err) MUST_CHECK;
 int mount_carry_forget(struct request *req, const struct mount_moving *job) MUST_CHECK;
-
-/* Whether it is on its way from another namespace, or has left for one. */
-bool mount_row_is_elsewhere(const json_t *row);
 
 #endif

@@ -14,7 +14,7 @@
 #include "core/engine/external.h"
 #include "core/engine/mount_keys.h"
 #include "core/records/lease/lease.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"

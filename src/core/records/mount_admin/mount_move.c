@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/mount/mount_move.h"
+#include "core/records/mount_admin/mount_move.h"
 
 #include <string.h>
 
@@ -11,7 +11,7 @@
 #include "base/secret.h"
 #include "base/wait.h"
 #include "core/context/core_private.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_rules.h"
 #include "core/records/quota/quota.h"

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/records/mount/mount_move.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_move.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "storage/txn/txn.h"

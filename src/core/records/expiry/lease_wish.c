@@ -11,8 +11,8 @@
  */
 #include "base/json.h"
 #include "core/context/core.h"
-#include "core/records/lease/lease_private.h"
-#include "core/records/lease/quarantine_record.h"
+#include "core/records/expiry/expiry_order.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "storage/txn/txn.h"

@@ -18,7 +18,7 @@
 #include "base/json.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/lease/lease.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
@@ -27,12 +27,6 @@
 
 #define COPY_RECORDS 500 /* in one transaction, */
 #define COPY_BYTES   (1 << 20)
-
-bool mount_row_is_elsewhere(const json_t *row)
-{
-    const json_t *move = json_object_get(row, "move");
-    return json_object_get(move, "from") != NULL || json_object_get(move, "has_left") != NULL;
-}
 
 int mount_check_moves(struct request *req)
 {

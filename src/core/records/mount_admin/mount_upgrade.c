@@ -15,7 +15,7 @@
 #include "base/pool.h"
 #include "base/wait.h"
 #include "core/context/core_private.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/records/request/request_run.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/records/lease/grace.h"
+#include "core/records/expiry/grace.h"
 
 #include <sys/param.h>
 

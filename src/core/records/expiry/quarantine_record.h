@@ -2,8 +2,8 @@
 /*
  * quarantine_record.h — up to when nothing ends by itself after a restore (core/node/snapshot/quarantine.h).
  */
-#ifndef COFFER_CORE_RECORDS_LEASE_QUARANTINE_RECORD_H
-#define COFFER_CORE_RECORDS_LEASE_QUARANTINE_RECORD_H
+#ifndef COFFER_CORE_RECORDS_EXPIRY_QUARANTINE_RECORD_H
+#define COFFER_CORE_RECORDS_EXPIRY_QUARANTINE_RECORD_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -10,7 +10,7 @@
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "core/records/identity/registry.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/engine/field.h"
 #include "core/engine/request.h"
 #include "core/records/token/lockout.h"

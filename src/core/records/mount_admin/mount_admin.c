@@ -10,7 +10,7 @@
 #include "core/context/core_private.h"
 #include "core/engine/external.h"
 #include "core/engine/internal.h"
-#include "core/records/mount/mount_private.h"
+#include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/namespace_rules.h"
 #include "core/engine/request.h"
@@ -26,15 +26,6 @@ static json_t *new_row(const char *path, const char *type, const char *descripti
              random[3]);
     return json_pack("{s:s, s:s, s:s, s:s, s:s}", "path", path, "type", type, "uuid", uuid, "accessor", accessor,
                      "description", description);
-}
-
-bool mount_is_protected(const char *path)
-{
-    static const char *const paths[] = {"audit/", "auth/", "sys/", "cubbyhole/", "identity/", "auth/token/", NULL};
-    for (size_t i = 0; paths[i] != NULL; i++)
-        if (strcmp(path, paths[i]) == 0)
-            return true;
-    return false;
 }
 
 /* Older clients send the type "plugin", and the name apart. */

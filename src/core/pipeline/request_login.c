@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* request_login.c — turns what an auth method has granted into a token, or asks for a second factor first. */
+#include <string.h>
+
+#include "base/json.h"
+#include "core/pipeline/request_private.h"
+#include "core/records/identity/holder.h"
+#include "core/records/identity/member.h"
+#include "core/records/mfa/mfa.h"
+#include "core/records/token/token_private.h"
+
+/* By it tokens are revoked and counted: nobody gets round that by writing his name otherwise. */
+static const char *login_path(struct request *req)
+{
+    return req->auth.path != NULL ? arena_join(&req->arena, req->mount->path, req->auth.path, NULL) : req->path;
+}
+
+static json_t *login_policies(struct request *req)
+{
+    json_t *policies = json_array(), *policy;
+    size_t i;
+    json_array_foreach(req->auth.policies, i, policy)
+    {
+        char *lower = arena_lower(&req->arena, json_string_value(policy));
+        if (lower[0] != '\0')
+            json_array_append_new(policies, json_string(lower));
+    }
+    if (!req->auth.no_default_policy)
+        json_array_append_new(policies, json_string("default"));
+    return policies;
+}
+
+/* The mount says, or leaves it to the method's role, or user, with what holds when that says nothing. */
+static bool login_is_batch(const struct request *req)
+{
+    if (req->logs_in_for != NULL)
+        return true;
+    const char *mount = json_str(req->mount->config, "token_type", "default-service");
+    const char *own = req->auth.token_type != NULL ? req->auth.token_type : "";
+    if (strcmp(mount, "service") == 0 || strcmp(mount, "batch") == 0)
+        return strcmp(mount, "batch") == 0;
+    if (strcmp(own, "service") == 0 || strcmp(own, "batch") == 0)
+        return strcmp(own, "batch") == 0;
+    return strcmp(mount, "default-batch") == 0;
+}
+
+static int find_holder(struct request *req, const char **ret_id)
+{
+    int rc = holder_login(req, req->mount, req->auth.alias, req->auth.alias_metadata, ret_id);
+    if (rc == OK)
+        rc = member_report(req, req->mount, *ret_id, req->auth.groups);
+    return rc;
+}
+
+int token_create_login(struct request *req)
+{
+    json_t *policies = login_policies(req);
+    struct token_order order = {
+        .path = login_path(req),
+        .display_name = token_login_name(req, req->mount, req->auth.display_name),
+        .policies = policies,
+        .meta = req->auth.metadata,
+        .internal = req->auth.internal,
+        .bound_cidrs = req->auth.bound_cidrs,
+        .mount = req->mount,
+        .ttl_s = req->auth.ttl_s,
+        .max_ttl_s = req->auth.max_ttl_s,
+        .period_s = req->auth.period_s,
+        .explicit_max_ttl_s = req->auth.explicit_max_ttl_s,
+        .num_uses = req->auth.num_uses,
+        .not_renewable = req->auth.not_renewable,
+        .is_batch = login_is_batch(req),
+    };
+    int rc = OK;
+    if (order.internal != NULL && req->remote_addr != NULL)
+        json_object_set_new(order.internal, LOGIN_ADDRESS, json_string(req->remote_addr));
+    if (req->logs_in_for != NULL) { /* for one request */
+        order.num_uses = order.period_s = 0;
+        order.ttl_s = REQUEST_MS_MAX / 1000;
+    }
+    if (order.is_batch && order.num_uses != 0)
+        rc = fail(req, ERR_INVALID, "batch tokens cannot have \"num_uses\" set: their uses are not counted");
+    if (rc == OK && json_list_has(policies, "root"))
+        rc = fail(req, ERR_INVALID, "auth methods cannot create root tokens");
+    if (rc == OK && json_list_has(policies, "response-wrapping")) /* what a wrapping token is known by */
+        rc = fail(req, ERR_INVALID, "cannot assign policy \"response-wrapping\"");
+    if (rc == OK && req->auth.alias != NULL && req->auth.alias[0] != '\0')
+        rc = find_holder(req, &order.entity_id);
+    if (rc == OK)
+        rc = mfa_login(req, &order, &req->auth_reply);
+    json_decref(policies);
+    return rc;
+}
