@@ -14,6 +14,7 @@
 #include "core/context/metrics.h"
 #include "core/node/snapshot/snapshot.h"
 #include "core/pipeline/pipeline.h"
+#include "snapshot_store/snapshot_store.h"
 
 #define ANSWER_MS   120000  /* more than a request may take */
 #define SNAPSHOT_MS 3600000 /* the same for one that saves or restores all data */

@@ -8,6 +8,7 @@
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot.h"
 #include "core/pipeline/pipeline.h"
+#include "snapshot_store/snapshot_store.h"
 
 static enum operation operation_of(const struct http_call *head)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * config_seal.c — the seal stanza: its type and texts, as the type's own code will read them
- * (src/core/node/seal/seal_type.h).
+ * (src/seal/seal_type.h).
  */
 #include <stdlib.h>
 #include <string.h>

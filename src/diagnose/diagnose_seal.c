@@ -2,7 +2,7 @@
 /* diagnose_seal.c — whether what the node is to unseal itself with encrypts a key, and opens it again. */
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/node/seal/seal_type.h"
+#include "seal/seal_type.h"
 #include "diagnose/diagnose_private.h"
 
 static int try_seal(const struct seal_type *seal, const json_t *settings, struct err *err)

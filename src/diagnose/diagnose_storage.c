@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "core/node/data_dir.h"
+#include "core/node/state/data_dir.h"
 #include "diagnose/diagnose_private.h"
 #include "raft/cluster.h"
 #include "raft/files.h"

@@ -14,6 +14,7 @@
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "import/import_private.h"
+#include "snapshot_store/snapshot_store.h"
 
 /* ---- Whether this cluster is new ---- */
 

@@ -21,7 +21,7 @@
 #include "config/config.h"
 #include "core/node/closing.h"
 #include "core/context/core.h"
-#include "core/node/data_dir.h"
+#include "core/node/state/data_dir.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal_reload.h"
 #include "plugin/host.h"

@@ -9,7 +9,7 @@
 #include "core/engine/request.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
-#include "core/node/seal/shares.h"
+#include "seal/shares.h"
 #include "sys/handlers.h"
 #include "sys/replication.h"
 
@@ -89,7 +89,7 @@ int sys_init_write(struct request *req)
 
 int sys_seal_status(struct request *req)
 {
-    json_t *status = seal_status(req->core);
+    json_t *status = core_seal_status(req->core);
     sys_describe_site(req, status);
     reply_data(req, status);
     return OK;

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "core/engine/request.h"
-#include "core/node/log_stream.h"
+#include "core/node/health/log_stream.h"
 #include "sys/handlers.h"
 
 const struct field sys_monitor_fields[] = {

@@ -2,7 +2,7 @@
 /*
  * quarantine.c — sys/storage/raft/quarantine: what a restore holds back, and the operator's choice.
  */
-#include "core/node/snapshot/quarantine.h"
+#include "core/node/quarantine_admin.h"
 
 #include "core/context/core.h"
 #include "core/engine/request.h"

@@ -3,12 +3,12 @@
  * rekey.c — sys/rekey, sys/rekey-recovery-key, sys/generate-root, and what OpenBao calls them where a token is needed:
  * sys/rotate/root, sys/rotate/recovery, sys/generate-root-token.
  */
-#include "core/node/seal/rekey.h"
+#include "core/node/keys/rekey.h"
 
 #include <string.h>
 
 #include "core/engine/request.h"
-#include "core/node/seal/root_token.h"
+#include "core/node/keys/root_token.h"
 #include "core/node/seal/seal.h"
 #include "sys/handlers.h"
 

@@ -3,7 +3,8 @@
 
 #include "base/json.h"
 #include "core/engine/request.h"
-#include "core/node/seal/root_token.h"
+#include "core/node/cluster/site_change.h"
+#include "core/node/keys/root_token.h"
 #include "core/node/site/site.h"
 #include "core/records/site/operation_token.h"
 #include "sys/handlers.h"

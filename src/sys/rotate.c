@@ -2,7 +2,7 @@
 /*
  * rotate.c — sys/rotate, sys/rotate/root, sys/rotate/batch-tokens, sys/rotate/config, sys/key-status.
  */
-#include "core/node/seal/rotate.h"
+#include "core/node/keys/rotate.h"
 
 #include "base/clock.h"
 #include "base/duration.h"

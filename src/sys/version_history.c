@@ -2,7 +2,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/engine/request.h"
-#include "core/node/version.h"
+#include "core/node/state/version.h"
 #include "sys/handlers.h"
 
 #define SECOND_NS 1000000000

@@ -20,7 +20,7 @@
 #include "core/node/findings.h"
 #include "core/node/node.h"
 #include "core/node/seal/seal.h"
-#include "core/node/usage.h"
+#include "core/node/health/usage.h"
 #include "storage/barrier/barrier.h"
 #include "telemetry/metrics_table.h"
 #include "plugin/host.h"

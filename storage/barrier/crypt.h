@@ -8,7 +8,7 @@
  * cloned at any time with all of its memory. So no counter can be trusted to be the only one, and a nonce must be
  * random. One is drawn for each batch, whose records count up from there: a clone that is made amid a batch encrypts
  * the same plaintext by the same nonces, which tells nobody anything. With N records a collision anywhere has a
- * probability of N^2 / 2^97 at the most; that a term is replaced after 2^32 (core/node/seal/rotate.h) keeps it at the
+ * probability of N^2 / 2^97 at the most; that a term is replaced after 2^32 (core/node/keys/rotate.h) keeps it at the
  * 2^-32 that NIST SP 800-38D asks for (§8.3).
  */
 #ifndef COFFER_STORAGE_CRYPT_H

@@ -6,7 +6,7 @@
 
 #include "base/regex.h"
 #include "core/node/events/event.h"
-#include "core/node/events/filter.h"
+#include "event/filter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

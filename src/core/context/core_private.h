@@ -60,7 +60,7 @@ struct core {
     const struct mount *system_mount; /* sys/ as routed without a table: for ROUTE_LOCAL */
 
     const struct core_hooks *hooks;
-    struct node *node; /* the node's own state: core/node/node_private.h */
+    struct node *node; /* the node's own state: core/node/state/node_private.h */
 };
 
 /* Whether the last entry found a device that took it; if not, another node should lead for a while. */

@@ -16,18 +16,10 @@ struct core;
 enum finding_kind { FINDING_SNAPSHOT, FINDING_CERTIFICATE, FINDING_DISK, FINDING_KINDS };
 extern const char *const finding_kind_names[FINDING_KINDS];
 
-struct findings *findings_new(void);
-void findings_free(struct findings *findings);
-void findings_start(struct core *core);
-void findings_stop(struct core *core);
-
 /* The certificates that the listeners serve: [{"file", "not_before", "not_after"}] in Unix time, a new reference. */
 typedef json_t *certificate_source(void *ctx);
 /* It must stay valid until it is set to NULL. */
 void findings_set_certificates(struct core *core, certificate_source *source, void *ctx);
-
-/* For cluster_options.on_note. False: the note is about something else. */
-bool findings_take_note(struct findings *findings, const char *node_id, const void *note, size_t len);
 
 /* Those of this node. */
 int findings_count(struct core *core, enum finding_kind kind);

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/node/findings.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/node/snapshot/snapshot_auto.h"
 #include "core/records/audit/audit.h"
 #include "core/records/audit/audit_writer.h"

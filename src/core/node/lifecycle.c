@@ -13,34 +13,31 @@
 #include "base/failpoint.h"
 #include "base/log.h"
 #include "base/pool.h"
-#include "base/shared_fetch.h"
 #include "base/stall.h"
 #include "core/commit/commit.h"
 #include "core/engine/external.h"
 #include "core/node/cluster/autopilot.h"
 #include "core/node/cluster/leadership.h"
-#include "core/node/events/events.h"
 #include "core/node/expiry/expiry.h"
+#include "core/node/keys/ceremony.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/node/site/site.h"
-#include "core/node/watchdog.h"
+#include "core/node/health/watchdog.h"
 #include "core/records/audit/audit.h"
 #include "core/records/expiry/grace.h"
-#include "core/records/mount/mount_cache.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/mount_admin/mount_admin.h"
 #include "core/records/plugin/monitor.h"
-#include "core/records/policy/policy.h"
 #include "core/records/quota/quota.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/realm.h"
-#include "core/node/seal/rotate.h"
+#include "core/node/keys/rotate.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/quarantine.h"
 #include "core/node/snapshot/snapshot_auto.h"
-#include "core/node/version.h"
+#include "core/node/state/version.h"
 #include "core/records/request/request_run.h"
 #include "crypto/key_cache.h"
 #include "storage/txn/name_cache.h"
@@ -48,12 +45,11 @@
 #include "plugin/host.h"
 #include "target/target.h"
 
-void core_wake(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    pthread_cond_broadcast(&core->node->changed);
-    pthread_mutex_unlock(&core->node->mutex);
-}
+struct lifecycle {
+    pthread_t thread;
+    struct snapshot_auto *snapshots; /* while active */
+    struct rotator *rotator;         /* while active */
+};
 
 static void wake_expiry(struct core *core)
 {
@@ -82,16 +78,6 @@ void lifecycle_on_cluster_change(void *ctx, const struct cluster_status *status)
     pthread_mutex_unlock(&core->node->mutex);
 }
 
-void lifecycle_on_state_replaced(void *ctx)
-{
-    struct core *core = ctx;
-    site_wake(core);
-    pthread_mutex_lock(&core->node->mutex);
-    core->node->state_replaced = true;
-    pthread_cond_broadcast(&core->node->changed);
-    pthread_mutex_unlock(&core->node->mutex);
-}
-
 static int enable_audit(struct request *req, void *arg)
 {
     return audit_follow_config(req, arg);
@@ -100,14 +86,6 @@ static int enable_audit(struct request *req, void *arg)
 static int open_audit(struct request *req, void *arg)
 {
     return audit_sync(arg, req);
-}
-
-json_t *core_configured_audit(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    json_t *configured = json_incref(core->options.audit);
-    pthread_mutex_unlock(&core->node->mutex);
-    return configured;
 }
 
 static int follow_audit(struct core *core, uint64_t epoch, struct err *err)
@@ -202,8 +180,8 @@ static void become_active(struct core *core, uint64_t epoch)
     plugin_host_activate(epoch);
     atomic_store(&core->epoch, epoch);
     core->node->expiry = expiry_start(core, epoch);
-    core->node->snapshots = snapshot_auto_start(core, epoch);
-    core->node->rotator = rotator_start(core, epoch);
+    core->node->lifecycle->snapshots = snapshot_auto_start(core, epoch);
+    core->node->lifecycle->rotator = rotator_start(core, epoch);
     if (core->options.external != NULL)
         core->options.external->start_all(core, epoch);
     log_info("core", "this node is active, epoch %llu", (unsigned long long)epoch);
@@ -255,11 +233,11 @@ static void deactivate(struct core *core)
 {
     bool should_lead = core->node->n_pauses > 0;
     struct expiry *expiry = core->node->expiry;
-    struct snapshot_auto *snapshots = core->node->snapshots;
-    struct rotator *rotator = core->node->rotator;
+    struct snapshot_auto *snapshots = core->node->lifecycle->snapshots;
+    struct rotator *rotator = core->node->lifecycle->rotator;
     core->node->expiry = NULL;
-    core->node->snapshots = NULL;
-    core->node->rotator = NULL;
+    core->node->lifecycle->snapshots = NULL;
+    core->node->lifecycle->rotator = NULL;
     (void)failpoint("core.before_deactivate");
     bool was_active = atomic_exchange(&core->epoch, 0) != 0;
     atomic_store(&core->secondary_epoch, 0);
@@ -284,16 +262,6 @@ static void deactivate(struct core *core)
     pthread_cond_broadcast(&core->node->changed);
 }
 
-/* The epoch in which this node should be active; 0: it should not. */
-static uint64_t wanted_epoch(struct core *core)
-{
-    bool can_serve = !core->node->is_stopping && !core->node->wants_seal && core->node->n_pauses == 0 &&
-                     !core->node->state_replaced && !barrier_is_sealed(core->barrier) &&
-                     core->node->status.role == CLUSTER_LEADER && core->node->status.knows_time &&
-                     core_check_initialized(core);
-    return can_serve ? core->node->status.epoch : 0;
-}
-
 /* So often, if nothing else happens, it looks whether another authority signs nodes' certificates. */
 static int rest_ms(void)
 {
@@ -310,26 +278,6 @@ const struct core_hooks lifecycle_hooks = {
     .note_audit = watchdog_note_audit, .wake_expiry = wake_expiry, .note_target_up = note_target_up};
 
 /* ---- When the state is replaced as a whole ---- */
-
-void core_drop_caches(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    json_decref(core->node->usage); /* it has names of policies and mounts in it */
-    core->node->usage = NULL;
-    pthread_mutex_unlock(&core->node->mutex);
-    events_review(core->node->events); /* first, since its thread fills the caches */
-    mount_cache_clear(core->mount_cache);
-    namespace_cache_clear();
-    policy_cache_clear();
-    shared_fetch_clear();
-    key_cache_drop_all();
-    name_cache_drop_all(core->store);
-    target_disconnect("");
-    keep_alive_close_all();
-    for (const struct engine *const *engine = core->options.engines; *engine != NULL; engine++)
-        if ((*engine)->forget != NULL)
-            (*engine)->forget();
-}
 
 /* With key shares there is no seal to encrypt for instead, so whatever is written from now on might never be unsealed.
  */
@@ -374,7 +322,7 @@ static void *lifecycle(void *arg)
     pthread_setname_np(pthread_self(), "lifecycle");
     pthread_mutex_lock(&core->node->mutex);
     for (;;) {
-        uint64_t wanted = wanted_epoch(core), now = core_leader_epoch(core);
+        uint64_t wanted = core_wanted_epoch(core), now = core_leader_epoch(core);
         if (now != 0 && now != wanted)
             deactivate(core);
         else if (wanted != 0 && now != wanted)
@@ -384,7 +332,7 @@ static void *lifecycle(void *arg)
         pthread_cond_broadcast(&core->node->changed);
         if (core->node->is_stopping && core_leader_epoch(core) == 0)
             break;
-        bool settled = core_leader_epoch(core) == wanted_epoch(core);
+        bool settled = core_leader_epoch(core) == core_wanted_epoch(core);
         bool holds_key = seal_migrate_holds(core);
         if (clock_steady_ms() - trusted_ms >= rest_ms()) {
             trusted_ms = clock_steady_ms();
@@ -398,80 +346,21 @@ static void *lifecycle(void *arg)
     return NULL;
 }
 
-static void wait_ms(struct core *core, int ms)
+static void lifecycle_start(struct core *core)
 {
-    struct timespec until = cond_deadline(ms);
-    pthread_cond_timedwait(&core->node->changed, &core->node->mutex, &until);
-}
-
-void core_wait_settled(struct core *core, int ms)
-{
-    int64_t end = clock_steady_ms() + ms;
-    pthread_mutex_lock(&core->node->mutex);
-    while (clock_steady_ms() < end && (core_leader_epoch(core) != wanted_epoch(core) ||
-                                       (core_leader_epoch(core) == 0 && core->node->status.leader_id[0] == '\0')))
-        wait_ms(core, 20);
-    pthread_mutex_unlock(&core->node->mutex);
-}
-
-void core_seal_now(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    core->node->wants_seal = true;
-    pthread_cond_broadcast(&core->node->changed);
-    while (core_leader_epoch(core) != 0 || core->node->is_activating)
-        wait_ms(core, 20);
-    barrier_seal(core->barrier);
-    core->node->wants_seal = false;
-    pthread_mutex_unlock(&core->node->mutex);
-    cluster_set_sealed(core->cluster, true);
-    core_drop_caches(core);
-    log_info("core", "sealed");
-}
-
-bool core_is_stopping(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    bool is_stopping = core->node->is_stopping;
-    pthread_mutex_unlock(&core->node->mutex);
-    return is_stopping;
-}
-
-void core_pause(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    core->node->n_pauses++;
-    pthread_cond_broadcast(&core->node->changed);
-    while (core_leader_epoch(core) != 0 || core->node->is_activating)
-        wait_ms(core, 20);
-    pthread_mutex_unlock(&core->node->mutex);
-    commit_pause(core->commit);
-}
-
-void core_resume(struct core *core)
-{
-    pthread_mutex_lock(&core->node->mutex);
-    while ((core->node->state_replaced || core->node->is_activating) && !core->node->is_stopping)
-        wait_ms(core, 20);
-    commit_resume(core->commit);
-    core->node->n_pauses--;
-    pthread_cond_broadcast(&core->node->changed);
-    pthread_mutex_unlock(&core->node->mutex);
-    core_wait_settled(core, SETTLE_MS);
-}
-
-void lifecycle_start(struct core *core)
-{
-    if (pthread_create(&core->node->lifecycle, NULL, lifecycle, core) != 0)
+    if (pthread_create(&core->node->lifecycle->thread, NULL, lifecycle, core) != 0)
         abort();
 }
 
-void lifecycle_stop(struct core *core)
+static void lifecycle_stop(struct core *core)
 {
     pthread_mutex_lock(&core->node->mutex);
     core->node->is_stopping = true;
     pthread_cond_broadcast(&core->node->changed);
     pthread_mutex_unlock(&core->node->mutex);
-    pthread_join(core->node->lifecycle, NULL);
+    pthread_join(core->node->lifecycle->thread, NULL);
     keep_alive_close_all();
 }
+
+const struct service lifecycle_service = {SERVICE_STATE(lifecycle), .start = lifecycle_start, .stop = lifecycle_stop,
+                                          .outlasts_requests = true};

@@ -31,6 +31,8 @@ void core_step_aside(struct core *core);
 /* Lets running requests end for up to drain_ms, then closes everything. NULL is fine. */
 void core_close(struct core *core, int drain_ms);
 
+/* The body of sys/seal-status; a new reference. */
+json_t *core_seal_status(struct core *core);
 /* Since when this node is active, by its wall clock. */
 int64_t core_active_since_ns(struct core *core);
 /* SIGHUP: reopens audit files. */

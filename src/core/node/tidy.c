@@ -8,7 +8,7 @@
 #include "base/pool.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/namespace_admin.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/records/mount/mount.h"
 #include "core/records/request/request_run.h"
 
@@ -47,7 +47,14 @@ static int64_t run(void *arg)
     return INTERVAL_MS / speed;
 }
 
-void tidy_timer_start(struct core *core)
+static void tidy_timer_start(struct core *core)
 {
-    job_start(&core->node->tidy_job, "tidy", failpoint("rotator.look_often") ? 6000 : FIRST_MS, run, core);
+    job_start(core->node->tidy, "tidy", failpoint("rotator.look_often") ? 6000 : FIRST_MS, run, core);
 }
+
+static void stop(struct core *core)
+{
+    job_stop(core->node->tidy);
+}
+
+const struct service tidy_service = {SERVICE_STATE(tidy), .start = tidy_timer_start, .stop = stop};

@@ -82,7 +82,7 @@ NO_SECRETS = {
     ("src/base/template.c", "parser->at"): "a word of the text",
     ("src/config/hcl.c", "p->token.text"): "a word of the text",
     ("src/core/pipeline/wrapping.c", "req->token->hash"): "both tokens were found, by their keyed hashes",
-    ("src/core/node/seal/rekey.c", "nonce"): "told to whoever asks for the state",
+    ("src/core/node/keys/rekey.c", "nonce"): "told to whoever asks for the state",
     ("src/core/records/token/lockout.c", "json_str(count"): "where a name's count lies; kept here and never sent",
     ("src/core/records/token/token.c", "token->type"): "service or batch",
     ("src/core/engine/tools.c", "digests[i].name"): "an algorithm's name",

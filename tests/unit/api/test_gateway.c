@@ -29,6 +29,7 @@
 #include "core/pipeline/pipeline.h"
 #include "core/records/request/request_run.h"
 #include "http_client.h"
+#include "snapshot_store/snapshot_store.h"
 
 #include <cmocka.h> /* last: it makes `fail` a macro, which is a function of ours */
 

@@ -2,9 +2,9 @@
 #include "core/node/cluster/autopilot.h"
 
 #include "base/json.h"
-#include "core/node/node_private.h"
+#include "core/node/cluster/site_change.h"
+#include "core/node/state/node_private.h"
 #include "core/engine/request.h"
-#include "core/node/site/site.h"
 #include "core/records/request/request_run.h"
 
 #define RECORD "core/autopilot"

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/json_text.h"
-#include "core/node/cluster/join_private.h"
+#include "core/node/cluster/join_ask.h"
 #include "core/node/seal/seal.h"
 #include "http/http.h"
 

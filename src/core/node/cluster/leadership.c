@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/failpoint.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 
 /* Vault's Go client retries at the target of a redirect until its timeout, which is 60 s by default. */
 #define RECENT_MS 90000

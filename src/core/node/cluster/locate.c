@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/node/cluster/locate.h"
-
+/*
+ * locate.c — a member without a leader asks the targets of retry_join who they are, and where they listen for peers.
+ * So the members find each other after all of them have got new addresses. It works while they are sealed.
+ */
 #include <stdlib.h>
 
 #include "base/clock.h"
@@ -8,8 +10,8 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "core/node/cluster/discover.h"
-#include "core/node/cluster/join_private.h"
-#include "core/node/node_private.h"
+#include "core/node/cluster/join_ask.h"
+#include "core/node/state/node_private.h"
 
 #define CHECK_MS       500
 #define PAUSE_FIRST_MS 2000 /* longer than an election */
@@ -87,19 +89,17 @@ static int64_t check(void *arg)
     return CHECK_MS;
 }
 
-struct locator *locator_start(struct core *core)
+static void start(struct core *core)
 {
-    if (json_array_size(core->options.retry_join) == 0)
-        return NULL;
-    struct locator *locator = must_have(calloc(1, sizeof *locator));
+    struct locator *locator = core->node->locator;
     locator->core = core;
-    job_start(&locator->job, "locate", 0, check, locator);
-    return locator;
+    if (json_array_size(core->options.retry_join) > 0)
+        job_start(&locator->job, "locate", 0, check, locator);
 }
 
-void locator_stop(struct locator *locator)
+static void stop(struct core *core)
 {
-    if (locator != NULL)
-        job_stop(&locator->job);
-    free(locator);
+    job_stop(&core->node->locator->job);
 }
+
+const struct service locator_service = {SERVICE_STATE(locator), .start = start, .stop = stop};

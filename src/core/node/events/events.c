@@ -6,7 +6,7 @@
 #include "base/turns.h"
 #include "core/node/events/events_private.h"
 #include "core/node/events/horizon.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "raft/log.h"
 
 #define TICK_MS   250
@@ -30,12 +30,10 @@ static void on_applied(void *core)
         job_wake(&events->job);
 }
 
-bool events_take_note(struct events *events, const char *node_id, const void *note, size_t len)
+static void events_take_note(struct core *core, const char *node_id, const char *note, size_t len)
 {
-    bool is_taken = horizon_take_note(events->horizon, node_id, note, len);
-    if (is_taken)
-        job_wake(&events->job);
-    return is_taken;
+    if (horizon_take_note(core->node->events->horizon, node_id, note, len))
+        job_wake(&core->node->events->job);
 }
 
 static void post_locked(struct subscription *sub)
@@ -54,8 +52,10 @@ void events_post(struct subscription *sub)
     pthread_mutex_unlock(&events->mutex);
 }
 
-void events_review(struct events *events)
+/* Keys were wiped, or the state replaced: waits until the subscriptions that this ends have let go of their data. */
+static void events_review(struct core *core)
 {
+    struct events *events = core->node->events;
     struct timespec until = cond_deadline(REVIEW_MS);
     pthread_mutex_lock(&events->mutex);
     uint64_t review = ++events->reviews_wanted;
@@ -176,38 +176,39 @@ static int64_t run(void *arg)
 
 /* ---- Starting and stopping ---- */
 
-struct events *events_new(struct core *core)
+static void events_open(struct core *core)
 {
-    struct events *events = must_have(calloc(1, sizeof *events));
+    struct events *events = core->node->events;
     events->core = core;
     events->horizon = horizon_new(core);
     events->index = event_index_new();
-    pthread_mutex_init(&events->mutex, NULL);
     cond_init(&events->reviewed);
     STAILQ_INIT(&events->inbox);
-    return events;
 }
 
-void events_start(struct events *events)
+static void events_start(struct core *core)
 {
-    cluster_watch_applied(events->core->cluster, on_applied);
-    job_start(&events->job, "events", 0, run, events);
+    cluster_watch_applied(core->cluster, on_applied);
+    job_start(&core->node->events->job, "events", 0, run, core->node->events);
 }
 
-void events_stop(struct events *events)
+static void events_stop(struct core *core)
 {
-    job_stop(&events->job);
+    job_stop(&core->node->events->job);
 }
 
 /* A subscription that is not closed by now belongs to a front that could not stop, and stays in memory with it. */
-void events_free(struct events *events)
+static void events_close(struct core *core)
 {
+    struct events *events = core->node->events;
     while (take_posted(events))
         ;
     tenants_sweep(events);
     horizon_free(events->horizon);
     event_index_free(events->index);
-    pthread_mutex_destroy(&events->mutex);
     pthread_cond_destroy(&events->reviewed);
-    free(events);
 }
+
+const struct service events_service = {SERVICE_STATE(events),        .open = events_open,   .start = events_start,
+                                       .stop = events_stop,          .close = events_close, .forget = events_review,
+                                       .take_note = events_take_note};

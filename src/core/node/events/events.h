@@ -86,15 +86,4 @@ struct events_stats events_stats(struct core *core);
 
 /* ---- For the node ---- */
 
-struct events *events_new(struct core *core);
-/* Once the cluster is open; and before it is closed. */
-void events_start(struct events *events);
-void events_stop(struct events *events);
-/* After the cluster was closed. */
-void events_free(struct events *events);
-/* Keys were wiped, or the state replaced: waits until the subscriptions that this ends have let go of their data. */
-void events_review(struct events *events);
-/* For cluster_options.on_note. False: the note is not about events. */
-bool events_take_note(struct events *events, const char *node_id, const void *note, size_t len);
-
 #endif

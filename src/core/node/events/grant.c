@@ -11,7 +11,7 @@
 #include "base/turns.h"
 #include "core/context/core_private.h"
 #include "core/node/events/events_private.h"
-#include "core/node/events/filter.h"
+#include "event/filter.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 #include "raft/log.h"

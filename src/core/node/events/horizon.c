@@ -7,14 +7,13 @@
 
 #include "base/clock.h"
 #include "core/context/core_private.h"
+#include "core/context/note.h"
 
 #define ASK_MS   1000
 #define WATCH_MS 3000 /* how long a question is answered */
 #define STALE_MS 10000
 
 /* The first byte of a note; namespace/realm_keeper.c has 1 and 2. NOTE_APPLIED is followed by an index, u64. */
-enum { NOTE_WATCH = 3, NOTE_APPLIED = 4 };
-
 struct watcher {
     char node_id[CLUSTER_NODE_ID_MAX];
     int64_t until_ms;

@@ -7,7 +7,7 @@
 #include "core/context/core.h"
 #include "core/engine/internal.h"
 #include "core/node/events/events_private.h"
-#include "core/node/events/filter.h"
+#include "event/filter.h"
 
 /* ---- What an event changes ---- */
 

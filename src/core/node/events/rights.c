@@ -13,7 +13,7 @@
 #include "core/context/core.h"
 #include "core/node/events/event.h"
 #include "core/node/events/events_private.h"
-#include "core/node/events/filter.h"
+#include "event/filter.h"
 #include "core/records/policy/policy.h"
 #include "core/records/token/token.h"
 #include "storage/txn/txn_event.h"

@@ -23,7 +23,7 @@
 #include "core/context/core.h"
 #include "core/node/expiry/expiry.h"
 #include "core/node/expiry/expiry_private.h"
-#include "core/node/version.h"
+#include "core/node/state/version.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"

@@ -10,7 +10,7 @@
 #include "base/secret.h"
 #include "core/node/namespace/namespace_end.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount_admin/mount_private.h"

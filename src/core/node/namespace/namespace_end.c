@@ -10,7 +10,7 @@
 #include "core/engine/mount_keys.h"
 #include "core/node/namespace/namespace_end.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/records/event/event_record.h"
 #include "core/records/lease/lease.h"
 #include "core/records/mount/mount.h"

@@ -3,8 +3,8 @@
  * namespace_jobs.c — deletions in the background. A namespace has one job at most, however often it is deleted, and the
  * job takes its turn as work of the namespace's tenant.
  *
- * core->node->deletions, by the namespace's ID: "running" (or queued), "again" (asked for meanwhile), "error" (the last
- * one).
+ * core->node->realms->deletions, by the namespace's ID: "running" (or queued), "again" (asked for meanwhile), "error"
+ * (the last one).
  */
 #include <stdlib.h>
 
@@ -12,7 +12,8 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/node/namespace/namespace_end.h"
-#include "core/node/node_private.h"
+#include "core/node/namespace/realm_seal_private.h"
+#include "core/node/state/node_private.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/namespace/namespace_private.h"
 #include "core/records/quota/quota.h"
@@ -31,11 +32,11 @@ struct job {
 static bool claim(struct core *core, const char *id)
 {
     pthread_mutex_lock(&core->node->mutex);
-    if (core->node->deletions == NULL)
-        core->node->deletions = json_object();
-    if (json_object_get(core->node->deletions, id) == NULL)
-        json_object_set_new(core->node->deletions, id, json_object());
-    json_t *state = json_object_get(core->node->deletions, id);
+    if (core->node->realms->deletions == NULL)
+        core->node->realms->deletions = json_object();
+    if (json_object_get(core->node->realms->deletions, id) == NULL)
+        json_object_set_new(core->node->realms->deletions, id, json_object());
+    json_t *state = json_object_get(core->node->realms->deletions, id);
     bool is_running = json_flag(state, "running", false);
     json_object_set_new(state, is_running ? "again" : "running", json_true());
     pthread_mutex_unlock(&core->node->mutex);
@@ -47,11 +48,11 @@ static bool settle(const struct job *job, const char *error)
 {
     struct core *core = job->core;
     pthread_mutex_lock(&core->node->mutex);
-    bool is_again = json_flag(json_object_get(core->node->deletions, job->id), "again", false);
+    bool is_again = json_flag(json_object_get(core->node->realms->deletions, job->id), "again", false);
     if (error == NULL && !is_again)
-        json_object_del(core->node->deletions, job->id);
+        json_object_del(core->node->realms->deletions, job->id);
     else
-        json_object_set_new(core->node->deletions, job->id,
+        json_object_set_new(core->node->realms->deletions, job->id,
                             json_pack("{s:b, s:o*}", "running", is_again, "error", json_string(error)));
     pthread_mutex_unlock(&core->node->mutex);
     return is_again;
@@ -115,7 +116,7 @@ json_t *namespace_deletion_error(const struct request *req, const char *id)
 {
     struct core *core = req->core;
     pthread_mutex_lock(&core->node->mutex);
-    json_t *error = json_copy(json_object_get(json_object_get(core->node->deletions, id), "error"));
+    json_t *error = json_copy(json_object_get(json_object_get(core->node->realms->deletions, id), "error"));
     pthread_mutex_unlock(&core->node->mutex);
     return error;
 }

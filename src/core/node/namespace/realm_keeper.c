@@ -23,7 +23,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
 #include "plugin/host.h"
@@ -32,14 +32,6 @@
 
 #define LOOK_MS   1000
 #define ASKED_MAX 1000 /* realms, in one note */
-
-enum { NOTE_WHO_HAS = 1, NOTE_HERE = 2 };
-
-struct realm_keeper {
-    struct core *core;
-    struct background_job job;
-    size_t next; /* among the missing realms: the first to ask for next time */
-};
 
 /* ---- What the state says ---- */
 
@@ -143,52 +135,35 @@ static void fence_plugins_if_sealed(void *arg, struct barrier *realm)
 /* Requests that ran when a namespace was sealed may have kept something of it since. */
 static void drop_again(struct core *core)
 {
-    long long due_ms = atomic_load(&core->node->drop_again_ms);
+    long long due_ms = atomic_load(&core->node->realms->drop_again_ms);
     if (due_ms == 0 || clock_steady_ms() < due_ms)
         return;
-    if (!atomic_compare_exchange_strong(&core->node->drop_again_ms, &due_ms, 0))
+    if (!atomic_compare_exchange_strong(&core->node->realms->drop_again_ms, &due_ms, 0))
         return;
     core_drop_caches(core);
     barrier_each_realm(core->barrier, fence_plugins_if_sealed, NULL);
 }
 
 /* In turns: some may be missing for ever, when all nodes have lost their keys. */
-static void ask(struct realm_keeper *keeper)
+static void ask(struct core *core)
 {
     struct buf missing = BUF_INIT, note = BUF_INIT;
-    look(keeper->core, &missing);
+    look(core, &missing);
     size_t n = missing.len / REALM_ID_SIZE, n_max = failpoint("realm.ask_for_one") ? 1 : ASKED_MAX;
     buf_put_u8(&note, NOTE_WHO_HAS);
     for (size_t i = 0; i < n && i < n_max; i++)
-        buf_put(&note, missing.data + keeper->next++ % n * REALM_ID_SIZE, REALM_ID_SIZE);
+        buf_put(&note, missing.data + core->node->realms->next_missing++ % n * REALM_ID_SIZE, REALM_ID_SIZE);
     if (n > 0)
-        cluster_send_note(keeper->core->cluster, NULL, note.data, note.len);
+        cluster_send_note(core->cluster, NULL, note.data, note.len);
     buf_close(&missing);
     buf_close(&note);
 }
 
-static int64_t keep(void *arg)
+static int64_t keep(void *core)
 {
-    struct realm_keeper *keeper = arg;
-    ask(keeper);
-    drop_again(keeper->core);
+    ask(core);
+    drop_again(core);
     return LOOK_MS;
-}
-
-struct realm_keeper *realm_keeper_start(struct core *core)
-{
-    struct realm_keeper *keeper = must_have(calloc(1, sizeof *keeper));
-    keeper->core = core;
-    job_start(&keeper->job, "realms", 0, keep, keeper);
-    return keeper;
-}
-
-void realm_keeper_stop(struct realm_keeper *keeper)
-{
-    if (keeper == NULL)
-        return;
-    job_stop(&keeper->job);
-    free(keeper);
 }
 
 /* ---- Notes of others ---- */
@@ -270,10 +245,9 @@ static void take_note(void *arg)
 }
 
 /* On the cluster's loop, which must not wait, and which outlives the pool. */
-void realm_on_note(void *ctx, const char *node_id, const void *bytes, size_t len)
+static void on_note(struct core *core, const char *node_id, const char *bytes, size_t len)
 {
-    struct core *core = ctx;
-    if (len == 0)
+    if (bytes[0] != NOTE_WHO_HAS && bytes[0] != NOTE_HERE)
         return;
     struct note *note = must_have(calloc(1, sizeof *note + len));
     note->core = core;
@@ -288,3 +262,22 @@ void realm_on_note(void *ctx, const char *node_id, const void *bytes, size_t len
     if (is_stopping)
         free(note);
 }
+
+static void start(struct core *core)
+{
+    job_start(&core->node->realms->keeper, "realms", 0, keep, core);
+}
+
+static void stop(struct core *core)
+{
+    job_stop(&core->node->realms->keeper);
+}
+
+static void close_realms(struct core *core)
+{
+    realm_drop_shares(core, NULL);
+    json_decref(core->node->realms->deletions);
+}
+
+const struct service realms_service = {SERVICE_STATE(realms),     .start = start,        .stop = stop,
+                                       .outlasts_requests = true, .close = close_realms, .take_note = on_note};

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
+#include "core/node/keys/ceremony.h"
 #include "core/node/namespace/namespace_admin.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount_admin/mount_admin.h"
@@ -17,7 +17,7 @@
 #include "core/node/namespace/realm_seal_private.h"
 #include "core/records/namespace/realm_usage.h"
 #include "core/node/seal/seal_private.h"
-#include "core/node/usage.h"
+#include "core/node/health/usage.h"
 #include "core/records/request/request_run.h"
 #include "plugin/host.h"
 #include "storage/barrier/realm.h"
@@ -27,7 +27,7 @@
 
 static struct realm_shares *find_shares(struct core *core, const char *realm)
 {
-    struct realm_shares *given = core->node->realm_shares;
+    struct realm_shares *given = core->node->realms->shares;
     while (given != NULL && strcmp(given->realm, realm) != 0)
         given = given->next;
     return given;
@@ -35,7 +35,7 @@ static struct realm_shares *find_shares(struct core *core, const char *realm)
 
 void realm_drop_shares(struct core *core, const char *realm)
 {
-    for (struct realm_shares **link = &core->node->realm_shares, *given; (given = *link) != NULL;) {
+    for (struct realm_shares **link = &core->node->realms->shares, *given; (given = *link) != NULL;) {
         if (realm != NULL && strcmp(given->realm, realm) != 0) {
             link = &given->next;
             continue;
@@ -61,8 +61,8 @@ static struct shares *shares_for(struct core *core, const char *realm)
     given = must_have(calloc(1, sizeof *given));
     snprintf(given->realm, sizeof given->realm, "%s", realm);
     given->shares = shares_new("invalid key: ");
-    given->next = core->node->realm_shares;
-    core->node->realm_shares = given;
+    given->next = core->node->realms->shares;
+    core->node->realms->shares = given;
     return given->shares;
 }
 
@@ -256,7 +256,7 @@ bool realm_close(struct core *core, const char *realm)
     ceremony_forget(core, realm);
     plugin_host_fence_namespaces(realm);
     core_drop_caches(core);
-    atomic_store(&core->node->drop_again_ms, clock_steady_ms() + REQUEST_MS_MAX + 1000);
+    atomic_store(&core->node->realms->drop_again_ms, clock_steady_ms() + REQUEST_MS_MAX + 1000);
     return true;
 }
 
@@ -318,10 +318,10 @@ int realm_seal(struct request *req, const char *realm)
 
 void realm_lock(struct core *core)
 {
-    pthread_mutex_lock(&core->node->realm_mutex);
+    pthread_mutex_lock(&core->node->realms->mutex);
 }
 
 void realm_unlock(struct core *core)
 {
-    pthread_mutex_unlock(&core->node->realm_mutex);
+    pthread_mutex_unlock(&core->node->realms->mutex);
 }

@@ -8,7 +8,7 @@
 #include "core/node/namespace/realm_seal.h"
 #include "core/records/namespace/realm.h"
 #include "core/node/seal/recipients.h"
-#include "core/node/seal/shares.h"
+#include "seal/shares.h"
 
 /* "kms" is its older name. NULL unless there is exactly one. */
 static const struct hcl_item *find_stanza(const struct hcl_body *body)

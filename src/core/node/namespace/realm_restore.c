@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
 #include "core/records/expiry/quarantine_record.h"

@@ -5,14 +5,7 @@
 #ifndef COFFER_CORE_NODE_NAMESPACE_REALM_SEAL_H
 #define COFFER_CORE_NODE_NAMESPACE_REALM_SEAL_H
 
-#include "core/records/namespace/realm.h"
-
-/* What a new seal is to be. */
-struct realm_order {
-    int shares, threshold;
-    const json_t *pgp_keys;          /* NULL: the shares are told in clear */
-    const unsigned char *unseal_key; /* an imported one, whose shares people hold already; NULL: a new one */
-};
+#include "core/node/keys/realm_make.h"
 
 /* A stanza, as HCL or JSON: seal "shamir" { shares = 5 threshold = 3 }. The keys are borrowed. ERR_INVALID, said. */
 int realm_read_order(struct request *req, const char *text, const json_t *pgp_keys,
@@ -24,20 +17,8 @@ int realm_read_order(struct request *req, const char *text, const json_t *pgp_ke
  */
 void realm_lock(struct core *core);
 void realm_unlock(struct core *core);
-/*
- * A new one, whose keys this node has for now, so that the transaction can write there. ret_id is of the arena;
- * ret_shares: an array of texts. ERR_INVALID, said.
- */
-int realm_make(struct request *req, const struct realm_order *order, const char **ret_id,
-               json_t **ret_shares) MUST_CHECK;
 /* Wipes its keys on this node; whether there were any. */
 bool realm_close(struct core *core, const char *realm);
-
-/* Of the request's realm: whether a key is its unseal key. ERR_INVALID. */
-int realm_check_key(struct request *req, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err) MUST_CHECK;
-/* Puts another one in force. */
-struct seal_renewal;
-int realm_write_unseal_key(struct request *req, const struct seal_renewal *renewal) MUST_CHECK;
 
 /* As clients are told. */
 int realm_status(struct request *req, const char *realm, json_t **ret_status) MUST_CHECK;
@@ -69,11 +50,5 @@ int realm_settle_restore(struct request *req, void *arg) MUST_CHECK;
 
 /* Brings the keys that this node has in line with its state. */
 void realm_check(struct core *core);
-/* The thread that does so, and asks others for what is missing. */
-struct realm_keeper *realm_keeper_start(struct core *core);
-/* NULL is fine. */
-void realm_keeper_stop(struct realm_keeper *keeper);
-/* cluster_options.on_note; ctx is the core. */
-void realm_on_note(void *ctx, const char *node_id, const void *note, size_t len);
 
 #endif

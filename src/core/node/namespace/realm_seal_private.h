@@ -5,8 +5,9 @@
 #ifndef COFFER_CORE_NODE_NAMESPACE_REALM_SEAL_PRIVATE_H
 #define COFFER_CORE_NODE_NAMESPACE_REALM_SEAL_PRIVATE_H
 
+#include "base/job.h"
 #include "core/node/namespace/realm_seal.h"
-#include "core/node/seal/shares.h"
+#include "seal/shares.h"
 #include "core/records/namespace/realm_private.h"
 
 struct txn;
@@ -16,6 +17,15 @@ struct realm_shares {
     struct realm_shares *next;
     char realm[8];
     struct shares *shares;
+};
+
+struct realms {
+    pthread_mutex_t mutex; /* realm_lock() */
+    struct realm_shares *shares;
+    atomic_llong drop_again_ms; /* steady clock: then no request runs any more that may have filled caches anew; or 0 */
+    struct background_job keeper;
+    size_t next_missing; /* the keeper's: which of the missing realms to ask for first */
+    json_t *deletions;   /* the jobs of namespace_jobs.c; under the node's mutex; or NULL */
 };
 
 /* Wipes what was given for one, or (NULL) for all. Under realm_lock(). */

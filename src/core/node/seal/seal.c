@@ -10,24 +10,21 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
-#include "core/node/version.h"
-#include "core/node/seal/shares.h"
-#include "core/node/snapshot/quarantine.h"
-#include "core/node/watchdog.h"
+#include "core/node/state/version.h"
+#include "seal/shares.h"
 
 /* ---- The stored, or the fetched, configuration of the seal ---- */
 
 bool seal_is_auto(const struct core *core)
 {
-    return core->node->seal->decrypt != NULL;
+    return core->node->sealing->seal->decrypt != NULL;
 }
 
 const char *seal_name(const struct core *core)
 {
-    return core->node->seal->name;
+    return core->node->sealing->seal->name;
 }
 
 json_t *seal_config(struct core *core)
@@ -41,8 +38,8 @@ json_t *seal_config(struct core *core)
         txn_free(txn);
     }
     buf_close(&text);
-    if (config == NULL && core->node->joining != NULL)
-        config = joining_seal_config(core->node->joining);
+    if (config == NULL && core->node->sealing->joining != NULL)
+        config = joining_seal_config(core->node->sealing->joining);
     return config;
 }
 
@@ -65,11 +62,12 @@ static int check_settings(const struct core *core, struct err *err)
 int seal_configure(struct core *core, struct err *err)
 {
     const char *type = json_str(json_array_get(core->options.seals, 0), "type", "shamir");
-    core->node->seal = seal_type_find(type);
-    core->node->seal_stanzas = core->options.seals;
+    core->node->sealing->seal = seal_type_find(type);
+    core->node->sealing->seal_stanzas = core->options.seals;
     /* Its settings are not looked at: when it is not needed any more, its key may be gone. */
-    core->node->old_seal = core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
-    if (core->node->seal == NULL)
+    core->node->sealing->old_seal =
+        core->options.old_seal_type != NULL ? seal_type_find(core->options.old_seal_type) : NULL;
+    if (core->node->sealing->seal == NULL)
         return err_set(err, ERR_INVALID, "there is no seal of type \"%.64s\"", type);
     return check_settings(core, err);
 }
@@ -108,7 +106,7 @@ static int open_barrier(struct core *core, const unsigned char unseal_key[BARRIE
     buf_close(&keyring);
     buf_close(&wrapped);
     if (rc == OK) {
-        core->node->was_opened = true;
+        core->node->sealing->was_opened = true;
         join_trust_stored(core);
         log_info("core", "unsealed");
         cluster_set_sealed(core->cluster, false);
@@ -119,15 +117,15 @@ static int open_barrier(struct core *core, const unsigned char unseal_key[BARRIE
 
 static void forget_shares(struct core *core)
 {
-    shares_free(core->node->unsealing);
-    core->node->unsealing = NULL;
+    shares_free(core->node->sealing->unsealing);
+    core->node->sealing->unsealing = NULL;
 }
 
 int seal_open(struct core *core, const unsigned char unseal_key[BARRIER_KEY_SIZE], struct err *err)
 {
     int rc = OK;
-    if (core->node->joining != NULL && !core_check_initialized(core))
-        rc = joining_finish(core, core->node->joining, unseal_key, err);
+    if (core->node->sealing->joining != NULL && !core_check_initialized(core))
+        rc = joining_finish(core, core->node->sealing->joining, unseal_key, err);
     if (rc == OK)
         rc = open_barrier(core, unseal_key, err);
     if (rc == OK) {
@@ -186,8 +184,8 @@ static int open_by_recovery_key(struct core *core, const json_t *config, const u
 {
     unsigned char *unseal_key = secret_alloc(BARRIER_KEY_SIZE);
     int rc = seal_recovery_decrypt(config, key, unseal_key, err);
-    json_decref(core->node->recovered_stored);
-    core->node->recovered_stored = json_incref(json_object_get(config, "stored"));
+    json_decref(core->node->sealing->recovered_stored);
+    core->node->sealing->recovered_stored = json_incref(json_object_get(config, "stored"));
     if (rc == OK)
         rc = seal_open(core, unseal_key, err);
     if (rc == OK)
@@ -200,7 +198,7 @@ static int open_by_recovery_key(struct core *core, const json_t *config, const u
 static int finish_unsealing(struct core *core, const json_t *config, struct err *err)
 {
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    int rc = shares_combine(core->node->unsealing, key, err);
+    int rc = shares_combine(core->node->sealing->unsealing, key, err);
     if (rc == OK && seal_opens_itself(config)) {
         rc = check_recovery(config, key, err);
         if (rc == OK)
@@ -219,12 +217,12 @@ static int finish_unsealing(struct core *core, const json_t *config, struct err 
 static int take_share(struct core *core, const json_t *config, const char *text, bool *ret_is_open, struct err *err)
 {
     bool is_new;
-    if (core->node->unsealing == NULL)
-        core->node->unsealing = shares_new("invalid key: ");
-    int rc = shares_add(core->node->unsealing, text, &is_new, err);
-    if (rc != OK && shares_count(core->node->unsealing) == 0)
+    if (core->node->sealing->unsealing == NULL)
+        core->node->sealing->unsealing = shares_new("invalid key: ");
+    int rc = shares_add(core->node->sealing->unsealing, text, &is_new, err);
+    if (rc != OK && shares_count(core->node->sealing->unsealing) == 0)
         forget_shares(core);
-    if (rc == OK && shares_count(core->node->unsealing) >= json_int(config, "threshold", 1)) {
+    if (rc == OK && shares_count(core->node->sealing->unsealing) >= json_int(config, "threshold", 1)) {
         rc = finish_unsealing(core, config, err);
         *ret_is_open = rc == OK;
     }
@@ -234,7 +232,7 @@ static int take_share(struct core *core, const json_t *config, const char *text,
 int seal_unseal(struct core *core, const char *text, bool migrates, struct err *err)
 {
     bool is_open = false;
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     json_t *config = seal_config(core);
     int rc = config == NULL ? err_set(err, ERR_INVALID, "Vault is not initialized") : OK;
     if (rc == OK)
@@ -245,7 +243,7 @@ int seal_unseal(struct core *core, const char *text, bool migrates, struct err *
             rc = take_share(core, config, text, &is_open, err);
     }
     json_decref(config);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     if (is_open)
         core_wait_settled(core, SETTLE_MS);
     return rc;
@@ -253,23 +251,23 @@ int seal_unseal(struct core *core, const char *text, bool migrates, struct err *
 
 int seal_reset(struct core *core, struct err *err)
 {
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     int rc =
         barrier_is_sealed(core->barrier) ? joining_check(core, err) : err_set(err, ERR_INVALID, "vault is unsealed");
     if (rc == OK)
         forget_shares(core);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return rc;
 }
 
 int seal_seal(struct core *core, struct err *err)
 {
     (void)err;
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     if (!barrier_is_sealed(core->barrier))
         core_seal_now(core);
     seal_migrate_hold(core, NULL);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return OK;
 }
 
@@ -292,13 +290,13 @@ json_t *seal_cluster(struct core *core)
 json_t *seal_status(struct core *core)
 {
     struct buf joining = BUF_INIT;
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     json_t *config = seal_config(core);
-    const struct shares *given = core->node->unsealing;
+    const struct shares *given = core->node->sealing->unsealing;
     bool is_sealed = barrier_is_sealed(core->barrier), is_auto = seal_is_auto(core);
     json_t *status = json_pack(
-        "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->node->seal->name, "initialized",
-        config != NULL, "sealed", is_sealed, "t", (json_int_t)json_int(config, "threshold", 0), "n",
+        "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->node->sealing->seal->name,
+        "initialized", config != NULL, "sealed", is_sealed, "t", (json_int_t)json_int(config, "threshold", 0), "n",
         (json_int_t)json_int(config, "shares", 0), "progress", given != NULL ? shares_count(given) : 0, "nonce",
         given != NULL ? shares_nonce(given) : "", "version", COFFER_VERSION, "build_date", version_date(), "migration",
         seal_is_behind(core, config), "recovery_seal", is_auto, "storage_type", core->options.storage_type);
@@ -308,24 +306,12 @@ json_t *seal_status(struct core *core)
         json_object_set(status, "missing_seal", json_object_get(config, "type"));
     if (joining_tell(core, &joining))
         json_object_set_new(status, "joining", json_string(buf_str(&joining)));
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     buf_close(&joining);
     json_t *health = seal_health(core);
     if (json_array_size(health) > 0)
         json_object_set(status, "seals", health);
     json_decref(health);
-    if (config != NULL && quarantine_is_on(core))
-        json_object_set_new(status, "quarantine", json_true());
-    watchdog_describe(core, status);
-    if (cluster_is_slow(core->cluster))
-        json_object_set_new(status, "disk_slow", json_true());
-    if (cluster_is_damaged(core->cluster))
-        json_object_set_new(status, "state_damaged", json_true());
     json_decref(config);
-    if (!is_sealed) {
-        json_t *cluster = seal_cluster(core);
-        json_object_update(status, cluster);
-        json_decref(cluster);
-    }
     return status;
 }

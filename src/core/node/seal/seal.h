@@ -38,9 +38,6 @@ int seal_init_end(struct core *core, struct err *err) MUST_CHECK;
 int seal_unseal(struct core *core, const char *key, bool migrates, struct err *err) MUST_CHECK;
 int seal_reset(struct core *core, struct err *err) MUST_CHECK;
 int seal_seal(struct core *core, struct err *err) MUST_CHECK;
-/* Of an automatic seal: unseals in the background, trying again until it succeeds, from the start on. */
-void seal_auto_start(struct core *core);
-void seal_auto_stop(struct core *core);
 /* Begins anew, after this node was sealed because the state was replaced. Waits for nothing. */
 void seal_auto_again(struct core *core);
 /* Encrypts anew what is encrypted by a seal, or a seal's key, that is being replaced. On the active node; waits. */
@@ -71,7 +68,7 @@ int seal_take_over(struct request *req, const unsigned char key[32], int shares,
  * Empty with key shares, and until the first check. Waits for nothing.
  */
 json_t *seal_health(struct core *core);
-/* The body of sys/seal-status; a new reference. */
+/* The seal's part of sys/seal-status; a new reference. */
 json_t *seal_status(struct core *core);
 /* {"cluster_name","cluster_id"}; a new reference. */
 json_t *seal_cluster(struct core *core);

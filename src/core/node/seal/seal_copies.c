@@ -7,11 +7,11 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
+#include "core/node/seal/seal_private.h"
 
 struct seals seals_configured(const struct core *core)
 {
-    return seals_of(atomic_load(&core->node->seal_stanzas));
+    return seals_of(atomic_load(&core->node->sealing->seal_stanzas));
 }
 
 struct seals seals_of(const json_t *stanzas)

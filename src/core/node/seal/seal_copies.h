@@ -16,7 +16,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "core/node/seal/seal_type.h"
+#include "seal/seal_type.h"
 
 struct core;
 

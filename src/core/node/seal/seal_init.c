@@ -12,7 +12,6 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/records/event/event_backfill.h"
 #include "core/records/mount/mount.h"
 #include "core/records/mount_admin/mount_admin.h"
@@ -23,7 +22,7 @@
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "raft/joining.h"
-#include "core/node/seal/shares.h"
+#include "seal/shares.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token.h"
 
@@ -246,7 +245,7 @@ static int check_new(struct core *core, struct err *err)
 
 static int init(struct core *core, struct birth *birth, json_t **ret_result, struct err *err)
 {
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     int rc = check_new(core, err); /* still */
     if (rc == OK) {
         rc = create(core, birth, ret_result, err);
@@ -256,7 +255,7 @@ static int init(struct core *core, struct birth *birth, json_t **ret_result, str
     }
     if (rc == OK)
         open_again(core);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return rc;
 }
 

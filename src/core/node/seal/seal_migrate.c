@@ -15,15 +15,14 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 
 bool seal_has_former(const struct core *core, const json_t *config)
 {
-    return core->node->old_seal != NULL && core->node->old_seal->decrypt != NULL &&
-           seal_copies_have_type(config, core->node->old_seal);
+    return core->node->sealing->old_seal != NULL && core->node->sealing->old_seal->decrypt != NULL &&
+           seal_copies_have_type(config, core->node->sealing->old_seal);
 }
 
 bool seal_migrates(const struct core *core, const json_t *config)
@@ -32,20 +31,21 @@ bool seal_migrates(const struct core *core, const json_t *config)
     for (size_t i = 0; i < seals.n; i++)
         if (seal_copies_have_type(config, seals.all[i].type))
             return false;
-    return strcmp(json_str(config, "type", core->node->seal->name), core->node->seal->name) != 0;
+    return strcmp(json_str(config, "type", core->node->sealing->seal->name), core->node->sealing->seal->name) != 0;
 }
 
 /* Once the active node has encrypted it anew something else is stored, and all nodes see that. */
 bool seal_is_behind(const struct core *core, const json_t *config)
 {
     return seal_migrates(core, config) ||
-           (core->node->old_stored != NULL && json_equal(core->node->old_stored, json_object_get(config, "stored")));
+           (core->node->sealing->old_stored != NULL &&
+            json_equal(core->node->sealing->old_stored, json_object_get(config, "stored")));
 }
 
 void seal_note_old(struct core *core, const json_t *config, bool is_old)
 {
-    json_decref(core->node->old_stored);
-    core->node->old_stored = is_old ? json_incref(json_object_get(config, "stored")) : NULL;
+    json_decref(core->node->sealing->old_stored);
+    core->node->sealing->old_stored = is_old ? json_incref(json_object_get(config, "stored")) : NULL;
 }
 
 bool seal_opens_itself(const json_t *config)
@@ -69,11 +69,11 @@ static int check_unknown(struct core *core, const char *type, struct err *err)
         "After restoring a snapshot of another cluster, add that cluster's seal stanza";
     if (!has_others(core))
         return err_set(err, ERR_INVALID, "the cluster's seal is \"%.32s\", and the configuration says \"%s\"; %s", type,
-                       core->node->seal->name, advice);
+                       core->node->sealing->seal->name, advice);
     log_warn("core",
              "the cluster's seal was \"%.32s\" when this node was last connected, and the configuration says \"%s\". "
              "This node stays sealed unless the seal has been changed since; %s",
-             type, core->node->seal->name, advice);
+             type, core->node->sealing->seal->name, advice);
     return OK;
 }
 
@@ -91,7 +91,8 @@ int seal_check_stored(struct core *core, struct err *err)
     if (seal_is_missing(core, config))
         rc = check_unknown(core, type, err);
     else if (seal_migrates(core, config))
-        log_warn("core", "the cluster's seal is \"%s\" and will be changed to \"%s\"%s", type, core->node->seal->name,
+        log_warn("core", "the cluster's seal is \"%s\" and will be changed to \"%s\"%s", type,
+                 core->node->sealing->seal->name,
                  seal_needs_people(core, config) ? "; run \"coffer operator unseal -migrate\"" : "");
     json_decref(config);
     return rc;
@@ -100,7 +101,7 @@ int seal_check_stored(struct core *core, struct err *err)
 int seal_check_migrate(const struct core *core, const json_t *config, bool migrates, struct err *err)
 {
     bool is_due = seal_migrates(core, config);
-    if (migrates && core->node->joining != NULL)
+    if (migrates && core->node->sealing->joining != NULL)
         return err_set(err, ERR_INTERNAL, "can't perform a seal migration while joining a raft cluster");
     if (migrates && !is_due)
         return err_set(err, ERR_INTERNAL, "can't perform a seal migration, no migration seal found");
@@ -111,10 +112,10 @@ int seal_check_migrate(const struct core *core, const json_t *config, bool migra
 
 void seal_migrate_hold(struct core *core, const unsigned char *key)
 {
-    secret_free(core->node->held_key);
-    core->node->held_key = key != NULL ? secret_alloc(BARRIER_KEY_SIZE) : NULL;
+    secret_free(core->node->sealing->held_key);
+    core->node->sealing->held_key = key != NULL ? secret_alloc(BARRIER_KEY_SIZE) : NULL;
     if (key != NULL)
-        memcpy(core->node->held_key, key, BARRIER_KEY_SIZE);
+        memcpy(core->node->sealing->held_key, key, BARRIER_KEY_SIZE);
 }
 
 bool seal_needs_people(const struct core *core, const json_t *config)
@@ -125,13 +126,13 @@ bool seal_needs_people(const struct core *core, const json_t *config)
 /* Another node may have made the change. Who asks must not wait for the mutex, and asks again. */
 bool seal_migrate_holds(struct core *core)
 {
-    if (pthread_mutex_trylock(&core->node->seal_mutex) != 0)
+    if (pthread_mutex_trylock(&core->node->sealing->seal_mutex) != 0)
         return true;
-    json_t *config = core->node->held_key != NULL ? seal_config(core) : NULL;
+    json_t *config = core->node->sealing->held_key != NULL ? seal_config(core) : NULL;
     bool holds = seal_needs_people(core, config) && !barrier_is_sealed(core->barrier);
     if (!holds)
         seal_migrate_hold(core, NULL);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     json_decref(config);
     return holds;
 }
@@ -139,11 +140,11 @@ bool seal_migrate_holds(struct core *core)
 /* A copy, so that sealing need not wait for the change. */
 static int copy_held(struct core *core, unsigned char ret_key[BARRIER_KEY_SIZE], struct err *err)
 {
-    pthread_mutex_lock(&core->node->seal_mutex);
-    bool is_held = core->node->held_key != NULL;
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
+    bool is_held = core->node->sealing->held_key != NULL;
     if (is_held)
-        memcpy(ret_key, core->node->held_key, BARRIER_KEY_SIZE);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+        memcpy(ret_key, core->node->sealing->held_key, BARRIER_KEY_SIZE);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return is_held ? OK : err_set(err, ERR_INVALID, "this node was not unsealed with -migrate");
 }
 
@@ -174,9 +175,9 @@ bool seal_migrate(struct core *core, uint64_t epoch)
     int rc = is_due ? change(core, epoch, config, &err) : OK;
     if (rc != OK)
         log_warn("core", "the seal is still \"%s\" instead of \"%s\": %s. Retrying in a minute", former,
-                 core->node->seal->name, err_text(&err));
+                 core->node->sealing->seal->name, err_text(&err));
     else if (is_due)
-        log_info("core", "the seal was changed from \"%s\" to \"%s\"", former, core->node->seal->name);
+        log_info("core", "the seal was changed from \"%s\" to \"%s\"", former, core->node->sealing->seal->name);
     json_decref(config);
     return is_due;
 }

@@ -13,7 +13,6 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_peers.h"
@@ -120,7 +119,7 @@ static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
 static void check_and_report(struct seal_monitor *monitor, const json_t *config)
 {
     struct core *core = monitor->core;
-    const json_t *stanzas = atomic_load(&core->node->seal_stanzas);
+    const json_t *stanzas = atomic_load(&core->node->sealing->seal_stanzas);
     bool is_new_record = !json_equal(config, monitor->checked);
     if (is_new_record || stanzas != monitor->stanzas || clock_steady_ms() >= monitor->due_ms) {
         int64_t pause_ms = check_all(monitor, config);
@@ -147,7 +146,7 @@ static int64_t run(void *arg)
 
 json_t *seal_health(struct core *core)
 {
-    struct seal_monitor *monitor = core->node->seal_monitor;
+    struct seal_monitor *monitor = core->node->sealing->seal_monitor;
     json_t *list = json_array(), *result;
     const char *name;
     if (monitor == NULL)

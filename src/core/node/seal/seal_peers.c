@@ -3,43 +3,15 @@
 #include "core/node/seal/seal_peers.h"
 
 #include <openssl/sha.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/json_text.h"
-#include "core/node/node_private.h"
+#include "core/node/cluster/reports.h"
+#include "core/node/seal/seal_private.h"
 #include "core/node/seal/seal_copies.h"
 
-#define NOTE_SEALS 16 /* older versions ignore it, and never report */
-#define NOTE_SIZE  (1 + SHA256_DIGEST_LENGTH + 1)
-#define VALID_MS   10000
-
-struct report {
-    char node_id[CLUSTER_NODE_ID_MAX];
-    unsigned char record[SHA256_DIGEST_LENGTH];
-    unsigned configured;
-    int64_t expires_ms;
-};
-
-struct seal_peers {
-    atomic_uint refused;   /* the copies that the active node is waiting to drop */
-    pthread_mutex_t mutex; /* guards what follows */
-    struct report reports[CLUSTER_MEMBERS_MAX];
-};
-
-struct seal_peers *seal_peers_new(void)
-{
-    struct seal_peers *peers = must_have(calloc(1, sizeof *peers));
-    pthread_mutex_init(&peers->mutex, NULL);
-    return peers;
-}
-
-void seal_peers_free(struct seal_peers *peers)
-{
-    pthread_mutex_destroy(&peers->mutex);
-    free(peers);
-}
+#define NOTE_SIZE (1 + SHA256_DIGEST_LENGTH + 1)
+#define VALID_MS  10000
 
 static void hash_record(const json_t *config, unsigned char ret[SHA256_DIGEST_LENGTH])
 {
@@ -56,46 +28,20 @@ void seal_peers_report(struct core *core, const json_t *config, unsigned configu
     cluster_send_note(core->cluster, NULL, note, sizeof note);
 }
 
-/* The report of this node, or else the oldest one. */
-static struct report *find_slot(struct seal_peers *peers, const char *node_id)
-{
-    struct report *oldest = peers->reports;
-    for (struct report *report = peers->reports; report < peers->reports + CLUSTER_MEMBERS_MAX; report++) {
-        if (strcmp(report->node_id, node_id) == 0)
-            return report;
-        if (report->expires_ms < oldest->expires_ms)
-            oldest = report;
-    }
-    return oldest;
-}
-
-bool seal_peers_take_note(struct seal_peers *peers, const char *node_id, const void *note, size_t len)
-{
-    const unsigned char *bytes = note;
-    if (len < NOTE_SIZE || bytes[0] != NOTE_SEALS)
-        return false;
-    struct report report = {.configured = bytes[NOTE_SIZE - 1], .expires_ms = clock_steady_ms() + VALID_MS};
-    snprintf(report.node_id, sizeof report.node_id, "%s", node_id);
-    memcpy(report.record, bytes + 1, sizeof report.record);
-    pthread_mutex_lock(&peers->mutex);
-    *find_slot(peers, node_id) = report;
-    pthread_mutex_unlock(&peers->mutex);
-    return true;
-}
-
 /* Why a member stands in the way; NULL if it does not. */
-static const char *find_objection(struct seal_peers *peers, const char *node_id, const json_t *config, unsigned dropped,
+static const char *find_objection(struct core *core, const char *node_id, const json_t *config, unsigned dropped,
                                   bool needs_all)
 {
     unsigned char record[SHA256_DIGEST_LENGTH];
     hash_record(config, record);
-    pthread_mutex_lock(&peers->mutex);
-    const struct report report = *find_slot(peers, node_id);
-    pthread_mutex_unlock(&peers->mutex);
-    if (strcmp(report.node_id, node_id) != 0 || report.expires_ms < clock_steady_ms() ||
-        memcmp(report.record, record, sizeof record) != 0)
+    struct buf report = BUF_INIT;
+    report_get(core, NOTE_SEALS, node_id, VALID_MS, &report);
+    bool is_current = report.len > sizeof record && memcmp(report.data, record, sizeof record) == 0;
+    unsigned configured = is_current ? report.data[sizeof record] : 0;
+    buf_close(&report);
+    if (!is_current)
         return needs_all ? "has not reported its seals: it is down, or runs an older version" : NULL;
-    return report.configured & dropped ? "is configured otherwise. Give all nodes the same seals" : NULL;
+    return configured & dropped ? "is configured otherwise. Give all nodes the same seals" : NULL;
 }
 
 static int refuse(const json_t *config, unsigned dropped, const char *node_id, const char *objection, struct err *err)
@@ -110,22 +56,21 @@ static int refuse(const json_t *config, unsigned dropped, const char *node_id, c
 
 int seal_peers_check_drop(struct core *core, const json_t *config, unsigned dropped, bool needs_all, struct err *err)
 {
-    struct seal_peers *peers = core->node->seal_peers;
     struct cluster_member members[CLUSTER_MEMBERS_MAX];
     uint64_t index;
     int rc = OK, n = dropped != 0 ? cluster_members(core->cluster, members, &index) : 0;
     for (int i = 0; i < n && rc == OK; i++) {
-        const char *objection = find_objection(peers, members[i].node_id, config, dropped, needs_all);
+        const char *objection = find_objection(core, members[i].node_id, config, dropped, needs_all);
         if (!members[i].self && objection != NULL)
             rc = refuse(config, dropped, members[i].node_id, objection, err);
     }
     if (needs_all)
-        atomic_store(&peers->refused, rc == OK ? 0 : dropped);
+        atomic_store(&core->node->sealing->refused_copies, rc == OK ? 0 : dropped);
     return rc;
 }
 
 bool seal_peers_agree_now(struct core *core, const json_t *config)
 {
-    unsigned refused = atomic_load(&core->node->seal_peers->refused);
+    unsigned refused = atomic_load(&core->node->sealing->refused_copies);
     return refused != 0 && seal_peers_check_drop(core, config, refused, true, NULL) == OK;
 }

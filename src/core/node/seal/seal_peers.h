@@ -17,14 +17,8 @@
 #include "base/err.h"
 
 struct core;
-struct seal_peers;
-
-struct seal_peers *seal_peers_new(void);
-void seal_peers_free(struct seal_peers *peers);
 
 void seal_peers_report(struct core *core, const json_t *config, unsigned configured);
-/* For cluster_options.on_note. False: the note is not about seals. */
-bool seal_peers_take_note(struct seal_peers *peers, const char *node_id, const void *note, size_t len);
 
 /* ERR_INVALID, naming the member, if one needs any of these copies; with needs_all, also if one has not reported. */
 int seal_peers_check_drop(struct core *core, const json_t *config, unsigned dropped, bool needs_all,

@@ -8,40 +8,39 @@
 #include <stddef.h>
 
 #include "base/buf.h"
-#include "core/context/core.h"
-#include "core/node/seal/seal_type.h"
+#include "core/node/state/node_private.h"
+#include "seal/seal_type.h"
+#include "seal/seal_wrap.h"
 #include "storage/barrier/barrier.h"
 #include "storage/txn/txn.h"
 
-#define SETTLE_MS         5000 /* how long an answer waits for the node to become active, or a standby */
-#define SEAL_WRAPPED_SIZE 60
-#define SEAL_ROOT_KEY     "coffer root key" /* what an unseal key wraps */
-#define SEAL_ROTATED      "coffer rotated root key"
+struct sealing {
+    const struct seal_type *_Atomic seal; /* the first of the configured ones */
+    const struct seal_type *old_seal;     /* the one that it replaces; or NULL */
+    const json_t *_Atomic seal_stanzas;   /* as core_options.seals, since the last reload */
+    json_t *reloaded_seals;               /* owns the stanzas of all reloads: other threads may still use former ones */
+    atomic_uint catch_up_calls;           /* seal_catch_up() */
+    atomic_uint refused_copies;           /* seal_peers.c: those that the active node is waiting to drop */
 
-/* Appends a secret, encrypted by a key: nonce 12 ‖ AES-256-GCM ‖ tag 16. Bound to its purpose. */
-void seal_wrap(const unsigned char key[BARRIER_KEY_SIZE], const char *purpose,
-               const unsigned char secret[BARRIER_KEY_SIZE], struct buf *ret);
-/* ERR_DENIED when the key does not fit, the data is damaged, or it is for another purpose. */
-int seal_unwrap(const unsigned char key[BARRIER_KEY_SIZE], const char *purpose, const void *data, size_t len,
-                unsigned char ret_secret[BARRIER_KEY_SIZE]) MUST_CHECK;
-/*
- * The root key, out of what is stored of it: encrypted by the unseal key, or, since it was rotated and nobody had the
- * unseal key then, by another one that comes of it.
- */
-int seal_unwrap_root_key(const unsigned char unseal_key[BARRIER_KEY_SIZE], const struct buf *wrapped,
-                         unsigned char ret_root_key[BARRIER_KEY_SIZE]) MUST_CHECK;
-/* That other one. It is kept behind the barrier. */
-void seal_root_wrapper(const unsigned char unseal_key[BARRIER_KEY_SIZE], unsigned char ret_key[BARRIER_KEY_SIZE]);
-/* The X25519 private key that belongs to a recovery key. */
-void recovery_private_key(const unsigned char recovery_key[BARRIER_KEY_SIZE], unsigned char ret_key[32]);
-/* What is stored of a recovery key, to know it again: it cannot be turned back. */
-void recovery_mark(const unsigned char recovery_key[BARRIER_KEY_SIZE], char ret_hex[65]);
+    pthread_mutex_t seal_mutex; /* one init, unseal, seal or join at a time; guards the six below */
+    struct shares *unsealing;   /* what was given so far */
+    unsigned char *held_key;    /* seal_migrate.c: of people who have unsealed; or NULL */
+    json_t *old_stored;         /* what of the seal was stored when a former key had encrypted it; or NULL */
+    json_t *recovered_stored;   /* the same when the recovery keys alone unsealed this node; or NULL */
+    struct joining *joining;
+    struct err join_tls_error;                       /* of the last round of retry_join */
+    struct background_job retry_job;                 /* join.c: asks the configured nodes */
+    struct background_job auto_job;                  /* seal_auto.c: unseals */
+    struct seal_keeper *seal_keepers[SEALS_MAX + 1]; /* seal_keep.c: of each seal, and of the disabled one; or NULL */
+    struct seal_monitor *seal_monitor;               /* seal_monitor.c; NULL with key shares */
+    bool was_opened; /* since the start, or since the state was replaced, by whomever; under seal_mutex */
+};
 
 /* What the cluster stores of its seal: {"type","shares","threshold"}; of an automatic one the shares are of the
  * recovery key, and there are "recovery" (recovery_mark's) and "stored" (see seal_copies.h). A new reference; NULL when
  * the cluster is not initialized. Under seal_mutex, unless it is known to be. */
 json_t *seal_config(struct core *core);
-/* Finds the configured types and checks their settings; sets core->node->seal. */
+/* Finds the configured types and checks their settings; sets core->node->sealing->seal. */
 int seal_configure(struct core *core, struct err *err) MUST_CHECK;
 /* Whether a key, put together from people's shares, is the one that they hold: Vault's sentences. */
 int seal_check_key(struct core *core, const json_t *config, const unsigned char key[BARRIER_KEY_SIZE],
@@ -165,5 +164,44 @@ void seal_monitor_free(struct seal_monitor *monitor);
 struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t *settings);
 /* Waits for a call that is under way. NULL is fine. */
 void seal_keeper_stop(struct seal_keeper *keeper);
+
+/* ---- join*.c ---- */
+
+/* Under seal_mutex; takes over joining, frees the one before it. */
+void core_set_joining(struct core *core, struct joining *joining);
+void joining_free(struct joining *joining);
+/* The body of a stored or fetched seal's configuration: {"type","shares","threshold"}; NULL when there is none. */
+json_t *joining_seal_config(const struct joining *joining);
+/* How far a join is that is under way, as "it …"; false when none is. Under seal_mutex, as the five that follow. */
+bool joining_standing(struct core *core, char *ret, size_t size);
+/* The same of one that is only wanted as well: whom this node waits for, and what is needed. */
+bool joining_tell(struct core *core, struct buf *ret);
+/* ERR_INVALID, saying so, while one is under way: then its parameters and the shares that were given must stay as they
+ * are. */
+int joining_check(struct core *core, struct err *err) MUST_CHECK;
+/* Asks the leader anew for what it stores of its seal. Lets go of the mutex meanwhile. */
+int joining_fetch_seal(struct core *core, struct joining *joining, struct err *err) MUST_CHECK;
+/*
+ * The unseal key is there: gets a certificate, becomes a member, and waits for the state, however long that takes, as
+ * long as something comes. Lets go of the mutex meanwhile.
+ */
+int joining_finish(struct core *core, struct joining *joining, const unsigned char unseal_key[32],
+                   struct err *err) MUST_CHECK;
+/* What the cluster keeps behind the barrier of its authority and its seal; a new reference. ERR_SEALED. */
+int join_read(struct core *core, json_t **ret_join, struct err *err) MUST_CHECK;
+/*
+ * This node is unsealed: trusts whom the state's authority signs, and has it renew this node's certificate long before
+ * that ends. Under seal_mutex; what fails is logged. Waits.
+ */
+void join_trust_stored(struct core *core);
+/* The same, if it is unsealed, in the background. */
+void join_trust_again(struct core *core);
+/* Starts asking the configured nodes, in the background. */
+void join_retry_start(struct core *core);
+/* Sees to it that this node trusts the state's authority, as it stands in "core/join". Under seal_mutex. */
+int join_trust(struct core *core, const json_t *join, struct err *err) MUST_CHECK;
+/* HMAC-SHA-256 by the join secret over each part with its length before it; as hex. */
+void join_proof(const unsigned char secret[32], const char *challenge, const char *node_id, const char *cluster_addr,
+                const char *csr, char ret_hex[65]);
 
 #endif

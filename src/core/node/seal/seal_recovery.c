@@ -20,7 +20,6 @@
 #include "base/failpoint.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"

@@ -3,7 +3,6 @@
 
 #include "base/log.h"
 #include "base/pool.h"
-#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
@@ -32,11 +31,11 @@ static void catch_up(void *core)
 static void install(struct core *core, json_t *stanzas)
 {
     struct node *node = core->node;
-    if (node->reloaded_seals == NULL)
-        node->reloaded_seals = json_array();
-    json_array_append_new(node->reloaded_seals, stanzas);
-    atomic_store(&node->seal_stanzas, stanzas);
-    atomic_store(&node->seal, seals_of(stanzas).all[0].type);
+    if (node->sealing->reloaded_seals == NULL)
+        node->sealing->reloaded_seals = json_array();
+    json_array_append_new(node->sealing->reloaded_seals, stanzas);
+    atomic_store(&node->sealing->seal_stanzas, stanzas);
+    atomic_store(&node->sealing->seal, seals_of(stanzas).all[0].type);
     seal_auto_restart_keepers(core);
     log_info("seal", "the seals were reloaded");
     pool_run(core->pool, catch_up, core);
@@ -47,7 +46,7 @@ int seal_reload(struct core *core, const struct core_options *fresh, struct err 
     if (fresh->unseal_with_recovery_keys != core->options.unseal_with_recovery_keys ||
         (fresh->old_seal != NULL && !is_same(fresh->old_seal, core->options.old_seal)))
         return err_set(err, ERR_INVALID, "disabling a seal or changing unseal_with_recovery_keys needs a restart");
-    if (is_same(fresh->seals, atomic_load(&core->node->seal_stanzas)))
+    if (is_same(fresh->seals, atomic_load(&core->node->sealing->seal_stanzas)))
         return OK;
     int rc = check_stanzas(core, fresh->seals, err);
     if (rc == OK)

@@ -12,8 +12,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
-#include "core/node/cluster/authority.h"
-#include "core/node/node_private.h"
+#include "core/node/seal/authority.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
@@ -274,17 +273,17 @@ static unsigned dropped_copies(const struct core *core, const json_t *config, bo
 
 static void note_behind(struct core *core, const json_t *config, bool is_behind)
 {
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     seal_note_old(core, config, is_behind);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
 }
 
 /* With the recovery keys, which approves a new seal as a rekey does. */
 static bool was_unsealed_by_people(struct core *core, const json_t *config)
 {
-    pthread_mutex_lock(&core->node->seal_mutex);
-    bool was = json_equal(core->node->recovered_stored, json_object_get(config, "stored"));
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
+    bool was = json_equal(core->node->sealing->recovered_stored, json_object_get(config, "stored"));
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     return was;
 }
 
@@ -359,12 +358,12 @@ static void catch_up(struct core *core, uint64_t epoch)
 
 void seal_catch_up(struct core *core, uint64_t epoch)
 {
-    if (atomic_fetch_add(&core->node->catch_up_calls, 1) > 0)
+    if (atomic_fetch_add(&core->node->sealing->catch_up_calls, 1) > 0)
         return; /* the call that is running does it once more */
     for (unsigned calls = 1; calls > 0; epoch = core_epoch(core)) {
         if (epoch != 0)
             catch_up(core, epoch);
-        calls = atomic_fetch_sub(&core->node->catch_up_calls, calls) - calls;
+        calls = atomic_fetch_sub(&core->node->sealing->catch_up_calls, calls) - calls;
     }
 }
 
@@ -372,10 +371,10 @@ static void catch_up_if_behind(void *arg)
 {
     struct core *core = arg;
     uint64_t epoch = core_epoch(core);
-    pthread_mutex_lock(&core->node->seal_mutex);
+    pthread_mutex_lock(&core->node->sealing->seal_mutex);
     json_t *config = seal_config(core);
     bool is_behind = seal_is_behind(core, config);
-    pthread_mutex_unlock(&core->node->seal_mutex);
+    pthread_mutex_unlock(&core->node->sealing->seal_mutex);
     json_decref(config);
     if (epoch != 0 && is_behind)
         seal_catch_up(core, epoch);

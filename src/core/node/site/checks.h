@@ -43,8 +43,6 @@ unsigned site_checks_findings(struct site_checks *checks);
 
 struct site_members;
 
-struct site_members *site_members_new(void);
-void site_members_free(struct site_members *members);
 /* Tells the members this node's findings; to be called every second. */
 void site_members_report(struct core *core, unsigned findings);
 /* On the leader. namespace_rules: the primary's namespace_rules_digest(), or 0 if it is not known. */

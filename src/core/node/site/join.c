@@ -9,7 +9,8 @@
 #include "core/node/cluster/autopilot.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/site/site_private.h"
-#include "core/node/snapshot/snapshot_auto_private.h"
+#include "core/node/snapshot/snapshot.h"
+#include "snapshot_store/snapshot_store.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace_private.h"
 
@@ -150,7 +151,7 @@ static int save_diverged(struct join *join)
 {
     struct request *req = join->req;
     const char *dir = arena_join(&req->arena, req->core->options.data_dir, "/site-snapshots", NULL);
-    struct auto_job job = {.core = req->core, .is_off = &req->core->node->site->tick_job.is_stopping};
+    struct auto_job job = {.is_off = &req->core->node->site->tick_job.is_stopping};
     if (!join->needs_copy || join->records.position.index == 0)
         return OK;
     int rc = snapshot_save(req->core, job.is_off, &job.file, &req->err);

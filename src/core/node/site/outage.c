@@ -14,9 +14,8 @@
 #include "core/node/site/site_private.h"
 #include "core/records/expiry/quarantine_record.h"
 
-#define OUTAGE_MS   5000 /* longer than a failover */
-#define REMIND_MS   60000
-#define NOTE_SERVED 33 /* older versions ignore it */
+#define OUTAGE_MS 5000 /* longer than a failover */
+#define REMIND_MS 60000
 
 /* ---- When the cluster last served ---- */
 
@@ -41,15 +40,13 @@ static void send_note(struct core *core)
     buf_close(&note);
 }
 
-bool outage_take_note(struct site *site, const char *note, size_t len)
+void outage_take_note(struct core *core, const char *node_id, const char *note, size_t len)
 {
     json_t *body = NULL;
-    if (len == 0 || note[0] != NOTE_SERVED)
-        return false;
-    if (json_parse(note + 1, len - 1, &body, NULL) == OK)
-        advance(site, site_number(body, "served_ms"));
+    (void)node_id;
+    if (note[0] == NOTE_SERVED && json_parse(note + 1, len - 1, &body, NULL) == OK)
+        advance(core->node->site, site_number(body, "served_ms"));
     json_decref(body);
-    return true;
 }
 
 /* A leader of version 2.2 sends no notes, and a rolling upgrade is no outage. */

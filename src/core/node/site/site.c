@@ -67,8 +67,10 @@ static void report_findings(struct core *core)
 static void tend_secondary(struct core *core)
 {
     uint64_t epoch = core_leader_epoch(core), last_index;
-    if (txn_follow_keyring(core->store, core->barrier, NULL) == ERR_DENIED)
-        lifecycle_on_state_replaced(core); /* too many root keys were missed: the node must be unsealed again */
+    if (txn_follow_keyring(core->store, core->barrier, NULL) == ERR_DENIED) {
+        site_wake(core);
+        core_note_replaced(core); /* too many root keys were missed: the node must be unsealed again */
+    }
     if (recovered_read(core->options.data_dir, &last_index, NULL) == OK)
         recovered_remove(core->options.data_dir); /* what a recovery lost is fetched again, without a quarantine */
     report_findings(core);
@@ -157,18 +159,12 @@ int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, 
 
 /* ---- Starting and stopping ---- */
 
-struct site *site_new(void)
+static void site_open(struct core *core)
 {
-    struct site *site = must_have(calloc(1, sizeof *site));
-    site->inbox = json_object();
-    site->members = site_members_new();
-    pthread_mutex_init(&site->records_mutex, NULL);
-    pthread_mutex_init(&site->mutex, NULL);
-    pthread_mutex_init(&site->copies_mutex, NULL);
-    return site;
+    core->node->site->inbox = json_object();
 }
 
-void site_start(struct core *core)
+static void site_start(struct core *core)
 {
     core->node->site->namespace_rules = namespace_rules_digest(core->options.namespaces);
     job_start(&core->node->site->tick_job, "site", 0, tick, core);
@@ -181,7 +177,7 @@ void site_wake(struct core *core)
     job_wake(&core->node->site->announce_job);
 }
 
-void site_stop(struct core *core)
+static void site_stop(struct core *core)
 {
     job_stop(&core->node->site->tick_job); /* first, since it starts the others */
     site_checks_stop(core->node->site->checks);
@@ -191,15 +187,15 @@ void site_stop(struct core *core)
     follow_end(core->node->site);
 }
 
-void site_free(struct site *site)
+static void site_close(struct core *core)
 {
+    struct site *site = core->node->site;
     copies_end_unused(site, INT64_MAX);
     for (size_t i = 0; i < SITE_LINKS_MAX; i++)
         json_decref(site->peers[i].problems);
     json_decref(site->inbox);
-    site_members_free(site->members);
-    pthread_mutex_destroy(&site->records_mutex);
-    pthread_mutex_destroy(&site->mutex);
-    pthread_mutex_destroy(&site->copies_mutex);
-    free(site);
 }
+
+const struct service site_service = {
+    SERVICE_STATE(site),       .open = site_open,   .start = site_start,          .stop = site_stop,
+    .outlasts_requests = true, .close = site_close, .take_note = outage_take_note};

@@ -19,31 +19,15 @@
 #define SITE_LINK_PATH "sys/replication/dr/link"
 
 struct request;
-struct site;
 
 /* ---- For the node ---- */
 
-struct site *site_new(void);
-void site_start(struct core *core);
-void site_stop(struct core *core);
-/* Before the store is closed. */
-void site_free(struct site *site);
 /* The leadership or the state has changed. Only queues. */
 void site_wake(struct core *core);
-/* For cluster_options.on_note. False: the note is not about sites. */
-bool site_take_note(struct site *site, const char *node_id, const void *note, size_t len);
 /* A secondary's leader opens the copied audit devices, and those of its configuration. Waits. */
 int site_open_audit(struct core *core, uint64_t epoch, struct err *err) MUST_CHECK;
 /* Before an unsealed leader writes or serves anything in an epoch. Waits. */
 int site_begin_epoch(struct core *core, uint64_t epoch, bool *ret_is_secondary, struct err *err) MUST_CHECK;
-
-/* Keeps the site's records from changing. Lock order: after core_pause(). */
-void site_lock(struct core *core);
-void site_unlock(struct core *core);
-/* Under that lock: adds the records that outlive a restore to its last entry. position: of a copy; else NULL. */
-int site_put_restored(struct core *core, const struct site_position *position, struct buf *entry) MUST_CHECK;
-/* Stores one member of the site's record; NULL removes it. Waits. */
-int site_set(struct request *req, const char *name, json_t *value) MUST_CHECK;
 
 /* Since when this primary waits for its secondaries, in cluster time; 0 if it does not. Any node. */
 int64_t site_waiting_since_ms(struct core *core);

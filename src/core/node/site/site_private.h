@@ -13,7 +13,8 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "core/engine/request.h"
-#include "core/node/node_private.h"
+#include "core/node/cluster/site_change.h"
+#include "core/node/state/node_private.h"
 #include "core/node/site/checks.h"
 #include "core/node/site/link.h"
 #include "core/node/site/map.h"
@@ -105,11 +106,11 @@ struct site {
     uint64_t begun_epoch;      /* has its history; only the lifecycle thread uses it */
     struct follower follower;  /* only link_job uses it */
 
-    struct site_checks *checks; /* NULL until the site is a secondary; only tick_job uses it */
-    struct site_members *members;
+    struct site_checks *checks;          /* NULL until the site is a secondary; only tick_job uses it */
+    atomic_uint_least64_t settled_epoch; /* in which this node has led for long enough to hear from everybody */
+    uint64_t epoch;                      /* these two belong to the caller of site_members_report() */
+    int64_t epoch_began_ms;
     atomic_int_least64_t namespace_rules; /* this node's namespace_rules_digest() */
-
-    pthread_mutex_t records_mutex; /* site_lock() */
 
     pthread_mutex_t mutex; /* guards the next five; never held while waiting */
     struct upstream upstream;
@@ -124,23 +125,6 @@ struct site {
 
 /* site.c: the epoch in which this node leads, sealed or not; 0 if it does not, or is stopping. */
 uint64_t site_epoch(struct core *core);
-
-/* ---- change.c: all writes of the site's records. They wait. ---- */
-
-struct site_change {
-    struct core *core;
-    struct site_records records; /* to be edited */
-    struct buf entry;            /* for other records, which change at the same index */
-    struct err *err;
-};
-typedef int site_edit(struct site_change *change, void *arg);
-
-int site_change(struct core *core, uint64_t epoch, site_edit *edit, void *arg, struct err *err) MUST_CHECK;
-/*
- * The same for a change of the mode or of the primary. It ends the epoch, so that nothing begun before can commit.
- * `edit` has a dry run first, so that a refusal interrupts nobody.
- */
-int site_change_role(struct core *core, uint64_t epoch, site_edit *edit, void *arg, struct err *err) MUST_CHECK;
 
 /* ---- state.c ---- */
 
@@ -169,7 +153,7 @@ void outage_note_answer(struct core *core, uint64_t epoch, const json_t *site, c
 int64_t outage_waiting_since_ms(const json_t *site);
 /* At each tick. Waits. */
 void outage_watch(struct core *core, const struct site_records *records);
-bool outage_take_note(struct site *site, const char *note, size_t len);
+void outage_take_note(struct core *core, const char *node_id, const char *note, size_t len);
 
 /* ---- handover.c. since_ms is a time of the steady clock. ---- */
 

@@ -8,13 +8,8 @@
 #include "base/failpoint.h"
 #include "base/file.h"
 #include "base/json.h"
-#include "core/node/node_private.h"
-#include "core/pipeline/in_flight.h"
+#include "core/node/seal/seal_private.h"
 #include "core/pipeline/pipeline.h"
-#include "core/records/mount/mount_cache.h"
-#include "core/records/quota/quota.h"
-#include "core/records/quota/quota_leases.h"
-#include "core/records/request/quota_storage.h"
 #include "core/engine/internal.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "storage/txn/batch.h"
@@ -47,21 +42,15 @@ int beside_remove_left(const char *data_dir, struct err *err)
 static struct core *core_for(const struct core *core, struct store *store)
 {
     struct core *own = must_have(calloc(1, sizeof *own));
-    own->node = must_have(calloc(1, sizeof *own->node));
     own->hooks = core->hooks;
     own->options = core->options;
-    own->node->seal = core->node->seal;
-    own->node->seal_stanzas = core->node->seal_stanzas;
-    own->node->old_seal = core->node->old_seal;
+    services_open(own, core->node->services); /* none of them is started */
+    own->node->sealing->seal = core->node->sealing->seal;
+    own->node->sealing->seal_stanzas = core->node->sealing->seal_stanzas;
+    own->node->sealing->old_seal = core->node->sealing->old_seal;
     own->barrier = core->barrier;
     own->cluster = core->cluster;
     own->store = store;
-    own->quotas = quotas_new();
-    own->lease_quotas = lease_quotas_new(own);
-    own->storage_quotas = storage_quotas_new(own);
-    own->in_flight = in_flight_new();
-    pthread_mutex_init(&own->node->mutex, NULL);
-    own->mount_cache = mount_cache_new();
     return own;
 }
 
@@ -69,14 +58,8 @@ static void core_for_free(struct core *own)
 {
     if (own == NULL)
         return;
-    quotas_free(own->quotas);
-    lease_quotas_free(own->lease_quotas);
-    storage_quotas_free(own->storage_quotas);
-    in_flight_free(own->in_flight);
-    mount_cache_free(own->mount_cache);
+    services_close(own);
     store_close(own->store);
-    pthread_mutex_destroy(&own->node->mutex);
-    free(own->node);
     free(own);
 }
 

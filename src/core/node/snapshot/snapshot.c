@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -15,11 +14,11 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
-#include "core/node/node_private.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/snapshot/snapshot_private.h"
+#include "snapshot_store/snapshot_store.h"
 #include "storage/salvage/losses.h"
 #include "storage/snapshot/restore.h"
 
@@ -104,22 +103,6 @@ static int save_chunk(void *arg, const void *chunk, size_t len)
     struct saving *saving = arg;
     int rc = check_off(saving);
     return rc == OK ? snapshot_writer_put(saving->writer, chunk, len, saving->err) : rc;
-}
-
-/* What is left must be more than the mark below which writes are refused: they go on meanwhile, and take room too. */
-int snapshot_check_room(const char *dir, uint64_t size, struct err *err)
-{
-    struct statvfs disk;
-    struct cluster_marks marks;
-    if (statvfs(dir, &disk) != 0)
-        return OK; /* then writing will tell */
-    cluster_disk_marks((uint64_t)disk.f_blocks * disk.f_frsize, &marks);
-    uint64_t room = (uint64_t)disk.f_bavail * disk.f_frsize;
-    uint64_t needed = size + size / 1000 + marks.low + marks.low / 4;
-    if (room >= needed)
-        return OK;
-    return err_set(err, ERR_NOSPACE, "a snapshot needs up to %llu MiB in %s, which has only %llu MiB free",
-                   (unsigned long long)(needed >> 20), dir, (unsigned long long)(room >> 20));
 }
 
 static int write_file(struct core *core, struct store_view *view, struct saving *saving, int fd, struct err *err)

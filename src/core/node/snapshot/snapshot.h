@@ -52,7 +52,4 @@ int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range 
  */
 void snapshot_abandon_old(struct core *core, uint64_t epoch);
 
-/* Whether a directory has room for so much more, and the server enough besides. ERR_NOSPACE, saying so. */
-int snapshot_check_room(const char *dir, uint64_t size, struct err *err) MUST_CHECK;
-
 #endif

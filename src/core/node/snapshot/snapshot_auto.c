@@ -7,7 +7,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "core/engine/request.h"
-#include "core/node/snapshot/snapshot_auto_private.h"
+#include "core/node/snapshot/snapshot_private.h"
+#include "snapshot_store/snapshot_store.h"
 #include "storage/txn/txn.h"
 
 #define FILE_PREFIX_MAX 128
@@ -60,7 +61,7 @@ static int check(struct request *req, const json_t *config)
     if (retain < 1 || retain > RETAIN_MAX)
         return fail(req, ERR_INVALID, "retain must be 1 to %d", RETAIN_MAX);
     int rc = check_file_prefix(req, json_str(config, "file_prefix", ""));
-    return rc == OK ? place->check(req, config) : rc;
+    return rc == OK ? place->check(config, &req->err) : rc;
 }
 
 /* Files of a directory are told by their names alone: of two configurations each would remove the other's. */

@@ -12,9 +12,11 @@
 #include "base/job.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "core/node/node_private.h"
+#include "core/node/state/node_private.h"
 #include "core/engine/request.h"
-#include "core/node/snapshot/snapshot_auto_private.h"
+#include "core/node/snapshot/snapshot_auto.h"
+#include "core/node/snapshot/snapshot_private.h"
+#include "snapshot_store/snapshot_store.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
@@ -75,9 +77,9 @@ static void set_ms(json_t *status, const char *key, int64_t ms)
 /* ---- Taking one ---- */
 
 /* That older ones could not be removed is told in err, but the snapshot is there. */
-static int save(struct auto_job *job, const struct auto_place *place, struct err *err)
+static int save(struct core *core, struct auto_job *job, const struct auto_place *place, struct err *err)
 {
-    int rc = snapshot_save(job->core, job->is_off, &job->file, err);
+    int rc = snapshot_save(core, job->is_off, &job->file, err);
     if (rc != OK)
         return rc;
     rc = place->put(job, err);
@@ -140,12 +142,9 @@ static void take(struct snapshot_auto *worker, struct turn *turn, const struct a
     json_object_set_new(turn->status, "url", json_string(url));
     if (request_run_internal(worker->core, worker->epoch, store_status, turn, NULL) != OK || turn->is_gone)
         return;
-    struct auto_job job = {.core = worker->core,
-                           .config = turn->config,
-                           .status = turn->status,
-                           .file_name = file_name,
-                           .is_off = &worker->job.is_stopping};
-    int rc = save(&job, place, &err);
+    struct auto_job job = {
+        .config = turn->config, .status = turn->status, .file_name = file_name, .is_off = &worker->job.is_stopping};
+    int rc = save(worker->core, &job, place, &err);
     if (rc != OK && worker->job.is_stopping)
         return; /* whoever is active next tries it again */
     note_end(worker, turn, rc == OK, &err);

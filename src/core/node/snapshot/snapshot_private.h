@@ -30,4 +30,10 @@ struct snapshot_copy {
 int snapshot_adopt_copy(struct core *core, uint64_t epoch, const struct snapshot_copy *copy,
                         struct err *err) MUST_CHECK;
 
+#define AUTO_CONFIG_DIR "core/snapshot-auto/config/"
+#define AUTO_STATUS_DIR "core/snapshot-auto/status/"
+
+/* NULL when there is none of that type. */
+const struct auto_place *auto_place_find(const char *type);
+
 #endif

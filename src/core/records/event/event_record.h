@@ -11,13 +11,10 @@
 #ifndef COFFER_CORE_RECORDS_EVENT_EVENT_RECORD_H
 #define COFFER_CORE_RECORDS_EVENT_EVENT_RECORD_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include "base/arena.h"
 #include "base/buf.h"
 #include "core/engine/event.h"
+#include "event/event.h"
 
 struct namespace;
 
@@ -26,31 +23,6 @@ struct namespace;
 /* The same for all mounts of a namespace. Its path is the directory and the name. */
 #define EVENT_NAMESPACE_DELETE "namespace/delete"
 #define EVENT_NAMESPACE_DIR    "sys/namespaces/"
-
-/* All strings are UTF-8 and never NULL; what the event does not have is "". They live as long as the event. */
-struct event {
-    const char *id;           /* a UUID, the same on every node */
-    const char *type;         /* "kv-v2/data-write" */
-    const char *namespace;    /* the full path, "team1/web/"; "" in the root namespace */
-    const char *namespace_id; /* unlike the path, it is never used again; "" in the root namespace */
-    int64_t time_ms;          /* cluster time of its log entry */
-
-    /* All of the metadata, each name once; it includes the three below. */
-    const struct event_field *fields;
-    size_t n_fields;
-    const char *path; /* begins with the mount, not with the namespace: "kv/data/app" */
-    const char *data_path;
-    const char *operation;
-
-    /* plugin_info */
-    const char *mount_class; /* "secret" or "auth" */
-    const char *mount_accessor;
-    const char *mount_path; /* "kv/", "auth/approle/" */
-    const char *plugin;     /* the mount's type */
-    const char *plugin_version;
-    const char *version; /* the mount's options.version */
-    bool is_local;
-};
 
 /* Appends less than 32 KiB. mount may be NULL. */
 void event_record_write(struct buf *out, const struct event_draft *draft, const struct namespace *namespace,

@@ -21,6 +21,7 @@
 #include "base/json_text.h"
 #include "base/log.h"
 #include "core/context/core_private.h"
+#include "core/context/note.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/engine/warning_header.h"
 #include "core/records/namespace/namespace.h"
@@ -35,8 +36,6 @@
 #define QUERY_VALID_MS  30000
 #define SEARCH_QUICK_MS 20 /* a search of all mounts that takes longer is followed by a pause, */
 #define SEARCH_PAUSE    50 /* this many times as long */
-
-enum { NOTE_QUERY = 24, NOTE_REPORT = 25 }; /* older versions ignore them */
 
 struct plugin_monitor {
     struct core *core;
@@ -113,22 +112,19 @@ static json_t *swap_query(struct plugin_monitor *monitor, json_t *query)
     return former;
 }
 
-bool plugin_monitor_take_note(struct plugin_monitor *monitor, const char *node_id, const void *note, size_t len)
+void plugin_monitor_take_note(struct core *core, const char *node_id, const char *note, size_t len)
 {
-    const char *bytes = note;
+    struct plugin_monitor *monitor = core->plugin_monitor;
     json_t *body;
-    if (len == 0 || (bytes[0] != NOTE_QUERY && bytes[0] != NOTE_REPORT))
-        return false;
-    if (json_parse(bytes + 1, len - 1, &body, NULL) != OK)
-        return true;
-    if (bytes[0] == NOTE_REPORT) {
+    if ((note[0] != NOTE_QUERY && note[0] != NOTE_REPORT) || json_parse(note + 1, len - 1, &body, NULL) != OK)
+        return;
+    if (note[0] == NOTE_REPORT) {
         keep_report(monitor, node_id, body);
-        return true;
+        return;
     }
     json_object_set_new(body, "from", json_string(node_id));
     json_decref(swap_query(monitor, body));
     job_wake(&monitor->job);
-    return true;
 }
 
 /* ---- On every node ---- */
@@ -326,9 +322,9 @@ struct plugin_monitor *plugin_monitor_new(struct core *core)
     return monitor;
 }
 
-void plugin_monitor_start(struct plugin_monitor *monitor)
+void plugin_monitor_start(struct core *core)
 {
-    job_start(&monitor->job, "plugin_monitor", 0, run, monitor);
+    job_start(&core->plugin_monitor->job, "plugin_monitor", 0, run, core->plugin_monitor);
 }
 
 void plugin_monitor_wake(struct plugin_monitor *monitor)
@@ -336,9 +332,9 @@ void plugin_monitor_wake(struct plugin_monitor *monitor)
     job_wake(&monitor->job);
 }
 
-void plugin_monitor_stop(struct plugin_monitor *monitor)
+void plugin_monitor_stop(struct core *core)
 {
-    job_stop(&monitor->job);
+    job_stop(&core->plugin_monitor->job);
 }
 
 void plugin_monitor_free(struct plugin_monitor *monitor)

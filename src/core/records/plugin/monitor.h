@@ -17,13 +17,12 @@ struct core;
 struct plugin_monitor;
 
 struct plugin_monitor *plugin_monitor_new(struct core *core);
-void plugin_monitor_start(struct plugin_monitor *monitor);
+void plugin_monitor_start(struct core *core);
 /* This node now leads a secondary site, and takes the active node's part. */
 void plugin_monitor_wake(struct plugin_monitor *monitor);
-void plugin_monitor_stop(struct plugin_monitor *monitor);
+void plugin_monitor_stop(struct core *core);
 void plugin_monitor_free(struct plugin_monitor *monitor);
-/* For cluster_options.on_note. False: the note is not about plugins. */
-bool plugin_monitor_take_note(struct plugin_monitor *monitor, const char *node_id, const void *note, size_t len);
+void plugin_monitor_take_note(struct core *core, const char *node_id, const char *note, size_t len);
 
 /* Whether this node lacks a plugin that a mount needs. */
 bool plugin_monitor_is_degraded(struct core *core);

@@ -10,8 +10,8 @@
 #include "base/json.h"
 #include "core/engine/field.h"
 #include "core/engine/router.h"
-#include "core/node/seal/rotate.h"
-#include "core/node/seal/seal_type.h"
+#include "core/node/keys/rotate.h"
+#include "seal/seal_type.h"
 
 #include <cmocka.h> /* last: its macro fail() would hide ours */
 

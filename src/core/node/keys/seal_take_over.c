@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* seal_take_over.c — the key that people hold shares of comes from another server, as they keep those shares. */
+#include <string.h>
+
+#include "base/json.h"
+#include "base/secret.h"
+#include "core/engine/request.h"
+#include "core/node/keys/rotate.h"
+#include "core/node/seal/seal.h"
+#include "core/node/seal/seal_copies.h"
+#include "core/node/seal/seal_private.h"
+
+static bool is_named(const struct seal_type *type, const char *name)
+{
+    return strcmp(type->name, name) == 0;
+}
+
+static bool is_plugin(const struct seal_type *type, const char *name)
+{
+    (void)name;
+    return type->is_plugin;
+}
+
+/* The first configured seal that fits, or else the disabled one; its type is NULL if neither does. */
+static struct seal find_seal(const struct core *core, bool (*fits)(const struct seal_type *, const char *),
+                             const char *name)
+{
+    const struct seals seals = seals_configured(core);
+    for (size_t i = 0; i < seals.n; i++)
+        if (fits(seals.all[i].type, name))
+            return seals.all[i];
+    bool is_disabled = core->node->sealing->old_seal != NULL && fits(core->node->sealing->old_seal, name);
+    return (struct seal){.type = is_disabled ? core->node->sealing->old_seal : NULL,
+                         .settings = core->options.old_seal};
+}
+
+/* A plugin may stand in under any name, since those of the built-in seals are taken. */
+static struct seal find_opener(const struct core *core, const char *type)
+{
+    const struct seal named = find_seal(core, is_named, type), plugin = find_seal(core, is_plugin, NULL);
+    bool can_open = named.type != NULL && named.type->open_foreign != NULL;
+    return can_open || plugin.type == NULL ? named : plugin;
+}
+
+int seal_open_foreign(const struct core *core, const char *type, const struct foreign_ciphertext *foreign,
+                      struct buf *ret, struct err *err)
+{
+    const struct seal seal = find_opener(core, type);
+    if (seal.type == NULL)
+        return err_set(err, ERR_INVALID, "this node has no seal \"%.32s\" in its configuration", type);
+    if (seal.type->open_foreign == NULL)
+        return err_set(err, ERR_UNSUPPORTED,
+                       "Coffer cannot decrypt what the seal \"%s\" of another server has encrypted", type);
+    return seal.type->open_foreign(seal.settings, foreign, ret, err);
+}
+
+/* Nobody has the present unseal key, or the root key: so that becomes another one, and the present one's heir. */
+static int put_root_key(struct request *req, const unsigned char unseal_key[BARRIER_KEY_SIZE])
+{
+    struct buf wrapped = BUF_INIT;
+    unsigned char *root_key = secret_alloc(BARRIER_KEY_SIZE);
+    random_bytes(root_key, BARRIER_KEY_SIZE);
+    seal_wrap(unseal_key, SEAL_ROOT_KEY, root_key, &wrapped);
+    int rc = rotate_write(req, root_key);
+    if (rc == OK)
+        rc = txn_put_clear(req->txn, TXN_CLEAR_ROOT_KEY, wrapped.data, wrapped.len);
+    secret_free(root_key);
+    buf_close(&wrapped);
+    return rc;
+}
+
+static int put_join(struct request *req, const unsigned char unseal_key[BARRIER_KEY_SIZE])
+{
+    json_t *join;
+    int rc = txn_get(req->txn, "core/join", &join);
+    if (rc != OK)
+        return rc;
+    rc = seal_put_join(req, join, unseal_key);
+    json_decref(join);
+    return rc;
+}
+
+int seal_take_over(struct request *req, const unsigned char key[BARRIER_KEY_SIZE], int shares, int threshold)
+{
+    struct seal_renewal renewal = {.new_key = key, .shares = shares, .threshold = threshold};
+    if (seal_is_auto(req->core))
+        return seal_write_recovery_key(req, &renewal);
+    int rc = put_root_key(req, key);
+    if (rc == OK)
+        rc = put_join(req, key);
+    if (rc != OK)
+        return rc;
+    json_t *config =
+        json_pack("{s:s, s:i, s:i}", "type", seal_name(req->core), "shares", shares, "threshold", threshold);
+    rc = seal_vouch(req, config);
+    if (rc == OK)
+        return seal_put_text(req, TXN_CLEAR_SEAL, config);
+    json_decref(config);
+    return rc;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/node/state/proposal.h"
+
+#include "base/cond.h"
+#include "base/failpoint.h"
+#include "base/wait.h"
+#include "core/node/state/node_private.h"
+
+#define TRY_AGAIN_MS 500
+
+/* Held by who waits and by the cluster, whoever lets go last frees it. */
+struct proposal {
+    pthread_mutex_t mutex;
+    pthread_cond_t done;
+    int holders;
+    bool is_done;
+    int rc;
+    uint64_t index;
+};
+
+static struct proposal *proposal_new(void)
+{
+    struct proposal *proposal = must_have(calloc(1, sizeof *proposal));
+    pthread_mutex_init(&proposal->mutex, NULL);
+    cond_init(&proposal->done);
+    proposal->holders = 2;
+    return proposal;
+}
+
+/* Under its mutex, which is let go. */
+static void let_go(struct proposal *proposal)
+{
+    bool is_last = --proposal->holders == 0;
+    pthread_mutex_unlock(&proposal->mutex);
+    if (!is_last)
+        return;
+    pthread_mutex_destroy(&proposal->mutex);
+    pthread_cond_destroy(&proposal->done);
+    free(proposal);
+}
+
+static void on_submitted(void *arg, int rc, uint64_t index)
+{
+    struct proposal *proposal = arg;
+    pthread_mutex_lock(&proposal->mutex);
+    proposal->is_done = true;
+    proposal->rc = rc;
+    proposal->index = index;
+    pthread_cond_signal(&proposal->done);
+    let_go(proposal);
+}
+
+/* Waits however long it takes, since nothing else can be done until its fate is known; but not when the node stops. */
+int proposal_wait(struct core *core, uint64_t epoch, const struct buf *entry, uint64_t *ret_index)
+{
+    struct proposal *proposal = proposal_new();
+    cluster_submit(core->cluster, epoch, entry->data, entry->len, on_submitted, proposal);
+    pthread_mutex_lock(&proposal->mutex);
+    while (!proposal->is_done && !core_is_stopping(core)) {
+        struct timespec until = cond_deadline(1000);
+        pthread_cond_timedwait(&proposal->done, &proposal->mutex, &until);
+    }
+    int rc = proposal->is_done ? proposal->rc : ERR_UNAVAILABLE;
+    *ret_index = proposal->index;
+    let_go(proposal);
+    return rc;
+}
+
+/* A leader that is handing over refuses entries too, and leads on in the same epoch if nobody takes over. */
+static bool is_undecided(struct core *core, uint64_t epoch, int rc)
+{
+    struct cluster_status status;
+    cluster_status(core->cluster, &status);
+    bool leads_on = status.epoch == epoch && !failpoint("bug.serves_undecided_restore");
+    return rc == ERR_UNAVAILABLE || rc == ERR_NOSPACE || (rc == ERR_NOTLEADER && leads_on);
+}
+
+int proposal_settle(struct core *core, uint64_t epoch, const struct buf *entry)
+{
+    uint64_t index;
+    for (;;) {
+        int rc = proposal_wait(core, epoch, entry, &index);
+        if (!is_undecided(core, epoch, rc) || core_is_stopping(core))
+            return rc;
+        wait_pause(TRY_AGAIN_MS);
+    }
+}

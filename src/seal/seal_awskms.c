@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * seal_awskms.c — a seal whose key is in AWS's Key Management Service, and never leaves it.
+ *
+ *     seal "awskms" {
+ *       region     = "eu-central-1"
+ *       kms_key_id = "alias/coffer"
+ *     }
+ *
+ * Who this server is in AWS is its instance's role, or what access_key and secret_key say. Another key becomes the
+ * seal's by being named, or by being what the name stands for: what the former one has encrypted says by itself which
+ * one that was. The settings are Vault's: https://developer.hashicorp.com/vault/docs/configuration/seal/awskms
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "aws/kms.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "seal/seal_setting.h"
+#include "seal/seal_type.h"
+
+/* "" when none is. */
+static const char *first_set(const char *first, const char *second, const char *third)
+{
+    const char *const values[] = {first, second, third};
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
+        if (values[i] != NULL && values[i][0] != '\0')
+            return values[i];
+    return "";
+}
+
+/* As in Vault, the environment wins over the file where the key and the endpoint are concerned, and not for the region.
+ */
+static const char *key_id_of(const json_t *settings)
+{
+    return first_set(getenv("VAULT_AWSKMS_SEAL_KEY_ID"), getenv("BAO_AWSKMS_SEAL_KEY_ID"),
+                     json_str(settings, "kms_key_id", NULL));
+}
+
+static const char *endpoint_of(const json_t *settings)
+{
+    return first_set(getenv("AWS_KMS_ENDPOINT"), json_str(settings, "endpoint", NULL), NULL);
+}
+
+static const char *region_of(const json_t *settings)
+{
+    return first_set(json_str(settings, "region", NULL), getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"));
+}
+
+static int check(const json_t *settings, struct err *err)
+{
+    const char *region = region_of(settings);
+    if (key_id_of(settings)[0] == '\0')
+        return err_set(err, ERR_INVALID, "seal \"awskms\": kms_key_id must be given");
+    if (region[0] == '\0' || region[strspn(region, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0')
+        return err_set(err, ERR_INVALID, "seal \"awskms\": region must be given, such as eu-central-1");
+    return OK;
+}
+
+/* Consumes the body. */
+static int call(const json_t *settings, const char *action, json_t *body, json_t **ret_answer, struct err *err)
+{
+    struct aws_kms kms = {.region = region_of(settings),
+                          .endpoint = endpoint_of(settings),
+                          .keys = {.access_key = json_str(settings, "access_key", ""),
+                                   .secret_key = json_str(settings, "secret_key", ""),
+                                   .token = json_str(settings, "session_token", "")}};
+    struct arena arena;
+    arena_init(&arena);
+    int rc = aws_keys_are_whole(&kms.keys) ? OK : aws_keys_find(&arena, &kms.keys, err);
+    if (rc == OK)
+        rc = aws_kms_call(&kms, action, body, ret_answer, err);
+    json_decref(body);
+    arena_close(&arena);
+    return rc == OK ? OK : err_wrap(err, "seal \"awskms\"");
+}
+
+static int ask_to_encrypt(const json_t *settings, const void *data, size_t len, json_t **ret_answer, struct err *err)
+{
+    return call(settings, "Encrypt",
+                json_pack("{s:s, s:o}", "KeyId", key_id_of(settings), "Plaintext", text_base64(data, len)), ret_answer,
+                err);
+}
+
+/* Which key it was, whatever it is called: the end of its ARN, which the replicas of a multi-region key share. */
+static const char *key_in(const json_t *answer)
+{
+    const char *arn = json_str(answer, "KeyId", ""), *slash = strrchr(arn, '/');
+    return slash != NULL ? slash + 1 : arn;
+}
+
+static int encrypt(const json_t *settings, const unsigned char unseal_key[BARRIER_KEY_SIZE], json_t **ret_stored,
+                   struct err *err)
+{
+    json_t *answer;
+    int rc = ask_to_encrypt(settings, unseal_key, BARRIER_KEY_SIZE, &answer, err);
+    if (rc != OK)
+        return rc;
+    *ret_stored =
+        json_pack("{s:s, s:s}", "key_id", key_in(answer), "unseal_key", json_str(answer, "CiphertextBlob", ""));
+    json_decref(answer);
+    return OK;
+}
+
+/* An alias may have come to stand for another key, which KMS tells when it encrypts. If it does not, that may be so. */
+static bool is_former(const json_t *settings, const char *key_id)
+{
+    json_t *answer;
+    if (ask_to_encrypt(settings, "", 1, &answer, NULL) != OK)
+        return true;
+    bool is_other = strcmp(key_id, key_in(answer)) != 0;
+    json_decref(answer);
+    return is_other;
+}
+
+static int decrypt(const json_t *settings, const json_t *stored, unsigned char ret_unseal_key[BARRIER_KEY_SIZE],
+                   bool *ret_is_old, struct err *err)
+{
+    json_t *answer;
+    int rc = call(settings, "Decrypt", json_pack("{s:s}", "CiphertextBlob", json_str(stored, "unseal_key", "")),
+                  &answer, err);
+    if (rc != OK)
+        return rc;
+    if (seal_take_key(json_str(answer, "Plaintext", ""), ret_unseal_key) != OK)
+        rc = err_set(err, ERR_CORRUPT, "seal \"awskms\": what KMS has decrypted is not an unseal key");
+    json_decref(answer);
+    if (rc == OK && ret_is_old != NULL)
+        *ret_is_old = is_former(settings, json_str(stored, "key_id", ""));
+    return rc;
+}
+
+const struct seal_type seal_awskms = {.name = "awskms", .check = check, .encrypt = encrypt, .decrypt = decrypt};

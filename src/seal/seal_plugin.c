@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * seal_plugin.c — seals that are plugins of OpenBao's go-kms-wrapping. The seal's type is the plugin's name:
+ *
+ *     plugin "kms" "gcpckms" { command = "…"  sha256 = "…" }
+ *     seal "gcpckms" { project = "…" }
+ *
+ * The plugin is started for each operation and ends with it. Operations are rare; this way the unseal key does not stay
+ * in a process that wipes nothing, and a health check tests all that the next start of the node will need.
+ *
+ * Stored: {"key_id", "blob"}, where blob is the plugin's BlobInfo in base64.
+ */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "base/protobuf.h"
+#include "base/text.h"
+#include "config/config.h"
+#include "seal/seal_setting.h"
+#include "seal/seal_type.h"
+#include "plugin/plugin.h"
+
+#define CALL_MS     15000
+#define SETTING_MAX 65536 /* bytes of a setting that is read from a file */
+#define BLOB_MAX    8192  /* it is stored with the seal's settings, and sent to nodes that join */
+#define ID_MAX      1024
+
+/* Field numbers that the messages of pb.Wrapper share, and those of its RPCOptions. */
+enum { WRAPPER_ID = 1, PAYLOAD = 10, OPTIONS = 20 };
+enum { OPTION_SETTINGS = 30 };
+
+/* A running plugin, configured with a seal's settings. */
+struct wrapper {
+    const char *type;
+    char key[32]; /* of the instance */
+    struct plugin_instance *instance;
+    struct buf id; /* the plugin's handle for the configuration */
+};
+
+/* ---- Calls ---- */
+
+/* Appends one field of the reply to ret, unless that is NULL. proto3 leaves out a field that is empty. */
+static int call(struct wrapper *wrapper, const char *method, const struct buf *request, uint32_t number, size_t max,
+                struct buf *ret, struct err *err)
+{
+    struct buf reply = BUF_INIT;
+    struct plugin_call rpc = {.method = method, .request = request, .timeout_ms = CALL_MS, .reply = &reply};
+    struct protobuf_field field = {.is_block = true};
+    int rc = plugin_call(wrapper->instance, &rpc, err);
+    if (rc == OK && ret != NULL && protobuf_find(reply.data, reply.len, number, &field)) {
+        if (field.is_block && field.len <= max)
+            buf_put(ret, field.data, field.len);
+        else
+            rc = plugin_reject(wrapper->instance, "sent a reply that is malformed or too large", err);
+    }
+    buf_close(&reply);
+    return rc;
+}
+
+/* A call whose request and reply both have at most a payload. */
+static int ask(struct wrapper *wrapper, const char *method, const void *payload, size_t len, size_t max,
+               struct buf *ret, struct err *err)
+{
+    struct buf request = BUF_INIT;
+    protobuf_put_bytes(&request, WRAPPER_ID, wrapper->id.data, wrapper->id.len);
+    if (payload != NULL)
+        protobuf_put_bytes(&request, PAYLOAD, payload, len);
+    int rc = call(wrapper, method, &request, PAYLOAD, max, ret, err);
+    buf_close(&request);
+    return rc;
+}
+
+/* A new reference, in base64: the plugin's text need not be UTF-8. Empty if it has no names for its keys. */
+static json_t *current_key_id(struct wrapper *wrapper)
+{
+    struct buf id = BUF_INIT;
+    struct err err = {0};
+    if (ask(wrapper, "/pb.Wrapper/KeyId", NULL, 0, ID_MAX, &id, &err) != OK)
+        buf_clear(&id);
+    json_t *text = text_base64(buf_str(&id), id.len);
+    buf_close(&id);
+    return text;
+}
+
+/* ---- Starting and stopping ---- */
+
+static bool is_coffers(const char *name)
+{
+    return strcmp(name, CONFIG_SEAL_PLUGIN) == 0 || strcmp(name, "name") == 0 || strcmp(name, "priority") == 0;
+}
+
+/* "file://" and "env://" are resolved here, since the plugin has neither the server's files nor its environment. */
+static int put_setting(struct buf *request, const char *type, const char *name, const char *given, struct err *err)
+{
+    struct buf value = BUF_INIT;
+    int rc = seal_read_secret(type, name, given, SETTING_MAX, &value, err);
+    seal_trim(&value);
+    if (rc == OK)
+        protobuf_put_entry(request, OPTION_SETTINGS, name, buf_str(&value));
+    buf_close(&value);
+    return rc;
+}
+
+static int put_settings(struct buf *request, const char *type, const json_t *settings, struct err *err)
+{
+    size_t options = protobuf_begin(request, OPTIONS);
+    const char *name;
+    json_t *value;
+    int rc = OK;
+    json_object_foreach((json_t *)settings, name, value)
+    {
+        if (rc == OK && !is_coffers(name))
+            rc = put_setting(request, type, name, json_string_value(value), err);
+    }
+    protobuf_end(request, options);
+    return rc;
+}
+
+static int start(struct wrapper *wrapper, struct err *err)
+{
+    static const struct plugin_ops no_ops;
+    static atomic_uint n_started;
+    struct plugin_user user = {.ops = &no_ops, .key = wrapper->key, .host = HOST_UNRESTRICTED};
+    if (!plugin_choose(plugin_declared(), PLUGIN_KMS, wrapper->type, "", &user.spec))
+        return err_set(err, ERR_INVALID, "there is no such plugin");
+    snprintf(wrapper->key, sizeof wrapper->key, "seal/%u/", atomic_fetch_add(&n_started, 1));
+    return plugin_acquire(&user, CALL_MS, &wrapper->instance, err);
+}
+
+static int configure(struct wrapper *wrapper, const struct buf *settings, struct err *err)
+{
+    int rc = call(wrapper, "/pb.Wrapper/SetConfig", settings, WRAPPER_ID, ID_MAX, &wrapper->id, err);
+    return rc == OK ? ask(wrapper, "/pb.Wrapper/Init", NULL, 0, 0, NULL, err) : rc;
+}
+
+static int with_type(const struct wrapper *wrapper, int rc, struct err *err)
+{
+    if (rc != OK)
+        err_wrap(err, "seal \"%s\"", wrapper->type);
+    return rc;
+}
+
+/* Close it, whatever is returned. */
+static int wrapper_open(const json_t *settings, struct wrapper *ret, struct err *err)
+{
+    struct buf request = BUF_INIT;
+    *ret = (struct wrapper){.type = json_str(settings, CONFIG_SEAL_PLUGIN, "")};
+    int rc = put_settings(&request, ret->type, settings, err);
+    if (rc == OK)
+        rc = with_type(ret, start(ret, err), err);
+    if (rc == OK)
+        rc = with_type(ret, configure(ret, &request, err), err);
+    buf_close(&request);
+    return rc;
+}
+
+/* rc: of the operation. A plugin that hangs is not waited for a second time. */
+static void wrapper_close(struct wrapper *wrapper, int rc)
+{
+    struct err err = {0};
+    if (wrapper->id.len > 0 && rc != ERR_TIMEOUT)
+        (void)ask(wrapper, "/pb.Wrapper/Finalize", NULL, 0, 0, NULL, &err);
+    plugin_release(wrapper->instance);
+    if (wrapper->key[0] != '\0')
+        plugin_drop(wrapper->key);
+    buf_close(&wrapper->id);
+}
+
+/* ---- The seal ---- */
+
+/* The plugin is not started yet: one that is broken must not keep the node from starting. */
+static int check(const json_t *settings, struct err *err)
+{
+    (void)settings;
+    (void)err;
+    return OK;
+}
+
+static int encrypt(const json_t *settings, const unsigned char unseal_key[BARRIER_KEY_SIZE], json_t **ret_stored,
+                   struct err *err)
+{
+    struct wrapper wrapper;
+    struct buf blob = BUF_INIT;
+    int rc = wrapper_open(settings, &wrapper, err);
+    if (rc == OK)
+        rc = with_type(&wrapper,
+                       ask(&wrapper, "/pb.Wrapper/Encrypt", unseal_key, BARRIER_KEY_SIZE, BLOB_MAX, &blob, err), err);
+    if (rc == OK)
+        *ret_stored =
+            json_pack("{s:o, s:o}", "key_id", current_key_id(&wrapper), "blob", text_base64(buf_str(&blob), blob.len));
+    wrapper_close(&wrapper, rc);
+    buf_close(&blob);
+    return rc;
+}
+
+/* ret_key_id (or NULL): the key that it would encrypt with; asked first, as some wrappers tell the last one used. */
+static int decrypt_blob(const json_t *settings, const void *blob, size_t len, struct buf *ret, json_t **ret_key_id,
+                        struct err *err)
+{
+    struct wrapper wrapper;
+    int rc = wrapper_open(settings, &wrapper, err);
+    if (rc == OK && ret_key_id != NULL)
+        *ret_key_id = current_key_id(&wrapper);
+    if (rc == OK)
+        rc = with_type(&wrapper, ask(&wrapper, "/pb.Wrapper/Decrypt", blob, len, BLOB_MAX, ret, err), err);
+    wrapper_close(&wrapper, rc);
+    return rc;
+}
+
+static int decrypt(const json_t *settings, const json_t *stored, unsigned char ret_unseal_key[BARRIER_KEY_SIZE],
+                   bool *ret_is_old, struct err *err)
+{
+    const char *type = json_str(settings, CONFIG_SEAL_PLUGIN, "");
+    struct buf blob = BUF_INIT, key = BUF_INIT;
+    json_t *key_id = NULL;
+    int rc = text_bytes(json_str(stored, "blob", ""), &blob)
+                 ? decrypt_blob(settings, blob.data, blob.len, &key, ret_is_old != NULL ? &key_id : NULL, err)
+                 : err_set(err, ERR_CORRUPT, "seal \"%s\": the stored unseal key is damaged", type);
+    if (rc == OK && key.len != BARRIER_KEY_SIZE)
+        rc = err_set(err, ERR_CORRUPT, "seal \"%s\": what the plugin has decrypted is not an unseal key", type);
+    else if (rc == OK)
+        memcpy(ret_unseal_key, key.data, BARRIER_KEY_SIZE);
+    if (rc == OK && ret_is_old != NULL)
+        *ret_is_old = json_string_length(key_id) > 0 && !json_equal(key_id, json_object_get(stored, "key_id"));
+    json_decref(key_id);
+    buf_close(&key);
+    buf_close(&blob);
+    return rc;
+}
+
+static int open_foreign(const json_t *settings, const struct foreign_ciphertext *foreign, struct buf *ret,
+                        struct err *err)
+{
+    return decrypt_blob(settings, foreign->blob, foreign->blob_len, ret, NULL, err);
+}
+
+/* ---- One type for each plugin ---- */
+
+const struct seal_type *seal_plugin_find(const char *name)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+    static struct seal_type types[SEALS_MAX + 1]; /* only the types of stanzas are asked for */
+    struct seal_type *type = types, *end = types + sizeof types / sizeof *types;
+    struct plugin_spec spec;
+    if (!plugin_choose(plugin_declared(), PLUGIN_KMS, name, "", &spec))
+        return NULL;
+    pthread_mutex_lock(&mutex);
+    while (type < end && type->name != NULL && strcmp(type->name, name) != 0)
+        type++;
+    if (type < end && type->name == NULL)
+        *type = (struct seal_type){.name = spec.name,
+                                   .is_plugin = true,
+                                   .check = check,
+                                   .encrypt = encrypt,
+                                   .decrypt = decrypt,
+                                   .open_foreign = open_foreign};
+    pthread_mutex_unlock(&mutex);
+    return type < end ? type : NULL;
+}

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * snapshot_s3.c — storage_type "aws-s3": snapshots as objects of a bucket, or of what speaks S3's protocol.
+ * https://docs.aws.amazon.com/AmazonS3/latest/API/
+ *
+ * An object is there whole or not at all, and is checked by its sums on arrival. Which ones were put there is kept
+ * with the status, and only those are removed: nothing is listed, and nothing that somebody else put there is touched.
+ */
+#include <curl/curl.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "aws/partition.h"
+#include "base/failpoint.h"
+#include "base/job.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/wait.h"
+#include "snapshot_store/snapshot_s3_private.h"
+
+#define PART_SIZE    (UINT64_C(64) << 20) /* what is not larger goes as a whole */
+#define PART_MIN     (UINT64_C(5) << 20)  /* S3 takes no smaller ones, but for the last */
+#define PARTS_MAX    10000
+#define TRIES        4         /* of a part */
+#define PAUSE_MS     500       /* after the first; doubles */
+#define KEPT         "kept"    /* of the status: names of objects, the oldest first */
+#define KEPT_IN      "kept_in" /* and the address that they are below */
+#define ALNUM        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+#define REGION_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
+#define BUCKET_CHARS "abcdefghijklmnopqrstuvwxyz0123456789.-"
+
+/* ---- Configuration ---- */
+
+static const char *text_of(const json_t *config, const char *key)
+{
+    return json_str(config, key, "");
+}
+
+static bool is_made_of(const char *text, const char *chars, size_t min, size_t max)
+{
+    size_t len = strlen(text);
+    return len >= min && len <= max && strspn(text, chars) == len;
+}
+
+static const char *without_scheme(const char *endpoint)
+{
+    const char *host = strstr(endpoint, "://");
+    return host != NULL ? host + 3 : endpoint;
+}
+
+/* Nothing in it that hides another host or needs encoding. */
+static bool is_endpoint(const char *endpoint)
+{
+    bool has_scheme = strncmp(endpoint, "http://", 7) == 0 || strncmp(endpoint, "https://", 8) == 0;
+    return *endpoint == '\0' || ((has_scheme || strstr(endpoint, "://") == NULL) &&
+                                 is_made_of(without_scheme(endpoint), ALNUM ".-:[]", 1, 255));
+}
+
+static int check(const json_t *config, struct err *err)
+{
+    const char *prefix = text_of(config, "path_prefix");
+    bool has_key = *text_of(config, "aws_access_key_id") != '\0';
+    if (!is_made_of(text_of(config, "aws_s3_bucket"), BUCKET_CHARS, 3, 63))
+        return err_set(err, ERR_INVALID, "aws_s3_bucket must be given, and be a bucket's name");
+    if (!is_made_of(json_str(config, "aws_s3_region", S3_REGION), REGION_CHARS, 1, 40))
+        return err_set(err, ERR_INVALID, "aws_s3_region is not an AWS region's name");
+    if (!is_endpoint(text_of(config, "aws_s3_endpoint")))
+        return err_set(err, ERR_INVALID, "aws_s3_endpoint must be a host, maybe with http:// or https:// and a port");
+    if (!is_made_of(prefix, ALNUM "._-/", 0, 512) || prefix[0] == '/' || strstr(prefix, "..") != NULL)
+        return err_set(
+            err, ERR_INVALID,
+            "path_prefix must be letters, digits, '.', '_', '-' and '/', without \"..\" and not begin with '/'");
+    if (has_key != (*text_of(config, "aws_secret_access_key") != '\0'))
+        return err_set(err, ERR_INVALID, "aws_access_key_id and aws_secret_access_key must be given together");
+    return OK;
+}
+
+/* The address that all objects of a configuration are below, ending in '/'. */
+static void put_base(const json_t *config, char ret[AUTO_URL_MAX])
+{
+    const char *endpoint = text_of(config, "aws_s3_endpoint"), *bucket = text_of(config, "aws_s3_bucket");
+    const char *region = json_str(config, "aws_s3_region", S3_REGION), *prefix = text_of(config, "path_prefix");
+    bool is_plain = json_flag(config, "aws_s3_disable_tls", false) || strncmp(endpoint, "http://", 7) == 0;
+    /* Its certificate is for *.s3.<region>.amazonaws.com: one name more, not two. */
+    bool by_path = json_flag(config, "aws_s3_force_path_style", false) || (!is_plain && strchr(bucket, '.') != NULL);
+    char host[512];
+    if (*endpoint != '\0')
+        snprintf(host, sizeof host, "%s", without_scheme(endpoint));
+    else
+        snprintf(host, sizeof host, "s3.%s.%s", region, aws_partition_of(region)->domain);
+    size_t len = strlen(prefix);
+    snprintf(ret, AUTO_URL_MAX, "%s://%s%s%s/%s%s%s%s", is_plain ? "http" : "https", by_path ? "" : bucket,
+             by_path ? "" : ".", host, by_path ? bucket : "", by_path ? "/" : "", prefix,
+             len > 0 && prefix[len - 1] != '/' ? "/" : "");
+}
+
+static void url(const json_t *config, const char *file_name, char ret[AUTO_URL_MAX])
+{
+    char base[AUTO_URL_MAX];
+    put_base(config, base);
+    snprintf(ret, AUTO_URL_MAX, "%.*s%s", AUTO_URL_MAX - 300, base, file_name);
+}
+
+/* ---- In parts: each is tried several times, and what is left of a failure is removed ---- */
+
+struct upload {
+    struct auto_job *job;
+    char address[AUTO_URL_MAX];
+    char id[3 * S3_TEXT_MAX]; /* fit for an address */
+    uint64_t part_size;
+    struct buf list; /* of the parts that are there, as XML */
+};
+
+static bool is_off(const struct auto_job *job)
+{
+    return *job->is_off;
+}
+
+static void rest(const struct auto_job *job, int ms)
+{
+    for (; ms > 0 && !is_off(job); ms -= 50)
+        wait_pause(50);
+}
+
+static int begin(struct upload *upload, struct err *err)
+{
+    char address[AUTO_URL_MAX + 16];
+    struct s3_answer answer;
+    snprintf(address, sizeof address, "%s?uploads=", upload->address);
+    const struct s3_request request = {.method = "POST", .address = address, .makes_object = true};
+    int rc = s3_run(upload->job, &request, &answer, err);
+    if (rc != OK)
+        return rc;
+    char *id = curl_easy_escape(NULL, answer.upload_id, 0);
+    snprintf(upload->id, sizeof upload->id, "%s", id != NULL ? id : "");
+    curl_free(id);
+    return upload->id[0] != '\0' ? OK : err_set(err, ERR_UPSTREAM, "S3 did not tell the id of an upload");
+}
+
+static int put_part(struct upload *upload, int number, const struct file_range *part, struct err *err)
+{
+    char address[AUTO_URL_MAX + sizeof upload->id + 64];
+    struct s3_answer answer;
+    snprintf(address, sizeof address, "%s?partNumber=%d&uploadId=%s", upload->address, number, upload->id);
+    const struct s3_request request = {.method = "PUT", .address = address, .file = part};
+    int rc = failpoint("s3.part") ? err_set(err, ERR_UPSTREAM, "a test pretends that S3 is away")
+                                  : s3_run(upload->job, &request, &answer, err);
+    if (rc == OK)
+        buf_printf(&upload->list, "<Part><PartNumber>%d</PartNumber><ETag>%s</ETag></Part>", number, answer.etag);
+    return rc;
+}
+
+static int put_parts(struct upload *upload, struct err *err)
+{
+    const struct file_range *file = &upload->job->file;
+    int rc = OK, number = 1;
+    for (uint64_t done = 0; rc == OK && done < file->size; number++) {
+        struct file_range part = *file;
+        part.offset += (off_t)done;
+        part.size = file->size - done < upload->part_size ? file->size - done : upload->part_size;
+        rc = put_part(upload, number, &part, err);
+        for (int n = 0; rc != OK && !is_off(upload->job) && n < TRIES - 1; n++) {
+            log_info("snapshot", "part %d of %s: %s. Retrying", number, upload->job->file_name, err_text(err));
+            rest(upload->job, (int)backoff_ms(PAUSE_MS, INT32_MAX, n));
+            *err = (struct err){0};
+            rc = put_part(upload, number, &part, err);
+        }
+        done += part.size;
+    }
+    return rc;
+}
+
+/* With the list of its parts it becomes an object; without one (NULL) the parts are thrown away. */
+static int end(struct upload *upload, const char *list, struct err *err)
+{
+    char address[AUTO_URL_MAX + sizeof upload->id + 16];
+    struct s3_answer answer;
+    snprintf(address, sizeof address, "%s?uploadId=%s", upload->address, upload->id);
+    const struct s3_request request = {
+        .method = list != NULL ? "POST" : "DELETE", .address = address, .text = list, .is_last_deed = list == NULL};
+    return s3_run(upload->job, &request, &answer, err);
+}
+
+static int put_in_parts(struct upload *upload, struct err *err)
+{
+    struct err unused = {0};
+    int rc = begin(upload, err);
+    if (rc != OK)
+        return rc;
+    buf_printf(&upload->list, "<CompleteMultipartUpload>");
+    rc = put_parts(upload, err);
+    buf_printf(&upload->list, "</CompleteMultipartUpload>");
+    if (rc == OK)
+        rc = end(upload, buf_str(&upload->list), err);
+    if (rc != OK && end(upload, NULL, &unused) != OK)
+        log_warn("snapshot", "cannot delete the uploaded parts of %s from the bucket: %s", upload->job->file_name,
+                 err_text(&unused));
+    return rc;
+}
+
+/* ---- Putting one there ---- */
+
+/* What is kept elsewhere, since the configuration was another, is left there. */
+static json_t *kept_names(struct auto_job *job)
+{
+    char base[AUTO_URL_MAX];
+    put_base(job->config, base);
+    json_t *names = json_object_get(job->status, KEPT);
+    if (!json_is_array(names) || strcmp(json_str(job->status, KEPT_IN, ""), base) != 0) {
+        names = json_array();
+        json_object_set_new(job->status, KEPT, names);
+        json_object_set_new(job->status, KEPT_IN, json_string(base));
+    }
+    return names;
+}
+
+static int put(struct auto_job *job, struct err *err)
+{
+    struct upload upload = {.job = job, .part_size = failpoint("s3.small_parts") ? PART_MIN : PART_SIZE};
+    struct s3_answer answer;
+    url(job->config, job->file_name, upload.address);
+    const struct s3_request whole = {
+        .method = "PUT", .address = upload.address, .file = &job->file, .makes_object = true};
+    bool is_small = job->file.size <= upload.part_size;
+    if (job->file.size / PARTS_MAX >= upload.part_size)
+        upload.part_size = job->file.size / PARTS_MAX + 1;
+    int rc = is_small ? s3_run(job, &whole, &answer, err) : put_in_parts(&upload, err);
+    buf_close(&upload.list);
+    if (rc == OK)
+        json_array_append_new(kept_names(job), json_string(job->file_name));
+    return rc;
+}
+
+/* ---- Removing ---- */
+
+static int delete_at(struct auto_job *job, const char *address, struct err *err)
+{
+    struct s3_answer answer;
+    return s3_run(job, &(struct s3_request){.method = "DELETE", .address = address}, &answer, err);
+}
+
+static int delete_object(struct auto_job *job, const char *name, struct err *err)
+{
+    char address[AUTO_URL_MAX];
+    url(job->config, name, address);
+    return delete_at(job, address, err);
+}
+
+/* What is not there is deleted without an error. */
+static int delete_left(struct auto_job *job, struct err *err)
+{
+    char base[AUTO_URL_MAX];
+    json_t *address;
+    size_t i;
+    int rc = OK;
+    put_base(job->config, base);
+    json_array_foreach(json_object_get(job->status, AUTO_LEFT), i, address)
+    {
+        if (rc == OK && strncmp(json_string_value(address), base, strlen(base)) == 0)
+            rc = delete_at(job, json_string_value(address), err);
+    }
+    return rc;
+}
+
+static int trim(struct auto_job *job, struct err *err)
+{
+    json_t *names = kept_names(job);
+    size_t retain = (size_t)json_int(job->config, "retain", 1);
+    int rc = delete_left(job, err);
+    while (rc == OK && json_array_size(names) > retain) {
+        rc = delete_object(job, json_string_value(json_array_get(names, 0)), err);
+        if (rc == OK)
+            json_array_remove(names, 0);
+    }
+    return rc;
+}
+
+const struct auto_place auto_place_s3 = {.type = "aws-s3", .check = check, .url = url, .put = put, .trim = trim};
