@@ -260,11 +260,6 @@ void *plugin_data(const struct plugin_instance *instance)
     return instance->data;
 }
 
-uint64_t plugin_generation(const struct plugin_instance *instance)
-{
-    return instance->generation;
-}
-
 struct plugin_spec plugin_running(const struct plugin_instance *instance)
 {
     return instance->process->spec;

@@ -103,8 +103,6 @@ void plugin_drop(const char *key_prefix);
 /* Only in set_up(), and before plugin_serve(). */
 void plugin_set_data(struct plugin_instance *instance, void *data);
 void *plugin_data(const struct plugin_instance *instance);
-/* Greater for each new instance, so it changes when the process was restarted. Also the instance's multiplex id. */
-uint64_t plugin_generation(const struct plugin_instance *instance);
 /* What is running. Valid as long as the instance. */
 struct plugin_spec plugin_running(const struct plugin_instance *instance);
 /*

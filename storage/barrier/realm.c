@@ -3,14 +3,12 @@
 
 #include <string.h>
 
+#include "base/hash.h"
 #include "storage/barrier/barrier_private.h"
 
 static _Atomic(struct barrier *) *list_of(struct barrier *barrier, const char *id)
 {
-    uint32_t hash = 2166136261u;
-    for (size_t i = 0; i < REALM_ID_SIZE; i++)
-        hash = (hash ^ (unsigned char)id[i]) * 16777619u;
-    return &barrier->realms[hash % REALM_LISTS];
+    return &barrier->realms[hash_quickly(id, REALM_ID_SIZE) % REALM_LISTS];
 }
 
 struct barrier *barrier_realm(struct barrier *barrier, const char *id)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "storage/txn/leaves.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "base/arena.h"
@@ -62,4 +63,31 @@ int txn_leaves(struct txn *txn, const char *dir, const char *after, size_t max, 
     else
         json_decref(leaves.paths);
     return rc;
+}
+
+static void read_page(struct txn_iterator *it)
+{
+    const char *after = it->name != NULL ? it->name : "";
+    json_t *names = NULL;
+    it->rc = it->is_deep ? txn_leaves(it->txn, it->dir, after, it->page - 1, &names)
+                         : txn_list_next(it->txn, it->dir, *after != '\0' ? after : NULL, it->page, &names);
+    json_decref(it->names);
+    it->names = names;
+}
+
+bool txn_next(struct txn_iterator *it)
+{
+    assert(it->page > 0);
+    bool has_ended = it->names != NULL && it->name == NULL;
+    if (it->rc == OK && !has_ended && it->n % it->page == 0)
+        read_page(it);
+    it->name = it->rc == OK ? json_string_value(json_array_get(it->names, it->n % it->page)) : NULL;
+    it->n += it->name != NULL;
+    return it->name != NULL;
+}
+
+int txn_iterator_close(struct txn_iterator *it)
+{
+    json_decref(it->names);
+    return it->rc;
 }

@@ -9,6 +9,12 @@ set -eu
 cd "$(dirname "$0")/../.."
 
 FLOORS="context commit engine records pipeline node" # of src/core, from the bottom
+# Its folders, from the bottom. Each calls only those before it.
+FOLDERS="context commit engine engine/totp
+    $(printf 'records/%s ' mount namespace request site browser audit oidc plugin identity expiry event quota token mfa policy list \
+        lease rotation credential mount_admin)
+    pipeline/help pipeline
+    $(printf 'node/%s ' state health events expiry cluster seal keys namespace snapshot site) node"
 # Engines may use only the contract: the engine floor, and three headers of storage/ that hold no state.
 CONTRACT="$(cd src && find core/engine -name '*.h' ! -name internal.h | tr '\n' ' ')"
 CONTRACT="$CONTRACT storage/txn/names.h storage/txn/path.h storage/barrier/crypto.h"
@@ -24,24 +30,26 @@ check() {
             height[names[i]] = i
         # A layer, and what it may include besides itself.
         may["base"] = ""
-        may["crypto"] = may["archive"] = may["target"] = may["plugin"] = "base"
+        may["crypto"] = may["archive"] = may["target"] = may["plugin"] = may["event"] = "base"
         may["http"] = "base crypto"
         may["config"] = "base"
         may["storage"] = "base"
         may["raft"] = "base storage"
-        may["core"] = "base crypto http archive storage raft config aws target plugin"
+        may["core"] = "base crypto http archive storage raft config aws target plugin seal snapshot_store event"
+        may["seal"] = "base http storage config aws plugin"
+        may["snapshot_store"] = "base http raft aws"
         may["aws"] = "base http target"
         may["aws_mount"] = "base core aws"
-        may["import"] = "base archive storage core plugin"
+        may["import"] = "base archive storage core plugin seal snapshot_store"
         may["plugin_mount"] = "base storage core import plugin target"
         may["audit"] = "base http storage raft core"
         may["telemetry"] = "base storage raft core target plugin"
-        may["sys"] = may["audit"] " import target telemetry plugin"
+        may["sys"] = may["audit"] " import target telemetry plugin seal"
         may["secrets"] = may["auth"] = "base crypto http archive storage raft core import aws aws_mount target plugin"
-        may["api"] = "base crypto storage raft core config"
+        may["api"] = "base crypto storage raft core config snapshot_store event"
         may["cli"] = "base crypto http archive config aws"
         may["server"] = "base http config storage raft core api telemetry plugin plugin_mount"
-        may["diagnose"] = "base archive http config storage raft core api plugin"
+        may["diagnose"] = "base archive http config storage raft core api plugin seal"
         may["reference"] = "base config core telemetry cli"
         may["main"] = "base config storage raft core sys secrets auth audit api cli server diagnose reference plugin"
         # A library whose types must not leave the one layer that hides it.
@@ -51,7 +59,7 @@ check() {
         hidden["uv.h"] = "raft"
         hidden["nghttp2/"] = "plugin"
         hidden["rnp/"] = "crypto"
-        hidden["p11-kit/"] = "core"
+        hidden["p11-kit/"] = "seal"
     }
     # "src/secrets/aws/iam.c" and "secrets/aws/iam.h" are both of the layer secrets.
     function layer_of(path) {
@@ -179,6 +187,42 @@ check_calls() {
     }'
 }
 
+# Lines "source: symbol type" for the core's objects in a build directory.
+core_symbols() {
+    find src/core -name '*.c' | sed -E 's|^src/core/([^/]*)/(.*)|\1/CMakeFiles/coffer_core_\1.dir/\2.o|' |
+        (cd "$1/src/core" && xargs "${NM:-nm}" -A -P -g 2>&1) | sed 's|CMakeFiles/[^/]*/||'
+}
+
+# Reads those lines.
+check_folders() {
+    FOLDERS=$FOLDERS awk '
+    BEGIN {
+        for (i = split(ENVIRON["FOLDERS"], names, " "); i > 0; i--)
+            height[names[i]] = i
+    }
+    {
+        folder = $1
+        sub(/\/[^\/]*$/, "", folder)
+        if (!(folder in height))
+            print $0 ": its folder has no place in the order"
+        else if ($3 == "U")
+            user[$1 " " $2] = folder
+        else
+            home[$2] = folder
+    }
+    END {
+        for (use in user)
+            if (split(use, words, " ") && words[2] in home && height[home[words[2]]] > height[user[use]])
+                print use ": an upward call, into " home[words[2]]
+    }' | { ! grep .; }
+}
+
+# Reads "FOLDER FOLDER": checks a call from the first into the second.
+planted_folder_call() {
+    read -r from to
+    printf '%s\n' "$from/a.c.o: called U" "$to/b.c.o: called T" | check_folders
+}
+
 # expect passes|fails LINE [CHECK]
 expect() {
     verdict=passes
@@ -217,6 +261,10 @@ self_test_calls() {
     expect fails 'core_pipeline in_node' planted_call
     expect fails 'secrets_kv lease_get' planted_call
     expect fails 'auth_ldap txn_put' planted_call
+    expect fails 'records/token records/lease' planted_folder_call
+    expect fails 'node/seal node' planted_folder_call
+    expect fails 'node/new context' planted_folder_call
+    expect passes 'records/lease records/token' planted_folder_call
     expect passes 'core_node in_context' planted_call
     expect passes 'secrets_kv lease_begin' planted_call
     expect passes 'auth_token lease_get' planted_call
@@ -260,7 +308,7 @@ self-test)
     self_test
     self_test_calls
     ;;
-calls) check_calls "$2" ;;
+calls) check_calls "$2" && core_symbols "$2" | check_folders ;;
 '') includes | check && members | check_members ;;
 *) echo "usage: layers.sh [self-test | calls DIR]" >&2 && exit 2 ;;
 esac

@@ -13,10 +13,10 @@
 #include "core/records/lease/lease_private.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/namespace/realm.h"
 #include "core/records/namespace/realm_private.h"
 #include "core/records/request/request_run.h"
 #include "core/records/token/token_private.h"
-#include "storage/barrier/realm.h"
 
 bool quarantine_is_on(struct core *core)
 {
@@ -301,18 +301,12 @@ static int extend_in(struct request *req, struct extension *extension, const cha
     return rc;
 }
 
-static void add_common(void *arg, struct barrier *realm)
-{
-    json_array_append_new(arg, json_sprintf("/own/%s/", barrier_realm_id(realm)));
-}
-
 /* What is sealed cannot be extended. */
 static int extend_all(struct request *req, struct extension *extension, struct err *err)
 {
-    json_t *commons = json_pack("[s]", "/"), *common;
+    json_t *commons = realm_open_dirs(req->core, ""), *common;
     size_t i;
     int rc = OK;
-    barrier_each_realm(req->core->barrier, add_common, commons);
     request_own(req, commons);
     json_array_foreach(commons, i, common)
     {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fixture.h"
+#include "storage/txn/leaves.h"
 
 #include <stdio.h>
 
@@ -291,6 +292,31 @@ static void test_list_next(void **state)
         json_decref(names);
     } while (found > 0);
     assert_int_equal(n, 40);
+}
+
+static void test_the_iterator_meets_each_name_once_with_any_page_size_and_ends_at_an_error(void **state)
+{
+    static const char *const paths[] = {"m/a", "m/b", "m/c", "m/d/x", "m/d/y", "m/d/z/z"};
+    for (size_t i = 0; i < 6; i++)
+        put_now(*state, paths[i], "");
+    struct txn *txn = begin(*state);
+    for (size_t i = 0; i < 14; i++) {
+        struct txn_iterator it = {txn, "m/", .page = 1 + i / 2, .is_deep = i % 2};
+        json_t *seen = json_object();
+        while (txn_next(&it))
+            json_object_set_new(seen, it.name, json_true());
+        assert_false(txn_next(&it));
+        assert_int_equal(txn_iterator_close(&it), OK);
+        assert_int_equal(it.n, it.is_deep ? 6 : 4);
+        assert_int_equal(json_object_size(seen), it.n);
+        json_decref(seen);
+    }
+    struct txn_iterator failing = {txn, "m/", .page = 1};
+    while (txn_next(&failing))
+        failing.rc = ERR_IO;
+    assert_int_equal(txn_iterator_close(&failing), ERR_IO);
+    assert_int_equal(failing.n, 1);
+    txn_free(txn);
 }
 
 static bool has_dir(struct txn *txn, const char *dir)

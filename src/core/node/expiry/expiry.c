@@ -27,6 +27,7 @@
 #include "core/records/event/event_backfill.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/namespace/realm.h"
 #include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 #include "storage/txn/path.h"
@@ -104,11 +105,6 @@ static void walk(struct expiry *expiry, const char *common, struct round *round)
     due_list_free(list);
 }
 
-static void add_realm(void *arg, struct barrier *realm)
-{
-    json_array_append_new(arg, json_string(barrier_realm_id(realm)));
-}
-
 /* Subscribers are also told of what came due since this version was first active, such as during a rolling upgrade. */
 static int start_backfill(struct request *req, void *arg)
 {
@@ -143,8 +139,7 @@ static void walk_realm(struct expiry *expiry, const char *realm, struct round *r
 static struct pause walk_all(struct expiry *expiry)
 {
     struct round round = {.next_s = INT64_MAX};
-    json_t *realms = json_pack("[s]", "");
-    barrier_each_realm(core_barrier(expiry->core), add_realm, realms);
+    json_t *realms = realm_open_ids(expiry->core);
     size_t n = json_array_size(realms), first = expiry->n_walks++;
     for (size_t i = 0; i < n && !expiry_is_stopping(expiry); i++)
         walk_realm(expiry, json_string_value(json_array_get(realms, (first + i) % n)), &round);

@@ -12,8 +12,8 @@
 #include "core/context/core.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/namespace/realm.h"
 #include "core/records/request/request_run.h"
-#include "storage/barrier/realm.h"
 #include "storage/txn/txn.h"
 
 #define PAGE 256
@@ -117,11 +117,6 @@ static int warn_in_realm(struct expiry *expiry, const char *common, int64_t firs
     return rc == ERR_SEALED ? OK : rc;
 }
 
-static void add_realm(void *commons, struct barrier *realm)
-{
-    json_array_append_new(commons, json_sprintf("/own/%s/", barrier_realm_id(realm)));
-}
-
 static int64_t horizon_minute(const struct expiry *expiry)
 {
     return (core_time_ms(expiry->core) / 1000 + LEASE_WARNING_S) / 60;
@@ -132,9 +127,8 @@ static void warn(void *arg)
     struct expiry *expiry = arg;
     int64_t last = horizon_minute(expiry), now = last - LEASE_WARNING_S / 60;
     int64_t first = expiry->warned_minute >= now ? expiry->warned_minute + 1 : now;
-    json_t *commons = json_pack("[s]", "/");
+    json_t *commons = realm_open_dirs(expiry->core, "");
     bool is_complete = true;
-    barrier_each_realm(core_barrier(expiry->core), add_realm, commons);
     for (size_t i = 0; i < json_array_size(commons); i++)
         is_complete &= warn_in_realm(expiry, json_string_value(json_array_get(commons, i)), first, last) == OK;
     json_decref(commons);

@@ -51,11 +51,6 @@ static int read_wanted(struct txn *txn, const char *realm, enum wanted *ret)
     return OK;
 }
 
-static void add_name(void *arg, struct barrier *realm)
-{
-    json_array_append_new(arg, json_string(barrier_realm_id(realm)));
-}
-
 /* Also when the stored keyring is another one by now, that its root key does not open. */
 static bool may_stay(struct core *core, struct txn *txn, const char *realm)
 {
@@ -68,9 +63,9 @@ static bool may_stay(struct core *core, struct txn *txn, const char *realm)
 
 static void close_others(struct core *core, struct txn *txn)
 {
-    json_t *open = json_array(), *realm;
+    json_t *open = realm_open_ids(core), *realm;
     size_t i;
-    barrier_each_realm(core->barrier, add_name, open);
+    json_array_remove(open, 0); /* the cluster's own records */
     json_array_foreach(open, i, realm)
     {
         if (!may_stay(core, txn, json_string_value(realm)) && realm_close(core, json_string_value(realm)))

@@ -193,32 +193,22 @@ static int enter_mount(struct request *req, const struct job *job)
     return req->mount->is_tainted ? ERR_BUSY : OK;
 }
 
-static int check_page(struct request *req, struct job *job, const json_t *paths)
-{
-    size_t i = 0, n = json_array_size(paths);
-    int rc = OK;
-    for (; rc == OK && i < n && (i == 0 || clock_steady_ms() < job->deadline_ms); i++) {
-        bool is_missing = false;
-        snprintf(job->after, sizeof job->after, "%s", json_string_value(json_array_get(paths, i)));
-        rc = req->mount->engine->event_backfill->check(req, job->after, job->since_ns, &is_missing);
-        if (is_missing)
-            json_array_append(job->found, json_array_get(paths, i));
-    }
-    job->is_done = i == n && n <= PAGE;
-    return rc;
-}
-
 static int find_records(struct request *req, void *arg)
 {
     struct job *job = arg;
-    json_t *paths;
     int rc = enter_mount(req, job);
-    if (rc == OK)
-        rc = txn_leaves(req->txn, records_dir(req, req->mount), job->after, PAGE, &paths);
     if (rc != OK)
         return rc;
-    request_own(req, paths);
-    return check_page(req, job, paths);
+    struct txn_iterator it = {req->txn, records_dir(req, req->mount), job->after, .page = PAGE + 1, .is_deep = true};
+    while (it.n < it.page && txn_next(&it) && (it.n == 1 || clock_steady_ms() < job->deadline_ms)) {
+        bool is_missing = false;
+        snprintf(job->after, sizeof job->after, "%s", it.name);
+        it.rc = req->mount->engine->event_backfill->check(req, job->after, job->since_ns, &is_missing);
+        if (is_missing)
+            json_array_append_new(job->found, json_string(it.name));
+    }
+    job->is_done = it.name == NULL;
+    return txn_iterator_close(&it);
 }
 
 static int schedule_if_missing(struct request *req, const char *path, int64_t since_ns)

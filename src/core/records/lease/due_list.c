@@ -11,6 +11,7 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/token/token_private.h"
+#include "storage/txn/leaves.h"
 #include "storage/txn/txn.h"
 
 #define DAY_S        86400
@@ -199,28 +200,17 @@ static int walk_minute(struct walk *walk, int64_t day, int minute)
 {
     struct due_list *list = walk->list;
     const char *dir = expiry_minute_dir(walk->req, list->common, day * DAY_MINUTES + minute);
-    size_t n = PAGE;
-    int rc = OK;
     if (day != list->day || minute != list->minute)
         list->name[0] = '\0';
     list->day = day;
     list->minute = minute;
-    while (rc == OK && !walk->is_over && n == PAGE) {
-        json_t *names;
-        rc = txn_list_next(walk->req->txn, dir, list->name[0] != '\0' ? list->name : NULL, PAGE, &names);
-        if (rc != OK)
-            return rc;
-        n = json_array_size(names);
-        for (size_t i = 0; rc == OK && i < n; i++) {
-            const char *name = json_string_value(json_array_get(names, i));
-            rc = meet_entry(walk, day * DAY_S + minute * 60, dir, name);
-            if (walk->is_over)
-                break;
-            snprintf(list->name, sizeof list->name, "%s", name);
-        }
-        json_decref(names);
+    struct txn_iterator it = {walk->req->txn, dir, list->name, .page = PAGE};
+    while (!walk->is_over && txn_next(&it)) {
+        it.rc = meet_entry(walk, day * DAY_S + minute * INT64_C(60), dir, it.name);
+        if (!walk->is_over)
+            snprintf(list->name, sizeof list->name, "%s", it.name);
     }
-    return rc;
+    return txn_iterator_close(&it);
 }
 
 static int walk_day(struct walk *walk, int64_t day)

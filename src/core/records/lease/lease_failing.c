@@ -10,7 +10,8 @@
 #include "core/records/lease/lease_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
-#include "storage/barrier/realm.h"
+#include "core/records/namespace/realm.h"
+#include "storage/txn/leaves.h"
 
 #define RETRIED_AT_ONCE 1000
 #define LISTED_AT_ONCE  1000
@@ -39,17 +40,11 @@ int lease_forget_failing(struct request *req, const struct lease *lease)
 
 /* ---- Finding them ---- */
 
-static void add_dir(void *arg, struct barrier *realm)
-{
-    json_array_append_new(arg, json_sprintf("/own/%s/" LEASE_FAILING_DIR, barrier_realm_id(realm)));
-}
-
 /* The indexes of all that is not sealed. Each is common to the namespaces of its realm. Borrowed. */
 static json_t *all_dirs(struct request *req)
 {
-    json_t *dirs = json_pack("[s]", "/" LEASE_FAILING_DIR);
+    json_t *dirs = realm_open_dirs(req->core, LEASE_FAILING_DIR);
     request_own(req, dirs);
-    barrier_each_realm(req->core->barrier, add_dir, dirs);
     return dirs;
 }
 
@@ -92,19 +87,10 @@ static int visit_if_meant(struct request *req, const char *dir, const char *uid,
 /* Page by page: who asks for ten must not have all of everybody's in memory. */
 static int walk_dir(struct request *req, const char *dir, struct walk *walk)
 {
-    const char *after = NULL;
-    int rc = OK;
-    for (size_t n = LISTED_AT_ONCE; n == LISTED_AT_ONCE && walk->left > 0 && rc == OK;) {
-        json_t *uids = NULL;
-        rc = txn_list_next(req->txn, dir, after, LISTED_AT_ONCE, &uids);
-        n = json_array_size(uids);
-        for (size_t i = 0; i < n && walk->left > 0 && rc == OK; i++)
-            rc = visit_if_meant(req, dir, json_string_value(json_array_get(uids, i)), walk);
-        if (n > 0)
-            after = arena_strdup(&req->arena, json_string_value(json_array_get(uids, n - 1)));
-        json_decref(uids);
-    }
-    return rc == ERR_SEALED ? OK : rc;
+    struct txn_iterator it = {req->txn, dir, .page = LISTED_AT_ONCE};
+    while (walk->left > 0 && txn_next(&it))
+        it.rc = visit_if_meant(req, dir, it.name, walk);
+    return txn_iterator_close(&it) == ERR_SEALED ? OK : it.rc;
 }
 
 int lease_each_failing(struct request *req, bool with_below, size_t limit,

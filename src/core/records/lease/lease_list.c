@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/token/token.h"
+#include "storage/txn/leaves.h"
 #include "storage/txn/txn.h"
 
 #define NAMES_AT_ONCE 250
@@ -130,19 +131,10 @@ static int walk_name(struct walk *walk, const char *dir, const char *name)
 static int walk_names(struct walk *walk, const char *dir, const char *after)
 {
     const char *stored = arena_join(&walk->req->arena, walk->tree->root, dir, NULL);
-    int rc = OK;
-    for (size_t n = NAMES_AT_ONCE; rc == OK && n == NAMES_AT_ONCE && walk->room > 0;) {
-        json_t *names = NULL;
-        if ((rc = txn_list_next(walk->req->txn, stored, after, NAMES_AT_ONCE, &names)) != OK)
-            return rc;
-        request_own(walk->req, names);
-        n = json_array_size(names);
-        for (size_t i = 0; rc == OK && i < n && walk->room > 0; i++) {
-            after = json_string_value(json_array_get(names, i));
-            rc = walk_name(walk, dir, after);
-        }
-    }
-    return rc;
+    struct txn_iterator it = {walk->req->txn, stored, after, .page = NAMES_AT_ONCE};
+    while (walk->room > 0 && txn_next(&it))
+        it.rc = walk_name(walk, dir, it.name);
+    return txn_iterator_close(&it);
 }
 
 /* after: a path relative to dir, or "". If it leads into a directory, the rest of that comes first. */

@@ -29,24 +29,16 @@ struct walk {
 static int find_next(struct request *req, void *arg)
 {
     struct walk *walk = arg;
-    struct lease *lease;
-    json_t *leaves;
+    struct lease *lease = NULL;
     const char *root = arena_printf(&req->arena, LEASE_ID_DIR "%s", walk->prefix);
     const char *after = walk->id[0] != '\0' ? walk->id + strlen(walk->prefix) : "";
-    int rc = txn_leaves(req->txn, root, after, 0, &leaves);
-    if (rc != OK)
-        return rc;
-    request_own(req, leaves);
-    if (json_array_size(leaves) == 0) {
-        walk->id[0] = '\0';
-        return OK;
-    }
-    const char *leaf = json_string_value(json_array_get(leaves, 0));
-    rc = lease_get(req, arena_printf(&req->arena, "%s%s", walk->prefix, leaf), &lease);
-    if (rc != OK)
-        return rc;
-    snprintf(walk->id, sizeof walk->id, "%s", lease->id);
-    walk->is_kept = lease_is_kept(req, lease);
+    struct txn_iterator it = {req->txn, root, after, .page = 1, .is_deep = true};
+    if (txn_next(&it))
+        it.rc = lease_get(req, arena_join(&req->arena, walk->prefix, it.name, NULL), &lease);
+    if (txn_iterator_close(&it) != OK)
+        return it.rc;
+    snprintf(walk->id, sizeof walk->id, "%s", lease != NULL ? lease->id : "");
+    walk->is_kept = lease != NULL && lease_is_kept(req, lease);
     return OK;
 }
 
@@ -67,23 +59,15 @@ static int count_some(struct request *req, void *arg)
 {
     struct count *count = arg;
     struct lease *lease;
-    json_t *leaves, *leaf;
-    size_t i;
-    int rc =
-        txn_leaves(req->txn, arena_printf(&req->arena, LEASE_ID_DIR "%s", count->prefix), count->after, 256, &leaves);
-    if (rc != OK)
-        return rc;
-    request_own(req, leaves);
-    count->is_done = json_array_size(leaves) == 0;
-    json_array_foreach(leaves, i, leaf)
-    {
-        snprintf(count->after, sizeof count->after, "%s", json_string_value(leaf));
-        rc = lease_get(req, arena_printf(&req->arena, "%s%s", count->prefix, count->after), &lease);
-        if (rc != OK)
-            return rc;
-        count->n += !lease->comes_round && strcmp(lease->place, count->place) == 0;
+    const char *root = arena_printf(&req->arena, LEASE_ID_DIR "%s", count->prefix);
+    struct txn_iterator it = {req->txn, root, count->after, .page = 256, .is_deep = true};
+    while (it.n < it.page && txn_next(&it)) {
+        snprintf(count->after, sizeof count->after, "%s", it.name);
+        it.rc = lease_get(req, arena_join(&req->arena, count->prefix, it.name, NULL), &lease);
+        count->n += it.rc == OK && !lease->comes_round && strcmp(lease->place, count->place) == 0;
     }
-    return OK;
+    count->is_done = it.n == 0;
+    return txn_iterator_close(&it);
 }
 
 int lease_count_at(struct request *req, const char *place, size_t max, size_t *ret_n)

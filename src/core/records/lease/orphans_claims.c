@@ -158,21 +158,14 @@ static int read_leases(struct request *own, void *arg)
 {
     struct search *search = arg;
     struct lease *lease;
-    json_t *leaves;
     search->has_entered = true;
-    const char *dir = arena_join(&own->arena, LEASE_ID_DIR, search->mount_path, NULL), *leaf = "";
-    int rc = txn_leaves(own->txn, dir, search->after, LEASES_AT_ONCE, &leaves);
-    if (rc != OK)
-        return rc;
-    request_own(own, leaves);
-    for (size_t i = 0; i < json_array_size(leaves); i++) {
-        leaf = json_string_value(json_array_get(leaves, i));
-        if ((rc = lease_get(own, arena_join(&own->arena, search->mount_path, leaf, NULL), &lease)) != OK)
-            return rc;
-        orphan_claim(search->claims, json_str(lease->data, search->target->lease_member, ""), CLAIM_LEASE);
-    }
-    snprintf(search->after, sizeof search->after, "%s", leaf);
-    return OK;
+    const char *dir = arena_join(&own->arena, LEASE_ID_DIR, search->mount_path, NULL);
+    struct txn_iterator it = {own->txn, dir, search->after, .page = LEASES_AT_ONCE, .is_deep = true};
+    while (it.n < it.page && txn_next(&it))
+        if ((it.rc = lease_get(own, arena_join(&own->arena, search->mount_path, it.name, NULL), &lease)) == OK)
+            orphan_claim(search->claims, json_str(lease->data, search->target->lease_member, ""), CLAIM_LEASE);
+    snprintf(search->after, sizeof search->after, "%s", it.name != NULL ? it.name : "");
+    return txn_iterator_close(&it);
 }
 
 /* ---- The search ---- */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "core/records/namespace/namespace.h"
 
 #define PLACES 4096
@@ -43,10 +44,7 @@ void mount_cache_clear(struct mount_cache *cache)
 
 static size_t place_of(const struct namespace *namespace)
 {
-    uint32_t hash = 2166136261u;
-    for (const char *c = namespace->id; *c != '\0'; c++)
-        hash = (hash ^ (unsigned char)*c) * 16777619u;
-    return namespace_is_top(namespace) ? 0 : 1 + hash % (PLACES - 1);
+    return namespace_is_top(namespace) ? 0 : 1 + hash_quickly(namespace->id, strlen(namespace->id)) % (PLACES - 1);
 }
 
 struct mount_table *mount_cache_get(struct mount_cache *cache, const struct namespace *namespace,

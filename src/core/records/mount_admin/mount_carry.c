@@ -85,25 +85,16 @@ static int copy_some(struct request *req, void *arg)
 {
     struct copying *copying = arg;
     const struct mount_moving *job = copying->job;
-    const struct namespace *there;
-    json_t *leaves;
-    size_t i;
-    int rc = namespace_find(req, job->into, &there);
-    if (rc == OK)
-        rc = txn_leaves(req->txn, record_path(req, req->namespace->root, job->uuid, ""), copying->after, COPY_RECORDS,
-                        &leaves);
-    if (rc != OK)
-        return rc;
-    request_own(req, leaves);
-    size_t n = json_array_size(leaves);
-    for (i = 0; rc == OK && i < n && i < COPY_RECORDS && txn_growth(req->txn).bytes < COPY_BYTES; i++) {
-        const char *leaf = json_string_value(json_array_get(leaves, i));
-        rc = copy_one(req, record_path(req, req->namespace->root, job->uuid, leaf),
-                      record_path(req, there->root, job->uuid, leaf));
-        snprintf(copying->reached, sizeof copying->reached, "%s", leaf);
+    const struct namespace *there = NULL;
+    const char *dir = record_path(req, req->namespace->root, job->uuid, "");
+    struct txn_iterator it = {req->txn, dir, copying->after, .page = COPY_RECORDS + 1, .is_deep = true};
+    it.rc = namespace_find(req, job->into, &there);
+    while ((copying->more = txn_next(&it)) && it.n <= COPY_RECORDS && txn_growth(req->txn).bytes < COPY_BYTES) {
+        it.rc = copy_one(req, arena_join(&req->arena, dir, it.name, NULL),
+                         record_path(req, there->root, job->uuid, it.name));
+        snprintf(copying->reached, sizeof copying->reached, "%s", it.name);
     }
-    copying->more = i < n;
-    return rc;
+    return txn_iterator_close(&it);
 }
 
 int mount_carry(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err)
@@ -229,26 +220,16 @@ static int find_mount(struct request *req, const struct mount_moving *job, const
 static int wipe_some(struct request *req, void *arg)
 {
     struct copying *copying = arg;
-    const struct mount_moving *job = copying->job;
-    const struct namespace *there;
-    const struct mount *mount;
-    json_t *leaves, *leaf;
-    size_t i;
-    int rc = find_mount(req, job, &mount, &there);
-    if (rc == OK)
-        rc = txn_leaves(req->txn, record_path(req, req->namespace->root, job->uuid, ""), "", COPY_RECORDS, &leaves);
-    if (rc != OK)
-        return rc;
-    request_own(req, leaves);
-    json_array_foreach(leaves, i, leaf)
-    {
-        if (rc == OK && mount != NULL)
-            rc = take_lease(req, mount, there, json_string_value(leaf));
-        if (rc == OK)
-            rc = txn_delete(req->txn, record_path(req, req->namespace->root, job->uuid, json_string_value(leaf)));
-    }
-    copying->more = json_array_size(leaves) > COPY_RECORDS;
-    return rc;
+    const struct namespace *there = NULL;
+    const struct mount *mount = NULL;
+    const char *dir = record_path(req, req->namespace->root, copying->job->uuid, "");
+    struct txn_iterator it = {req->txn, dir, .page = COPY_RECORDS + 1, .is_deep = true};
+    it.rc = find_mount(req, copying->job, &mount, &there);
+    while (it.n < it.page && txn_next(&it))
+        if (mount == NULL || (it.rc = take_lease(req, mount, there, it.name)) == OK)
+            it.rc = txn_delete(req->txn, arena_join(&req->arena, dir, it.name, NULL));
+    copying->more = it.n == it.page;
+    return txn_iterator_close(&it);
 }
 
 int mount_carry_wipe(struct core *core, uint64_t epoch, const struct mount_moving *job, struct err *err)

@@ -99,3 +99,24 @@ int realm_read_config(struct request *req, const char *realm, json_t **ret_confi
     buf_close(&text);
     return rc == OK ? OK : fail(req, rc, "what is stored of the namespace's seal cannot be read");
 }
+
+static void add_id(void *ids, struct barrier *realm)
+{
+    json_array_append_new(ids, json_string(barrier_realm_id(realm)));
+}
+
+json_t *realm_open_ids(struct core *core)
+{
+    json_t *ids = json_pack("[s]", "");
+    barrier_each_realm(core->barrier, add_id, ids);
+    return ids;
+}
+
+json_t *realm_open_dirs(struct core *core, const char *dir)
+{
+    json_t *dirs = realm_open_ids(core);
+    json_array_set_new(dirs, 0, json_sprintf("/%s", dir));
+    for (size_t i = 1; i < json_array_size(dirs); i++)
+        json_array_set_new(dirs, i, json_sprintf("/own/%s/%s", json_string_value(json_array_get(dirs, i)), dir));
+    return dirs;
+}

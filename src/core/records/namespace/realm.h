@@ -37,4 +37,9 @@ int realm_parent(struct request *req, const char *realm, const char **ret_parent
 /* What is stored of its seal: {"type","shares","threshold"}; a new reference. */
 int realm_read_config(struct request *req, const char *realm, json_t **ret_config) MUST_CHECK;
 
+/* The IDs of the realms that are unsealed on this node, after "" for the cluster's own records; a new array. */
+json_t *realm_open_ids(struct core *core);
+/* The same as directories: "/<dir>", then "/own/<realm>/<dir>". */
+json_t *realm_open_dirs(struct core *core, const char *dir);
+
 #endif

@@ -445,11 +445,6 @@ void policy_unref(struct policy *policy)
     free(policy);
 }
 
-const char *policy_name(const struct policy *policy)
-{
-    return policy->name;
-}
-
 const char policy_default_text[] =
     "# Every token has this policy, unless it was created without it. It lets a token manage itself.\n"
     "path \"auth/token/lookup-self\" {\n    capabilities = [\"read\"]\n}\n"

@@ -42,7 +42,6 @@ int policy_parse_within(const char *namespace_path, const char *name, const char
                         struct policy **ret_policy, struct err *err) MUST_CHECK;
 struct policy *policy_ref(struct policy *policy);
 void policy_unref(struct policy *policy);
-const char *policy_name(const struct policy *policy);
 
 struct acl;
 /* The union of n policies (each is referenced). is_root: everything is allowed. */

@@ -12,9 +12,9 @@
 #include "core/context/core_private.h"
 #include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
+#include "core/records/namespace/realm.h"
 #include "core/records/quota/quota.h"
 #include "core/records/namespace/realm_usage.h"
-#include "storage/barrier/realm.h"
 #include "storage/txn/batch.h"
 
 /* The two trees that sys/leases/lookup shows in each namespace: <where it was made>/<id>. */
@@ -324,17 +324,11 @@ static int count_namespaces(struct counting *counting, const char *registry)
     return rc;
 }
 
-static void add_registry(void *arg, struct barrier *realm)
-{
-    json_array_append_new(arg, json_sprintf("own/%s/core/namespace/id/", barrier_realm_id(realm)));
-}
-
 static int count_all_namespaces(struct counting *counting)
 {
-    json_t *registries = json_pack("[s]", "core/namespace/id/"), *registry;
+    json_t *registries = realm_open_dirs(counting->quotas->core, "core/namespace/id/"), *registry;
     size_t i;
     int rc = OK;
-    barrier_each_realm(counting->quotas->core->barrier, add_registry, registries);
     json_array_foreach(registries, i, registry)
     {
         if (rc == OK)

@@ -8,6 +8,7 @@
 #include "core/records/namespace/namespace.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace_private.h"
+#include "core/records/namespace/realm.h"
 #include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 
@@ -49,27 +50,13 @@ static void each_in(struct core *core, uint64_t epoch, const char *dir, visit_fn
     json_decref(page.ids);
 }
 
-struct each {
-    struct core *core;
-    uint64_t epoch;
-    visit_fn *fn;
-    void *arg;
-};
-
-static void each_in_realm(void *arg, struct barrier *realm)
-{
-    const struct each *each = arg;
-    char dir[sizeof "/own//" REGISTRY + NAMESPACE_ID_LENGTH];
-    snprintf(dir, sizeof dir, "/own/%s/" REGISTRY, barrier_realm_id(realm));
-    each_in(each->core, each->epoch, dir, each->fn, each->arg);
-}
-
 void namespace_each(struct core *core, uint64_t epoch, visit_fn *fn, void *arg)
 {
-    struct each each = {.core = core, .epoch = epoch, .fn = fn, .arg = arg};
     fn(core, epoch, "", arg);
-    each_in(core, epoch, "/" REGISTRY, fn, arg);
-    barrier_each_realm(core->barrier, each_in_realm, &each);
+    json_t *registries = realm_open_dirs(core, REGISTRY);
+    for (size_t i = 0; i < json_array_size(registries); i++)
+        each_in(core, epoch, json_string_value(json_array_get(registries, i)), fn, arg);
+    json_decref(registries);
 }
 
 /* ---- Mounts ---- */

@@ -24,6 +24,7 @@
 #include "core/engine/token_params.h"
 #include "core/records/token/token_private.h"
 #include "core/records/namespace/namespace_former.h"
+#include "storage/txn/leaves.h"
 
 #define TOKEN_SIZE_MAX 512
 #define ANCESTORS_MAX  100
@@ -301,34 +302,23 @@ int token_accessors(struct request *req, struct names *names)
 int token_visit_some(struct request *req, char after[TOKEN_HASH_SIZE], bool *ret_more,
                      void (*visit)(struct request *req, const struct token *token, void *arg), void *arg)
 {
-    json_t *hashes, *hash, *record;
-    size_t i;
     bool is_named = token_is_named(after), is_first = after[is_named] == '\0';
-    int rc = txn_list_next(req->txn, is_named ? "token/listed/" : "token/id/", is_first ? NULL : after, VISITED_MAX,
-                           &hashes);
-    if (rc != OK)
-        return rc;
-    request_own(req, hashes);
-    *ret_more = json_array_size(hashes) == VISITED_MAX;
-    json_array_foreach(hashes, i, hash)
-    {
-        snprintf(after, TOKEN_HASH_SIZE, "%s", json_string_value(hash));
-        rc = txn_get(req->txn, token_record_path(req, after), &record);
-        if (rc != OK)
-            return rc;
+    const char *dir = is_named ? "token/listed/" : "token/id/";
+    struct txn_iterator it = {req->txn, dir, is_first ? NULL : after, .page = VISITED_MAX};
+    struct token *token;
+    json_t *record;
+    while (it.n < it.page && txn_next(&it)) {
+        snprintf(after, TOKEN_HASH_SIZE, "%s", it.name);
+        if ((it.rc = txn_get(req->txn, token_record_path(req, after), &record)) != OK)
+            break;
         request_own(req, record);
-        struct token *token;
-        rc = read_token(req, after, record, &token);
-        if (rc != OK)
-            return rc;
-        if (token->accessor[0] != '\0')
+        if ((it.rc = read_token(req, after, record, &token)) == OK && token->accessor[0] != '\0')
             visit(req, token, arg);
     }
-    if (!is_named && !*ret_more) {
+    *ret_more = it.n == it.page || !is_named;
+    if (it.n < it.page && !is_named)
         strcpy(after, "~");
-        *ret_more = true;
-    }
-    return OK;
+    return txn_iterator_close(&it);
 }
 
 int token_lookup_accessor(struct request *req, const char *accessor, struct token **ret_token)
