@@ -8,12 +8,16 @@
 #   sh tests/run.sh all           both. Its seeds are fixed, so the same commit gives the same verdict.
 #   sh tests/run.sh nightly       all, with new seeds; also a release build, and fuzzing
 #   sh tests/run.sh unit server   some parts: unit guards job sim lint chaos cluster released server asan tsan corpus tour fuzz
+#   sh tests/run.sh list          the long runs, each of which is started by its name
 #
 # Ends with the number of tests that ran and were skipped, and with a status other than 0 if any failed (tests/lib/verdict.sh has
 # the rules). build/logs has each part's output, and the durations of the tests. For one test by hand see CONTRIBUTING.md.
 set -u
 cd "$(dirname "$0")/.."
 TOP=$PWD
+[ "${1:-}" != list ] || exec grep '^[a-z]' tests/long.txt
+long_run=$(awk -v name="${1:-}" '/^[a-z]/ && $1 == name { getline; print }' tests/long.txt)
+[ -z "$long_run" ] || PATH=$TOP/build/venv/bin:$PATH exec sh -c "$long_run \"\$@\"" "$@"
 # Runs in one clone share build/logs, and so their verdicts: they take turns.
 if [ "${COFFER_RUN_LOCKED:-}" != "$TOP" ]; then
     mkdir -p build
@@ -343,7 +347,7 @@ check_parts() {
     for part in "$@"; do
         case " $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS " in
         *" $part "*) ;;
-        *) die "unknown part '$part'; give nothing, 'rest', 'all', 'nightly', or some of: $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS" ;;
+        *) die "unknown part '$part'; give nothing, 'rest', 'all', 'nightly', 'list', or some of: $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS" ;;
         esac
     done
 }
