@@ -294,7 +294,7 @@ static void test_list_next(void **state)
     assert_int_equal(n, 40);
 }
 
-static void test_the_iterator_meets_each_name_once_with_any_page_size_and_ends_at_an_error(void **state)
+static void test_iterator(void **state)
 {
     static const char *const paths[] = {"m/a", "m/b", "m/c", "m/d/x", "m/d/y", "m/d/z/z"};
     for (size_t i = 0; i < 6; i++)
@@ -938,6 +938,7 @@ int main(void)
         TEST("names are counted as they are listed", test_count),
         TEST("some names are as many as were asked for, if there are so many", test_list_some),
         TEST("a directory is gone through in pages that cost what is in them", test_list_next),
+        TEST("the iterator meets each name once with any page size, and ends at an error", test_iterator),
         TEST("a tree is deleted with all that is below it", test_delete_tree),
         TEST("a tree is deleted in steps of so many records", test_delete_tree_in_steps),
         TEST("everything can be deleted, and nothing, too", test_delete_everything),
