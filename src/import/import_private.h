@@ -8,9 +8,15 @@
 #include "import/report.h"
 #include "import/source.h"
 
+struct import_version {
+    long major, minor;
+};
+
 struct import {
     struct core *core; /* the node's; a request's is that of the new state */
+    uint64_t epoch;
     struct import_source *source;
+    struct import_version vault; /* 0.0 if the old server was OpenBao */
     struct beside *beside;
     struct import_report *report;
     json_t *mounts;     /* the rows there of those that come, by their paths: "kv/", "auth/approle/" */
@@ -59,6 +65,7 @@ int import_try_plugins(struct import *import) MUST_CHECK;
 
 /* ---- The core's records, in this order; `import` is entered as of the core ---- */
 
+int import_find_version(struct import *import) MUST_CHECK;
 int import_mounts(struct import *import) MUST_CHECK;
 int import_policies(struct import *import) MUST_CHECK;
 int import_identity(struct import *import) MUST_CHECK;
@@ -73,6 +80,8 @@ int import_leases(struct import *import) MUST_CHECK;
 int import_mfa(struct import *import) MUST_CHECK;
 int import_lockouts(struct import *import) MUST_CHECK;
 int import_token_roles(struct import *import) MUST_CHECK;
+/* Imports nothing: reports policy rules that decide differently here. */
+int import_rules(struct import *import) MUST_CHECK;
 /* Settings of the server: audit devices, rate limits, CORS, headers. */
 int import_system(struct import *import) MUST_CHECK;
 /* Autopilot, and the rotation of the encryption key. */

@@ -7,12 +7,14 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "core/engine/request.h"
 #include "core/records/lease/lease.h"
 #include "core/records/token/token.h"
 #include "import/import_private.h"
 #include "core/records/namespace/namespace_former.h"
 
 #define NS_PER_S INT64_C(1000000000)
+#define SLACK_S  2 /* times and durations are rounded up */
 
 static int64_t time_s(const json_t *lease, const char *name)
 {
@@ -29,6 +31,29 @@ static json_t *data_of(struct import *import, const json_t *mount, const json_t 
     return importer != NULL && importer->lease != NULL
                ? importer->lease(json_map_at(json_map_at(lease, "secret"), "internal_data"), ret_place)
                : NULL;
+}
+
+/*
+ * The old server queues a revocation by moving the lease's end to the present, and leaves its duration as it was. It
+ * stores an error only when it gives up.
+ */
+static bool is_being_revoked(const struct request *req, const json_t *lease)
+{
+    int64_t renewed_s = time_s(lease, "last_renewal_time"), end_s = time_s(lease, "expire_time");
+    int64_t lasted_s = end_s - (renewed_s != 0 ? renewed_s : time_s(lease, "issue_time"));
+    bool is_cut_short = lasted_s + SLACK_S < import_seconds(json_object_get(json_map_at(lease, "secret"), "lease"));
+    bool is_over = end_s != 0 && end_s <= request_time_ns(req) / NS_PER_S + SLACK_S;
+    return (is_cut_short && is_over) || import_is_set(json_object_get(lease, "revokeErr"));
+}
+
+/* Takes over the record. Ending the quarantine must not extend a lease that was revoked. */
+static int put_lease(struct request *req, const json_t *lease, json_t *record)
+{
+    if (is_being_revoked(req, lease)) {
+        json_object_set_new(record, "state", json_integer(LEASE_REVOKING));
+        json_object_set(record, "due", json_object_get(record, "expires"));
+    }
+    return lease_take_over(req, record);
 }
 
 /* As lease_store() writes it. */
@@ -79,7 +104,7 @@ static int import_lease(struct import *import, const char *id, json_t *lease, vo
     import_check_lease(import, lease);
     int rc = token[0] != '\0' ? token_hash(req, namespace_current_name(req, token), hash) : OK;
     if (rc == OK)
-        rc = lease_take_over(req, new_record(namespace_current_name(req, id), lease, mount, hash, place, data));
+        rc = put_lease(req, lease, new_record(namespace_current_name(req, id), lease, mount, hash, place, data));
     import_count(import, "leases");
     return rc == OK ? OK : err_set(import->err, rc, "the lease %s cannot be written: %s", id, err_default_text(rc));
 }

@@ -8,6 +8,7 @@
 
 /* Keys, indexes, members and histories of that cluster. This one has its own, or made them anew of other records. */
 static const char *const unneeded[] = {
+    "audit/", /* the salts of devices that were disabled */
     "core/autoloaded-license",
     "core/canary-keyring",
     "core/cluster/",

@@ -95,7 +95,7 @@ static int fill(struct import *import)
 {
     static import_part *const parts[] = {
         import_mounts, import_policies, import_identity, import_templates,   import_engines, import_tokens,
-        import_leases, import_mfa,      import_lockouts, import_token_roles, NULL,
+        import_leases, import_mfa,      import_lockouts, import_token_roles, import_rules,   NULL,
     };
     return import_parts(import, parts);
 }

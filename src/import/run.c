@@ -86,13 +86,10 @@ static int put_keys(struct import *import)
 static int convert(struct import *import)
 {
     static import_part *const parts[] = {
-        import_mounts,      import_policies,
-        import_identity,    import_templates,
-        import_engines,     import_tokens,
-        import_leases,      import_mfa,
-        import_system,      import_lockouts,
-        import_token_roles, import_cluster,
-        put_keys,           NULL,
+        import_find_version, import_mounts,  import_policies, import_identity,
+        import_templates,    import_engines, import_tokens,   import_leases,
+        import_mfa,          import_system,  import_lockouts, import_token_roles,
+        import_rules,        import_cluster, put_keys,        NULL,
     };
     int rc = import_parts(import, parts);
     return rc == OK ? import_namespaces(import) : rc;
@@ -145,6 +142,7 @@ int import_run(struct core *core, uint64_t epoch, const struct file_range *file,
                json_t **ret_report, struct err *err)
 {
     struct import import = {.core = core,
+                            .epoch = epoch,
                             .err = err,
                             .old_id = "",
                             .base = "",

@@ -64,7 +64,8 @@ static void report(struct import *import, const char *policy, const char *entity
                    "OpenBao since 2.7.2 refuses all requests of such a token; here its other rules apply. ",
                    "Vault 1.21 uses such a value; here that rule denies its paths.", NULL),
         "The policy itself is imported. Change such values on the old server, or disable the entities that are to "
-        "stay locked out.");
+        "stay locked out. To use such values, write the policy here with allow_slashes_in_identity_templates or "
+        "allow_wildcards_in_identity_templates.");
 }
 
 /* A policy that is reported is taken out of policies. */

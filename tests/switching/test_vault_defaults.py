@@ -80,6 +80,7 @@ class Move:
         self.write("pki/config/cluster", path=f"{NOWHERE}/v1/pki")
         for config in "urls", "crl", "auto-tidy", "acme":
             self.write(f"pki/config/{config}")
+        self.write("pki/config/crl", auto_rebuild=True, enable_delta=True)
         self.revoked = self.write("pki/issue/web", common_name="a.example.com")["serial_number"]
         self.write("pki/revoke", serial_number=self.revoked)
         self.root.write("pki/tidy", tidy_cert_store=True).ok(202)
@@ -151,6 +152,8 @@ class Move:
         self.write("identity/oidc/role/shop", key="shop")
 
     def fill_system(self) -> None:
+        self.write("sys/audit/former", type="file", options={"file_path": "/dev/null"})
+        self.root.delete("sys/audit/former").ok()
         self.write("sys/audit/file", type="file", options={"file_path": "discard"})
         self.write("sys/config/auditing/request-headers/x-shop")
         self.write("sys/config/cors", allowed_origins=NOWHERE)

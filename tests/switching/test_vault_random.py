@@ -1,40 +1,58 @@
 # SPDX-License-Identifier: Apache-2.0
 """server/importing/test_import_random.py with a real Vault."""
 import random
+from fnmatch import fnmatchcase
 from typing import Any
 
 import pytest
 from server.importing.test_import_limits import report_of, run_import, started
-from server.importing.test_import_random import BEHIND_PROXY, SEEDS, Request, compare, observe, some_requests
+from server.importing.test_import_random import (
+    BEHIND_PROXY,
+    SEEDS,
+    Request,
+    Result,
+    describe,
+    lost_restrictions,
+    observe,
+    some_requests,
+)
 
-from lib.policy_model import best, deciding, merge
-from lib.production import token_with_policy
-from lib.random_tenants import TEMPLATE, VaultTenant, add_rate_limits
+from lib.random_tenants import PEOPLE, VaultTenant, add_rate_limits
 from lib.vault import Vault, VaultOnFiles
 
 
-def is_decided_by_another_rule(tenant: VaultTenant, request: Request) -> bool:
-    """The difference in lists that docs/operating/migrating.md describes."""
-    values = request.holder.values
-    rules = merge([[(TEMPLATE.sub(lambda found: values.get(found[0], found[0]), rule.path), rule.capabilities)
-                    for rule in tenant.rules_of(request.holder)]])
-    ours, theirs = deciding(rules, request.path, denies_bare=True), best(rules, request.path.rstrip("/"))
-    return request.method == "LIST" and theirs is not None and theirs is not ours and not ours[0].is_exact
+def covers(example: str, path: str) -> bool:
+    return example.count("/") == path.count("/") and fnmatchcase(path, example.replace("+", "*"))
 
 
-def test_for_a_list_vault_prefers_the_wider_rule_and_coffer_the_closer_one(nodes: Any) -> None:
-    for kind, statuses in (Vault, [403, 200]), (None, [200, 403]):
-        node = started(nodes.node(cls=kind))
-        node.root.write("sys/mounts/kv", type="kv").ok()
-        node.root.write("kv/team/a", x=1).ok()
-        for (wide, close), status in zip([("deny", "list"), ("list", "deny")], statuses, strict=True):
-            policy = f'path "kv/*" {{ capabilities = ["{wide}"] }}\npath "kv/team/*" {{ capabilities = ["{close}"] }}'
-            assert node.client(token_with_policy(node.root, wide, policy)).list("kv/team/").status == status
+def is_reported(tenant: VaultTenant, request: Request, reasons: dict[str, str]) -> bool:
+    """Whether a row of the report names one of the client's policies, and a path that covers the request."""
+    for policy in request.holder.policies:
+        name = f"sys/policies/acl/{policy}"
+        lists, denies = (reasons.get(f"{name}#{cause}", "").partition(": ")[2].split(", ") for cause in ("list", "deny"))
+        if request.method == "LIST" and any(covers(path, request.path) for path in lists):
+            return True
+        if tenant.denies_by_template(request.holder, request.path):
+            if f"{name}#templates" in reasons and tenant.has_forbidden_value(request.holder):
+                return True
+            if any(fnmatchcase(form, glob) for glob in denies for form in (request.path, request.path.rstrip("/"))):
+                return True
+    return False
+
+
+def compare(tenant: VaultTenant, results: list[Result], report: dict[str, Any]) -> None:
+    """Only what has stopped the import may allow more."""
+    stopped = {row["name"]: row["reason"] for row in report["lost_restrictions"]}
+    more = {name: reason for name, reason in stopped.items() if name.endswith("#list")}
+    less = {name: stopped[name] for name in stopped.keys() - more} | {row["path"]: row["reason"] for row in report["left_out"]}
+    unreported = [(request, old, new) for request, old, new in results
+                  if old != new and not is_reported(tenant, request, more if new - old else less)]
+    assert not unreported, f"{describe({'': tenant}, unreported)}\n{more}\n{less}"
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", [Vault, VaultOnFiles], ids=["raft", "file"])
-def test_the_import_allows_nothing_that_vault_refused_and_keeps_what_it_allowed(nodes: Any, kind: type[Vault], seed: int) -> None:
+def test_a_request_fares_as_on_vault_unless_the_import_has_named_the_cause(nodes: Any, kind: type[Vault], seed: int) -> None:
     dice = random.Random(seed)
     vault, coffer = (started(nodes.node(cls=cls, listener_extra=BEHIND_PROXY)) for cls in (kind, None))
     tenant = VaultTenant(dice, vault.root, "", [""])
@@ -42,16 +60,17 @@ def test_the_import_allows_nothing_that_vault_refused_and_keeps_what_it_allowed(
     requests = [request for holder in tenant.holders * 3 for request in some_requests(dice, holder, [""])]
     for request in requests:
         request.path = request.path.partition("?")[0]  # Vault's lists have no limit
-    requests = [request for request in requests if not is_decided_by_another_rule(tenant, request)]
+    requests += [Request(holder, "", "LIST", f"kv/{name}/", None, None, 1, False) for holder in tenant.holders for name in PEOPLE]
 
     file = vault.export()
     before, rates_before = observe(vault, requests, [""])
     vault.kill()
     accepted = [f"-accept=sys/policies/acl/{name}#templates" for name in tenant.policies_that_lock_out()]
-    report_of(run_import(coffer, vault, file, "-format=json", *accepted))
+    accepted += [f"-accept={name}" for name in lost_restrictions(vault, coffer, file) if name.endswith("#list")]
+    report = report_of(run_import(coffer, vault, file, "-format=json", *accepted))
     coffer.keys = vault.keys
     after, rates_after = observe(coffer, requests, [""])
 
-    compare({"": tenant}, requests, before, after)
+    compare(tenant, list(zip(requests, before, after, strict=True)), report)
     assert rates_after == rates_before, limits
     assert any(after) and not all(before)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* chain_check.c — says when a new certificate will not verify because of the issuers above it. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "secrets/pki/pki_private.h"
@@ -42,9 +43,75 @@ static int fault_under_issuer(struct request *req, X509 *certificate, const char
     return rc == ERR_NOTFOUND ? OK : rc; /* a manual chain may name a deleted issuer */
 }
 
+/* Appends the certificates of the issuer's chain. */
+static int load_chain(struct request *req, const json_t *issuer, STACK_OF(X509) * chain)
+{
+    json_t *id, *other;
+    size_t i;
+    json_array_foreach(json_list_at(issuer, "chain"), i, id)
+    {
+        int rc = item_load(req, &issuer_items, json_string_value(id), &other);
+        if (rc != OK && rc != ERR_NOTFOUND)
+            return rc;
+        X509 *authority = rc == OK ? issuer_certificate(req, other) : NULL;
+        if (authority != NULL && sk_X509_push(chain, authority) <= 0)
+            abort();
+    }
+    return OK;
+}
+
+/* Under any name constraints, Vault also refuses a leaf without alternative names. */
+static bool permits(const X509 *authority, X509 *certificate, bool is_ca)
+{
+    if (!is_ca && X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0)
+        return X509_get_ext_by_NID(authority, NID_name_constraints, -1) < 0;
+    return check_names(certificate, authority) == X509_V_OK;
+}
+
+struct path_search {
+    X509 *certificate;
+    bool is_ca;
+    STACK_OF(X509) * chain;
+    bool *is_tried; /* for each of the chain */
+};
+
+/* Whether some path from this authority to a top of the chain permits the certificate's names. */
+static bool has_permitting_path(const struct path_search *search, X509 *authority)
+{
+    bool is_top = true;
+    if (!permits(authority, search->certificate, search->is_ca))
+        return false;
+    for (int i = 0; X509_self_signed(authority, 0) != 1 && i < sk_X509_num(search->chain); i++) {
+        X509 *parent = sk_X509_value(search->chain, i);
+        if (X509_check_issued(parent, authority) != X509_V_OK)
+            continue;
+        bool was_tried = search->is_tried[i];
+        search->is_tried[i] = true;
+        is_top = false;
+        if (!was_tried && has_permitting_path(search, parent))
+            return true;
+    }
+    return is_top;
+}
+
+static int enforce_names(struct request *req, const struct order *order, X509 *certificate)
+{
+    struct path_search search = {certificate, order->is_ca, must_have(sk_X509_new_null()), NULL};
+    bool is_constrained = false;
+    int rc = load_chain(req, order->ca->issuer, search.chain);
+    for (int i = 0; i < sk_X509_num(search.chain); i++)
+        is_constrained |= X509_get_ext_by_NID(sk_X509_value(search.chain, i), NID_name_constraints, -1) >= 0;
+    search.is_tried = arena_alloc(&req->arena, (size_t)sk_X509_num(search.chain) + 1);
+    if (rc == OK && is_constrained && !has_permitting_path(&search, order->ca->certificate))
+        rc = fail(req, ERR_INVALID,
+                  "the certificate must have alternative names that the name constraints of its issuers allow");
+    sk_X509_pop_free(search.chain, X509_free);
+    return rc;
+}
+
 /*
  * A chain can hold several paths, such as an expired root and its successor. A fault of the signing issuer is on all of
- * them; one further up may not be, so it is never a reason to refuse.
+ * them; one further up may not be, so alone it is no reason to refuse.
  */
 int chain_check(struct request *req, const struct order *order, X509 *certificate)
 {
@@ -66,5 +133,5 @@ int chain_check(struct request *req, const struct order *order, X509 *certificat
         if (fault != NULL)
             reply_warn(req, "the certificate will not verify through one issuer of its chain: %s", fault);
     }
-    return OK;
+    return json_flag(order->ca->issuer, ISSUER_ENFORCES_NAMES, false) ? enforce_names(req, order, certificate) : OK;
 }

@@ -13,6 +13,7 @@
 #include "core/engine/request.h"
 #include "crypto/pem.h"
 #include "import/params.h"
+#include "import/version.h"
 #include "secrets/pki/pki_private.h"
 
 static const char *path_of(struct import *import, const char *dir, const char *name)
@@ -60,13 +61,17 @@ static int import_key(struct import *import, const char *id, json_t *value, void
 static int import_issuer(struct import *import, const char *id, json_t *value, void *arg)
 {
     X509 *certificate = certificate_of_pem(json_str(value, "certificate", ""));
-    json_t *issuer;
+    json_t *issuer = NULL;
     bool is_new;
     (void)arg;
     int rc = certificate != NULL
                  ? issuer_keep(import_request(import), certificate, id, json_str(value, "name", ""), &issuer, &is_new)
                  : fail(import_request(import), ERR_INVALID, "the issuer's certificate cannot be read");
     X509_free(certificate);
+    if (rc == OK && import_is_vault_since(import, 1, 19)) {
+        json_object_set_new(issuer, ISSUER_ENFORCES_NAMES, json_true());
+        rc = item_save(import_request(import), &issuer_items, issuer);
+    }
     if (rc == OK)
         import_count(import, "issuers");
     return leave_out(import, path_of(import, "config/issuer/", id), rc);
@@ -380,6 +385,7 @@ static int import_all(struct import *import)
         rc = import_each(import, "acme/accounts/", leave_out_account, NULL);
     import_drop(import, "acme/");
     import_drop(import, "crl"); /* with crls/ */
+    import_drop(import, "delta-wal/");
     import_drop(import, "unified-crls/");
     import_drop(import, "config/auto-tidy-last-run");
     import_drop(import, "ca");

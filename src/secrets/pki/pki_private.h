@@ -225,6 +225,8 @@ GENERAL_NAMES *names_of_urls(const json_t *urls);
 int certificate_make(struct request *req, struct order *order, EVP_PKEY *key, X509 **ret_certificate) MUST_CHECK;
 /* Warns if an issuer has expired or may not sign for the certificate's names; for ACME, ERR_INVALID, said. */
 int chain_check(struct request *req, const struct order *order, X509 *certificate) MUST_CHECK;
+/* Set in an issuer that was imported from Vault, which refuses what name constraints forbid. Others only warn. */
+#define ISSUER_ENFORCES_NAMES "enforces_name_constraints"
 /* A request for one, signed by its key. The caller frees it. */
 int certificate_request(struct request *req, const struct order *order, EVP_PKEY *key, X509_REQ **ret_csr) MUST_CHECK;
 /* Signs what somebody else has made once more, with what it says of its issuer changed. */

@@ -103,6 +103,21 @@ static int take_kind(struct request *req, struct ssh_order *order)
     return OK;
 }
 
+static bool role_requires(const json_t *role, const char *what)
+{
+    return json_flag(json_map_at(role, ROLE_REQUIRES), what, false);
+}
+
+static int check_values(struct request *req, const json_t *role, const char *text)
+{
+    bool has_values = true;
+    bool is_required = role_requires(role, REQUIRES_VALUES) && request_entity_id(req)[0] != '\0';
+    int rc = is_required ? holder_has_values(req, text, &has_values) : OK;
+    return has_values ? rc
+                      : fail(req, ERR_INVALID,
+                             "template '%s' could not be rendered -> the client's entity has no value for it", text);
+}
+
 /*
  * A comma in what is filled in would add a name to the list, and a star would be anybody: so they are not put in,
  * unless the role says that they may.
@@ -132,7 +147,7 @@ int ssh_fill_in(struct request *req, const json_t *role, const char *name, const
     if (json_array_size(names) > 0 && all[0] == '\0')
         return fail(req, ERR_INVALID, "template '%s' could not be rendered", *ret_text);
     *ret_text = all;
-    return OK;
+    return check_values(req, role, json_str(role, name, ""));
 }
 
 static bool is_host_allowed(const json_t *role, const json_t *domains, const char *host)
@@ -184,6 +199,8 @@ static int take_principals(struct request *req, struct ssh_order *order)
                             : ssh_fill_in(req, order->role, "allowed_users", "allowed_users_template", &allowed);
     if (rc == OK && !order->is_host && !field_given(req, "valid_principals"))
         rc = ssh_fill_in(req, order->role, "default_user", "default_user_template", &own);
+    else if (rc == OK && !order->is_host && json_flag(order->role, "default_user_template", false))
+        rc = check_values(req, order->role, json_str(order->role, "default_user", ""));
     if (rc == OK)
         rc = check_number(req, field_str(req, "valid_principals", own));
     if (rc != OK)
@@ -192,7 +209,8 @@ static int take_principals(struct request *req, struct ssh_order *order)
     order->principals = ssh_names(req, field_str(req, "valid_principals", own));
     if (json_array_size(order->principals) > 0)
         return allows_any ? OK : check_principals(req, order, ssh_names(req, allowed));
-    return allows_any || json_flag(order->role, "allow_empty_principals", false)
+    return (allows_any && !role_requires(order->role, REQUIRES_PRINCIPALS)) ||
+                   json_flag(order->role, "allow_empty_principals", false)
                ? OK
                : fail(req, ERR_INVALID,
                       "refusing to issue unsafe, globally-valid certificate with no principals specified; set "
@@ -256,6 +274,8 @@ static int fill_in_extensions(struct request *req, struct ssh_order *order)
             continue;
         }
         int rc = holder_fill(req, json_string_value(value), "", &text);
+        if (rc == OK)
+            rc = check_values(req, order->role, json_string_value(value));
         if (rc != OK)
             return rc;
         if (text != NULL)

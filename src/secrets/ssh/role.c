@@ -43,6 +43,15 @@ json_t *ssh_names(struct request *req, const char *text)
 
 /* ---- Requests ---- */
 
+static int keep_requirements(struct request *req, json_t *role)
+{
+    json_t *before;
+    int rc = ssh_role_load(req, capture(req, "role"), &before);
+    if (rc == OK && json_object_get(before, ROLE_REQUIRES) != NULL)
+        json_object_set(role, ROLE_REQUIRES, json_object_get(before, ROLE_REQUIRES));
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
 static int store(struct request *req)
 {
     const char *type = arena_lower(&req->arena, field_str(req, "key_type", ""));
@@ -58,6 +67,8 @@ static int store(struct request *req)
     fields_into(req, role);
     json_object_set_new(role, "key_type", json_string(type));
     int rc = is_otp ? ssh_role_check_otp(req, role) : ssh_role_check_ca(req, role);
+    if (rc == OK)
+        rc = keep_requirements(req, role);
     return rc == OK ? record_save(req, &role_records, capture(req, "role"), role) : rc;
 }
 
@@ -74,9 +85,12 @@ int ssh_role_read(struct request *req)
 {
     json_t *role;
     int rc = ssh_role_load(req, capture(req, "role"), &role);
-    if (rc == OK)
-        reply_data(req, json_incref(role));
-    return rc;
+    if (rc != OK)
+        return rc;
+    json_t *shown = json_copy(role);
+    json_object_del(shown, ROLE_REQUIRES);
+    reply_data(req, shown);
+    return OK;
 }
 
 int ssh_role_delete(struct request *req)

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "import/params.h"
+#include "import/version.h"
 #include "secrets/ssh/ssh_private.h"
 
 static int import_issuer(struct import *import, const char *id, json_t *value, void *arg)
@@ -67,6 +68,23 @@ static const struct import_records records[] = {
     {0},
 };
 
+/* Vault has required principals for as long as it has had allow_empty_principals, also of older roles. */
+static int add_requirements(struct import *import, const char *name, json_t *value, void *arg)
+{
+    struct request *req = import_request(import);
+    bool has_setting = json_object_get(value, "allow_empty_principals") != NULL;
+    json_t *role;
+    (void)arg;
+    int rc = ssh_role_load(req, name, &role);
+    if (rc != OK)
+        return rc == ERR_NOTFOUND || rc == ERR_INVALID ? OK : rc; /* reported as left out */
+    role = json_copy(role);
+    json_object_set_new(role, ROLE_REQUIRES,
+                        json_pack("{s:b, s:b}", REQUIRES_VALUES, true, REQUIRES_PRINCIPALS,
+                                  import_is_vault_since(import, 1, has_setting ? 0 : 18)));
+    return import_put(import, arena_join(&req->arena, "roles/", name, NULL), role);
+}
+
 static int leave_out_password(struct import *import, const char *name, const struct buf *value, void *arg)
 {
     (void)name, (void)value, (void)arg;
@@ -84,6 +102,8 @@ static int import_all(struct import *import)
         rc = import_only_issuer(import);
     if (rc == OK)
         rc = import_records(import, records);
+    if (rc == OK)
+        rc = import_each_json(import, "roles/", add_requirements, NULL);
     if (rc == OK)
         rc = import_each(import, "otp/", leave_out_password, NULL);
     import_drop(import, "config/migrationLog");

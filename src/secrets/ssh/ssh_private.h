@@ -65,6 +65,11 @@ extern const struct item_kind ssh_issuers;
 
 /* ---- role.c ---- */
 
+/* In an imported role: what the old server required and other roles do not. Not shown, and kept by writes. */
+#define ROLE_REQUIRES       "requires"
+#define REQUIRES_PRINCIPALS "principals" /* even if the role allows any */
+#define REQUIRES_VALUES     "template_values"
+
 /* The request's. ERR_NOTFOUND, unsaid. */
 int ssh_role_load(struct request *req, const char *name, json_t **ret_role) MUST_CHECK;
 /* What stands between commas in a role's text: an array without blanks, sorted, each once; the request's. */

@@ -11,6 +11,8 @@ from server.importing.test_import_limits import report_of, run_import, save, sta
 from lib.client import Client
 from lib.foreign import uncompressed
 from lib.node import Bao, Node
+from lib.policy_model import as_hcl
+from lib.production import token_with_policy
 
 pytestmark = pytest.mark.coffer_only
 
@@ -49,6 +51,14 @@ def imported(shared_nodes: Any) -> Node:
     report_of(run_import(coffer, bao, save(bao, as_vault_stores_it), "-format=json"))
     coffer.keys = bao.keys
     return coffer
+
+
+def test_a_deny_that_would_no_longer_match_stops_the_import_in_any_namespace(nodes: Any) -> None:
+    bao, coffer = started(nodes.node(cls=Bao)), started(nodes.node())
+    bao.root.write("sys/namespaces/Team").ok()
+    rules = [("*", ["read"]), ("identity/group/name/Ops", ["deny"]), ("sys/mounts/kv/", ["deny"])]
+    token_with_policy(bao.root.within("Team"), "staff", as_hcl(rules))
+    assert "these: Team/sys/policies/acl/staff#capitals, Team/sys/policies/acl/staff#slash." in run_import(coffer, bao, save(bao)).stderr
 
 
 def test_policies_named_with_capitals_still_grant_and_deny(imported: Node) -> None:

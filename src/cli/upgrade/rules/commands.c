@@ -104,6 +104,15 @@ const struct upgrade_rule upgrade_command_rules[] = {
      .advice = "If you imported: write the `policies` of such entities and groups again, tune each lockout setting "
                "that reads 0, and add the groups to `bound_claims`. Check the spelling of such policies, aliases and "
                "LDAP names, and have AWS clients log in again."},
+    {.id = "import-refusals",
+     .from = UP_TO_A40FF679,
+     .needs_action = true,
+     .change = "`operator import` stops at policy rules that would allow more than on the old server. Imported `ssh` "
+               "roles and `pki` issuers keep its checks of principals, templates and name constraints, and revoked "
+               "leases cannot be extended. Earlier imports lost all of this without notice.",
+     .advice = "If you imported: run `operator import -check` on the old snapshot, and review those roles and issuers. "
+               "A script that imports such policies needs `-accept`.",
+     .page = "operating/migrating.md#rules-that-decide-differently"},
     {.id = "run-missing-secret",
      .from = FROM_A63F8F64 | FROM_A40FF679,
      .change = "`coffer run` keeps the value of a secret or field that is gone, and replaces the others. It restarted "

@@ -330,6 +330,24 @@ int holder_fill(struct request *req, const char *text, const char *unwanted, con
     return template_fill(&req->arena, text, value_of_asker, &asker, ret_filled);
 }
 
+static int any_value_of_asker(void *arg, const char *name, const char **ret_text)
+{
+    struct request *req = arg;
+    const json_t *value;
+    int rc = holder_value(req, req->token->entity_id, name, &value);
+    *ret_text = rc == OK ? json_string_value(value) : NULL;
+    return rc;
+}
+
+int holder_has_values(struct request *req, const char *text, bool *ret_has)
+{
+    const char *filled;
+    int rc = template_fill(&req->arena, text, any_value_of_asker, req, &filled);
+    if (rc == OK)
+        *ret_has = filled != NULL;
+    return rc;
+}
+
 int holder_has_alias(struct request *req, const char *alias, bool *ret_has)
 {
     const char *id;

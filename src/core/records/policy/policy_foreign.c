@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A rule's text serves as a sample path, in which a wildcard matches only wildcards. The sample is narrowed to fit a
+ * second rule and a route, and then decided in both ways.
+ */
+#include "core/records/policy/policy_foreign.h"
+
+#include <string.h>
+
+#include "core/engine/internal.h"
+#include "core/engine/request.h"
+#include "core/engine/router.h"
+#include "core/records/mount/mount.h"
+#include "core/records/namespace/namespace.h"
+#include "core/records/policy/policy_private.h"
+
+struct search {
+    struct request *req; /* its mount is the one whose routes are tried */
+    const struct acl *acl;
+    enum foreign_cause cause;
+    foreign_visitor *visit;
+    void *arg;
+    struct arena arena; /* for one sample */
+};
+
+/* ---- Samples ---- */
+
+static bool ends_with(const char *text, const char *end)
+{
+    size_t len = strlen(text), end_len = strlen(end);
+    return len >= end_len && strcmp(text + len - end_len, end) == 0;
+}
+
+static const char *text_of(struct arena *arena, const struct rule_pattern *pattern)
+{
+    return pattern->is_prefix ? arena_join(arena, pattern->text, "*", NULL) : pattern->text;
+}
+
+/* Whether a segment has a wildcard, and the other one is a special case of it. */
+static bool is_wider(const char *segment, size_t len, const char *other, size_t other_len)
+{
+    if (len == 0 || other_len == 0 || strchr("+*", *other) != NULL)
+        return false;
+    return (len == 1 && *segment == '+') || (segment[len - 1] == '*' && strncmp(segment, other, len - 1) == 0);
+}
+
+/* Fills the sample's wildcards from the pattern: "a/+/c*" and "+/b/cd/e" give "a/b/cd/e". */
+static const char *narrow(struct arena *arena, const char *sample, const char *pattern)
+{
+    char *path = arena_alloc(arena, strlen(sample) + strlen(pattern) + 1), *to = path;
+    bool is_open = ends_with(sample, "*");
+    for (;; sample++, pattern++) {
+        size_t len = strcspn(sample, "/"), other_len = strcspn(pattern, "/");
+        to = is_wider(sample, len, pattern, other_len) ? mempcpy(to, pattern, other_len) : mempcpy(to, sample, len);
+        sample += len;
+        pattern += other_len;
+        if (*sample == '\0' || *pattern == '\0')
+            break;
+        *to++ = '/';
+    }
+    const char *rest = *sample == '\0' && is_open ? pattern : sample;
+    memcpy(to, rest, strlen(rest) + 1);
+    return path;
+}
+
+/* "role/:name/secret-id" as "role/+/secret-id". */
+static const char *route_pattern(struct arena *arena, const char *route)
+{
+    char *pattern = arena_alloc(arena, strlen(route) + 1);
+    for (char *to = pattern; *route != '\0'; to++) {
+        bool is_capture = strchr(":@*", *route) != NULL;
+        *to = (char)(is_capture ? '+' : *route);
+        route += is_capture ? strcspn(route, "/") : 1;
+    }
+    return pattern;
+}
+
+/* The router takes no wildcard or template for a name. */
+static bool fits_route(struct arena *arena, const char *sample, const struct route *route)
+{
+    char *path = arena_strdup(arena, sample);
+    for (char *at = path; (at = strpbrk(at, "+*{}")) != NULL;)
+        *at = 'x';
+    return router_fits(route->path, path, NULL);
+}
+
+/* ---- Deciding ---- */
+
+static const struct acl_rule *vault_list_rule(struct search *search, const char *directory)
+{
+    const struct matcher *matcher = &search->acl->matcher;
+    const struct acl_rule *rule = matcher_find(matcher, directory, false);
+    const struct acl_rule *bare =
+        matcher_find(matcher, arena_strndup(&search->arena, directory, strlen(directory) - 1), false);
+    return bare == NULL || (rule != NULL && rule->pattern.kind == RULE_EXACT) ? rule : bare;
+}
+
+static bool lacks(const json_t *limit, const json_t *wanted)
+{
+    return wanted != NULL && !json_equal(limit, wanted);
+}
+
+static bool is_looser(const struct rule_limits *a, const struct rule_limits *b, bool is_list)
+{
+    if (a->min_wrap_s < b->min_wrap_s || (b->max_wrap_s > 0 && (a->max_wrap_s == 0 || a->max_wrap_s > b->max_wrap_s)))
+        return true;
+    return !is_list &&
+           (lacks(a->allowed, b->allowed) || lacks(a->denied, b->denied) || lacks(a->required, b->required));
+}
+
+static unsigned granted(const struct acl_rule *rule, const struct route *route)
+{
+    if (rule == NULL || ((route->flags & ROUTE_SUDO) && !(rule->capabilities & CAP_SUDO)))
+        return 0;
+    return rule->capabilities & (capability_for(route->operation) | (route->exists != NULL ? CAP_CREATE : 0));
+}
+
+/* Whether rule a allows a request to the route that b refuses. Either may be NULL. */
+static bool allows_more(const struct acl_rule *a, const struct acl_rule *b, const struct route *route)
+{
+    if (a == NULL || granted(a, route) == 0)
+        return false;
+    return b == NULL || (granted(a, route) & ~granted(b, route)) != 0 ||
+           is_looser(&a->limits, &b->limits, route->operation == OP_LIST);
+}
+
+/* Of rules that were merged with a deny, only that counts. */
+static void visit_policies(const struct search *search, const struct acl_rule *rule, const char *path, bool is_more)
+{
+    const char *engine = search->req->mount->engine->type;
+    for (size_t i = 0; i < rule->n_grants; i++)
+        if (rule->capabilities != CAP_DENY || rule->grants[i].capabilities == CAP_DENY)
+            search->visit(&(struct foreign_difference){search->cause, is_more, rule->grants[i].policy, path, engine},
+                          search->arg);
+}
+
+/* As request_guarded_path(). */
+static const char *normalize(struct search *search, const char *path, const char *mount, const struct route *route)
+{
+    bool (*keeps_case)(struct request *) = search->req->mount->engine->keeps_case;
+    if (route->flags & ROUTE_TRIMS)
+        return arena_strndup(&search->arena, path, strlen(path) - ends_with(path, "/"));
+    if (keeps_case != NULL && keeps_case(search->req))
+        return path;
+    return router_fold_path(&search->arena, path, policy_count_segments(mount));
+}
+
+static void compare(struct search *search, const char *path, const char *mount, const struct route *route)
+{
+    const struct matcher *matcher = &search->acl->matcher;
+    bool is_list = route->operation == OP_LIST, is_spelling = search->cause != FOREIGN_LIST;
+    const char *own_path = is_spelling ? normalize(search, path, mount, route) : path;
+    const struct acl_rule *there = is_spelling ? matcher_find(matcher, path, is_list) : vault_list_rule(search, path);
+    const struct acl_rule *here = matcher_find(matcher, own_path, is_list);
+    if (there == NULL || closure_find(search->acl, own_path, is_list) != NULL)
+        return;
+    if (allows_more(here, there, route))
+        visit_policies(search, there, path, true);
+    if (allows_more(there, here, route))
+        visit_policies(search, there, path, false);
+}
+
+/* ---- Routes ---- */
+
+/* A route without help only explains a mistake. */
+static bool is_affected(const struct route *route, enum foreign_cause cause)
+{
+    if (route->help == NULL || (route->flags & ROUTE_UNAUTH))
+        return false;
+    if (cause == FOREIGN_LIST)
+        return route->operation == OP_LIST;
+    return (route->flags & (cause == FOREIGN_SLASH ? ROUTE_TRIMS : ROUTE_FOLDS)) != 0;
+}
+
+/* A plugin may have a list at any path. */
+static const struct route *routes_of(const struct request *req)
+{
+    static const struct route any[] = {
+        {.path = "", .operation = OP_LIST, .help = ""},
+        {.path = "*path", .operation = OP_LIST, .help = ""},
+        {0},
+    };
+    return req->mount->engine->external != NULL ? any : request_routes(req);
+}
+
+static void try_routes(struct search *search, const char *sample, const char *mount)
+{
+    struct arena *arena = &search->arena;
+    size_t len = strlen(mount);
+    if (strncmp(narrow(arena, sample, mount), mount, len) != 0)
+        return;
+    for (const struct route *route = routes_of(search->req); route != NULL && route->path != NULL; route++) {
+        if (!is_affected(route, search->cause))
+            continue;
+        const char *path = narrow(arena, sample, arena_join(arena, mount, route_pattern(arena, route->path), NULL));
+        if (fits_route(arena, path + len, route))
+            compare(search, path, mount, route);
+    }
+}
+
+static void try_mounts(struct search *search, const char *sample)
+{
+    struct request *req = search->req;
+    const struct mount *was = req->mount;
+    const char *relative = sample + strnlen(sample, strlen(req->namespace->path));
+    size_t literal_len = strcspn(relative, "+*/");
+    for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
+        req->mount = mount_table_at(req->mounts, i);
+        if (req->mount->engine != NULL && strncmp(req->mount->path, relative, literal_len) == 0)
+            try_routes(search, sample, arena_join(&search->arena, req->namespace->path, req->mount->path, NULL));
+    }
+    req->mount = was;
+}
+
+/* ---- Rules ---- */
+
+static void end_sample(struct search *search)
+{
+    arena_close(&search->arena);
+    arena_init(&search->arena);
+}
+
+static void try_directory(struct search *search, const char *sample)
+{
+    if (vault_list_rule(search, sample) != matcher_find(&search->acl->matcher, sample, true))
+        try_mounts(search, sample);
+    end_sample(search);
+}
+
+static void try_overlaps(struct search *search, const char *sample)
+{
+    try_directory(search, sample);
+    for (size_t i = 0; strchr(sample, '+') != NULL && i < search->acl->n_rules; i++) {
+        const struct rule_pattern *other = &search->acl->rules[i].pattern;
+        const char *overlap = narrow(&search->arena, sample, text_of(&search->arena, other));
+        if (strcmp(overlap, sample) != 0 && pattern_matches(other, overlap, true))
+            try_directory(search, overlap);
+    }
+}
+
+/* The servers can differ only at a directory that a wildcard rule matches either with its slash or without. */
+static void try_lists(struct search *search, const struct rule_pattern *pattern)
+{
+    struct arena *arena = &search->req->arena;
+    if (pattern->kind == RULE_EXACT)
+        return;
+    if (ends_with(pattern->text, "/"))
+        try_overlaps(search, pattern->text);
+    else if (!pattern->is_prefix)
+        try_overlaps(search, arena_join(arena, pattern->text, "/", NULL));
+    if (ends_with(pattern->text, "/+")) /* it matches the empty name, too */
+        try_overlaps(search, arena_strndup(arena, pattern->text, pattern->len - 1));
+}
+
+/* A template is put in lower case together with the request's path. */
+static void try_spelling(struct search *search, const struct rule_pattern *pattern)
+{
+    const char *text = text_of(&search->arena, pattern);
+    bool has_capitals = !pattern->is_filled && strcmp(text, arena_lower(&search->arena, text)) != 0;
+    if (search->cause == FOREIGN_SLASH ? ends_with(text, "/") : has_capitals)
+        try_mounts(search, text);
+    end_sample(search);
+}
+
+void policy_foreign_differences(struct request *req, const struct acl *acl, enum foreign_cause cause,
+                                foreign_visitor *visit, void *arg)
+{
+    if (acl->ceiling != NULL) /* Vault fills in the values that are refused here */
+        acl = acl->ceiling;
+    if (cause == FOREIGN_TEMPLATE) {
+        for (size_t i = 0; i < acl->n_closures; i++)
+            visit(&(struct foreign_difference){cause, false, acl->closures[i].policy, acl->closures[i].glob, NULL},
+                  arg);
+        return;
+    }
+    struct search search = {.req = req, .acl = acl, .cause = cause, .visit = visit, .arg = arg};
+    arena_init(&search.arena);
+    for (size_t i = 0; i < acl->n_rules; i++)
+        (cause == FOREIGN_LIST ? try_lists : try_spelling)(&search, &acl->rules[i].pattern);
+    arena_close(&search.arena);
+}
