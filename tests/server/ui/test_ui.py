@@ -5,6 +5,7 @@ import base64
 import pytest
 import requests
 
+from lib.administrator import admin_token
 from lib.oidc import Provider
 from lib.pages import log_in
 from lib.pgp import Gpg
@@ -50,7 +51,7 @@ def test_any_operation_is_used_through_its_own_description(site, inside):
 
 
 def test_the_first_page_weighs_less_than_150_kb(site, browser):
-    log_in(site, browser, site.keys.root_token)
+    log_in(site, browser, admin_token(site))
     sizes = browser.driver.execute_script("return performance.getEntries().filter(one => one.decodedBodySize).map(one => one.decodedBodySize)")
     assert len(sizes) > 5 and sum(sizes) < 150_000
 
@@ -193,7 +194,7 @@ def test_somebody_logs_in_to_an_application_with_what_he_is_here(nodes, site, br
 def test_who_logs_in_after_the_server_was_updated_is_told_to_reload(site, browser):
     run = browser.driver.execute_cdp_cmd
     browser.open(f"{site.address}/ui/")
-    browser.fill(method="Tokens", token=site.keys.root_token)
+    browser.fill(method="Tokens", token=admin_token(site))
     run("Network.enable", {})
     run("Network.setBlockedURLs", {"urls": ["*/frame.js"]})
     try:

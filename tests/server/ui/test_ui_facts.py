@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.cluster import Cluster
 from lib.moto import Moto
@@ -36,7 +37,7 @@ def test_a_whole_holder_or_lease_id_in_the_filter_selects_nothing_similar(site: 
     for name in ("dev", "dev", "dev2"):
         site.root.write("auth/token/create/staff", display_name=name).ok()
     first = site.root.list("sys/leases/lookup/auth/token/create/staff").data["keys"][0]
-    log_in(site, tab, site.keys.root_token, "#/leases/?filter=token-dev")
+    log_in(site, tab, admin_token(site), "#/leases/?filter=token-dev")
     tab.sees("Revoke these 2")
     visit(tab, f"#/leases/?filter=auth/token/create/staff/{first}")
     tab.sees("Revoke these 1")
@@ -45,7 +46,7 @@ def test_a_whole_holder_or_lease_id_in_the_filter_selects_nothing_similar(site: 
 def test_the_warning_of_a_response_without_a_body_is_shown(site: Node, tab: Browser, unique: str) -> None:
     site.root.write(f"sys/mounts/{unique}", type="aws").ok()
     site.root.write(f"{unique}/roles/brief", credential_type="assumed_role", role_arns="arn:aws:iam::123456789012:role/brief").ok()
-    log_in(site, tab, site.keys.root_token, f"#/paths/{unique}/?at=/roles/{{name}}&name=brief")
+    log_in(site, tab, admin_token(site), f"#/paths/{unique}/?at=/roles/{{name}}&name=brief")
     tab.fill(max_sts_ttl="60")
     tab.type("\n")
     tab.sees("max_sts_ttl is below its minimum")
@@ -57,7 +58,7 @@ def test_the_filter_finds_the_lease_of_an_access_key(site: Node, tab: Browser, m
     site.root.write(f"{unique}/roles/look", credential_type="iam_user",
                     policy_document='{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "ec2:*", "Resource": "*"}]}').ok()
     keys = [site.root.read(f"{unique}/creds/look").ok(200).data["access_key"] for _ in range(2)]
-    log_in(site, tab, site.keys.root_token, f"#/leases/?filter={keys[0]}")
+    log_in(site, tab, admin_token(site), f"#/leases/?filter={keys[0]}")
     tab.sees("Revoke these 1")
     site.root.delete(f"sys/mounts/{unique}").ok()
 
@@ -78,15 +79,16 @@ def test_the_logins_of_one_role_are_found_among_all_and_revoked_together(site: N
 
 def test_the_list_of_leases_names_holders_only_to_who_may_look_them_up(site: Node) -> None:
     site.root.write("sys/policies/acl/lister", policy=rules({"sys/leases/lookup/*": "list sudo"})).ok()
-    token = site.root.write("auth/token/create-orphan", policies=["lister"], no_default_policy=True, display_name="named").ok(200).auth["client_token"]
+    site.root.write("auth/token/roles/lister").ok()
+    token = site.root.write("auth/token/create/lister", policies=["lister"], no_default_policy=True, display_name="named").ok(200).auth["client_token"]
     for client, holder in ((site.root, "token-named"), (site.client(token), None)):
-        [lease] = client.list("sys/leases/lookup/auth/token/create-orphan/", detailed="true", holders="true").ok(200).data["leases"]
+        [lease] = client.list("sys/leases/lookup/auth/token/create/lister/", detailed="true", holders="true").ok(200).data["leases"]
         assert lease.get("display_name") == holder
 
 
 def test_an_application_is_called_by_its_role_and_has_that_roles_policies(site: Node, tab: Browser) -> None:
     logins(site, "billing", 1)
-    log_in(site, tab, site.keys.root_token, "#/people")
+    log_in(site, tab, admin_token(site), "#/people")
     tab.press("billing approle/")
     tab.sees("for-billing role billing at approle/")
     assert "incomplete" not in tab.text()
@@ -100,7 +102,7 @@ def test_a_certificate_is_shown_with_all_its_names_and_the_warning_about_its_val
     site.root.write("sys/mounts/pki", type="pki").ok()
     site.root.write("pki/root/generate/internal", common_name="Root", key_type="ec").ok()
     site.root.write("pki/roles/web", allow_any_name=True, key_type="ec", max_ttl="48h").ok()
-    log_in(site, tab, site.keys.root_token, "#/pki/pki/")
+    log_in(site, tab, admin_token(site), "#/pki/pki/")
     tab.fill(common_name=names[0], alt_names=", ".join(names[1:]), ttl="8760h")
     tab.press("Issue")
     tab.sees("the most that is allowed here")
@@ -115,7 +117,7 @@ def five(shared_nodes) -> Cluster:
 
 def test_the_cluster_page_follows_the_nodes(five: Cluster, tab: Browser) -> None:
     five.root.write("sys/storage/raft/autopilot/configuration", last_contact_threshold="1s").ok()
-    log_in(five.wait_leader(), tab, five.root_token, "#/cluster")
+    log_in(five.wait_leader(), tab, admin_token(five.wait_leader()), "#/cluster")
     tab.sees("Hand over leadership")
     paused = five.standbys()[0]
     paused.process.pause()

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.node import Node
 from lib.pages import log_in, rules, token_with, visit
@@ -35,7 +36,7 @@ def test_who_may_overwrite_a_name_but_not_see_it_is_asked(site: Node, tab: Brows
 
 def test_a_record_that_a_write_replaces_keeps_the_settings_that_were_not_changed(site: Node, tab: Browser) -> None:
     site.root.write("pki/roles/web", allowed_domains="example.com", allow_subdomains=True, allow_localhost=False).ok()
-    log_in(site, tab, site.keys.root_token, "#/paths/pki/?at=/roles/{name}&name=web")
+    log_in(site, tab, admin_token(site), "#/paths/pki/?at=/roles/{name}&name=web")
     tab.fill(max_ttl="1h")
     site.root.patch("pki/roles/web", allow_ip_sans=False).ok()
     before = stored(site, "pki/roles/web")
@@ -55,7 +56,7 @@ def test_a_policy_keeps_its_expiry_and_a_colleagues_denial_is_shown_before_it_is
     tab.sees("Version 2")
     assert stored(site, path).items() >= {"policy": f"{READ}\n# one", "expiration": expiration, "cas_required": True}.items()
 
-    log_in(site, tab, site.keys.root_token, "#/policies/on-call")
+    log_in(site, tab, admin_token(site), "#/policies/on-call")
     tab.fill_labelled("Policy", "\n# two")
     site.root.patch(path, policy=denial, cas=2).ok()
     tab.press("Save")
@@ -67,7 +68,7 @@ def test_a_policy_keeps_its_expiry_and_a_colleagues_denial_is_shown_before_it_is
 
 def test_numbers_are_shown_and_saved_as_they_were_written(site: Node, tab: Browser) -> None:
     site.root.request("POST", "secret/data/bot", raw=b'{"data": {"guild_id": 1187654321098765432, "price": 1.50, "token": "old"}}').ok(200)
-    log_in(site, tab, site.keys.root_token, "#/kv/secret/bot")
+    log_in(site, tab, admin_token(site), "#/kv/secret/bot")
     tab.press("Show guild_id")
     tab.sees("1187654321098765432")
     tab.press("Edit")
@@ -78,7 +79,7 @@ def test_numbers_are_shown_and_saved_as_they_were_written(site: Node, tab: Brows
 
 
 def test_errors_name_their_cause(site: Node, tab: Browser) -> None:
-    log_in(site, tab, site.keys.root_token, "#/kv/secret/app/?new=1")
+    log_in(site, tab, admin_token(site), "#/kv/secret/app/?new=1")
     for name in ("app//x", "../../sys/x"):
         tab.fill(path=name)
         tab.press("Save")
@@ -91,7 +92,7 @@ def test_errors_name_their_cause(site: Node, tab: Browser) -> None:
 
 def test_a_generated_form_asks_before_it_destroys(site: Node, tab: Browser) -> None:
     site.root.write("secret/data/kept", data={"a": "1"}).ok()
-    log_in(site, tab, site.keys.root_token, "#/paths/secret/?at=/destroy/{path}&path=kept")
+    log_in(site, tab, admin_token(site), "#/paths/secret/?at=/destroy/{path}&path=kept")
     tab.fill(versions="1")
     tab.press("Destroy versions permanently")
     tab.confirm("Cancel", "secret/destroy/kept")

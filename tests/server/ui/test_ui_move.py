@@ -2,6 +2,7 @@
 """Moving secrets and folders in the web UI."""
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.node import Node
 from lib.pages import log_in, rules, token_with
@@ -28,7 +29,7 @@ def test_a_team_member_moves_a_secret_with_its_versions_where_the_policy_allows_
 def test_a_folder_is_moved_but_for_a_name_that_exists_and_moving_again_finishes_it(site: Node, tab: Browser) -> None:
     for path in ("from/a", "from/deep/b", "from/taken", "to/taken"):
         site.root.write(f"secret/data/{path}", data={"at": path}).ok()
-    log_in(site, tab, site.keys.root_token, "#/kv/secret/from/")
+    log_in(site, tab, admin_token(site), "#/kv/secret/from/")
     tab.press("Move")
     tab.fill(to="secret/to")
     tab.press("Move")

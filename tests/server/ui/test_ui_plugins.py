@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.pages import log_in, visit
 from lib.plugin_mounts import LDAP_ROLE
@@ -17,7 +18,7 @@ def test_a_role_of_the_ldap_plugin_is_listed_and_changed_in_a_form(nodes: Any, t
     site.start()
     site.ready().root.write("sys/mounts/ldap", type="ldap").ok(204)
     site.root.write("ldap/role/reporting", **LDAP_ROLE).ok(204)
-    log_in(site, tab, site.keys.root_token, "#/paths/ldap/")
+    log_in(site, tab, admin_token(site), "#/paths/ldap/")
     tab.sees("creds/{name}")
     visit(tab, "#/paths/ldap/?at=/role/{name}")
     tab.sees("reporting")

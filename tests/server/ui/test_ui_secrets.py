@@ -2,6 +2,7 @@
 """Secrets in the web UI: found, shown, written, compared and deleted by somebody at a real browser."""
 import pytest
 
+from lib.administrator import admin_token
 from lib.bulk import write_all
 from lib.pages import visit
 from lib.process import wait_for
@@ -69,7 +70,7 @@ def test_a_session_that_ends_takes_nothing_away_that_was_typed(site, tab, enters
     site.root.write("auth/token/revoke", token=token).ok()
     tab.press("Save")
     tab.sees("Your session has ended")
-    tab.fill(method="Tokens", token=site.keys.root_token)
+    tab.fill(method="Tokens", token=admin_token(site))
     tab.press("Log in")
     tab.press("Save")
     tab.sees("Version 2")

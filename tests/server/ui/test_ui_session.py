@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.node import Node
 from lib.oidc import Provider
@@ -87,7 +88,7 @@ def test_drafts_outlast_other_pages_and_a_login(site: Node, browser: Browser, en
     site.root.write("auth/token/revoke", token=token).ok()
     browser.press("Save")
     browser.sees("your unsaved changes are kept")
-    browser.fill(method="Tokens", token=site.keys.root_token)
+    browser.fill(method="Tokens", token=admin_token(site))
     browser.press("Log in")
     browser.press("Save")
     browser.sees("Version 1")
@@ -132,7 +133,7 @@ def test_single_sign_on_is_set_up_with_the_forms_and_a_draft_outlasts_a_login_wi
         site.root.read("sys/policies/acl/after-sso").ok(200)
         wait_for("that window closes", lambda: browser.driver.window_handles == [first])
 
-        log_in(site, browser, site.keys.root_token, "#/people")
+        log_in(site, browser, admin_token(site), "#/people")
         browser.press("ann oidc/")
         browser.sees("admin role staff at oidc/")
         browser.sees("only the role of their latest login is shown")

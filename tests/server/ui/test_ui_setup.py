@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.databases import PASSWORD, MariaDB
 from lib.moto import ALLOW_ALL, Moto
@@ -34,7 +35,7 @@ def test_snapshots_are_scheduled_with_one_field_and_a_second_attempt_links_to_th
     tab.press("Schedule")
     tab.sees("hourly saved")
     assert len(list(tmp_path.glob("hourly-*.snap"))) == 1
-    log_in(site, tab, site.keys.root_token, "#/snapshots/?new=1")
+    log_in(site, tab, admin_token(site), "#/snapshots/?new=1")
     tab.press("Schedule")
     tab.press("Open it")
     tab.sees("Keep the latest")
@@ -46,7 +47,7 @@ def test_snapshots_are_scheduled_to_s3(site: Node, tab: Browser, moto: Moto) -> 
     moto.iam.put_user_policy(UserName="coffer", PolicyName="s3", PolicyDocument=ALLOW_ALL.replace("sts:", "s3:"))
     s3 = moto.client("s3", moto.access_key, moto.secret_key)
     s3.create_bucket(Bucket="backups")
-    log_in(site, tab, site.keys.root_token, "#/snapshots/?new=1")
+    log_in(site, tab, admin_token(site), "#/snapshots/?new=1")
     tab.fill(name="offsite", storage_type="In S3", aws_s3_bucket="backups", aws_access_key_id=moto.access_key, aws_secret_access_key=moto.secret_key)
     tab.press("S3-compatible storage")
     tab.fill(aws_s3_endpoint=moto.url)
@@ -59,7 +60,7 @@ def test_snapshots_are_scheduled_to_s3(site: Node, tab: Browser, moto: Moto) -> 
 
 def test_an_aws_engine_is_set_up_and_its_credentials_show_only_what_they_have(site: Node, tab: Browser, moto: Moto) -> None:
     site.root.write("sys/mounts/aws", type="aws").ok()
-    log_in(site, tab, site.keys.root_token, "#/aws/aws/")
+    log_in(site, tab, admin_token(site), "#/aws/aws/")
     tab.press("AWS account")
     tab.press("Other endpoints")
     tab.fill(**moto.root_config())
@@ -82,7 +83,7 @@ def test_a_role_for_mariadb_may_read_the_database_of_its_connection_and_no_other
             database.do(f"CREATE DATABASE {name}; CREATE TABLE {name}.orders (n int)")
         site.root.write("sys/mounts/db", type="database").ok()
         site.root.write("db/config/shop", plugin_name=database.plugin, connection_url=f"{database.url}shop_eu", username="admin", password=PASSWORD, allowed_roles="*").ok()
-        log_in(site, tab, site.keys.root_token, "#/database/db/?new=connection")
+        log_in(site, tab, admin_token(site), "#/database/db/?new=connection")
         tab.fill(name="shop", host=f"127.0.0.1:{database.port}", database="other", username="u", password="p")
         tab.press("Connect")
         tab.sees("The connection shop already exists")
@@ -99,7 +100,7 @@ def test_a_role_for_mariadb_may_read_the_database_of_its_connection_and_no_other
 
 def test_a_generated_totp_key_is_shown_as_a_qr_code_and_its_code_is_verified(site: Node, tab: Browser) -> None:
     site.root.write("sys/mounts/totp", type="totp").ok()
-    log_in(site, tab, site.keys.root_token, "#/totp/totp/?new=1")
+    log_in(site, tab, admin_token(site), "#/totp/totp/?new=1")
     tab.fill(name="ann", source="Verify", issuer="Shop", account_name="ann@example.com")
     tab.press("Create")
     tab.sees("Scan this")

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from lib import settings
+from lib.administrator import admin_token
 from lib.browser import Browser
 from lib.databases import PASSWORD, PostgreSQL
 from lib.node import Node
@@ -164,12 +165,13 @@ def test_a_snapshot_is_downloaded_and_restored_and_then_one_chooses_what_happens
 
 def test_the_snapshot_of_another_cluster_is_restored_and_opened_with_its_keys(nodes, site, browser, tmp_path):
     """After the loss of all nodes: a new cluster gets what the old one had."""
+    old_token = admin_token(site)
     (tmp_path / "old.snap").write_bytes(site.root.read("sys/storage/raft/snapshot").ok(200).raw)
     new: Node = nodes.node(config_extra="ui = true")
     new.start()
     new.ready()
     browser.open(new.address)
-    browser.fill(method="Tokens", token=new.keys.root_token)
+    browser.fill(method="Tokens", token=admin_token(new))
     browser.press("Log in")
     browser.press("Snapshots")
     browser.press("Restore a snapshot")
@@ -179,7 +181,7 @@ def test_the_snapshot_of_another_cluster_is_restored_and_opened_with_its_keys(no
     browser.press("Restore")
     browser.fill(key=site.keys.shares[0])
     browser.press("Unseal")
-    browser.fill(method="Tokens", token=site.keys.root_token)
+    browser.fill(method="Tokens", token=old_token)
     browser.press("Log in")
     browser.press("Secrets")
     browser.press("secret/")
