@@ -60,6 +60,7 @@ def test_the_command_of_a_new_application_gives_it_exactly_its_secrets(team: Pro
     program, line = tmp_path / "your-program", admin.driver.find_element("css selector", "pre").text
     program.write_text(f'#!/bin/sh\necho "$WEB,$MAIL,$ODD,$FLAT,$OTHER"\n[ -z "$PGUSER" ] || psql -At -h 127.0.0.1 -p {site_database.port} -c "SELECT 7" postgres\n')
     program.chmod(0o700)
+    assert "-splay=" in line
     done = run_line(team, line, tmp_path)
     assert (done.returncode, done.stdout, done.stderr) == (0, "yes,yes,yes,yes,\n7\n", "")
     assert "permission denied" in run_line(team, line.replace("shop/web", "shop/other"), tmp_path).stderr

@@ -16,6 +16,7 @@ const TRAIL = [["People", link("people")], ["Applications", link("people", "appl
 const DEFAULT_MOUNT = "approle/";
 const MUST_BE_NEW = -1; // as cas
 const TOKEN_PERIOD = "1h"; // its token lasts as long as it runs, and not much longer
+const SPLAY = "-splay=30s"; // so that its copies do not restart together; a rotated password cannot wait for that
 
 function application(mount, typed) {
   const name = typed.toLowerCase(), policy = (mount + name).replaceAll("/", "-").toLowerCase();
@@ -64,7 +65,7 @@ function command({mount}, roleId, secretIdFile, {secrets, policy}) {
     ["coffer", "run", `-address=${location.origin}`, namespace() && `-namespace=${namespace()}`],
     ["-method=approle", mount !== DEFAULT_MOUNT && `-login=mount=${mount.slice(0, -1)}`, `-login=role_id=${roleId}`],
     [`-login=secret_id=@${secretIdFile}`],
-    ["-on-expiry=restart", policy && followsChanges(policy.policy) && "-on-change=restart"],
+    ["-on-expiry=restart", policy && followsChanges(policy.policy) ? "-on-change=restart" : SPLAY],
     ...(secrets ?? ["PATH"]).map(path => [`-secret=${path.replace(/[%#?|,]/g, encodeURIComponent)}`]),
     ["--", "./your-program"],
   ];
