@@ -97,13 +97,19 @@ static int hand_over(struct run *run)
     return code != EXIT_OK ? code : react(run, run->settings->on_expiry, &environment);
 }
 
-/* An outage of the server must not become one of the program. A refusal ends it, so that somebody notices. */
+/*
+ * An outage of the server must not become one of the program. A refusal ends it, so that somebody notices, but only
+ * the second in a row: the token may have ended in the middle of an attempt, and the next one then logs in again.
+ */
 static int retry_or_give_up(struct run *run, bool is_refused)
 {
     struct expiry *expiry = &run->expiry;
     int64_t now = lease_now_ms();
-    if (is_refused && now >= expiry->at_ms)
+    if (is_refused && expiry->was_refused && now >= expiry->at_ms)
         return cli_refuse("coffer run: %s has expired and cannot be replaced; stopping the program", expiry->name);
+    if (is_refused && !expiry->was_refused)
+        expiry->pause_ms = 0;
+    expiry->was_refused = is_refused;
     expiry->pause_ms = backoff_next_ms(RETRY_MIN_MS, RETRY_MAX_MS, expiry->pause_ms);
     expiry->retry_ms = now < expiry->at_ms ? MIN(now + expiry->pause_ms, expiry->at_ms) : now + expiry->pause_ms;
     if (!is_refused)

@@ -18,6 +18,7 @@ struct expiry {
     int64_t at_ms;
     int64_t retry_ms, pause_ms;
     bool has_new_token; /* the current leases end with the former one */
+    bool was_refused;   /* the last attempt to replace it */
     bool is_own_token;  /* only `coffer run` needs it, so the program is left alone */
 };
 

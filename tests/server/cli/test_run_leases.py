@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 
 import pytest
+import requests
 
 from lib.client import Client
 from lib.cluster import Cluster
@@ -17,6 +18,7 @@ from lib.node import Node
 from lib.process import wait_for
 from lib.production import NAMESPACE, Production
 from lib.running import Run, client_env, is_alive
+from lib.web import Request, Response, Service
 
 pytestmark = pytest.mark.coffer_only
 
@@ -215,6 +217,24 @@ def test_a_login_that_is_refused_stops_the_program_once_the_token_has_expired(sh
     with Run(env, shop.option, "-on-expiry=restart", *shop.approle(env, token_ttl=3, token_max_ttl=3, secret_id_num_uses=1)) as run:
         assert run.wait() == 2
         assert run.errors().count("invalid role or secret ID") == 1 and "has expired and cannot be replaced" in run.errors()
+
+
+def test_a_token_that_ends_during_a_replacement_is_followed_by_a_new_login(shop: Shop, env: Env) -> None:
+    class Proxy(Service):
+        def respond(self, request: Request) -> Response:
+            self.asked.append(request.path)
+            if request.path == f"/v1/{shop.name}/creds/app" and self.asked.count(request.path) == 2:
+                shop.root.write("auth/token/revoke", token=request.headers["X-Vault-Token"]).ok()
+            answer = requests.request(request.command, env["VAULT_ADDR"] + request.path, data=request.body,
+                                      headers=dict(request.headers), verify=env["VAULT_CACERT"], timeout=60)
+            return answer.status_code, answer.content
+
+    options = (shop.option, "-on-expiry=restart", "-poll=1s", *shop.approle(env))
+    with Proxy() as proxy, Run(env, f"-address={proxy.url}", *options, program=ANNOUNCE) as run:
+        first = run.line()
+        shop.root.write(f"sys/leases/revoke-prefix/{shop.name}/creds", sync=False).ok()
+        assert run.line() == shop.logs_in_as(run) != first
+        assert run.finish() == 0
 
 
 def test_a_refused_secret_id_is_followed_by_the_next_one_in_its_file(shop: Shop, env: Env, tmp_path: pathlib.Path) -> None:

@@ -118,5 +118,10 @@ const struct upgrade_rule upgrade_command_rules[] = {
      .change = "`coffer run` keeps the value of a secret or field that is gone, and replaces the others. It restarted "
                "the program without the variable, or stopped it at the next expiry.",
      .page = "using/run.md#when-a-secret-is-gone"},
+    {.id = "run-second-refusal",
+     .from = FROM_A63F8F64 | FROM_A40FF679,
+     .change = "`coffer run` logs in again if its token ends while it replaces an expired credential. It stopped the "
+               "program.",
+     .page = "using/run.md#when-a-credential-expires"},
     {0},
 };
