@@ -3,13 +3,12 @@
 import json
 import pathlib
 import re
-import subprocess
 from collections.abc import Iterator
 
 import pytest
 
-from lib import own_machine, settings
-from lib.hosts import ENV, Host, Network
+from lib import own_machine
+from lib.hosts import ENV, Host, Network, pack
 from lib.process import wait_for
 from lib.terminal import ProgramTerminal
 
@@ -21,12 +20,6 @@ WRITE, START, LOG_IN, RECOVERY_KEYS, RENEW = re.findall(r"^```sh\n(.*?)^```", PA
 NODES = [f"node{number}.example.com" for number in (1, 2, 3, 4)]
 ADDRESSES = {"desk": "10.0.0.99", "coffer.example.com": "10.0.0.10", **{name: f"10.0.0.{n}" for n, name in enumerate(NODES, 1)}}
 PASSWORD = 'correct "horse" ${x}'
-
-
-def pack(folder: pathlib.Path) -> bytes:
-    config = pathlib.Path(settings.coffer_bin()).resolve().with_name("CPackConfig.cmake")
-    subprocess.run(["cpack", "--config", config, "-B", folder, "-D", "CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF"], check=True, umask=0o022)
-    return next(folder.glob("*.deb")).read_bytes()
 
 
 @pytest.fixture

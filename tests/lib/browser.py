@@ -45,9 +45,9 @@ return field.type;"""
 
 
 class Browser:
-    def __init__(self):
+    def __init__(self, *more_options):
         options = webdriver.ChromeOptions()
-        for option in OPTIONS:
+        for option in OPTIONS + more_options:
             options.add_argument(option)
         options.binary_location = shutil.which("chromium-headless-shell") or shutil.which("chromium")  # the same engine, with less CPU time
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})

@@ -6,10 +6,17 @@ import pathlib
 import signal
 import subprocess
 
+from . import settings
 from .process import wait_for
 
 TOOLS = pathlib.Path(__file__).with_name("host")
 ENV = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
+
+
+def pack(folder: pathlib.Path) -> bytes:
+    config = pathlib.Path(settings.coffer_bin()).resolve().with_name("CPackConfig.cmake")
+    subprocess.run(["cpack", "--config", config, "-B", folder, "-D", "CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF"], check=True, umask=0o022)
+    return next(folder.glob("*.deb")).read_bytes()
 
 
 class Host:

@@ -31,6 +31,12 @@ def is_possible() -> bool:
     return os.geteuid() == 0 and subprocess.run(["unshare", "--net", "--mount", "true"], check=False, capture_output=True).returncode == 0
 
 
+def join_network_of(pid: int) -> None:
+    """For this thread, and what it starts from now on."""
+    with open(f"/proc/{pid}/ns/net", "rb") as network:
+        _libc("setns", network.fileno(), CLONE_NEWNET)
+
+
 @contextlib.contextmanager
 def _new_namespaces() -> Iterator[None]:
     with open("/proc/thread-self/ns/net", "rb") as network, open("/proc/thread-self/ns/mnt", "rb") as mounts, contextlib.chdir("."):

@@ -4,6 +4,7 @@ import contextlib
 import signal
 from collections.abc import Iterator
 
+from .certs import Authority
 from .databases import KINDS, PASSWORD, Database, _program
 from .process import wait_for
 from .wire import Wire
@@ -27,9 +28,9 @@ class Replicated:
 
 
 class Standby(KINDS[0]):
-    def __init__(self, primary: Database) -> None:
+    def __init__(self, primary: Database, authority: Authority | None = None) -> None:
         self.source, self.database = primary.port, primary.database
-        super().__init__()
+        super().__init__(authority)
 
     def make(self) -> None:
         self.once(_program("pg_basebackup", self._bin), "-D", "data", "-RN", "-c", "fast",

@@ -231,6 +231,11 @@ class StrictIam(Service):
         with self.lock:
             return self.account.add_key(self.user(name))
 
+    def delete_keys(self, name: str) -> None:
+        with self.lock:
+            for key in [key for key in self.account.keys.values() if key.user == name]:
+                self.account.actions["DeleteAccessKey"](Params(UserName=name, AccessKeyId=key.id))
+
     def live_keys(self) -> dict[str, str]:
         """The ID of each key that works, with its user's name; without those of Coffer's own user."""
         with self.lock:

@@ -111,14 +111,14 @@ class Wire:
     cut() makes it as if the cable were pulled: connections hang, new ones too. heal() drops them and goes on.
     """
 
-    def __init__(self, target_port):
+    def __init__(self, target_port, host="127.0.0.1", port=None):
         self.target_port = target_port
-        self.port = settings.free_port()
+        self.port = port or settings.free_port()
         self.seen = bytearray()
         self.is_cut = False
         self.pairs = {}
         self.lock = threading.Lock()
-        self.listener = socket.create_server(("127.0.0.1", self.port))
+        self.listener = socket.create_server((host, self.port))
         self.selector = selectors.DefaultSelector()
         self.selector.register(self.listener, selectors.EVENT_READ)
         self.wakeup, self.waker = socket.socketpair()
