@@ -71,3 +71,20 @@ def test_a_filling_disk_is_reported_while_requests_still_succeed(node: Node, sma
     wait_for("it is reported", lambda: log in subjects(node, root.token, "disk_filling"), every=0.5)
     assert gauge(node, root.token, "disk_filling") > 0
     node.stop()
+
+
+def test_an_audit_disk_is_still_watched_after_its_node_has_handed_over(nodes, small_disk: Path) -> None:
+    def is_reported() -> bool:
+        return log in subjects(cluster.nodes[1], cluster.root_token, "disk_filling")
+
+    cluster, log = nodes.cluster(2).ready(), str(small_disk / "audit.log")
+    cluster.root.write("sys/audit/file", type="file", options={"file_path": log}).ok()
+    (small_disk / "ballast").write_bytes(bytes(13 << 20))
+    wait_for("it is reported", lambda: log in subjects(cluster.nodes[0], cluster.root_token, "disk_filling"), every=0.5)
+    cluster.hand_over(cluster.nodes[1])
+    cluster.root.delete("sys/audit/file").ok()  # both nodes have this disk, and only the first is to report it
+    (small_disk / "ballast").unlink()
+    wait_for("the finding ends", lambda: not is_reported(), every=0.5)
+    (small_disk / "ballast").write_bytes(bytes(13 << 20))
+    wait_for("the standby reports it", is_reported, every=0.5)
+    cluster.stop()

@@ -19,6 +19,7 @@ const char *const finding_kind_names[FINDING_KINDS] = {
 
 struct findings {
     struct background_job job;
+    json_t *audit_files;          /* see findings_check() */
     bool had_any;                 /* in the job's last run */
     pthread_mutex_t source_mutex; /* held during a call of the source, which may wait */
     certificate_source *source;
@@ -48,7 +49,8 @@ static int64_t run(void *arg)
 {
     struct core *core = arg;
     struct findings *findings = core->node->findings;
-    json_t *certificates = served_certificates(findings), *own = findings_check(core, certificates);
+    json_t *certificates = served_certificates(findings),
+           *own = findings_check(core, certificates, findings->audit_files);
     json_decref(certificates);
     if (json_array_size(own) > 0 || findings->had_any)
         report_send_json(core, NOTE_NODE_FINDINGS, json_incref(own));
@@ -59,12 +61,14 @@ static int64_t run(void *arg)
 
 static void findings_start(struct core *core)
 {
+    core->node->findings->audit_files = json_array();
     job_start(&core->node->findings->job, "findings", INTERVAL_MS, run, core);
 }
 
 static void findings_stop(struct core *core)
 {
     job_stop(&core->node->findings->job);
+    json_decref(core->node->findings->audit_files);
 }
 
 /* ---- Results ---- */

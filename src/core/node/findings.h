@@ -26,7 +26,10 @@ int findings_count(struct core *core, enum finding_kind kind);
 /* Those of all nodes that are in contact; a new reference. */
 json_t *findings_of_cluster(struct core *core);
 
-/* findings_checks.c: examines this node; a new reference. Waits for disks. */
-json_t *findings_check(struct core *core, const json_t *certificates);
+/*
+ * findings_checks.c: examines this node; a new reference. Waits for disks. audit_files: an array that it keeps up to
+ * date while the node is active, since a node whose audit disk is full hands over.
+ */
+json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files);
 
 #endif

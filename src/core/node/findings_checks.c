@@ -57,16 +57,24 @@ static void check_disk(struct check *check, const char *path)
                          (unsigned long long)(left >> 20)));
 }
 
-/* A file system that hangs is the watchdog's business, and would hold up this thread too. */
-static void check_audit_disks(struct check *check)
+static void note_audit_files(json_t *devices, json_t *files)
 {
     const char *name;
     json_t *device;
-    struct stat file;
-    json_object_foreach(check->audit_devices, name, device)
+    json_array_clear(files);
+    json_object_foreach(devices, name, device)
     {
         const json_t *options = json_map_at(device, "options");
-        const char *path = json_str(options, "file_path", json_str(options, "path", ""));
+        json_array_append_new(files, json_string(json_str(options, "file_path", json_str(options, "path", ""))));
+    }
+}
+
+/* A file system that hangs is the watchdog's business, and would hold up this thread too. */
+static void check_audit_disks(struct check *check, const json_t *files)
+{
+    struct stat file;
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *path = json_string_value(json_array_get(files, i));
         if (!audit_writer_any_stuck() && stat(path, &file) == 0 && S_ISREG(file.st_mode))
             check_disk(check, path);
     }
@@ -95,13 +103,14 @@ static int check_records(struct request *req, void *arg)
     return rc == OK && check->audit_devices == NULL ? audit_describe(req, &check->audit_devices) : rc;
 }
 
-json_t *findings_check(struct core *core, const json_t *certificates)
+json_t *findings_check(struct core *core, const json_t *certificates, json_t *audit_files)
 {
     struct check check = {.core = core, .findings = json_array()};
     uint64_t epoch = core_epoch(core);
     if (epoch != 0 && request_run_internal(core, epoch, check_records, &check, NULL) == OK)
-        check_audit_disks(&check);
+        note_audit_files(check.audit_devices, audit_files);
     json_decref(check.audit_devices);
+    check_audit_disks(&check, audit_files);
     check_disk(&check, core->options.data_dir);
     for (size_t i = 0; i < json_array_size(certificates); i++)
         check_certificate(&check, json_array_get(certificates, i));
