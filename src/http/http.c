@@ -282,6 +282,10 @@ static int perform(struct http *http, const struct http_files *files, struct htt
         return err_set(err, ERR_IO, "the file cannot be emptied: %s", strerror(errno));
     http->reason[0] = '\0';
     rc = curl_easy_perform(http->curl);
+#if LIBCURL_VERSION_NUM >= 0x075700
+    if (rc == CURLE_PEER_FAILED_VERIFICATION) /* libcurl would not see a corrected CA file for a day */
+        curl_easy_setopt(http->curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
     if (rc == CURLE_WRITE_ERROR && files != NULL)
         return err_set(err, ERR_NOSPACE, "the file cannot be written: %s", strerror(errno));
     if (rc == CURLE_ABORTED_BY_CALLBACK && files == NULL)

@@ -123,6 +123,7 @@ static const struct {
     {0, "subject name", NULL,
      "the server's certificate is valid for other names. Use one of them in COFFER_ADDR, or set COFFER_TLS_SERVER_NAME "
      "to it."},
+    {0, "certificate has expired", NULL, "renew the server's certificate or its CA, or check this machine's clock."},
     {0, "certificate", is_site_command,
      "-ca-cert names the CA of the site at -address, and -primary-ca-cert that of the other site."},
     {0, "certificate", NULL,

@@ -255,3 +255,22 @@ def test_a_certificate_is_replaced_although_other_sources_are_gone(env: Env, roo
         assert f"keeps the old value of {secret}" in run.errors() and "no further" not in run.errors()
         assert run.finish() == 0
     assert root.read(f"{pki}/cert/{kept}").data["revocation_time"] > 0
+
+
+def test_a_ca_file_that_is_corrected_after_a_refusal_takes_effect(node: Node, tmp_path: pathlib.Path) -> None:
+    node.ready().root.write("sys/mounts/kv", type="kv").ok()
+    node.root.write("kv/app", KEY="first").ok()
+    trusted = tmp_path / "trusted.pem"
+    trusted.write_text(node.authority.ca_file.read_text())
+    env = client_env(node, tmp_path, node.keys.root_token) | {"VAULT_CACERT": str(trusted)}
+    with Run(env, "-secret=kv/app", "-on-change=restart", "-poll=1s", program=ANNOUNCE) as run:
+        assert run.line() == "first"
+        node.authority = Authority(tmp_path)
+        node.cert_file, node.key_file = node.authority.issue(node.name)
+        node.restart()
+        node.unseal()
+        node.wait_active()
+        wait_for("it refuses the certificate", lambda: "certificate" in run.errors())
+        node.root.write("kv/app", KEY="second").ok()
+        trusted.write_text(node.authority.ca_file.read_text())
+        assert run.line() == "second"
