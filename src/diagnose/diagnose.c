@@ -16,7 +16,7 @@ const char diagnose_usage[] =
     "  Checks everything that a server needs to start: its configuration, certificates, ports, storage,\n"
     "  system limits, auto-unseal, and the connection to the other nodes. Run it as the server's user and\n"
     "  with the same configuration. It changes nothing, and you can run it while the server is running.\n\n"
-    "      $ coffer operator diagnose -config=/etc/coffer/coffer.hcl\n\n"
+    "      $ coffer operator diagnose -config=/etc/coffer\n\n"
     "  The exit code is 0 if all checks pass, 1 if one fails, and 2 if there are only warnings.\n\n"
     "Options:\n"
     "  -config=PATH    Configuration file, or directory of .hcl and .json files. May be repeated.\n"

@@ -328,7 +328,7 @@ const struct command operator_commands[] = {
      unseal_options, 0, 1, COMMAND_FORMAT},
     {"operator diagnose", NULL, "Check whether a server can start", "",
      "Checks everything that a server needs to start.\n\n"
-     "$ coffer operator diagnose -config=/etc/coffer/coffer.hcl\n",
+     "$ coffer operator diagnose -config=/etc/coffer\n",
      NULL, 0, 0, 0},
     {"operator repair-log", NULL, "Let a stopped node start despite a damaged Raft log", "",
      "Starts a new log for a node whose state is intact. Entries after the damage are lost.\n\n"

@@ -120,6 +120,16 @@ static int read_saved(struct setup *setup, json_t **ret_saved, struct err *err)
     return rc == OK ? OK : err_wrap(err, "%s", path);
 }
 
+static int check_balancer_kept(struct setup *setup, const json_t *saved, struct err *err)
+{
+    const char *former = json_str(saved, "balancer", ""), *given = option_text(setup->cli, "balancer");
+    if (given == NULL || *former == '\0' || strcasecmp(given, former) == 0)
+        return OK;
+    return err_set(err, ERR_INVALID,
+                   "clients that use %s would refuse the new certificates. To drop that name, change it in %s", former,
+                   setup_path(setup, ANSWERS_FILE));
+}
+
 /* The first command line may be repeated, but an option that would have no effect is refused. */
 static int check_unchanged(struct setup *setup, const json_t *saved, struct err *err)
 {
@@ -222,6 +232,8 @@ int setup_read_answers(struct setup *setup, struct err *err)
     int rc = read_saved(setup, &setup->answers, err);
     if (rc == OK && setup->n_known > 0)
         rc = check_unchanged(setup, setup->answers, err);
+    if (rc == OK)
+        rc = check_balancer_kept(setup, setup->answers, err);
     if (rc == OK)
         rc = read_new_nodes(setup, err);
     if (rc == OK)

@@ -103,6 +103,21 @@ static int take(struct setup *setup, const struct setup_host *node, const char *
 
 /* ---- Both ---- */
 
+/* Clients have the ca.pem of the last run, and would all fail at once. */
+static int check_trusted(struct setup *setup, const struct setup_host *node, const struct x509_pair *pair,
+                         struct err *err)
+{
+    const char *path = setup_path(setup, "ca.pem"), *trusted;
+    int rc = setup_read(setup, path, &trusted, err);
+    if (rc != OK || x509_server_verify(pair, trusted, node->name, err) == OK)
+        return rc == ERR_NOTFOUND ? OK : rc;
+    return err_set(
+        err, ERR_INVALID,
+        "clients would refuse the certificate of %s, which is from another CA. Append its root to %s, give that "
+        "file to all clients and the load balancer, and run this again",
+        node->name, path);
+}
+
 static int plan_node(struct setup *setup, const struct setup_host *node, const struct x509_pair *ca, struct err *err)
 {
     const char *dir = option_text(setup->cli, "certificates"), *balancer = setup->balancer.name;
@@ -115,7 +130,7 @@ static int plan_node(struct setup *setup, const struct setup_host *node, const s
         return err_wrap(err, "the certificate of %s", node->name);
     setup_plan(setup, setup_node_path(setup, node, "tls/node.pem"), pair.certificate);
     setup_plan(setup, setup_node_path(setup, node, "tls/ca.pem"), ca->certificate);
-    return OK;
+    return check_trusted(setup, node, &pair, err);
 }
 
 int setup_plan_certificates(struct setup *setup, struct err *err)
@@ -125,11 +140,11 @@ int setup_plan_certificates(struct setup *setup, struct err *err)
     if (dir != NULL && option_is_set(setup->cli, "certificate-ttl"))
         return err_set(err, ERR_INVALID, "-certificate-ttl cannot be used with -certificates");
     int rc = dir != NULL ? read_certificate(setup, dir, "ca", &ca.certificate, err) : read_or_plan_ca(setup, &ca, err);
+    for (size_t i = 0; rc == OK && i < setup->n_nodes; i++)
+        rc = plan_node(setup, &setup->nodes[i], &ca, err);
     if (rc != OK)
         return rc;
     setup_plan(setup, setup_path(setup, "ca.pem"), ca.certificate);
     setup_plan(setup, setup_path(setup, "haproxy/coffer-ca.pem"), ca.certificate);
-    for (size_t i = 0; rc == OK && i < setup->n_nodes; i++)
-        rc = plan_node(setup, &setup->nodes[i], &ca, err);
-    return rc;
+    return OK;
 }

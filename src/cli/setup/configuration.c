@@ -167,26 +167,36 @@ static int insert(struct setup *setup, const char *path, const char *anchor, con
     return OK;
 }
 
+static int copy_shared(struct setup *setup, const struct setup_host *node, const char *name, bool is_optional,
+                       struct err *err)
+{
+    int rc = setup_plan_copy(setup, shared_path(setup, name), setup_node_path(setup, node, name), err);
+    return rc == ERR_NOTFOUND && is_optional ? OK : rc;
+}
+
+/* After a rotation, seal.hcl names other key files. Those that are not here are the operator's to install. */
+static int copy_seal_keys(struct setup *setup, const struct setup_host *node, struct err *err)
+{
+    static const char etc[] = "/etc/coffer/";
+    const char *at;
+    int rc = setup_read(setup, shared_path(setup, "seal.hcl"), &at, err);
+    while (rc == OK && (at = strstr(at, etc)) != NULL) {
+        at += strlen(etc);
+        size_t len = strcspn(at, "\"/ \n");
+        if (len > 0 && at[len] == '"')
+            rc = copy_shared(setup, node, arena_strndup(&setup->cli->arena, at, len), true, err);
+    }
+    return rc;
+}
+
 static int copy_shared_files(struct setup *setup, const struct setup_host *node, struct err *err)
 {
-    static const struct {
-        const char *name;
-        bool is_optional;
-    } files[] = {
-        {.name = "coffer.hcl"},
-        {.name = "seal.hcl"},
-        {.name = "seal.key", .is_optional = true},
-        {.name = "initialize.hcl", .is_optional = true},
-    };
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        const char *path = setup_node_path(setup, node, files[i].name), *text;
-        int rc = setup_read(setup, shared_path(setup, files[i].name), &text, err);
-        if (rc != OK && !(rc == ERR_NOTFOUND && files[i].is_optional))
-            return rc;
-        if (rc == OK && !file_exists(path))
-            setup_plan(setup, path, text);
-    }
-    return OK;
+    int rc = copy_shared(setup, node, "coffer.hcl", false, err);
+    if (rc == OK)
+        rc = copy_shared(setup, node, "seal.hcl", false, err);
+    if (rc == OK)
+        rc = copy_shared(setup, node, "initialize.hcl", true, err);
+    return rc == OK ? copy_seal_keys(setup, node, err) : rc;
 }
 
 static int add_retry_join(struct setup *setup, const struct setup_host *from, const struct setup_host *to,

@@ -11,6 +11,7 @@
 struct setup_file {
     const char *path;
     const char *text;
+    size_t len;
     struct setup_file *next;
 };
 
@@ -62,6 +63,22 @@ void setup_plan(struct setup *setup, const char *path, const char *text)
         *link = arena_alloc(&setup->cli->arena, sizeof **link);
     (*link)->path = path;
     (*link)->text = text;
+    (*link)->len = strlen(text);
+}
+
+int setup_plan_copy(struct setup *setup, const char *from, const char *to, struct err *err)
+{
+    const struct setup_file *planned = *find(setup, from);
+    struct buf data = BUF_INIT;
+    int rc = planned == NULL ? file_read(from, FILE_BYTES_MAX, &data, err) : OK;
+    if (planned != NULL)
+        buf_put(&data, planned->text, planned->len);
+    if (rc == OK && !file_exists(to)) {
+        setup_plan(setup, to, arena_dup(&setup->cli->arena, buf_str(&data), data.len + 1));
+        (*find(setup, to))->len = data.len;
+    }
+    buf_close(&data);
+    return rc;
 }
 
 static mode_t mode_of(const char *path)
@@ -76,7 +93,7 @@ int setup_write(struct setup *setup, struct err *err)
     for (const struct setup_file *file = setup->files; rc == OK && file != NULL; file = file->next) {
         rc = file_make_dir(dirname(arena_strdup(&setup->cli->arena, file->path)), 0700, err);
         if (rc == OK)
-            rc = file_replace(file->path, file->text, strlen(file->text), mode_of(file->path), err);
+            rc = file_replace(file->path, file->text, file->len, mode_of(file->path), err);
     }
     return rc;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/options.h"
 #include "cli/setup/setup.h"
 
 static const char *shell_word(struct cli *cli, const char *text)
@@ -62,8 +63,8 @@ static void print_cautions(const struct setup *setup)
 void setup_print_next_steps(struct setup *setup)
 {
     const char *dir = shell_word(setup->cli, setup->dir);
-    printf("%s in %s.\n", setup->n_known == 0 ? "Wrote the files of a new cluster" : "Renewed the certificates",
-           setup->dir);
+    const char *done = option_is_set(setup->cli, "certificates") ? "Put your certificates" : "Renewed the certificates";
+    printf("%s in %s.\n", setup->n_known == 0 ? "Wrote the files of a new cluster" : done, setup->dir);
     for (size_t i = setup->n_known; setup->n_known > 0 && i < setup->n_nodes; i++)
         printf("Added %s.\n", setup->nodes[i].name);
     if (setup->n_nodes < 3)

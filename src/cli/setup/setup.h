@@ -54,6 +54,8 @@ const char *setup_node_path(struct setup *setup, const struct setup_host *node, 
 /* A text file, as it will be once the plan is written. */
 int setup_read(struct setup *setup, const char *path, const char **ret_text, struct err *err) MUST_CHECK;
 void setup_plan(struct setup *setup, const char *path, const char *text);
+/* Of any bytes, such as a raw key. Overwrites nothing. */
+int setup_plan_copy(struct setup *setup, const char *from, const char *to, struct err *err) MUST_CHECK;
 int setup_write(struct setup *setup, struct err *err) MUST_CHECK;
 
 /* next_steps.c */

@@ -142,3 +142,21 @@ def test_a_terminal_is_asked_for_all_that_is_missing(repeated: str, code: int, r
             terminal.type(answer + "\n")
         assert terminal.finish()[0] == code and result in terminal.text()
     assert len(files("node.hcl")) == (0 if code else 3)
+
+
+def test_certificates_that_todays_clients_would_refuse_are_refused(tmp_path: pathlib.Path) -> None:
+    set_up("-balancer=lb", "a")
+    assert "clients that use lb" in refusal("-balancer=other")
+    Authority(tmp_path, names=["a", "lb"]).issue("a")
+    assert "from another CA" in refusal("-certificates=.")
+    (DIR / "ca.pem").write_text(files()["ca.pem"] + pathlib.Path("ca.pem").read_text())
+    set_up("-certificates=.")
+    assert files()["nodes/a/tls/node.pem"] == pathlib.Path("a.pem").read_text()
+
+
+def test_a_node_that_is_added_after_a_rotation_gets_the_new_seal_key() -> None:
+    set_up("a")
+    (DIR / "nodes/a/second.key").write_text("raw\0key")
+    (DIR / "nodes/a/seal.hcl").write_text(files()["nodes/a/seal.hcl"].replace("seal.key", "second.key"))
+    set_up("b")
+    assert files()["nodes/b/second.key"] == "raw\0key"
