@@ -18,11 +18,11 @@ TOP=$PWD
 [ "${1:-}" != list ] || exec grep '^[a-z]' tests/long.txt
 long_run=$(awk -v name="${1:-}" '/^[a-z]/ && $1 == name { getline; print }' tests/long.txt)
 [ -z "$long_run" ] || PATH=$TOP/build/venv/bin:$PATH exec sh -c "$long_run \"\$@\"" "$@"
-# Runs in one clone share build/logs, and so their verdicts: they take turns.
+# Runs in one clone share their builds and logs, so they take turns.
 if [ "${COFFER_RUN_LOCKED:-}" != "$TOP" ]; then
     mkdir -p build
     flock -n build/run.lock true || echo "run: waiting for another run in this clone" >&2
-    exec env COFFER_RUN_LOCKED="$TOP" flock -o build/run.lock sh tests/run.sh "$@"
+    exec env COFFER_RUN_LOCKED="$TOP" flock -o build/run.lock setpriv --pdeathsig TERM sh tests/run.sh "$@"
 fi
 VENV=$TOP/build/venv
 FUZZ_SECONDS=${FUZZ_SECONDS:-60} # for each target
@@ -113,14 +113,14 @@ work_behind() {
         esac
     done >build/behind.log 2>&1
     for part in "$@"; do
-        case $part in sim | lint) "${part}_behind" >"$LOGS/$part.behind" 2>&1 && : >"$LOGS/$part.passed" ;; esac
+        case $part in sim | lint) "${part}_behind" >"$LOGS/$part.behind" 2>&1 && : >"$STATE/$part.passed" ;; esac
     done
 }
 
 # await PART: the output and the status of a part that runs in the background.
 await() {
     tail --pid="$BEHIND" -n +1 -f "$LOGS/$1.behind"
-    [ -f "$LOGS/$1.passed" ]
+    [ -f "$STATE/$1.passed" ]
 }
 
 sim() {
@@ -345,10 +345,8 @@ install_tools() {
 
 check_parts() {
     for part in "$@"; do
-        case " $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS " in
-        *" $part "*) ;;
-        *) die "unknown part '$part'; give nothing, 'rest', 'all', 'nightly', 'list', or some of: $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS" ;;
-        esac
+        echo "$QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS" | tr ' ' '\n' | grep -qFx -e "$(printf %s "$part" | tr '\n' ' ')" ||
+            die "unknown part '$part'; give nothing, 'rest', 'all', 'nightly', 'list', or some of: $QUICK_PARTS $OTHER_PARTS $NIGHTLY_PARTS"
     done
 }
 
@@ -377,7 +375,6 @@ main() {
     export UBSAN_OPTIONS="print_stacktrace=1"
     export TSAN_OPTIONS="second_deadlock_stack=1:suppressions=$TOP/tests/tsan.supp"
     leave_quick_ones "$@"
-    rm -f "$LOGS"/*.passed
     truncate -s 0 "$LOGS/sim.behind" "$LOGS/lint.behind"
     work_behind "$@" &
     BEHIND=$!

@@ -5,9 +5,11 @@
 # Any failure fails the run, with one exception: if a wait timed out in a fixture, so that the test never began, it is tried
 # once more, alone.
 # Skips are counted by reason. If CI is set, a reason that is not in tests/skips.txt fails the run.
-REPEATED=$LOGS/repeated # the tests that passed at their second try
-SKIPS=$LOGS/skips       # the reason of each skip
-RAN=$LOGS/ran           # a line for each test that ran
+STATE=$(mktemp -d) || exit 1 # what decides the verdict; the processes of a killed run may still write to LOGS
+trap 'rm -rf "$STATE"' EXIT
+REPEATED=$STATE/repeated # the tests that passed at their second try
+SKIPS=$STATE/skips       # the reason of each skip
+RAN=$STATE/ran           # a line for each test that ran
 REPEATS_MAX=10          # more timeouts than these are not a busy machine's doing
 CRASHED='Sanitizer:|runtime error:|Assertion .* failed|failed with exception|was ended by SIG'
 PASSED=0
@@ -27,9 +29,9 @@ say() {
 step() {
     PART=$1
     say "$2"
-    echo 1 >"$LOGS/status" # in case the function ends its shell
-    { "$1" 2>&1; echo $? >"$LOGS/status"; } | tee "$LOGS/$1.log"
-    if [ "$(cat "$LOGS/status")" -eq 0 ]; then
+    echo 1 >"$STATE/status" # in case the function ends its shell
+    { "$1" 2>&1; echo $? >"$STATE/status"; } | tee "$LOGS/$1.log"
+    if [ "$(cat "$STATE/status")" -eq 0 ]; then
         PASSED=$((PASSED + 1))
     else
         FAILED_PARTS="$FAILED_PARTS $1"
@@ -58,12 +60,12 @@ judge_ctest() {
 }
 
 record_pytest() {
-    : >"$LOGS/outcomes"
-    "$@" -o "cache_dir=$LOGS/pytest" "--outcomes=$LOGS/outcomes"
+    : >"$STATE/outcomes"
+    "$@" -o "cache_dir=$STATE/pytest" "--outcomes=$STATE/outcomes"
     result=$?
-    sed -n 's/^skip //p' "$LOGS/outcomes" >>"$SKIPS"
-    sed -n 's/^ran //p' "$LOGS/outcomes" >>"$RAN"
-    sed -n "s/^took /$PART /p" "$LOGS/outcomes" >>"$LOGS/durations"
+    sed -n 's/^skip //p' "$STATE/outcomes" >>"$SKIPS"
+    sed -n 's/^ran //p' "$STATE/outcomes" >>"$RAN"
+    sed -n "s/^took /$PART /p" "$STATE/outcomes" >>"$LOGS/durations"
     return $result
 }
 
@@ -71,10 +73,10 @@ record_pytest() {
 judge_pytest() {
     workers=$1
     shift
-    rm -rf "$LOGS/pytest"
+    rm -rf "$STATE/pytest"
     record_pytest "$@" -n "$workers" --dist worksteal && return 0
-    [ $? -eq 1 ] && ! grep -q '^wrong ' "$LOGS/outcomes" || return 1 # another status is a failure of pytest itself
-    late=$(sed -n 's/^timeout //p' "$LOGS/outcomes" | sort -u)
+    [ $? -eq 1 ] && ! grep -q '^wrong ' "$STATE/outcomes" || return 1 # another status is a failure of pytest itself
+    late=$(sed -n 's/^timeout //p' "$STATE/outcomes" | sort -u)
     [ -n "$late" ] && [ "$(echo "$late" | wc -l)" -le "$REPEATS_MAX" ] || return 1
     say "a fixture timed out; once more, alone: $late"
     record_pytest "$@" --last-failed --last-failed-no-failures none && echo "$late" >>"$REPEATED"
