@@ -166,7 +166,7 @@ static void come_nearer(struct cluster *cluster)
     int64_t now_ns = clock_boot_ns(), limit_ns = (now_ns - time->adjusted_ns) / SLEW, clocks_ns;
     bool was_leading = time->adjusted_ns != 0, is_leading = leads(cluster) && atomic_load(&time->is_known);
     time->adjusted_ns = is_leading ? now_ns : 0;
-    if (!was_leading || !is_leading || !majority_says(cluster, &clocks_ns))
+    if (!was_leading || !is_leading || !majority_says(cluster, &clocks_ns) || failpoint("time.no_slew"))
         return;
     int64_t step_ns = clocks_ns - (now_ns + atomic_load(&time->offset_ns));
     if (step_ns > limit_ns)

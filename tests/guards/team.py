@@ -16,6 +16,7 @@ HOUR = 3600
 FAILPOINTS = holdable("aws.before_activate", "aws.before_intent", "entity_sweep.before_page", "expiry.before_tokens", "expiry.before_walk",
                       "lease.before_commit_active", "realm.amid_wipe", "request.after_commit", "revoke.before", "wrap.before_keep")
 FAILPOINTS["COFFER_FAILPOINTS"] += ",txn.access=countdown:txn.access,txn.write=countdown:txn.write"
+FAILPOINTS["COFFER_FAILPOINTS"] += ",time.no_slew=error"  # or a thousandth of the time that one test skips is taken back in the next
 
 
 def rule(path: str, capabilities: str, more: str = "") -> str:
@@ -86,5 +87,5 @@ class Team:
         wait_for(f"{prefix} has no leases", lambda: self.admin.list(f"sys/leases/lookup/{prefix}/").status == 404, timeout=30)
 
     def pass_time(self, seconds: int) -> None:
-        self.node.faults.skip(seconds + seconds // 500)  # the cluster slews back by a thousandth, towards the wall clock
+        self.node.faults.skip(seconds)
         child(self.admin, ttl=1)  # wakes the expiry worker

@@ -51,7 +51,7 @@ judge_ctest() {
     shift
     "$@" --test-dir "$folder" --output-on-failure --no-tests=error
     result=$?
-    sed -n 's/^\[  SKIPPED \] \([^ ]*\)$/the unit test \1/p' "$folder/Testing/Temporary/LastTest.log" | sort -u >>"$SKIPS"
+    sed -n '/, listed below:$/d; s/^\[  SKIPPED \] /the unit test /p' "$folder/Testing/Temporary/LastTest.log" | sort -u >>"$SKIPS"
     # Each case of a cmocka program counts, and any other program as one.
     awk '/^Command: / { has_cases = 0 } /^\[ RUN +\]/ { has_cases = 1; is_open = 1 }
         /^\[ +(OK|FAILED|SKIPPED) +\]/ { if (is_open && $2 != "SKIPPED") print; is_open = 0 }
