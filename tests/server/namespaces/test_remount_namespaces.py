@@ -138,7 +138,9 @@ def test_what_a_mount_does_by_itself_goes_on_in_the_other_namespace(root: Client
     root.write(f"sys/namespaces/{unique}").ok(200)
     team, pki = root.within(unique), f"{unique}pki"
     root.write(f"sys/mounts/{pki}", type="pki").ok(204)
-    root.write(f"{pki}/config/auto-tidy", enabled=True, tidy_cert_store=True, interval_duration="1s").ok(200)
+    root.write(f"{pki}/config/auto-tidy", enabled=True, tidy_cert_store=True, interval_duration="3s").ok(200)
+    # Between two runs: one that the move interrupts counts as running until its time is up.
+    wait_for("it has tidied", lambda: root.read(f"{pki}/tidy-status").ok(200).data["state"] == "Finished")
     moved(root, move(root, pki, f"{unique}/pki"))
 
     def last() -> str | None:
