@@ -177,7 +177,7 @@ void site_wake(struct core *core)
     job_wake(&core->node->site->announce_job);
 }
 
-static void site_stop(struct core *core)
+void site_stop(struct core *core)
 {
     job_stop(&core->node->site->tick_job); /* first, since it starts the others */
     site_checks_stop(core->node->site->checks);

@@ -22,6 +22,8 @@ struct request;
 
 /* ---- For the node ---- */
 
+/* Ends its threads; it may be called again. */
+void site_stop(struct core *core);
 /* The leadership or the state has changed. Only queues. */
 void site_wake(struct core *core);
 /* A secondary's leader opens the copied audit devices, and those of its configuration. Waits. */
