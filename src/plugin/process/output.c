@@ -25,6 +25,8 @@ void line_buffer_add(struct line_buffer *lines, const void *data, size_t len,
             on_line(arg, lines->text);
         } else if (lines->len + 1 < sizeof lines->text) {
             lines->text[lines->len++] = (char)((unsigned char)bytes[i] >= ' ' ? bytes[i] : ' ');
+        } else if (i == 0 && memchr(bytes, '\n', len) == NULL) {
+            return; /* a flood must be read quickly enough to count as one, also on a busy machine */
         }
     }
 }
