@@ -246,10 +246,12 @@ static void slow_readers(void **state)
     struct http_server *server = server_start("127.0.0.1:21202");
     int fd = client_connect(21202);
     client_send(fd, "GET /large?16000000 HTTP/1.1\r\nHost: a\r\n\r\n");
-    long long start = now_ms();
-    while (now_ms() - start < 1500)
-        (void)client_read(fd, bytes, sizeof bytes, sizeof bytes, 10);
-    size_t n, got = 0;
+    size_t n, got = client_read(fd, bytes, sizeof bytes, 1, 30000);
+    for (int i = 0; i < 600 && http_server_connections(server) > 0; i++) {
+        got += client_read(fd, bytes, sizeof bytes, 1, 10);
+        usleep(50000);
+    }
+    assert_int_equal(http_server_connections(server), 0);
     while ((n = client_read(fd, out, sizeof out, SIZE_MAX, 1000)) > 0)
         got += n;
     assert_true(got < 15000000);
