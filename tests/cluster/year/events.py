@@ -75,6 +75,12 @@ def fill_the_raft_log(world: World) -> None:
         coffer delete cubbyhole/filler""")
 
 
+def fill_the_record_cache(world: World) -> None:
+    """By a thousand versions of a token. It keeps 4,096 parsed records, which a year's logins reach and half an hour's do not."""
+    world.run("""curl -fsS --retry 5 --cacert $VAULT_CACERT --oauth2-bearer $(coffer print token) --json {} \\
+        "$VAULT_ADDR/v1/auth/token/renew-self#[1-1000]" >/dev/null""")
+
+
 # ---- People and leaks ----
 
 def take_credentials(world: World, login: str) -> list[str]:

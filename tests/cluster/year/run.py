@@ -23,6 +23,7 @@ from cluster.year.world import World
 Event = Callable[[World], None]
 MINUTES_MIN = 20  # for usage to level off
 CERTIFICATE_TTL_S = 240
+CACHE_FILLS = 10  # records take random places, so it needs more of them than it holds
 # The short form must pass however busy the machine is.
 SHORT_CERTIFICATE_TTL_S, SHORT_ELECTION_MS = 3600, 2000
 
@@ -83,7 +84,8 @@ def whole_year(world: World, seconds: float) -> None:
     """A restart would hide a leak of memory, so the servers are left running after the first third."""
     end = time.monotonic() + seconds
     live_for(world, events.ALL, seconds / 3)
-    live_through(world, events.fill_the_raft_log)
+    for event in [events.fill_the_record_cache] * CACHE_FILLS + [events.fill_the_raft_log]:
+        live_through(world, event)
     samples = live_for(world, events.KEEP_THE_SERVERS, end - time.monotonic())
     stop_service(world)
     checks.check_nothing_is_left(world)
