@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from lib.holds import Hold, holdable
 from lib.process import wait_for
 
 pytestmark = pytest.mark.coffer_only
@@ -123,9 +124,8 @@ def test_held_tokens_do_not_stop_logins_under_a_quota_which_still_has_a_bound(no
     assert logins(1) == [429]
 
 
-def test_a_restore_does_not_hold_the_rest_of_a_tokens_revocation(nodes, moto, tmp_path) -> None:
-    hold = tmp_path / "hold"
-    node = nodes.node(env={"COFFER_FAILPOINTS": f"expiry.before_walk=hold:{hold}"})
+def test_a_restore_does_not_hold_the_rest_of_a_tokens_revocation_and_then_widens_no_quota(nodes, moto) -> None:
+    node = nodes.node(env=holdable("expiry.before_walk"))
     node.start()
     root = node.ready().root
     root.write("sys/mounts/aws", type="aws").ok(204)
@@ -134,11 +134,16 @@ def test_a_restore_does_not_hold_the_rest_of_a_tokens_revocation(nodes, moto, tm
     parent = root.write("auth/token/create").ok(200).auth["client_token"]
     child = node.client(parent).write("auth/token/create").ok(200).auth["client_token"]
     lease = node.client(child).read("aws/creds/r").ok(200).lease_id
-    hold.touch()
-    root.write("auth/token/revoke", token=parent).ok()
-    snapshot = root.read("sys/storage/raft/snapshot").ok(200).raw
-    assert root.write("sys/leases/lookup", lease_id=lease).ok(200).data["ttl"] > 0
-    hold.unlink()
+    other = root.read("aws/creds/r").ok(200).lease_id
+    with Hold(node, "expiry.before_walk") as worker:
+        root.write("sys/leases/revoke", lease_id=other, sync=False).ok()  # wakes it
+        worker.wait()
+        root.write("auth/token/revoke", token=parent).ok()
+        snapshot = root.read("sys/storage/raft/snapshot").ok(200).raw
+        assert root.write("sys/leases/lookup", lease_id=lease).ok(200).data["ttl"] > 0
     root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).ok(204)
     wait_for("the lease is gone", lambda: root.write("sys/leases/lookup", lease_id=lease).status == 400)
     assert node.status()["quarantine"] is True
+    root.write("sys/quotas/lease-count/one", path="auth/token/create-orphan", max_leases=1).ok()
+    wait_for("the leases are counted", lambda: root.write("auth/token/create-orphan", policies=["default"]).status == 200)
+    root.write("auth/token/create-orphan", policies=["default"]).refused(429)

@@ -87,8 +87,6 @@ static int release_page(struct expiry *expiry, struct due_list *list)
 {
     struct release release = {.list = list};
     int rc = request_run_internal(expiry->core, expiry->epoch, due_list_fill, list, NULL);
-    if (list->n > 0)
-        lease_quotas_note_held(expiry->core->lease_quotas, expiry->epoch);
     for (; rc == OK && release.first < list->n; release.first += RELEASED_AT_ONCE)
         rc = request_run_internal(expiry->core, expiry->epoch, release_some, &release, NULL);
     return rc;
@@ -102,14 +100,25 @@ static int check_quarantine(struct request *req, void *ret_is_on)
     return rc;
 }
 
-bool expiry_release(struct expiry *expiry, const char *common)
+static int note_what_is_left(struct expiry *expiry, const char *common)
 {
-    bool has_more = false;
-    int rc = request_run_internal(expiry->core, expiry->epoch, check_quarantine, &has_more, NULL);
     struct due_list *list = due_list_new(common);
     list->is_of_quarantine = true;
-    for (; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
+    int rc = request_run_internal(expiry->core, expiry->epoch, due_list_fill, list, NULL);
+    if (list->n > 0)
+        lease_quotas_note_held(expiry->core->lease_quotas, expiry->epoch);
+    due_list_free(list);
+    return rc;
+}
+
+bool expiry_release(struct expiry *expiry, const char *common)
+{
+    bool is_on = false;
+    int rc = request_run_internal(expiry->core, expiry->epoch, check_quarantine, &is_on, NULL);
+    struct due_list *list = due_list_new(common);
+    list->is_of_quarantine = true;
+    for (bool has_more = is_on; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
         rc = release_page(expiry, list);
     due_list_free(list);
-    return rc == OK;
+    return rc == OK && (!is_on || note_what_is_left(expiry, common) == OK);
 }
