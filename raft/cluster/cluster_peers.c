@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/failpoint.h"
 #include "base/format.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "raft/cluster/cluster_private.h"
 #include "raft/contact.h"
@@ -104,8 +105,7 @@ static uint64_t digest(uint64_t before, const struct raft_configuration *members
 {
     uint64_t digest = before + members->n;
     for (unsigned i = 0; i < members->n; i++)
-        for (const char *c = members->servers[i].address; *c != '\0'; c++)
-            digest = (digest ^ (unsigned char)*c) * 0x100000001b3u;
+        digest = hash_fnv(digest, members->servers[i].address, strlen(members->servers[i].address));
     return digest;
 }
 

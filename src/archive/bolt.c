@@ -11,6 +11,7 @@
  * The first two pages have a meta each; the later transaction whose checksum fits is the state.
  */
 #include "archive/bolt.h"
+#include "base/hash.h"
 
 #include <endian.h>
 #include <stdint.h>
@@ -49,15 +50,6 @@ bool bolt_is(const void *data, size_t len)
     return len >= PAGE_HEAD + 8 && number((const unsigned char *)data + PAGE_HEAD, 4) == MAGIC;
 }
 
-/* FNV-1a. */
-static uint64_t sum_of(const unsigned char *data, size_t len)
-{
-    uint64_t sum = 0xcbf29ce484222325u;
-    for (size_t i = 0; i < len; i++)
-        sum = (sum ^ data[i]) * 0x100000001b3u;
-    return sum;
-}
-
 /* ret_root: of the bucket of buckets. */
 static bool read_meta(struct bolt *bolt, size_t at, uint64_t *ret_transaction, uint64_t *ret_root)
 {
@@ -66,7 +58,7 @@ static bool read_meta(struct bolt *bolt, size_t at, uint64_t *ret_transaction, u
     const unsigned char *meta = bolt->data + at + PAGE_HEAD;
     size_t page_size = number(meta + 8, 4);
     bool fits = number(meta, 4) == MAGIC && number(meta + 4, 4) == 2 && page_size >= 512 && page_size <= 1u << 20 &&
-                number(meta + META_SUM, 8) == sum_of(meta, META_SUM);
+                number(meta + META_SUM, 8) == hash_fnv(FNV_BASIS, meta, META_SUM);
     if (!fits)
         return false;
     bolt->page_size = page_size;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "aws/client_private.h"
+#include "base/str.h"
 
 #define ERROR_SENTENCE_MAX 300
 
@@ -37,30 +38,23 @@ static const char *const transient_codes[] = {"PriorRequestNotComplete",
                                               "RequestTimeoutException",
                                               NULL};
 
-static bool is_among(const char *code, const char *const *codes)
-{
-    while (*codes != NULL && strcmp(code, *codes) != 0)
-        codes++;
-    return *codes != NULL;
-}
-
 /* Sessions are revoked by a policy, so a revoked one looks like one that lacks a permission. */
 bool aws_answer_refuses_key(const struct aws_answer *answer, bool is_session)
 {
     static const char *const unknown[] = {"InvalidClientTokenId", "AuthFailure", NULL};
     static const char *const ended[] = {"AccessDenied", "UnauthorizedOperation", "ExpiredToken", "RequestExpired",
                                         NULL};
-    return is_among(answer->code, unknown) || (is_session && is_among(answer->code, ended));
+    return str_is_one_of(answer->code, unknown) || (is_session && str_is_one_of(answer->code, ended));
 }
 
 static bool is_throttled(const char *aws_code, long status)
 {
-    return status == 429 || is_among(aws_code, throttling_codes);
+    return status == 429 || str_is_one_of(aws_code, throttling_codes);
 }
 
 static int code_of(const char *aws_code, long status)
 {
-    if (is_throttled(aws_code, status) || is_among(aws_code, transient_codes))
+    if (is_throttled(aws_code, status) || str_is_one_of(aws_code, transient_codes))
         return ERR_UPSTREAM_BUSY;
     if (status >= 500 || status < 400)
         return ERR_UPSTREAM;

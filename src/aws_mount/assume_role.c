@@ -25,11 +25,6 @@ struct session {
     struct aws_keys keys;
 };
 
-static int may_go(void *arg)
-{
-    return request_still_leading(arg);
-}
-
 /* One call an hour, so it does not queue with the mount's other calls. token may be NULL. */
 static int exchange(struct request *req, struct session *session, const char *token, struct err *err)
 {
@@ -43,7 +38,7 @@ static int exchange(struct request *req, struct session *session, const char *to
     aws_param(&params, "RoleSessionName", arena_printf(&req->arena, "coffer-%s", req->mount->accessor));
     aws_param(&params, "WebIdentityToken", token);
     aws_param(&params, "ExternalId", json_str(session->config, "role_external_id", ""));
-    int rc = aws_client_new(&account, may_go, req, &client, err);
+    int rc = aws_client_new(&account, request_may_go, req, &client, err);
     if (rc == OK)
         rc = aws_call(client, AWS_STS, action, &params, 0, &answer, err);
     if (rc == OK)

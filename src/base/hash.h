@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hash.h — where a key has its place in a cache. Not for tables: whoever wants keys to collide can make them. */
+/* hash.h — hashes without a key: whoever wants inputs to collide can make them. */
 #ifndef COFFER_BASE_HASH_H
 #define COFFER_BASE_HASH_H
 
 #include <stdint.h>
 #include <string.h>
 
-/* Eight bytes at a time. */
+#define FNV_BASIS UINT64_C(0xcbf29ce484222325)
+
+/* FNV-1a. Continues from sum: FNV_BASIS, or the hash of the bytes before these. */
+static inline uint64_t hash_fnv(uint64_t sum, const void *data, size_t len)
+{
+    for (size_t i = 0; i < len; i++)
+        sum = (sum ^ ((const unsigned char *)data)[i]) * UINT64_C(0x100000001b3);
+    return sum;
+}
+
+/* For a key's place in a cache; eight bytes at a time. */
 static inline uint32_t hash_quickly(const void *data, size_t len)
 {
     const unsigned char *at = data;

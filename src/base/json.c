@@ -125,6 +125,16 @@ bool json_flag(const json_t *object, const char *key, bool fallback)
     return json_is_boolean(value) ? json_is_true(value) : fallback;
 }
 
+bool json_str_is(const json_t *object, const char *key, const char *text)
+{
+    return strcmp(json_str(object, key, ""), text) == 0;
+}
+
+bool json_same(const json_t *a, const json_t *b)
+{
+    return a == b || json_equal(a, b);
+}
+
 json_t *json_list_at(const json_t *object, const char *key)
 {
     json_t *value = json_object_get(object, key);

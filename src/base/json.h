@@ -70,6 +70,10 @@ void json_text_free(char *text);
 const char *json_str(const json_t *object, const char *key, const char *fallback);
 int64_t json_int(const json_t *object, const char *key, int64_t fallback);
 bool json_flag(const json_t *object, const char *key, bool fallback);
+/* Whether the text at a key is this one; an absent one counts as empty. */
+bool json_str_is(const json_t *object, const char *key, const char *text);
+/* json_equal(), except that NULL equals NULL. */
+bool json_same(const json_t *a, const json_t *b);
 /* The array or object at a key, borrowed; NULL when it is absent or of another kind. */
 json_t *json_list_at(const json_t *object, const char *key);
 json_t *json_map_at(const json_t *object, const char *key);

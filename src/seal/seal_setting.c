@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/str.h"
 
 #define FILE_SCHEME "file://"
 #define ENV_SCHEME  "env://"
@@ -32,19 +33,14 @@ bool seal_setting_is_on(const char *value)
     return strcasecmp(value, "true") == 0 || strcasecmp(value, "t") == 0 || strcmp(value, "1") == 0;
 }
 
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 int seal_read_secret(const char *type, const char *name, const char *where, size_t max, struct buf *ret,
                      struct err *err)
 {
-    if (starts_with(where, FILE_SCHEME)) {
+    if (str_starts_with(where, FILE_SCHEME)) {
         int rc = file_read(where + strlen(FILE_SCHEME), max, ret, err);
         return rc == OK ? OK : err_wrap(err, "seal \"%s\": %s", type, name);
     }
-    if (starts_with(where, ENV_SCHEME)) {
+    if (str_starts_with(where, ENV_SCHEME)) {
         where = getenv(where + strlen(ENV_SCHEME));
         if (where == NULL)
             return err_set(err, ERR_INVALID, "seal \"%s\": the environment variable that %s names is not set", type,

@@ -17,6 +17,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "seal/seal_setting.h"
 #include "seal/seal_type.h"
 #include "seal/seal_wrap.h"
@@ -25,11 +26,6 @@
 #define FILE_SCHEME "file://"
 #define TEXT_MAX    256
 #define PURPOSE     "coffer unseal key"
-
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
 
 /* ---- Reading a key ---- */
 
@@ -76,7 +72,7 @@ static int read_key(const json_t *settings, const char *name, unsigned char ret_
 static void warn_of_readers(const char *where)
 {
     struct stat status;
-    if (!starts_with(where, FILE_SCHEME) || stat(where + strlen(FILE_SCHEME), &status) != 0)
+    if (!str_starts_with(where, FILE_SCHEME) || stat(where + strlen(FILE_SCHEME), &status) != 0)
         return;
     if ((status.st_mode & (S_IWGRP | S_IRWXO)) != 0)
         log_warn(

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "core/records/lease/lease.h"
 #include "core/records/lease/lease_list.h"
 #include "core/records/lease/lease_warnings.h"
 #include "core/records/policy/policy.h"
@@ -125,15 +126,6 @@ static bool is_wanted(const struct page *page, const struct lease_entry *entry)
 
 /* ---- detailed ---- */
 
-static json_t *time_or_null(int64_t when_s)
-{
-    char text[40];
-    if (when_s <= 0)
-        return json_null();
-    clock_format_rfc3339(clock_ns_of_s(when_s), text, sizeof text);
-    return json_string(text);
-}
-
 static bool describe(void *arg, const struct lease_entry *entry)
 {
     struct page *page = arg;
@@ -142,8 +134,8 @@ static bool describe(void *arg, const struct lease_entry *entry)
     json_t *lease = json_pack("{s:s, s:s, s:s, s:b}", "lease_id", entry->id, "role", entry->role, "state",
                               lease_status_names[entry->status], "locked_out", entry->is_locked_out);
     if (may_look_up(page, entry->id)) {
-        json_object_set_new(lease, "issue_time", time_or_null(entry->issued_s));
-        json_object_set_new(lease, "expire_time", time_or_null(entry->expires_s));
+        json_object_set_new(lease, "issue_time", lease_time_json(entry->issued_s));
+        json_object_set_new(lease, "expire_time", lease_time_json(entry->expires_s));
         json_object_set_new(lease, "revoke_error", json_string(entry->error));
         if (field_bool(page->req, "holders", false)) {
             json_object_set_new(lease, "renewable", json_boolean(entry->is_renewable));

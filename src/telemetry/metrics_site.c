@@ -8,15 +8,11 @@
 #include "telemetry/metrics_gather.h"
 #include "telemetry/metrics_table.h"
 
-static bool has(const json_t *object, const char *name, const char *value)
-{
-    return strcmp(json_str(object, name, ""), value) == 0;
-}
-
 /* secondary: its own status, or its entry in the primary's. A demoted site still answers, but is no primary. */
 static void add_secondary(json_t *list, enum metric_id id, const json_t *secondary)
 {
-    bool is_connected = has(secondary, "connection_status", "connected") || has(secondary, "connection_state", "ready");
+    bool is_connected =
+        json_str_is(secondary, "connection_status", "connected") || json_str_is(secondary, "connection_state", "ready");
     const double values[METRICS] = {
         [M_SITE_CONNECTED] = is_connected && json_object_get(secondary, "site_to_promote") == NULL,
         [M_SITE_LAG] = (double)json_int(secondary, "lag_ms", -1) / 1000,
@@ -33,7 +29,7 @@ static void add_secondaries(json_t *list, const json_t *status)
 {
     const json_t *secondaries = json_list_at(status, "secondaries");
     for (enum metric_id id = M_SITE_CONNECTED; id <= M_SITE_PROBLEMS; id++) {
-        if (has(status, "mode", "secondary"))
+        if (json_str_is(status, "mode", "secondary"))
             add_secondary(list, id, status);
         for (size_t i = 0; i < json_array_size(secondaries); i++)
             add_secondary(list, id, json_array_get(secondaries, i));

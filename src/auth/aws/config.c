@@ -199,11 +199,6 @@ static int get_session(struct role_call *call, const char *refused, struct aws_k
 
 static const struct aws_root root;
 
-static int may_go(void *arg)
-{
-    return request_still_leading(arg);
-}
-
 static int open_in(struct request *req, const json_t *config, const struct aws_partition *partition,
                    struct aws_client **ret_client)
 {
@@ -213,7 +208,7 @@ static int open_in(struct request *req, const json_t *config, const struct aws_p
     int rc = aws_mount_assume_role(req, config, &account);
     if (rc != OK)
         return rc;
-    rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    rc = aws_client_new(&account, request_may_go, req, ret_client, &err);
     if (rc == OK) {
         aws_client_schedule(*ret_client, request_caller(req));
         aws_root_follow(*ret_client, config, &root);

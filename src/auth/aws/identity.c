@@ -4,6 +4,7 @@
 
 #include "auth/aws/aws_auth_private.h"
 #include "base/json.h"
+#include "base/str.h"
 
 const struct field aws_auth_identity_fields[] = {
     {"iam_alias", FIELD_STRING,
@@ -29,17 +30,10 @@ static int load(struct request *req, json_t **ret_identity)
     return mount_get_settings(req, "config/identity", usual, ret_identity);
 }
 
-static bool is_one_of(const char *const *texts, const char *text)
-{
-    while (*texts != NULL && strcmp(*texts, text) != 0)
-        texts++;
-    return *texts != NULL;
-}
-
 static int take_alias(struct request *req, const char *name, const char *const *known, json_t *identity)
 {
     const char *alias = field_str(req, name, json_str(identity, name, ""));
-    if (!is_one_of(known, alias))
+    if (!str_is_one_of(alias, known))
         return fail(req, ERR_INVALID, "%s of \"%.64s\" not in set of allowed values", name, alias);
     json_object_set_new(identity, name, json_string(alias));
     return OK;
@@ -56,7 +50,7 @@ static int take_metadata(struct request *req, const char *name, const char *cons
     {
         const char *text = json_string_value(item);
         bool is_default = strcmp(text, "default") == 0;
-        if (!is_default && !is_one_of(known, text))
+        if (!is_default && !str_is_one_of(text, known))
             return fail(req, ERR_INVALID, "%s: \"%.64s\" is not an available field", name, text);
         json_array_append_new(taken, json_string(is_default ? known[0] : text));
         if (is_default)

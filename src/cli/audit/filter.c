@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/json_text.h"
+#include "base/str.h"
 #include "cli/client/api.h"
 #include "cli/command/credentials.h"
 #include "cli/options.h"
@@ -13,11 +14,6 @@
 
 #define HASH_PREFIX     "hmac-sha256:"
 #define VALUE_BYTES_MAX (1 << 20)
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 /* ---- When ---- */
 
@@ -59,7 +55,7 @@ static int add_path(struct log_filter *filter, const char *text)
 static bool matches_path(const struct log_filter *filter, struct log_entry *entry, const struct kv_access *access)
 {
     if (json_array_size(filter->patterns) == 0)
-        return starts_with(entry->namespace, filter->namespace);
+        return str_starts_with(entry->namespace, filter->namespace);
     return moves_fit(filter->moves, entry, entry->path, filter->patterns) ||
            moves_fit(filter->moves, entry, access->name, filter->patterns) ||
            moves_fit(filter->moves, entry, access->destination, filter->patterns);
@@ -81,7 +77,7 @@ static int add_literal(struct log_filter *filter, const char *text, size_t len)
     json_t *value = cli_keep(filter->cli, json_stringn(text, len));
     if (value == NULL || len == 0 || len > VALUE_BYTES_MAX)
         return cli_mistake("-value must be UTF-8 text of at most 1 MiB, and not empty");
-    if (!starts_with(text, HASH_PREFIX))
+    if (!str_starts_with(text, HASH_PREFIX))
         json_array_append(filter->values, value);
     add_needle(filter, text, len);
     return EXIT_OK;
@@ -143,7 +139,7 @@ static int hash_values(struct log_filter *filter, const struct log_entry *entry)
     json_object_set_new(cli->options, "namespace", json_string("")); /* devices are in the root namespace */
     const char *hash = hash_with(cli, cli_trim_path(cli, device), "key_id");
     if (*key_id != '\0' &&
-        (hash != NULL ? !starts_with(hash, cli_printf(cli, HASH_PREFIX "%s", key_id)) : cli->status == 400)) {
+        (hash != NULL ? !str_starts_with(hash, cli_printf(cli, HASH_PREFIX "%s", key_id)) : cli->status == 400)) {
         coverage_warn(filter->coverage,
                       "-value cannot be found in the log of %s from %s on: the server does not have its HMAC key",
                       device, entry->time);
@@ -166,7 +162,7 @@ static bool matches_value(const struct log_filter *filter, const struct log_entr
     json_array_foreach(filter->needles, i, needle)
     {
         if (memmem(entry->text.text, entry->text.len, json_string_value(needle), json_string_length(needle)) != NULL)
-            return !starts_with(entry->path, "sys/audit-hash/"); /* earlier searches */
+            return !str_starts_with(entry->path, "sys/audit-hash/"); /* earlier searches */
     }
     return json_array_size(filter->needles) == 0;
 }

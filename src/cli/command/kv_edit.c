@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/json_text.h"
 #include "cli/client/api.h"
 #include "cli/command/kv_secret.h"
@@ -82,12 +83,6 @@ static void name_conflict(const char *name)
     buf_close(&quoted);
 }
 
-/* NULL stands for an absent field. */
-static bool is_same(const json_t *a, const json_t *b)
-{
-    return a == b || json_equal(a, b);
-}
-
 /* Their fields, with those that the user has added, changed or removed. Owned by the command. */
 static json_t *merge(struct edit *edit, json_t *mine, json_t *theirs)
 {
@@ -98,9 +93,9 @@ static json_t *merge(struct edit *edit, json_t *mine, json_t *theirs)
     json_object_foreach(touched, name, unused)
     {
         json_t *old = json_object_get(edit->base.fields, name), *new = json_object_get(mine, name);
-        if (is_same(old, new))
+        if (json_same(old, new))
             continue;
-        if (!is_same(json_object_get(theirs, name), old) && !is_same(json_object_get(theirs, name), new))
+        if (!json_same(json_object_get(theirs, name), old) && !json_same(json_object_get(theirs, name), new))
             name_conflict(name);
         if (new != NULL)
             json_object_set(merged, name, new);
@@ -186,7 +181,7 @@ static int save(struct edit *edit, json_t *fields)
     struct kv_secret now;
     json_t *reply;
     int rc = kv_secret_read(cli, &edit->place, 0, &now);
-    if (rc == OK && (now.version != edit->base.version || !is_same(now.fields, edit->base.fields)))
+    if (rc == OK && (now.version != edit->base.version || !json_same(now.fields, edit->base.fields)))
         return resolve_conflict(edit, fields, &now);
     if (rc == OK && kv_secret_write(cli, &edit->place, fields, edit->base.version, &reply) == OK)
         return kv_print_written(cli, reply, path);

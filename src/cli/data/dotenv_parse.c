@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "base/utf8.h"
 #include "cli/data/unicode.h"
 
@@ -35,14 +36,9 @@ static int refuse(const struct parser *parser, const char *why)
     return err_set(parser->err, ERR_INVALID, "line %zu: %s", line, why);
 }
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool skip(struct parser *parser, const char *word)
 {
-    bool is_there = starts_with(parser->at, word);
+    bool is_there = str_starts_with(parser->at, word);
     parser->at += is_there ? strlen(word) : 0;
     return is_there;
 }
@@ -50,7 +46,7 @@ static bool skip(struct parser *parser, const char *word)
 /* No-break spaces come from text that was copied from a web page. */
 static const char *after_blanks(const char *at)
 {
-    while (*at == ' ' || *at == '\t' || starts_with(at, NO_BREAK_SPACE))
+    while (*at == ' ' || *at == '\t' || str_starts_with(at, NO_BREAK_SPACE))
         at += *at == ' ' || *at == '\t' ? 1 : strlen(NO_BREAK_SPACE);
     return at;
 }
@@ -166,8 +162,8 @@ static int check_foreign_quotes(struct parser *parser, const char *start)
     size_t len = (size_t)(parser->at - start);
     for (size_t i = 0; i < sizeof foreign_quotes / sizeof *foreign_quotes; i++) {
         const char *open = foreign_quotes[i].open, *close = foreign_quotes[i].close;
-        if (len >= strlen(open) + strlen(close) && starts_with(start, open) &&
-            starts_with(parser->at - strlen(close), close))
+        if (len >= strlen(open) + strlen(close) && str_starts_with(start, open) &&
+            str_starts_with(parser->at - strlen(close), close))
             return refuse(parser, foreign_quotes[i].why);
     }
     return OK;
@@ -207,13 +203,13 @@ static bool read_line_ending(struct parser *parser)
 /* The length of what shell scripts write to end single quotes, add an apostrophe, and continue; or 0. */
 static size_t shell_apostrophe_length(const char *at)
 {
-    return starts_with(at, "'\\''") ? 4 : starts_with(at, "'\"'\"'") ? 5 : 0;
+    return str_starts_with(at, "'\\''") ? 4 : str_starts_with(at, "'\"'\"'") ? 5 : 0;
 }
 
 /* python-dotenv writes an apostrophe as \'. To the shell that is a backslash and the closing quote, as in 'C:\'. */
 static size_t apostrophe_length(const char *at)
 {
-    if (starts_with(at, "\\'") && !is_value_end(at + 2) && shell_apostrophe_length(at + 1) == 0)
+    if (str_starts_with(at, "\\'") && !is_value_end(at + 2) && shell_apostrophe_length(at + 1) == 0)
         return 2;
     return shell_apostrophe_length(at);
 }
@@ -249,7 +245,7 @@ static bool read_escape(struct parser *parser)
 /* In "C:\new" nobody means a line break. */
 static bool is_windows_path_with_escape(const char *at)
 {
-    if (!isalpha((unsigned char)at[0]) || !starts_with(at + 1, ":\\") || at[3] == '\\')
+    if (!isalpha((unsigned char)at[0]) || !str_starts_with(at + 1, ":\\") || at[3] == '\\')
         return false;
     for (; *at != '\0' && *at != '"'; at++)
         if (at[0] == '\\' && at[1] != '\0' && strchr("nrt", *++at) != NULL)
@@ -351,7 +347,7 @@ static int store(struct parser *parser, const char *name, size_t len)
 
 static bool skip_export(struct parser *parser)
 {
-    if (!starts_with(parser->at, "export"))
+    if (!str_starts_with(parser->at, "export"))
         return false;
     const char *end = parser->at + strlen("export"), *name = after_blanks(end);
     if (name == end || *name == '=')

@@ -5,6 +5,7 @@
 #include <yaml.h>
 
 #include "base/buf.h"
+#include "base/str.h"
 #include "cli/data/unicode.h"
 
 /* With each alias counted as what it stands for. */
@@ -88,13 +89,6 @@ static int grow(struct parser *parser, struct size by)
     return OK;
 }
 
-static bool is_one_of(const char *text, const char *const *words)
-{
-    while (*words != NULL && strcmp(text, *words) != 0)
-        words++;
-    return *words != NULL;
-}
-
 /* ---- Scalars ---- */
 
 static const char *scalar_text(const struct parser *parser)
@@ -115,11 +109,11 @@ static json_t *number_of(const char *text)
 /* NULL if it is text. */
 static json_t *resolve(const char *text)
 {
-    if (is_one_of(text, (const char *[]){"", "~", "null", "Null", "NULL", NULL}))
+    if (str_is_one_of(text, (const char *[]){"", "~", "null", "Null", "NULL", NULL}))
         return json_null();
-    if (is_one_of(text, (const char *[]){"true", "True", "TRUE", NULL}))
+    if (str_is_one_of(text, (const char *[]){"true", "True", "TRUE", NULL}))
         return json_true();
-    if (is_one_of(text, (const char *[]){"false", "False", "FALSE", NULL}))
+    if (str_is_one_of(text, (const char *[]){"false", "False", "FALSE", NULL}))
         return json_false();
     return number_of(text);
 }
@@ -148,7 +142,7 @@ static int read_scalar(struct parser *parser, json_t **ret_value)
         return refuse(parser, "a value that begins with & needs quotes");
     if (tag != NULL && strcmp(tag, STANDARD_TAG "binary") == 0)
         value = without_blanks(text);
-    else if (strlen(text) == len && (tag != NULL ? is_one_of(tag, typed) : is_plain))
+    else if (strlen(text) == len && (tag != NULL ? str_is_one_of(tag, typed) : is_plain))
         value = resolve(text);
     if (value == NULL && (value = json_stringn(text, len)) == NULL)
         return refuse(parser, "an escape does not stand for a character");
@@ -262,7 +256,7 @@ static int check_tag(struct parser *parser, const yaml_char_t *tag)
                                         "binary", "timestamp", "map",   "seq",  NULL};
     const char *text = (const char *)tag;
     if (tag == NULL ||
-        (strncmp(text, STANDARD_TAG, strlen(STANDARD_TAG)) == 0 && is_one_of(text + strlen(STANDARD_TAG), known)))
+        (strncmp(text, STANDARD_TAG, strlen(STANDARD_TAG)) == 0 && str_is_one_of(text + strlen(STANDARD_TAG), known)))
         return OK;
     return refuse(parser, "the tag is not supported; a value that begins with ! needs quotes");
 }

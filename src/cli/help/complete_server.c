@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/str.h"
 #include "cli/client/api.h"
 
 #define TIMEOUT_MS 2000 /* the shell does not respond meanwhile */
@@ -98,11 +99,6 @@ void complete_policy(struct cli *cli, const char *typed, json_t *ret)
 
 /* ---- Paths ---- */
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* Of each rule below `path`, the next segment. */
 static void add_from_rules(struct cli *cli, const char *prefix, const char *path, json_t *rules, bool is_glob,
                            json_t *ret)
@@ -111,7 +107,7 @@ static void add_from_rules(struct cli *cli, const char *prefix, const char *path
     json_t *grant;
     json_object_foreach(rules, rule, grant)
     {
-        const char *rest = starts_with(rule, path) ? rule + strlen(path) : "";
+        const char *rest = str_starts_with(rule, path) ? rule + strlen(path) : "";
         size_t len = strcspn(rest, "/");
         bool is_name = len > 0 && *rest != '+' && (rest[len] == '/' || !is_glob);
         if (is_name && !json_list_has(json_list_at(grant, "capabilities"), "deny"))
@@ -145,7 +141,7 @@ static void add_below_mount(struct cli *cli, const char *prefix, const char *mou
         if (strcmp(folders[i].engine, engine) == 0 && *folder == '\0') {
             add(cli, prefix, folders[i].folder, ret);
             listed = NULL;
-        } else if (strcmp(folders[i].engine, engine) == 0 && starts_with(folder, folders[i].folder)) {
+        } else if (strcmp(folders[i].engine, engine) == 0 && str_starts_with(folder, folders[i].folder)) {
             listed = cli_printf(cli, "%s%s%s", mount, folders[i].listed, folder + strlen(folders[i].folder));
         }
     }
@@ -165,9 +161,9 @@ static void add_paths(struct cli *cli, json_t *mounts, enum path_style style, co
     {
         const char *engine = engine_of(mount);
         const char *kind = style != PATH_API && strcmp(engine, "kv-v2") == 0 ? "data/" : "";
-        if (style == PATH_KV && !starts_with(engine, "kv") && strcmp(engine, "cubbyhole") != 0)
+        if (style == PATH_KV && !str_starts_with(engine, "kv") && strcmp(engine, "cubbyhole") != 0)
             continue;
-        if (starts_with(folder, name))
+        if (str_starts_with(folder, name))
             add_below_mount(cli, prefix, name, engine, cli_printf(cli, "%s%s", kind, folder + strlen(name)), ret);
         else if (*base == '\0')
             add(cli, "", name, ret);
@@ -180,7 +176,7 @@ static const char *sole_folder(const json_t *candidates, const char *typed)
     const char *found = NULL;
     for (size_t i = 0; i < json_array_size(candidates); i++) {
         const char *candidate = cli_text(json_array_get(candidates, i));
-        if (!starts_with(candidate, typed))
+        if (!str_starts_with(candidate, typed))
             continue;
         if (found != NULL && strcmp(found, candidate) != 0)
             return NULL;

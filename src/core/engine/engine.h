@@ -461,5 +461,7 @@ int request_commit(struct request *req) MUST_CHECK;
  * that was read has changed since the first is still found out by the commit.
  */
 int request_still_leading(struct request *req) MUST_CHECK;
+/* The same, as the may_go callback of a client. */
+int request_may_go(void *req) MUST_CHECK;
 
 #endif

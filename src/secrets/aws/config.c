@@ -87,11 +87,6 @@ static struct aws_account account_of(const json_t *config)
     };
 }
 
-static int may_go(void *arg)
-{
-    return request_still_leading(arg);
-}
-
 int aws_client_open(struct request *req, const json_t *config, struct aws_client **ret_client)
 {
     struct err err = {0};
@@ -101,7 +96,7 @@ int aws_client_open(struct request *req, const json_t *config, struct aws_client
     int rc = aws_mount_assume_role(req, config, &account);
     if (rc != OK)
         return rc;
-    rc = aws_client_new(&account, may_go, req, ret_client, &err);
+    rc = aws_client_new(&account, request_may_go, req, ret_client, &err);
     if (rc == OK) {
         aws_client_schedule(*ret_client, request_caller(req));
         aws_root_follow(*ret_client, config, &aws_engine_root);

@@ -14,17 +14,11 @@ void mysql_place_close(struct mysql_place *place)
     json_decref(place->settings);
 }
 
-static void put_as_is(struct buf *buf, const char *value, char quote)
-{
-    (void)quote;
-    buf_puts(buf, value);
-}
-
 /* What stands in a text between two places, with the user's name and password put in. */
 static void fill(const char *from, const char *to, const struct sql_place *places, struct buf *ret)
 {
     char *part = must_have(strndup(from, (size_t)(to - from)));
-    sql_fill(part, places, put_as_is, ret);
+    sql_fill(part, places, sql_put_as_is, ret);
     free(part);
 }
 

@@ -9,6 +9,7 @@
 #include "base/encoding.h"
 #include "base/json.h"
 #include "base/protobuf.h"
+#include "base/str.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
@@ -18,13 +19,6 @@
 static const char *const *const engine_members =
     NAMES("plugin_name", "plugin_version", "is_plugin", "allowed_roles", "root_rotation_statements", "password_policy",
           "next_password", "former_passwords");
-
-static bool is_among(const char *const *names, const char *name)
-{
-    while (*names != NULL && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
 
 static json_t *without(json_t *object, const char *const *names)
 {
@@ -77,7 +71,7 @@ static bool is_field(const char *name)
 /* null removes a setting. */
 static int take_setting(struct request *req, json_t *config, const char *name, const json_t *given)
 {
-    if (is_among(engine_members, name))
+    if (str_is_one_of(name, engine_members))
         return fail(req, ERR_INVALID, "%s cannot be set", name);
     json_t *value = json_plain(given), *key = json_string(name);
     bool is_valid = value != NULL && key != NULL;

@@ -40,12 +40,6 @@ static bool take_setting(const char *name, const char *value, bool (*knows)(cons
 
 /* ---- Places for the user's name and password ---- */
 
-static void put_as_is(struct buf *buf, const char *value, char quote)
-{
-    (void)quote;
-    buf_puts(buf, value);
-}
-
 /* In "postgresql://user:password@…" these have to be written as in any URL; */
 static void put_in_url(struct buf *buf, const char *value, char quote)
 {
@@ -131,7 +125,7 @@ void postgresql_place_read(const struct sql_target *target, bool (*knows)(const 
     bool is_url = strstr(target->url, "://") != NULL;
     struct buf filled = BUF_INIT;
     ret->settings = must_have(json_object());
-    sql_fill(target->url, places, target->is_raw ? put_as_is : is_url ? put_in_url : put_in_pairs, &filled);
+    sql_fill(target->url, places, target->is_raw ? sql_put_as_is : is_url ? put_in_url : put_in_pairs, &filled);
     (is_url ? read_url : read_pairs)(buf_str(&filled), knows, ret);
     buf_close(&filled);
 }

@@ -50,11 +50,6 @@ static const char *const others[] = {"tidy_revocation_queue",
                                      "tidy_cmpv2_nonce_store",
                                      NULL};
 
-static int64_t now_s(const struct request *req)
-{
-    return request_time_ns(req) / 1000000000;
-}
-
 /* ---- Settings, of a mount or of one request ---- */
 
 static bool is_any_wanted(const json_t *settings)
@@ -136,7 +131,7 @@ static const char *state_of(const json_t *run)
 static bool is_under_way(const struct request *req, const json_t *run)
 {
     return json_object_get(run, "finished_s") == NULL && (uint64_t)json_int(run, "epoch", 0) == req->epoch &&
-           now_s(req) <= json_int(run, "started_s", 0) + RUN_S_MAX;
+           request_time_s(req) <= json_int(run, "started_s", 0) + RUN_S_MAX;
 }
 
 int tidy_is_cancelled(struct request *req, bool *ret_is_cancelled)
@@ -160,7 +155,7 @@ static json_t *begin(struct request *req, const json_t *settings)
     json_object_set_new(status, "state", json_string("Running"));
     json_object_set_new(status, "time_started", text_time(request_time_ns(req)));
     json_t *run = json_pack("{s:o, s:I, s:I}", "status", status, "epoch", (json_int_t)req->epoch, "started_s",
-                            (json_int_t)now_s(req));
+                            (json_int_t)request_time_s(req));
     request_own(req, run);
     return run;
 }
@@ -176,7 +171,7 @@ static int finish(struct request *req, json_t *run, const struct tidied *tidied)
     json_object_set_new(status, "expired_issuers_deleted_count", json_integer(tidied->issuers));
     json_object_set_new(status, "acme_account_deleted_count", json_integer(tidied->accounts));
     json_object_set_new(status, "acme_orders_deleted_count", json_integer(tidied->orders));
-    json_object_set_new(run, "finished_s", json_integer(now_s(req)));
+    json_object_set_new(run, "finished_s", json_integer(request_time_s(req)));
     return mount_put(req, "tidied", run);
 }
 
@@ -210,7 +205,7 @@ int tidy_round(struct request *req)
     int64_t pause_s = json_int(settings, "interval_duration", 0);
     if (pause_s == 0) /* as often as others look whether it is due */
         pause_s = 60;
-    int64_t left_s = json_int(last, "finished_s", 0) + pause_s - now_s(req);
+    int64_t left_s = json_int(last, "finished_s", 0) + pause_s - request_time_s(req);
     if (left_s <= 0) {
         rc = tidy_once(req, settings, &tidied, &is_busy);
         left_s = is_busy ? RUN_S_MAX : pause_s;

@@ -8,6 +8,7 @@
 #include "base/format.h"
 #include "base/glob.h"
 #include "base/json.h"
+#include "base/str.h"
 #include "base/turns.h"
 #include "core/context/core_private.h"
 #include "core/node/events/events_private.h"
@@ -215,15 +216,10 @@ void grant_close(struct grant *grant)
 
 /* ---- Its namespaces ---- */
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 bool grant_has_namespace(const struct grant *grant, const char *path)
 {
     char relative[REQUEST_PATH_MAX + 1];
-    if (!starts_with(path, grant->namespace))
+    if (!str_starts_with(path, grant->namespace))
         return false;
     path += strlen(grant->namespace);
     if (path[0] == '\0' || json_array_size(grant->namespaces) == 0)
@@ -237,8 +233,8 @@ bool grant_touches_namespace(const struct grant *grant, const char *path)
 {
     const json_t *pattern;
     size_t i;
-    if (starts_with(grant->namespace, path) || !starts_with(path, grant->namespace))
-        return starts_with(grant->namespace, path);
+    if (str_starts_with(grant->namespace, path) || !str_starts_with(path, grant->namespace))
+        return str_starts_with(grant->namespace, path);
     path += strlen(grant->namespace);
     json_array_foreach(grant->namespaces, i, pattern)
     {

@@ -3,9 +3,9 @@
 
 #include <sys/queue.h>
 
+#include "base/hash.h"
+
 #define BUCKET_BITS 16
-#define FNV_BASIS   UINT64_C(0xcbf29ce484222325)
-#define FNV_PRIME   UINT64_C(0x100000001b3)
 
 struct index_link {
     LIST_ENTRY(index_link) entry;
@@ -33,17 +33,10 @@ static size_t bucket_of(uint64_t key)
 }
 
 /* FNV-1a, because the hash of each prefix is a step on the way to the next. */
-static uint64_t hash_byte(uint64_t key, unsigned char byte)
-{
-    return (key ^ byte) * FNV_PRIME;
-}
-
 uint64_t event_index_key(uint64_t tenant, enum prefix_kind kind, const char *prefix, size_t len)
 {
-    uint64_t key = hash_byte(FNV_BASIS ^ tenant, kind);
-    for (size_t i = 0; i < len; i++)
-        key = hash_byte(key, (unsigned char)prefix[i]);
-    return key;
+    unsigned char tag = kind;
+    return hash_fnv(hash_fnv(FNV_BASIS ^ tenant, &tag, 1), prefix, len);
 }
 
 static bool has_keys(const struct index_links *links, const uint64_t *keys, size_t n)
@@ -88,7 +81,7 @@ void event_index_find_prefixes(const struct event_index *index, uint64_t tenant,
     uint64_t key = event_index_key(tenant, kind, "", 0);
     event_index_find(index, key, ret);
     for (; *text != '\0'; text++) {
-        key = hash_byte(key, (unsigned char)*text);
+        key = hash_fnv(key, text, 1);
         event_index_find(index, key, ret);
     }
 }

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/node/seal/seal_reload.h"
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/pool.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
-
-static bool is_same(const json_t *a, const json_t *b)
-{
-    return a == b || json_equal(a, b);
-}
 
 static int check_stanzas(const struct core *core, const json_t *stanzas, struct err *err)
 {
@@ -44,9 +40,9 @@ static void install(struct core *core, json_t *stanzas)
 int seal_reload(struct core *core, const struct core_options *fresh, struct err *err)
 {
     if (fresh->unseal_with_recovery_keys != core->options.unseal_with_recovery_keys ||
-        (fresh->old_seal != NULL && !is_same(fresh->old_seal, core->options.old_seal)))
+        (fresh->old_seal != NULL && !json_same(fresh->old_seal, core->options.old_seal)))
         return err_set(err, ERR_INVALID, "disabling a seal or changing unseal_with_recovery_keys needs a restart");
-    if (is_same(fresh->seals, atomic_load(&core->node->sealing->seal_stanzas)))
+    if (json_same(fresh->seals, atomic_load(&core->node->sealing->seal_stanzas)))
         return OK;
     int rc = check_stanzas(core, fresh->seals, err);
     if (rc == OK)

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "core/node/seal/seal_private.h"
 #include "core/node/site/site_private.h"
@@ -52,11 +53,6 @@ static void reply_token(struct request *req, const struct token_order *order)
 
 /* ---- Issuing and revoking ---- */
 
-static bool has(const json_t *link, const char *member, const char *value)
-{
-    return strcmp(json_str(link, member, ""), value) == 0;
-}
-
 static size_t count_peers(json_t *links)
 {
     size_t n = 0;
@@ -77,7 +73,7 @@ static size_t remove_links(json_t *links, const char *member, const char *value)
     void *next;
     json_object_foreach_safe(links, next, id, link)
     {
-        if (has(link, member, value))
+        if (json_str_is(link, member, value))
             json_object_del(links, id);
     }
     return before - json_object_size(links);
@@ -90,7 +86,8 @@ static void remove_old_tokens(json_t *links, const char *name, int64_t now_ms)
     void *next;
     json_object_foreach_safe(links, next, id, link)
     {
-        if (site_link_is(link, "token") && (has(link, "name", name) || site_number(link, "expires_ms") <= now_ms))
+        if (site_link_is(link, "token") &&
+            (json_str_is(link, "name", name) || site_number(link, "expires_ms") <= now_ms))
             json_object_del(links, id);
     }
 }
@@ -143,8 +140,8 @@ static bool is_peer(const json_t *site, const char *name)
     json_t *link;
     json_object_foreach(json_map_at(site, "links"), id, link)
     {
-        if (site_link_is(link, "peer") && has(link, "name", name))
-            return !has(site_link_find(site, site_upstream_id(site)), "name", name);
+        if (site_link_is(link, "peer") && json_str_is(link, "name", name))
+            return !json_str_is(site_link_find(site, site_upstream_id(site)), "name", name);
     }
     return false;
 }
@@ -158,7 +155,7 @@ static void mark_revoked(struct site_change *change, const char *name, struct si
     json_object_foreach(json_map_at(change->records.site, "links"), id, link)
     {
         snprintf(revoked.id, sizeof revoked.id, "%s", json_str(link, "site", ""));
-        if (has(link, "name", name))
+        if (json_str_is(link, "name", name))
             site_map_override(map, revoked);
     }
 }
@@ -238,11 +235,11 @@ static int exchange_token(struct site_change *change, void *arg)
     if (rc != OK)
         return rc;
     const json_t *former = site_link_find(call->site, id);
-    if (site_link_is(former, "former") && has(former, "site", site) && json_object_del(links, id) == 0)
+    if (site_link_is(former, "former") && json_str_is(former, "site", site) && json_object_del(links, id) == 0)
         secret = json_str(former, "secret", ""); /* the former primary keeps its link */
     if (id[0] == '\0' || site[0] == '\0' || secret[0] == '\0' || json_object_get(links, id) != NULL)
         return err_set(change->err, ERR_INVALID, "the request to join is malformed");
-    if (has(change->records.site, "id", site))
+    if (json_str_is(change->records.site, "id", site))
         return err_set(change->err, ERR_INVALID,
                        "the two sites have the same ID: one runs on a copy of the other's disks");
     remove_links(links, "name", name);

@@ -184,17 +184,11 @@ int beside_commit(struct beside *beside, struct err *err)
 
 /* ---- Coming and going ---- */
 
-static bool claim(struct core *core)
-{
-    bool expected = false;
-    return atomic_compare_exchange_strong(&core->node->is_restoring, &expected, true);
-}
-
 int beside_begin(struct core *core, struct beside **ret_beside, struct err *err)
 {
     char dir[4096];
     struct store *store;
-    if (!claim(core))
+    if (atomic_exchange(&core->node->is_restoring, true))
         return err_set(err, ERR_BUSY, "another snapshot is being restored or imported");
     struct beside *beside = must_have(calloc(1, sizeof *beside));
     beside->core = core;

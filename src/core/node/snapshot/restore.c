@@ -215,12 +215,6 @@ static int swap(struct collecting *collecting, struct err *err)
     return err_set(err, ERR_UNAVAILABLE, "another restore has begun; this one changed nothing");
 }
 
-static bool claim(struct core *core)
-{
-    bool expected = false;
-    return atomic_compare_exchange_strong(&core->node->is_restoring, &expected, true);
-}
-
 static int replace_state(struct collecting *collecting, struct err *err)
 {
     int rc = collect(collecting, err);
@@ -235,7 +229,7 @@ static int replace_state(struct collecting *collecting, struct err *err)
 int snapshot_restore(struct core *core, uint64_t epoch, const struct file_range *source, bool force, struct err *err)
 {
     struct collecting collecting = {.core = core, .epoch = epoch, .read = read_from_file, .source = source};
-    if (!claim(core))
+    if (atomic_exchange(&core->node->is_restoring, true))
         return err_set(err, ERR_BUSY, "another snapshot is being restored");
     int rc = snapshot_verify(core, source, force, NULL, err);
     if (rc == OK)
@@ -262,7 +256,7 @@ int snapshot_adopt_copy(struct core *core, uint64_t epoch, const struct snapshot
 {
     struct collecting collecting = {
         .core = core, .epoch = epoch, .read = read_from_copy, .source = copy, .position = copy->position};
-    if (!claim(core))
+    if (atomic_exchange(&core->node->is_restoring, true))
         return err_set(err, ERR_BUSY, "another snapshot is being restored");
     int rc = replace_state(&collecting, err);
     atomic_store(&core->node->is_restoring, false);

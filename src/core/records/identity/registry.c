@@ -111,11 +111,6 @@ static int alias_by(struct request *req, enum registry_kind kind, enum spelling 
     return rc == OK ? registry_get_shared(req, kind, id, ret_alias) : rc;
 }
 
-static bool has_text(const json_t *record, const char *member, const char *text)
-{
-    return strcmp(json_str(record, member, ""), text) == 0;
-}
-
 /* The entry that a record has, or is to get. */
 static int index_path_of(struct request *req, enum registry_kind kind, const json_t *record, const char **ret_path)
 {
@@ -127,10 +122,10 @@ static int index_path_of(struct request *req, enum registry_kind kind, const jso
         return OK;
     }
     int rc = alias_by(req, kind, EXACT, accessor, name, &there);
-    bool is_exact = rc == OK && has_text(there, "id", id);
+    bool is_exact = rc == OK && json_str_is(there, "id", id);
     if (!is_exact && (rc == OK || rc == ERR_NOTFOUND)) {
         rc = alias_by(req, kind, ANY_CASE, accessor, name, &there);
-        is_exact = rc == OK && !has_text(there, "id", id) && !has_text(there, "name", name);
+        is_exact = rc == OK && !json_str_is(there, "id", id) && !json_str_is(there, "name", name);
     }
     return rc == OK || rc == ERR_NOTFOUND ? alias_path(req, kind, is_exact ? EXACT : ANY_CASE, accessor, name, ret_path)
                                           : rc;
@@ -178,9 +173,9 @@ static int find_alias(struct request *req, enum registry_kind kind, const char *
 {
     const json_t *alias = NULL, *exact;
     int rc = alias_by(req, kind, ANY_CASE, accessor, name, &alias);
-    if (rc == ERR_NOTFOUND || (rc == OK && !has_text(alias, "name", name))) {
+    if (rc == ERR_NOTFOUND || (rc == OK && !json_str_is(alias, "name", name))) {
         rc = alias_by(req, kind, EXACT, accessor, name, &exact);
-        if (rc == OK && has_text(exact, "name", name) && has_text(exact, "accessor", accessor))
+        if (rc == OK && json_str_is(exact, "name", name) && json_str_is(exact, "accessor", accessor))
             alias = exact;
         else if (rc == OK || rc == ERR_NOTFOUND) /* OK: an earlier version has renamed it, and left the entry */
             rc = alias != NULL ? check_case_ignored(req, accessor) : ERR_NOTFOUND;

@@ -386,7 +386,7 @@ int lease_remove(struct request *req, const struct lease *lease)
 
 /* ---- What is said of it ---- */
 
-static json_t *time_or_null(int64_t when_s)
+json_t *lease_time_json(int64_t when_s)
 {
     char text[40];
     if (when_s <= 0)
@@ -409,9 +409,9 @@ json_t *lease_describe(const struct request *req, const struct lease *lease)
     json_t *data = json_object();
     json_object_set_new(data, "id", json_string(lease->id));
     json_object_set_new(data, "path", json_stringn(lease->id, slash != NULL ? (size_t)(slash - lease->id) : 0));
-    json_object_set_new(data, "issue_time", time_or_null(lease->issued_s));
-    json_object_set_new(data, "expire_time", time_or_null(end_of(lease)));
-    json_object_set_new(data, "last_renewal", time_or_null(lease->last_renewal_s));
+    json_object_set_new(data, "issue_time", lease_time_json(lease->issued_s));
+    json_object_set_new(data, "expire_time", lease_time_json(end_of(lease)));
+    json_object_set_new(data, "last_renewal", lease_time_json(lease->last_renewal_s));
     json_object_set_new(data, "renewable", json_boolean(lease->renewable && lease->state == LEASE_ACTIVE));
     json_object_set_new(data, "ttl", json_integer(left_s > 0 ? left_s : 0));
     if (!namespace_is_top(req->namespace))

@@ -74,6 +74,8 @@ int lease_take_over(struct request *req, json_t *record) MUST_CHECK;
 int lease_remove(struct request *req, const struct lease *lease) MUST_CHECK;
 /* Vault's answer to a lookup; a new reference. */
 json_t *lease_describe(const struct request *req, const struct lease *lease);
+/* A new RFC 3339 string, or null for a time that is not set. */
+json_t *lease_time_json(int64_t when_s);
 
 /*
  * Revokes on the calling thread (which may block) and removes the lease; waits. ERR_UPSTREAM…: the engine's error,

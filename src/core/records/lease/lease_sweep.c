@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/expiry/quarantine_record.h"
@@ -62,19 +63,14 @@ static int end_token(struct request *req, const char *hash)
     return rc == OK ? token_revoke(req, token) : rc;
 }
 
-static bool begins(const char *text, const char *with)
-{
-    return strncmp(text, with, strlen(with)) == 0;
-}
-
 static int end_leaf(struct request *req, const char *root, const char *leaf)
 {
     char namespace_id[NAMESPACE_ID_MAX + 1];
     const char *whole = arena_printf(&req->arena, "%s%s", root, leaf);
     const char *path = namespace_in_path(whole, namespace_id);
-    if (begins(path, LEASE_ID_DIR))
+    if (str_starts_with(path, LEASE_ID_DIR))
         return end_lease(req, path + strlen(LEASE_ID_DIR));
-    if (begins(path, LEASE_TOKEN_DIR))
+    if (str_starts_with(path, LEASE_TOKEN_DIR))
         return end_lease_of_token(req, whole);
     return end_token(req, strrchr(path, '/') + 1);
 }
@@ -112,7 +108,7 @@ static int sweep_end(struct request *req, void *arg)
 static int sweep_some(struct core *core, uint64_t epoch, struct sweep *sweep, struct err *err)
 {
     char namespace_id[NAMESPACE_ID_MAX + 1];
-    if (begins(namespace_in_path(sweep->root, namespace_id), LEASE_TOKEN_DIR))
+    if (str_starts_with(namespace_in_path(sweep->root, namespace_id), LEASE_TOKEN_DIR))
         namespace_id[0] = '\0'; /* they may be of any namespace */
     int rc = request_run_internal(core, epoch, sweep_list, sweep, err);
     if (rc == OK && json_array_size(sweep->paths) > 0) /* else the namespace may be gone */

@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/format.h"
 #include "base/json.h"
+#include "base/str.h"
 #include "core/context/core_private.h"
 #include "core/engine/internal.h"
 #include "core/records/identity/registry.h"
@@ -109,21 +110,14 @@ static int keep_setting(struct request *req, json_t *config, size_t i, json_t *v
     return OK;
 }
 
-static bool is_one_of(const char *word, const char *const *words)
-{
-    while (*words != NULL && strcmp(word, *words) != 0)
-        words++;
-    return *words != NULL;
-}
-
 static int check_settings(struct request *req, const json_t *config)
 {
     static const char *const visibilities[] = {"", "hidden", "unauth", NULL};
     static const char *const types[] = {"", "default-service", "default-batch", "service", "batch", NULL};
     const char *visibility = json_str(config, "listing_visibility", "");
-    if (!is_one_of(visibility, visibilities))
+    if (!str_is_one_of(visibility, visibilities))
         return fail(req, ERR_INVALID, "invalid listing_visibility %.64s", visibility);
-    if (!is_one_of(json_str(config, "token_type", ""), types))
+    if (!str_is_one_of(json_str(config, "token_type", ""), types))
         return fail(req, ERR_INVALID, "invalid value for 'token_type'");
     return OK;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/json.h"
 #include "core/records/policy/policy_private.h"
 
 #define PAIRS_MAX 10000 /* of rules whose overlap is tried */
@@ -22,18 +23,14 @@ struct comparison {
     size_t n_pairs;
 };
 
-static bool is_same(const json_t *a, const json_t *b)
-{
-    return a == b || json_equal(a, b);
-}
-
 static bool restrictions_differ(const struct versions *acls, const char *path)
 {
     const struct rule_limits *a = &matcher_find(&acls->before->matcher, path, true)->limits;
     const struct rule_limits *b = &matcher_find(&acls->after->matcher, path, true)->limits;
-    return !is_same(a->allowed, b->allowed) || !is_same(a->denied, b->denied) || !is_same(a->required, b->required) ||
-           !is_same(a->names_filter, b->names_filter) || !is_same(a->event_types, b->event_types) ||
-           a->min_wrap_s != b->min_wrap_s || a->max_wrap_s != b->max_wrap_s || a->page_limit != b->page_limit;
+    return !json_same(a->allowed, b->allowed) || !json_same(a->denied, b->denied) ||
+           !json_same(a->required, b->required) || !json_same(a->names_filter, b->names_filter) ||
+           !json_same(a->event_types, b->event_types) || a->min_wrap_s != b->min_wrap_s ||
+           a->max_wrap_s != b->max_wrap_s || a->page_limit != b->page_limit;
 }
 
 static json_t *names_of(unsigned capabilities)

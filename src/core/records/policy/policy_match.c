@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "core/records/policy/policy_private.h"
 
 /* Below, above or equal to zero, as a loses against, wins over or is b. */
@@ -28,9 +29,7 @@ static int compare_priority(const struct rule_pattern *a, const struct rule_patt
 
 static uint64_t hash_of(const char *text, size_t len)
 {
-    uint64_t hash = 0xcbf29ce484222325u; /* FNV-1a */
-    for (size_t i = 0; i < len; i++)
-        hash = (hash ^ (unsigned char)text[i]) * 0x100000001b3u;
+    uint64_t hash = hash_fnv(FNV_BASIS, text, len);
     return hash ^ hash >> 29;
 }
 

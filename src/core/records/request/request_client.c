@@ -67,11 +67,6 @@ const char *request_client(struct request *req)
     return request_of_tenant(req, token->namespace, token->entity_id[0] != '\0' ? token->entity_id : token->hash);
 }
 
-static int may_go(void *arg)
-{
-    return request_still_leading(arg);
-}
-
 static bool may_park(void *arg)
 {
     const struct request *req = arg;
@@ -87,7 +82,7 @@ struct target_caller *request_caller(struct request *req)
     req->caller = arena_alloc(&req->arena, sizeof *req->caller);
     *req->caller = (struct target_caller){.client = turns_client(client),
                                           .priority = req->operation == OP_REVOKE ? TARGET_REVOKE : TARGET_REQUEST,
-                                          .may_go = may_go,
+                                          .may_go = request_may_go,
                                           .may_park = may_park,
                                           .arg = req};
     return req->caller;

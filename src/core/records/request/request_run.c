@@ -28,6 +28,11 @@ int request_still_leading(struct request *req)
     return budget_check();
 }
 
+int request_may_go(void *req)
+{
+    return request_still_leading(req);
+}
+
 int request_begin_txn(struct request *req)
 {
     txn_free(req->txn);
