@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 
 #include "base/clock.h"
+#include "base/failpoint.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/protobuf.h"
@@ -418,6 +419,7 @@ static int acquire(struct request *req, struct plugin_spec spec, struct plugin_i
     user.arg = req;
     user.revision = revision_of(req);
     txn_release(req->txn);
+    (void)failpoint("plugin.before_acquire");
     return as_unavailable(req, plugin_acquire(&user, BACKEND_SHORT_MS, ret_instance, &req->err));
 }
 

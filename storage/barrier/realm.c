@@ -45,10 +45,21 @@ const char *barrier_realm_id(const struct barrier *barrier)
     return barrier->realm;
 }
 
-void barrier_each_realm(struct barrier *barrier, void (*visit)(void *arg, struct barrier *realm), void *arg)
+static void each_realm(struct barrier *barrier, bool is_sealed, void (*visit)(void *arg, struct barrier *realm),
+                       void *arg)
 {
     for (size_t i = 0; i < REALM_LISTS; i++)
         for (struct barrier *realm = atomic_load(&barrier->realms[i]); realm != NULL; realm = realm->next)
-            if (!barrier_is_sealed(realm))
+            if (barrier_is_sealed(realm) == is_sealed)
                 visit(arg, realm);
+}
+
+void barrier_each_realm(struct barrier *barrier, void (*visit)(void *arg, struct barrier *realm), void *arg)
+{
+    each_realm(barrier, false, visit, arg);
+}
+
+void barrier_each_sealed_realm(struct barrier *barrier, void (*visit)(void *arg, struct barrier *realm), void *arg)
+{
+    each_realm(barrier, true, visit, arg);
 }

@@ -26,6 +26,8 @@ bool barrier_realm_is_open(struct barrier *barrier, const char *id);
 const char *barrier_realm_id(const struct barrier *barrier);
 /* Calls visit for all that are unsealed. */
 void barrier_each_realm(struct barrier *barrier, void (*visit)(void *arg, struct barrier *realm), void *arg);
+/* The same for those that this node has sealed. */
+void barrier_each_sealed_realm(struct barrier *barrier, void (*visit)(void *arg, struct barrier *realm), void *arg);
 
 /* For another node that may have it. Into secret memory. ERR_SEALED. */
 int barrier_root_key(struct barrier *barrier, unsigned char ret_root_key[BARRIER_KEY_SIZE]) MUST_CHECK;

@@ -195,6 +195,26 @@ def test_sealing_a_namespace_ends_its_processes_alone(nodes) -> None:
     wait_for("only the other is left", lambda: children(node) == {outside})
 
 
+def test_a_process_that_a_request_starts_just_after_its_namespace_was_sealed_is_ended_too(nodes, tmp_path: pathlib.Path) -> None:
+    hold, due = tmp_path / "hold", tmp_path / "due"
+    failpoints = f"plugin.before_acquire=hold:{hold},realm.drop_now=countdown:{due}"
+    node = start(nodes, declare("probe") + 'namespace "*" { trusted_plugins = ["probe"] }', env={"COFFER_FAILPOINTS": failpoints})
+    for name in ("team", "other"):
+        create_sealable(node.root, name)
+    probe = Probe(node.root.within("team"), "probe", "a")
+    bystanders = {Probe(client, "probe", "a").pid() for client in (node.root, node.root.within("other"))}
+    hold.touch()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pool.submit(probe.ask, "pid")
+        wait_for("the request is held", lambda: hold.stat().st_size)
+        node.root.write("sys/namespaces/team/seal").ok(204)
+        wait_for("the first process has ended", lambda: children(node) == bystanders)
+        hold.unlink()
+    assert children(node) > bystanders
+    due.write_text("1")
+    wait_for("the late process has ended", lambda: children(node) == bystanders)
+
+
 def test_the_number_of_processes_is_limited_and_a_namespace_gets_only_its_share(nodes) -> None:
     rules = 'plugin_max_processes = 4\nnamespace "*" {\n trusted_plugins = ["single"]\n lend = ["environment"]\n}\n'
     node = start(nodes, declare("single", env=["PROBE_START=single"]) + rules)

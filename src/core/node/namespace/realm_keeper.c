@@ -120,23 +120,24 @@ void realm_check(struct core *core)
 
 /* ---- The thread ---- */
 
-static void fence_plugins_if_sealed(void *arg, struct barrier *realm)
+static void fence_plugins(void *arg, struct barrier *realm)
 {
     (void)arg;
-    if (barrier_is_sealed(realm))
-        plugin_host_fence_namespaces(barrier_realm_id(realm));
+    plugin_host_fence_namespaces(barrier_realm_id(realm));
 }
 
 /* Requests that ran when a namespace was sealed may have kept something of it since. */
 static void drop_again(struct core *core)
 {
     long long due_ms = atomic_load(&core->node->realms->drop_again_ms);
-    if (due_ms == 0 || clock_steady_ms() < due_ms)
+    if (due_ms == 0 || (clock_steady_ms() < due_ms && !failpoint("realm.drop_now")))
         return;
     if (!atomic_compare_exchange_strong(&core->node->realms->drop_again_ms, &due_ms, 0))
         return;
     core_drop_caches(core);
-    barrier_each_realm(core->barrier, fence_plugins_if_sealed, NULL);
+    realm_lock(core);
+    barrier_each_sealed_realm(core->barrier, fence_plugins, NULL);
+    realm_unlock(core);
 }
 
 /* In turns: some may be missing for ever, when all nodes have lost their keys. */
