@@ -15,6 +15,7 @@ from lib.loose_kms import LooseKms
 from lib.node import Keys, Node
 from lib.process import wait_for
 from lib.static_seal import StaticSeal
+from lib.transit_seal import TransitSeal
 
 pytestmark = pytest.mark.coffer_only
 
@@ -385,3 +386,21 @@ def test_an_older_node_unseals_beside_several_seals_and_its_new_unseal_key_voids
     wait_health(new, {"east": True, "kms": False})
     cluster.hand_over(new)
     wait_health(new, {"east": True, "kms": True})
+
+
+def test_after_a_reload_with_a_new_key_all_nodes_report_a_migration_until_it_is_done_or_taken_back(nodes: Any, server: Node, tmp_path: Any) -> None:
+    keys = TransitSeal(server, tmp_path)
+    keys.new_key("newer")
+    cluster = cluster_with(nodes, *[keys.stanza()] * 3)
+    keys.allow("decrypt")
+    for name, migrates in (("newer", True), ("coffer", False), ("newer", True)):
+        for node in cluster.nodes:
+            reload(node, keys.stanza(key_name=name))
+        wait_for(f"migration is {migrates}", lambda migrates=migrates: all(node.status()["migration"] is migrates for node in cluster.nodes))
+    keys.allow("encrypt", "decrypt")
+    cluster.root.write("sys/step-down").ok(204)
+    wait_for("it is done", lambda: not any(node.status()["migration"] for node in cluster.nodes))
+    keys.rotate("coffer")
+    keys.forget_former("coffer")
+    cluster.nodes[0].restart()
+    wait_open(cluster.nodes[0])

@@ -113,6 +113,11 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "rekey that would remove it earlier is refused. SIGHUP reloads the `seal` stanzas.",
      .advice = "Change seals on all nodes, and after the upgrade.",
      .page = "operating/unsealing.md#surviving-the-loss-of-a-seal"},
+    {.id = "seal-reload-status",
+     .from = FROM_A40FF679,
+     .change = "After a SIGHUP that changes a seal's key, every node reports a migration until the old key is no "
+               "longer needed. Only the active node did.",
+     .page = "operating/unsealing.md#changing-the-key-of-a-seal"},
     {.id = "restore-former-seal",
      .from = UP_TO_A63F8F64,
      .change = "A forced restore of the cluster's own snapshot that no configured seal opens is encrypted for the "

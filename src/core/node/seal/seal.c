@@ -294,12 +294,14 @@ json_t *seal_status(struct core *core)
     json_t *config = seal_config(core);
     const struct shares *given = core->node->sealing->unsealing;
     bool is_sealed = barrier_is_sealed(core->barrier), is_auto = seal_is_auto(core);
+    bool is_migrating =
+        seal_is_behind(core, config) || seal_monitor_needs_former_key(core->node->sealing->seal_monitor, config);
     json_t *status = json_pack(
         "{s:s, s:b, s:b, s:I, s:I, s:i, s:s, s:s, s:s, s:b, s:b, s:s}", "type", core->node->sealing->seal->name,
         "initialized", config != NULL, "sealed", is_sealed, "t", (json_int_t)json_int(config, "threshold", 0), "n",
         (json_int_t)json_int(config, "shares", 0), "progress", given != NULL ? shares_count(given) : 0, "nonce",
         given != NULL ? shares_nonce(given) : "", "version", COFFER_VERSION, "build_date", version_date(), "migration",
-        seal_is_behind(core, config), "recovery_seal", is_auto, "storage_type", core->options.storage_type);
+        is_migrating, "recovery_seal", is_auto, "storage_type", core->options.storage_type);
     if (is_auto)
         json_object_set_new(status, "recovery_seal_type", json_string("shamir"));
     if (seal_is_missing(core, config))

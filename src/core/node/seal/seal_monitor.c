@@ -30,8 +30,10 @@ struct seal_monitor {
     unsigned configured;   /* seal_copies_configured() of the two */
     json_t *fresh;         /* the results of the check that is running */
     int64_t due_ms;
+    bool is_reloaded;      /* until all of the reloaded seals have answered */
     pthread_mutex_t mutex; /* guards what follows */
     json_t *results;       /* by name: {"name", "type", "healthy", "checked_at"} */
+    json_t *outdated;      /* the stored unseal key, if a reloaded seal needs a former key for it; or NULL */
 };
 
 /* ---- Checking ---- */
@@ -63,14 +65,16 @@ static bool has_changed(struct core *core, const json_t *config)
     return is_other;
 }
 
-static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, const json_t *config)
+static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, const json_t *config, bool *has_old)
 {
+    bool is_old = false;
     struct err err = {0};
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    int rc = seal_copy_decrypt(seal, config, key, NULL, &err);
+    int rc = seal_copy_decrypt(seal, config, key, &is_old, &err);
     if (rc == OK)
         rc = seal_check_unseal_key(monitor->core, key, &err);
     secret_free(key);
+    *has_old |= rc == OK && is_old;
     if (rc == OK || (!has_changed(monitor->core, config) && !failpoint("bug.lost_seal_unnoticed")))
         note_result(monitor, seal->name, seal->type->name, rc == OK ? NULL : err_text(&err));
     return rc == OK;
@@ -96,6 +100,18 @@ static void keep_fresh_results(struct seal_monitor *monitor)
     monitor->fresh = NULL;
 }
 
+/* Only after a reload: a key that its service rotates by itself starts no migration. */
+static void note_reload(struct seal_monitor *monitor, const json_t *config, bool has_old, bool all_answered)
+{
+    if (!monitor->is_reloaded || !(has_old || all_answered))
+        return;
+    monitor->is_reloaded = !all_answered;
+    pthread_mutex_lock(&monitor->mutex);
+    json_decref(monitor->outdated);
+    monitor->outdated = has_old ? json_deep_copy(json_object_get(config, "stored")) : NULL;
+    pthread_mutex_unlock(&monitor->mutex);
+}
+
 /* Returns after how long to check again. */
 static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
 {
@@ -103,9 +119,11 @@ static int64_t check_all(struct seal_monitor *monitor, const json_t *config)
                                   "\"coffer operator rekey -target=recovery\"";
     const struct seals seals = seals_configured(monitor->core);
     size_t n_healthy = 0;
+    bool has_old = false;
     monitor->fresh = json_object();
     for (size_t i = 0; i < seals.n && !monitor->job.is_stopping; i++)
-        n_healthy += check_seal(monitor, &seals.all[i], config);
+        n_healthy += check_seal(monitor, &seals.all[i], config, &has_old);
+    note_reload(monitor, config, has_old, n_healthy == seals.n);
     if (monitor->core->options.unseal_with_recovery_keys)
         note_result(monitor, SEAL_RECOVERY_NAME, "shamir", seal_recovery_opens(monitor->core, config) ? NULL : no_copy);
     check_unconfigured(monitor, config);
@@ -121,6 +139,7 @@ static void check_and_report(struct seal_monitor *monitor, const json_t *config)
     struct core *core = monitor->core;
     const json_t *stanzas = atomic_load(&core->node->sealing->seal_stanzas);
     bool is_new_record = !json_equal(config, monitor->checked);
+    monitor->is_reloaded |= stanzas != monitor->stanzas;
     if (is_new_record || stanzas != monitor->stanzas || clock_steady_ms() >= monitor->due_ms) {
         int64_t pause_ms = check_all(monitor, config);
         monitor->due_ms = clock_steady_ms() + pause_ms;
@@ -160,10 +179,21 @@ json_t *seal_health(struct core *core)
     return list;
 }
 
+bool seal_monitor_needs_former_key(struct seal_monitor *monitor, const json_t *config)
+{
+    if (monitor == NULL)
+        return false;
+    pthread_mutex_lock(&monitor->mutex);
+    bool needs = json_equal(monitor->outdated, json_object_get(config, "stored"));
+    pthread_mutex_unlock(&monitor->mutex);
+    return needs;
+}
+
 struct seal_monitor *seal_monitor_start(struct core *core)
 {
     struct seal_monitor *monitor = must_have(calloc(1, sizeof *monitor));
     monitor->core = core;
+    monitor->stanzas = atomic_load(&core->node->sealing->seal_stanzas);
     monitor->results = json_object();
     pthread_mutex_init(&monitor->mutex, NULL);
     job_start(&monitor->job, "seal_monitor", LOOK_MS, run, monitor);
@@ -183,6 +213,7 @@ void seal_monitor_free(struct seal_monitor *monitor)
         return;
     json_decref(monitor->checked);
     json_decref(monitor->results);
+    json_decref(monitor->outdated);
     pthread_mutex_destroy(&monitor->mutex);
     free(monitor);
 }

@@ -157,6 +157,8 @@ struct seal_monitor *seal_monitor_start(struct core *core);
 /* Waits for a call that is under way. The results can be read until it is freed. NULL is fine for both. */
 void seal_monitor_stop(struct seal_monitor *monitor);
 void seal_monitor_free(struct seal_monitor *monitor);
+/* Whether a reload has named a new key, which the stored unseal key is not encrypted with yet. NULL is fine. */
+bool seal_monitor_needs_former_key(struct seal_monitor *monitor, const json_t *config);
 
 /* ---- seal_keep.c ---- */
 
