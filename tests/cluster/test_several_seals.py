@@ -390,17 +390,15 @@ def test_an_older_node_unseals_beside_several_seals_and_its_new_unseal_key_voids
 
 def test_after_a_reload_with_a_new_key_all_nodes_report_a_migration_until_it_is_done_or_taken_back(nodes: Any, server: Node, tmp_path: Any) -> None:
     keys = TransitSeal(server, tmp_path)
-    keys.new_key("newer")
     cluster = cluster_with(nodes, *[keys.stanza()] * 3)
-    keys.allow("decrypt")
     for name, migrates in (("newer", True), ("coffer", False), ("newer", True)):
         for node in cluster.nodes:
             reload(node, keys.stanza(key_name=name))
         wait_for(f"migration is {migrates}", lambda migrates=migrates: all(node.status()["migration"] is migrates for node in cluster.nodes))
-    keys.allow("encrypt", "decrypt")
+    keys.new_key("newer")
     cluster.root.write("sys/step-down").ok(204)
     wait_for("it is done", lambda: not any(node.status()["migration"] for node in cluster.nodes))
     keys.rotate("coffer")
     keys.forget_former("coffer")
     cluster.nodes[0].restart()
-    wait_open(cluster.nodes[0])
+    wait_for("the new key alone unseals it", lambda: cluster.nodes[0].status()["sealed"] is False)

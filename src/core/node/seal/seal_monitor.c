@@ -30,7 +30,7 @@ struct seal_monitor {
     unsigned configured;   /* seal_copies_configured() of the two */
     json_t *fresh;         /* the results of the check that is running */
     int64_t due_ms;
-    bool is_reloaded;      /* until all of the reloaded seals have answered */
+    bool is_reloaded;      /* until all seals work, and none needs a former key */
     pthread_mutex_t mutex; /* guards what follows */
     json_t *results;       /* by name: {"name", "type", "healthy", "checked_at"} */
     json_t *outdated;      /* the stored unseal key, if a reloaded seal needs a former key for it; or NULL */
@@ -105,7 +105,7 @@ static void note_reload(struct seal_monitor *monitor, const json_t *config, bool
 {
     if (!monitor->is_reloaded || !(has_old || all_answered))
         return;
-    monitor->is_reloaded = !all_answered;
+    monitor->is_reloaded = has_old;
     pthread_mutex_lock(&monitor->mutex);
     json_decref(monitor->outdated);
     monitor->outdated = has_old ? json_deep_copy(json_object_get(config, "stored")) : NULL;
