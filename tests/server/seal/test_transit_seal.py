@@ -266,3 +266,11 @@ def test_settings_that_cannot_work_are_refused_at_the_start(nodes, keys, change,
     node = nodes.node(config_extra=keys.stanza(**change))
     node.launch()
     assert node.process.wait() == 1 and why in node.process.text()
+
+
+def test_a_token_that_replaces_a_revoked_one_is_renewed_without_a_restart(node, keys, server):
+    server.root.write("auth/token/revoke", token=keys.token).ok(204)
+    node.restart()
+    says(node, "cannot be renewed")
+    keys.give_token(period="1h")
+    wait_for("it is renewed", lambda: server.root.write("auth/token/lookup", token=keys.token).ok(200).data.get("last_renewal_time"), timeout=70)

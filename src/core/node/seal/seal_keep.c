@@ -14,15 +14,15 @@
 #include "base/log.h"
 #include "core/node/seal/seal_private.h"
 
-#define PAUSE_MAX_S   86400 /* so that nearly all of its time is left when the node stops for long */
-#define UNREACHABLE_S 60
-#define REFUSED_S     3600
+#define PAUSE_MAX_S  86400 /* so that nearly all of its time is left when the node stops for long */
+#define RETRY_MAX_MS 60000 /* also after a refusal: the file may get a new token, with a short period */
 
 struct seal_keeper {
     const struct seal_type *seal;
     const json_t *settings;
     struct background_job job;
     int64_t left_s;    /* what the last renewal gave */
+    int64_t retry_ms;  /* the pause after the last failure; 0 after a success */
     char problem[256]; /* what was said last, to say it once */
 };
 
@@ -35,7 +35,8 @@ static int64_t note_problem(struct seal_keeper *keeper, const struct err *err)
                  "the token of seal \"%s\" cannot be renewed. Once it expires, it can no longer unseal this node: %s",
                  keeper->seal->name, problem);
     memcpy(keeper->problem, problem, sizeof problem);
-    return err->code == ERR_UPSTREAM ? UNREACHABLE_S : REFUSED_S;
+    keeper->retry_ms = backoff_next_ms(1000, RETRY_MAX_MS, keeper->retry_ms);
+    return keeper->retry_ms / 1000;
 }
 
 /* Some tokens have a last day, whatever is asked for. */
@@ -49,6 +50,7 @@ static void note_time(struct seal_keeper *keeper, int64_t left_s)
                  "for the seal",
                  keeper->seal->name, text);
     keeper->left_s = left_s;
+    keeper->retry_ms = 0;
     keeper->problem[0] = '\0';
 }
 
