@@ -70,7 +70,8 @@ static bool check_seal(struct seal_monitor *monitor, const struct seal *seal, co
     bool is_old = false;
     struct err err = {0};
     unsigned char *key = secret_alloc(BARRIER_KEY_SIZE);
-    int rc = seal_copy_decrypt(seal, config, key, &is_old, &err);
+    /* Asking whether the key is old can cost another call to its service. */
+    int rc = seal_copy_decrypt(seal, config, key, monitor->is_reloaded ? &is_old : NULL, &err);
     if (rc == OK)
         rc = seal_check_unseal_key(monitor->core, key, &err);
     secret_free(key);

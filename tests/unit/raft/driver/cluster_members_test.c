@@ -79,6 +79,7 @@ static void a_member_that_lags_too_far_gets_the_state(void **state)
     /* And a new member, who has nothing. */
     rig_start(3);
     rig_join(3, false);
+    rig_wait_equal(); /* its 10 s of stabilization begin only now */
     rig_wait_voters(4);
     rig_wait_equal();
     assert_true(rig_has(3, 90));

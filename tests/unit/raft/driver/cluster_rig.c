@@ -160,12 +160,11 @@ uint64_t rig_epoch(int i)
     return status.epoch;
 }
 
-/* Thrice the time: a new member may need the state, which is sent at a low priority, and must then be stable. */
 void rig_wait_voters(int voters)
 {
     struct cluster_member members[CLUSTER_MEMBERS_MAX];
     uint64_t index;
-    for (int64_t end = clock_steady_ms() + 3 * WAIT_MS; clock_steady_ms() < end; usleep(5000)) {
+    for (int64_t end = clock_steady_ms() + WAIT_MS; clock_steady_ms() < end; usleep(5000)) {
         int n = cluster_members(rig.nodes[rig_leader()].cluster, members, &index), found = 0;
         for (int i = 0; i < n; i++)
             found += members[i].voter;
