@@ -36,10 +36,12 @@
 #define WHEN_ACL(catalog, keyword, acl) " WHEN '" catalog "'::regclass THEN (SELECT " acl ")"
 #define OBJECT_IN_GRANT \
     "CASE d.classid" ACL_CATALOGS(WHEN_KEYWORD) " END || (pg_identify_object(d.classid, d.objid, 0)).identity"
+/* aclexplode() decompresses a stored ACL again for each row, which takes quadratic time. A slice is a plain copy. */
+#define ACL_ENTRIES(acl) "aclexplode(nullif((" acl ")[:], '{}'))"
 /* All privileges p on the objects d of other owners whose ACL names the user. */
 #define PRIVILEGES \
     "(" DEPENDENCIES " AND deptype = 'a' AND dbid IN (0, " THIS_DATABASE ")) d," \
-    " aclexplode(CASE d.classid" ACL_CATALOGS(WHEN_ACL) " END) p"
+    ACL_ENTRIES("CASE d.classid" ACL_CATALOGS(WHEN_ACL) " END") " p"
 
 /* ---- What depends on the user ---- */
 
@@ -126,7 +128,7 @@ static const char revoke_as_grantors[] = WITH_PRIVILEGES_OF(
     "  FROM " PRIVILEGES " WHERE p.grantee = d.refobjid AND p.grantor <> p.grantee GROUP BY 1, 2) g"
     " LEFT JOIN pg_namespace lent ON lent.oid = to_regnamespace(g.schema) AND NOT pg_has_role(g.grantor, 'MEMBER')"
     "  AND pg_has_role(g.grantor, current_user, 'USAGE') AND has_schema_privilege(lent.oid, 'USAGE WITH GRANT OPTION')"
-    "  AND NOT EXISTS (SELECT FROM aclexplode(lent.nspacl) WHERE grantee = g.grantor)");
+    "  AND NOT EXISTS (SELECT FROM " ACL_ENTRIES("lent.nspacl") " WHERE grantee = g.grantor)");
 
 /* GRANT ... ON ALL TABLES fails if there is one that Coffer's login has no privilege on. */
 static const char grant_to_coffer[] = WITH_PRIVILEGES_OF(

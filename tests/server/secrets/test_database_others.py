@@ -63,6 +63,20 @@ def test_a_user_that_stays_as_an_owner_stops_no_role(mount: Mount, postgresql: D
     assert postgresql.users() == [name] and postgresql.do(f"SELECT pg_has_role('hosted', '{name}', 'USAGE')") == ["f"]
 
 
+def test_a_user_is_dropped_although_two_thousand_others_have_privileges_on_its_tables(mount: Mount) -> None:
+    with contextlib.closing(KINDS[0]()) as database:
+        database.do(f"CREATE ROLE hosted LOGIN CREATEROLE PASSWORD '{PASSWORD}'; ALTER SCHEMA public OWNER TO hosted")
+        database.do("""SET ROLE hosted; DO $$ BEGIN
+            FOR n IN 1..60 LOOP EXECUTE format('CREATE TABLE t%s (n int)', n); END LOOP;
+            FOR n IN 1..2000 LOOP EXECUTE format('CREATE ROLE other%s', n); END LOOP;
+            EXECUTE 'GRANT ALL ON ALL TABLES IN SCHEMA public TO ' || (SELECT string_agg('other' || n, ',') FROM generate_series(1, 2000) n);
+            END $$""")
+        name, _, lease = mount.connect(database).role(ALL_TABLES).user()
+        assert name in database.users()
+        mount.revoke(lease)
+        assert name not in database.users()
+
+
 def test_deleting_a_user_that_the_last_release_kept_mends_its_role(nodes: Any, postgresql: Database) -> None:
     node = nodes.released("a40ff679")
     mount = Mount(node.root, "db")
