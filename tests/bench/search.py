@@ -59,10 +59,10 @@ def main() -> None:
             leases = [client.write("ssh/creds/otp", ip="127.0.0.1").ok(200).lease_id for _ in range(200)]
             rows = [measure(bed), measure(bed, "lease find", leases[0]),
                     *(measure(bed, command, holder["entity_id"]) for command in ("entity revoke -dry-run", "entity revoke"))]
+            publish("search", [f"Three nodes and {count:,} leases. The entity holds {len(leases)} more.", "",
+                               "| command | takes | p99 of other reads | p99 of other writes |", "|---|--:|--:|--:|", *rows])
         finally:
             bed.stop()
-    publish("search", [f"Three nodes and {count:,} leases. The entity holds {len(leases)} more.", "",
-                       "| command | takes | p99 of other reads | p99 of other writes |", "|---|--:|--:|--:|", *rows])
 
 
 if __name__ == "__main__":
