@@ -236,6 +236,16 @@ const char *store_dir(const struct store *store)
     return store->dir;
 }
 
+void store_set_closing(struct store *store)
+{
+    atomic_store(&store->is_closing, true);
+}
+
+bool store_is_closing(const struct store *store)
+{
+    return atomic_load(&store->is_closing);
+}
+
 void store_close(struct store *store)
 {
     if (store == NULL)

@@ -37,6 +37,9 @@ struct store;
 int store_open(const char *dir, struct store **ret_store, struct err *err) MUST_CHECK;
 /* Where it lies; as long as the store is open. */
 const char *store_dir(const struct store *store);
+/* From now on, transactions that scan many records fail with ERR_NOTLEADER, so that a shutdown need not wait. */
+void store_set_closing(struct store *store);
+bool store_is_closing(const struct store *store);
 /* Moves what is in memory to the file, if it can. All views must have ended. NULL is fine. */
 void store_close(struct store *store);
 

@@ -145,6 +145,7 @@ struct store {
     struct err damage;
     atomic_bool is_damaged, is_unreadable; /* integrity.h */
     atomic_bool has_failed;
+    atomic_bool is_closing;
     atomic_bool is_setting_aside; /* store_set_aside() writes although the store counts as damaged */
     atomic_ullong durable_index, restored_index;
     atomic_ullong needed_index; /* before that is applied the file holds no state of one index */

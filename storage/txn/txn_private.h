@@ -42,6 +42,7 @@ struct txn {
     uint64_t index; /* then: of the first view */
     size_t bound;   /* records that may be looked at; 0: any number */
     size_t n_looked;
+    size_t n_scanned;
     struct arena arena;
     const char *root; /* txn_set_root() */
     char *joined;     /* of the arena: the path that was last asked for, below the root */

@@ -3,10 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/failpoint.h"
 #include "storage/txn/batch_private.h"
 #include "storage/state/integrity.h"
 #include "storage/txn/name_cache.h"
 #include "storage/txn/txn_private.h"
+
+#define LONG_SCAN 128 /* records */
 
 /* Names on their way from a directory. */
 struct scan {
@@ -49,15 +52,25 @@ int txn_decrypt_name(const struct txn_dir *dir, const unsigned char *key, const 
     return rc;
 }
 
+/* Before each record of a scan, which is slow if the file is not in the page cache. */
+static int check_scan(struct txn *txn)
+{
+    if (!txn_may_look(txn))
+        return ERR_BUSY;
+    if (++txn->n_scanned % LONG_SCAN != 0)
+        return OK;
+    (void)failpoint("txn.long_scan");
+    return store_is_closing(txn->store) ? ERR_NOTLEADER : OK;
+}
+
 /* A record of the snapshot. What this transaction has written itself is added by read_names(). */
 static int visit_record(void *arg, const unsigned char *key, const void *value, size_t len)
 {
     struct scan *scan = arg;
-    if (!txn_may_look(scan->txn))
-        return ERR_BUSY;
-    if (txn_find_write(scan->txn, key) != NULL)
-        return OK;
-    int rc = txn_decrypt_name(&scan->opened, key, value, len, &scan->name);
+    int rc = check_scan(scan->txn);
+    if (rc != OK || txn_find_write(scan->txn, key) != NULL)
+        return rc;
+    rc = txn_decrypt_name(&scan->opened, key, value, len, &scan->name);
     if (rc != OK)
         return rc;
     add_name(scan, buf_str(&scan->name));
@@ -211,10 +224,8 @@ static int count_record(void *arg, const unsigned char *key, const void *value, 
     struct count *count = arg;
     (void)value;
     (void)len;
-    if (!txn_may_look(count->txn))
-        return ERR_BUSY;
     count->n += txn_find_write(count->txn, key) == NULL;
-    return OK;
+    return check_scan(count->txn);
 }
 
 int txn_count(struct txn *txn, const char *dir, size_t *ret_n)

@@ -115,6 +115,8 @@ static void end_pools(struct core *core)
     core->node->is_stopping = true; /* already so, unless it could not be opened */
     pthread_mutex_unlock(&core->node->mutex);
     commit_halt(core->commit);
+    if (core->store != NULL)
+        store_set_closing(core->store);
     pool_free(core->pool);
     pool_free(core->login_pool);
     pool_free(core->long_pool);

@@ -123,3 +123,19 @@ def test_those_of_a_namespace_are_counted_there_and_below_it_only_if_the_limit_i
     below.request("PUT", "sys/leases/revoke-prefix/auth/up").ok(204)
     wait_for("the tokens are gone", lambda: counter(root, "a") == 2)
     login(root).ok(200)
+
+
+@pytest.mark.coffer_only
+def test_a_node_stops_without_waiting_until_its_leases_are_counted(node):
+    """The whole count would take 30 s, which is longer than stop() waits."""
+    root = node.ready().root
+    for _ in range(1300):
+        root.write("auth/token/create-orphan", ttl="1h").ok(200)
+    limit(root, "all", max_leases=2000)
+    node.env["COFFER_FAILPOINTS"] = "txn.long_scan=sleep:3000"
+    node.restart()
+    node.unseal()
+    node.wait_active()
+    node.root.write("auth/token/create-orphan", policies=["default"]).refused(503, "being counted")
+    node.stop()
+    assert "cannot count" not in node.process.text()

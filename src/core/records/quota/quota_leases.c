@@ -380,7 +380,7 @@ static void end_counting(struct counting *counting, int rc)
             apply_counts(counting);
     }
     pthread_rwlock_unlock(&quotas->lock);
-    if (rc != OK && rc != ERR_SEALED)
+    if (rc != OK && rc != ERR_SEALED && rc != ERR_NOTLEADER)
         log_error("core", "cannot count the leases, so none can be created under a quota: %s", err_default_text(rc));
     txn_free(counting->txn);
     free(counting->by_rule);
