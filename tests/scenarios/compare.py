@@ -145,10 +145,10 @@ def _everything(answer, variables):
 _NOTHING = object()
 
 
-def are_equal(place, ours, theirs):
+def are_equal(place, ours, theirs, lag=0):
     word = place.rpartition(".")[2]
     if type(ours) is type(theirs) is int and (word in TICKING or ours in ANY_MOMENT):
-        return abs(ours - theirs) <= 5 * settings.PATIENCE
+        return abs(ours - theirs) <= 5 * settings.PATIENCE + lag
     return type(ours) is type(theirs) and ours == theirs
 
 
@@ -156,12 +156,12 @@ def _show(value):
     return "(nothing)" if value is _NOTHING else json.dumps(value, ensure_ascii=False)
 
 
-def compare(coffer, bao, coffer_variables, bao_variables):
-    """The Differences between two Answers."""
+def compare(coffer, bao, coffer_variables, bao_variables, lag):
+    """The Differences between two Answers. lag: how many seconds apart the servers may have handled a step."""
     ours, theirs = _everything(coffer, coffer_variables), _everything(bao, bao_variables)
     places = list(ours) + [place for place in theirs if place not in ours]
     return [Difference(place, _show(ours.get(place, _NOTHING)), _show(theirs.get(place, _NOTHING)))
-            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING))]
+            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING), lag)]
 
 
 # ---- What is wanted ----
@@ -212,9 +212,11 @@ class WantedList:
 
 def _play_steps(scenario, players, wanted, judged):
     """What went otherwise than it should, as text."""
+    lag = 0  # the slowest step so far: generating a key takes seconds on a busy machine, and later steps read its times
     for step in scenario.steps:
         if step.word == "wait":
             time.sleep(float(step.argument))
+        started = time.monotonic()
         try:
             coffer, bao = (player.play(step) for player in players)
         except Mistake as mistake:
@@ -222,7 +224,8 @@ def _play_steps(scenario, players, wanted, judged):
             return
         if coffer is None:
             continue
-        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players)))
+        lag = max(lag, time.monotonic() - started)
+        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players), lag))
         if (coffer, bao)[judged].status != step.status or found:
             heading = f"  {scenario.path.name}:{step.line}: {step} => {step.status}, and Coffer answered {coffer.status}"
             yield "\n".join([heading, *map(str, found)])
