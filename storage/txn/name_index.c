@@ -140,7 +140,7 @@ static int load_record(void *arg, const unsigned char *key, const void *value, s
     int rc = txn_decrypt_name(loader->dir, key, value, len, &loader->name);
     if (rc == OK && is_in_range(loader->index, buf_str(&loader->name)))
         loader->add(loader->index, key, buf_str(&loader->name));
-    return rc;
+    return rc == OK ? txn_check_shutdown(loader->dir->txn) : rc;
 }
 
 /* From a new snapshot: the transaction's own is older than the watch, which would miss the puts in between. */

@@ -108,6 +108,9 @@ struct txn_dir {
 int txn_decrypt_name(const struct txn_dir *dir, const unsigned char *key, const void *value, size_t len,
                      struct buf *ret_name) MUST_CHECK;
 
+/* For each record of a scan, which is slow if the file is not in the page cache. See store_set_closing(). */
+int txn_check_shutdown(struct txn *txn) MUST_CHECK;
+
 /* Before a record is looked at: whether it may be, by txn_set_bound(). */
 static inline bool txn_may_look(struct txn *txn)
 {

@@ -52,15 +52,17 @@ int txn_decrypt_name(const struct txn_dir *dir, const unsigned char *key, const 
     return rc;
 }
 
-/* Before each record of a scan, which is slow if the file is not in the page cache. */
-static int check_scan(struct txn *txn)
+int txn_check_shutdown(struct txn *txn)
 {
-    if (!txn_may_look(txn))
-        return ERR_BUSY;
     if (++txn->n_scanned % LONG_SCAN != 0)
         return OK;
     (void)failpoint("txn.long_scan");
     return store_is_closing(txn->store) ? ERR_NOTLEADER : OK;
+}
+
+static int check_scan(struct txn *txn)
+{
+    return txn_may_look(txn) ? txn_check_shutdown(txn) : ERR_BUSY;
 }
 
 /* A record of the snapshot. What this transaction has written itself is added by read_names(). */

@@ -126,16 +126,22 @@ def test_those_of_a_namespace_are_counted_there_and_below_it_only_if_the_limit_i
 
 
 @pytest.mark.coffer_only
-def test_a_node_stops_without_waiting_until_its_leases_are_counted(node):
-    """The whole count would take 30 s, which is longer than stop() waits."""
-    root = node.ready().root
+def test_a_leader_stops_without_waiting_for_its_count_and_the_next_one_counts_all_leases(production):
+    """The slowed count would take 30 s, which is longer than stop() waits."""
+    cluster, root = production.cluster, production.root
     for _ in range(1300):
         root.write("auth/token/create-orphan", ttl="1h").ok(200)
     limit(root, "all", max_leases=2000)
-    node.env["COFFER_FAILPOINTS"] = "txn.long_scan=sleep:3000"
-    node.restart()
-    node.unseal()
-    node.wait_active()
-    node.root.write("auth/token/create-orphan", policies=["default"]).refused(503, "being counted")
-    node.stop()
-    assert "cannot count" not in node.process.text()
+    counted = wait_for("the leases are counted", lambda: counter(root, "all"))
+    assert counted >= 1300
+    slow = cluster.standbys()[0]
+    slow.stop()
+    slow.env["COFFER_FAILPOINTS"] = "txn.long_scan=sleep:3000"
+    cluster.revive(slow)
+    cluster.hand_over(slow)
+    slow.root.write("auth/token/create-orphan", policies=["default"]).refused(503, "being counted")
+    slow.stop()
+    assert "cannot count" not in slow.process.text()
+    heir = cluster.wait_leader().root
+    wait_for("a lease is created again", lambda: heir.write("auth/token/create-orphan", policies=["default"]).status == 200)
+    assert counter(heir, "all") == counted + 1

@@ -96,6 +96,19 @@ static void test_first_page(void **state)
     assert_true(page_is_cheap(f, NULL));
 }
 
+static void test_shutdown(void **state)
+{
+    struct fixture *f = *state;
+    json_t *page = NULL;
+    change_range(f, 0, NAMES, true);
+    store_set_closing(f->store);
+    struct txn *txn = begin(f);
+    assert_int_equal(txn_list(txn, "d/", NULL, 0, &page), ERR_NOTLEADER);
+    assert_int_equal(txn_list(txn, "d/", "00020", PAGE, &page), ERR_NOTLEADER);
+    assert_null(page);
+    txn_free(txn);
+}
+
 static void change_at_random(struct txn *txn, unsigned *seed)
 {
     for (int i = 0; i < 4; i++) {
@@ -227,6 +240,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST("a page reads about as many records as it has names, also between writes", test_cost),
         TEST("one first page builds no index, and the second page builds one that has both", test_first_page),
+        TEST("a shutdown ends a scan and the build of an index, and gives no partial list", test_shutdown),
         TEST("a page is that of the reader's snapshot and own writes, however old", test_snapshots),
         TEST("pages are right while other threads write, page and drop the index", test_threads),
         TEST("an index that has missed writes is rebuilt", test_overflow),
