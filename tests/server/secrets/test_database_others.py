@@ -141,6 +141,15 @@ def test_what_a_user_has_granted_outlives_its_lease(mount: Mount, postgresql: Da
     assert postgresql.do("SELECT tableowner FROM pg_tables WHERE tablename = 't'") == ["app"]
 
 
+def test_disabling_a_mount_warns_of_a_user_that_stays(mount: Mount, postgresql: Database) -> None:
+    name, password, _ = mount.connect(postgresql).role(PG_USER + '; GRANT SELECT ON orders TO "{{name}}" WITH GRANT OPTION').user()
+    assert postgresql.may(name, password, "GRANT SELECT ON orders TO svc")
+    answer = mount.client.delete(f"sys/mounts/{mount.path}").ok(204)
+    warning = answer.headers["X-Coffer-Warning"]
+    assert f"{name} is locked out but not dropped" in warning and warning.endswith("and then drop it")
+    assert not postgresql.may(name, password, "SELECT 1")
+
+
 def test_a_member_of_a_user_keeps_its_tables(mount: Mount, postgresql: Database) -> None:
     name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE app ROLE svc").user()
     assert postgresql.may(name, password, "CREATE TABLE t ()")

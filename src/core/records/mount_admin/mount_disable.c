@@ -13,7 +13,9 @@
 #include "core/context/core_private.h"
 #include "core/engine/external.h"
 #include "core/engine/mount_keys.h"
+#include "core/engine/warning_header.h"
 #include "core/records/lease/lease.h"
+#include "core/records/lease/lease_warnings.h"
 #include "core/records/mount_admin/mount_private.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/quota/quota.h"
@@ -126,6 +128,19 @@ static int say_unfinished(struct request *req, int rc, const struct err *err)
                 err_text(err));
 }
 
+static int finish_and_warn(struct request *req, struct disabling *job)
+{
+    struct err err = {0};
+    int rc = finish_disabling(req->core, req->epoch, job, &err);
+    if (rc != OK)
+        return say_unfinished(req, rc, &err);
+    json_t *warnings =
+        lease_warnings(req, &(struct lease_warning_filter){.prefix = job->path, .since_ms = req->started_ms});
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        reply_warn_in_header(req, "%s", json_string_value(json_array_get(warnings, i)));
+    return OK;
+}
+
 int mount_disable(struct request *req, enum engine_kind kind, const char *path)
 {
     if (kind != ENGINE_AUTH && strncmp(path, "auth/", 5) == 0)
@@ -142,10 +157,7 @@ int mount_disable(struct request *req, enum engine_kind kind, const char *path)
         return OK;
     if (rc == OK)
         rc = request_commit(req);
-    struct err err = {0};
-    if (rc == OK && (rc = finish_disabling(req->core, req->epoch, &job, &err)) != OK)
-        return say_unfinished(req, rc, &err);
-    return rc;
+    return rc == OK ? finish_and_warn(req, &job) : rc;
 }
 
 /* A mount whose disabling, or moving, was cut short. */
