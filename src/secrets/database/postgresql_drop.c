@@ -249,7 +249,7 @@ int postgresql_drop_user(struct sql_connection *connection, const struct sql_use
     if (rc == OK)
         rc = keep_if(connection, is_grantor, user,
                      "it has created roles, or granted privileges that others would lose. Check them, grant those that "
-                     "are wanted again as another role, and then drop it",
+                     "are wanted again as another role, revoke all of them as this user, and then drop it",
                      err);
     return rc == OK ? revoke_and_drop(connection, user, err) : rc;
 }

@@ -116,7 +116,8 @@ const struct upgrade_rule upgrade_database_rules[] = {
          "A revoked PostgreSQL user now stays, locked, if it has used a grant option or, from PostgreSQL 16, created "
          "or granted a role: others lost those rights. It also stays if its foreign keys would fail under Coffer's "
          "login, or its members would lose its tables. Ending a session no longer changes memberships. Users are "
-         "dropped although Coffer's login is `NOINHERIT`, or several roles have granted them privileges.",
+         "dropped although Coffer's login is `NOINHERIT`, or several roles that it can join have granted them "
+         "privileges.",
      .advice = "Revoke the memberships in former users that Coffer's login still has.",
      .page = "using/secrets/database.md#what-the-user-has-created",
      .mount = "database",
