@@ -28,9 +28,22 @@ def records_in(path: pathlib.Path) -> set[bytes]:
     return {record for _, record in damage.copies_of_secret(path)}
 
 
+def scan_limit(node: Node) -> float:
+    return SLACK_S + damage.state_file(node).stat().st_size / BYTES_PER_S
+
+
+def wait_copies_confirmed(world: World) -> None:
+    """Until then a copy and its source count as one, and rightly do not outvote a third node."""
+    marks = [node.data_dir / "raft/copied-from" for node in world.nodes]
+    world.expect(REPAIRED, "copied states are confirmed", lambda: not any(mark.exists() for mark in marks),
+                 2 * max(map(scan_limit, world.nodes)))
+
+
 def flip(pick: Callable[[World, random.Random], Node], unnoticeably: bool = False) -> Callable[[World, random.Random], Flip]:
     """unnoticeably: in the value, with a checksum that fits. Only a comparison with the other nodes can find that."""
     def begin(world: World, choose: random.Random) -> Flip:
+        if unnoticeably:
+            wait_copies_confirmed(world)
         node, head = pick(world, choose), damage.KEY + damage.CHECKSUM
         at = choose.randrange(head) if choose.random() < 0.7 and not unnoticeably else head + choose.randrange(1000)
         world.flips[node.name] += 1
@@ -54,8 +67,7 @@ def is_sound(flipped: Flip) -> bool:
 
 def wait_repaired(world: World, flipped: Flip) -> None:
     world.mend()
-    limit = SLACK_S + damage.state_file(flipped.node).stat().st_size / BYTES_PER_S
-    world.expect(REPAIRED, f"{flipped.node.name} has a sound state", lambda: is_sound(flipped), limit)
+    world.expect(REPAIRED, f"{flipped.node.name} has a sound state", lambda: is_sound(flipped), scan_limit(flipped.node))
     world.damaged.discard(flipped.node.name)
 
 
