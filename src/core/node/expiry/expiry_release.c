@@ -100,13 +100,23 @@ static int check_quarantine(struct request *req, void *ret_is_on)
     return rc;
 }
 
+static int note_page(struct request *req, void *arg)
+{
+    const struct due_list *list = arg;
+    int rc = due_list_fill(req, arg);
+    for (size_t i = 0; rc == OK && i < list->n; i++)
+        if (list->items[i].kind == 'l' || list->items[i].kind == 't')
+            lease_quotas_note_held(req, list->items[i].target);
+    return rc;
+}
+
 static int note_what_is_left(struct expiry *expiry, const char *common)
 {
     struct due_list *list = due_list_new(common);
     list->is_of_quarantine = true;
-    int rc = request_run_internal(expiry->core, expiry->epoch, due_list_fill, list, NULL);
-    if (list->n > 0)
-        lease_quotas_note_held(expiry->core->lease_quotas, expiry->epoch);
+    int rc = OK;
+    for (bool has_more = true; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
+        rc = request_run_internal(expiry->core, expiry->epoch, note_page, list, NULL);
     due_list_free(list);
     return rc;
 }

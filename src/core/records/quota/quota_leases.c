@@ -40,12 +40,13 @@ struct lease_quotas {
     bool is_known;                           /* both, and what the rules count */
     uint64_t being_counted;                  /* the generation of which a count is under way; or 0 */
     bool wants_refresh;                      /* after that one */
-    atomic_uint_least64_t holding_epoch;     /* in which a quarantine was found to hold something */
+    json_t *held; /* namespace path → the epoch in which a quarantine held something there */
 };
 
 struct lease_quotas *lease_quotas_new(struct core *core)
 {
     struct lease_quotas *quotas = must_have(calloc(1, sizeof *quotas));
+    quotas->held = json_object();
     quotas->core = core;
     quotas->generation = 1;
     pthread_rwlock_init(&quotas->lock, NULL);
@@ -59,6 +60,7 @@ void lease_quotas_free(struct lease_quotas *quotas)
     free(quotas->rules);
     json_decref(quotas->rows);
     pthread_rwlock_destroy(&quotas->lock);
+    json_decref(quotas->held);
     free(quotas);
 }
 
@@ -121,17 +123,33 @@ static bool is_suspended(const struct lease_quotas *quotas)
     return quarantine_awaits_sites(quotas->core);
 }
 
-void lease_quotas_note_held(struct lease_quotas *quotas, uint64_t epoch)
+void lease_quotas_note_held(struct request *req, const char *name)
 {
-    quotas->holding_epoch = epoch;
+    struct lease_quotas *quotas = req->core->lease_quotas;
+    const char *path = namespace_whole_path(req, name, "");
+    pthread_rwlock_wrlock(&quotas->lock);
+    json_object_set_new(quotas->held, path, json_integer((json_int_t)req->epoch));
+    pthread_rwlock_unlock(&quotas->lock);
+}
+
+static bool may_count_held(const struct request *req, const struct lease_rule *rule)
+{
+    const char *path;
+    json_t *epoch;
+    json_object_foreach(req->core->lease_quotas->held, path, epoch)
+    {
+        bool is_covered = strcmp(path, req->namespace->path) == 0 || strncmp(path, rule->path, strlen(rule->path)) == 0;
+        if (is_covered && (uint64_t)json_integer_value(epoch) == req->epoch)
+            return true;
+    }
+    return false;
 }
 
 /* What a quarantine holds can fill a quota once, and its clients then need as much again. */
 static bool is_in_reserve(struct request *req, const struct lease_rule *rule)
 {
     int64_t excess = rule != NULL ? rule->n - rule->max : -1;
-    return excess >= 0 && excess < rule->max && req->core->lease_quotas->holding_epoch == req->epoch &&
-           quarantine_of_state(req->core) != 0;
+    return excess >= 0 && excess < rule->max && may_count_held(req, rule) && quarantine_of_state(req->core) != 0;
 }
 
 int lease_quota_check(struct request *req, const char *path)

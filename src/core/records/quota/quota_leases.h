@@ -48,7 +48,10 @@ bool lease_quotas_total(struct lease_quotas *quotas, int64_t *ret_leases, int64_
 /* For commit_start(): counts the leases that come and go with each batch. */
 struct commit_admission lease_quotas_admission(struct lease_quotas *quotas);
 
-/* A quarantine holds leases or tokens: until it or the epoch ends, each quota allows about twice its maximum. */
-void lease_quotas_note_held(struct lease_quotas *quotas, uint64_t epoch);
+/*
+ * A quarantine holds this lease ID or token hash: until it or the epoch ends, the quotas that cover its namespace allow
+ * about twice their maximum.
+ */
+void lease_quotas_note_held(struct request *req, const char *name);
 
 #endif
