@@ -285,6 +285,8 @@ static void take_status(struct cluster *cluster, const char *node_id, const void
         return;
     if (strcmp(before.api_addr, told.api_addr) != 0)
         warn_of_twins(cluster, node_id, told.api_addr);
+    if (before.is_receiving && !told.is_receiving)
+        told.received_at = cluster_now();
     *peer = told;
     cluster_time_heard(cluster, peer);
     cluster_slow_heard(peer, before.traits.slow);

@@ -110,6 +110,7 @@ struct cluster_peer {
     struct driver_traits traits;
     uint64_t sealed_since; /* or unsealed; 0 until it said */
     bool is_receiving;     /* a state, from any node */
+    uint64_t received_at;  /* when it last reported the end of that; 0: never */
     bool is_member;
     uint64_t heard; /* when it was last heard, as driver_ops.now counts */
     bool has_clock;

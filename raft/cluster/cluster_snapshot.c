@@ -42,10 +42,16 @@ static bool has_room(struct cluster *cluster, struct cluster_peer *peer)
     return false;
 }
 
+/* Also for a moment afterwards: the refusal that asked for a snapshot may be from before the peer installed one. */
+static bool is_receiving(const struct cluster_peer *peer)
+{
+    return peer->is_receiving || (peer->received_at != 0 && cluster_now() < peer->received_at + CLUSTER_STATUS_MS);
+}
+
 static bool is_ready_for(struct cluster *cluster, const char *node_id, const struct cluster_capture *capture)
 {
     struct cluster_peer *peer = cluster_peer_by_node(cluster, node_id);
-    if (peer != NULL && peer->is_receiving && capture->term != CAPTURE_FOR_REPAIR)
+    if (peer != NULL && is_receiving(peer) && capture->term != CAPTURE_FOR_REPAIR)
         return false; /* from a former leader */
     return peer == NULL || failpoint("bug.sends_state_at_any_price") ||
            (cluster_now() >= peer->send_at && has_room(cluster, peer));
@@ -190,6 +196,14 @@ static bool check_header(struct cluster *cluster, const void *header, size_t len
     return is_good;
 }
 
+/* Not only at the next tick: a leader that is elected before then would send its state too. */
+static void announce_import(struct cluster *cluster, struct task *task)
+{
+    free(task);
+    if (cluster->driver != NULL)
+        cluster_peers_tell(cluster);
+}
+
 int cluster_snapshot_begin(void *ctx, const char *node_id, const void *header, size_t len, void **ret_sink)
 {
     struct cluster *cluster = ctx;
@@ -207,6 +221,9 @@ int cluster_snapshot_begin(void *ctx, const char *node_id, const void *header, s
         free(sink);
         return rc;
     }
+    struct task *announcement = must_have(calloc(1, sizeof *announcement));
+    announcement->run = announce_import;
+    cluster_post(cluster, announcement);
     log_info("raft", "receiving the state from %s", node_id);
     sink->from = from;
     sink->node_id = must_have(strdup(node_id));

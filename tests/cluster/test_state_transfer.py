@@ -58,6 +58,7 @@ def test_a_transfer_outlasts_a_change_of_leader(nodes: Any, tmp_path: pathlib.Pa
     standby.unseal()
     cluster.wait_level()
     assert standby.process.text_since_start().count(RECEIVING) == 1
+    assert "sending the state" not in heir.process.text_since_start()
 
 
 def test_a_former_leader_that_falls_silent_amid_a_transfer_is_not_waited_for(nodes: Any, tmp_path: pathlib.Path) -> None:
