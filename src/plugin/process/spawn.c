@@ -17,25 +17,44 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/failpoint.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "plugin/sandbox/sandbox.h"
 
-#define DIR_PREFIX "coffer-plugin-"
-#define STALE_S    60 /* a younger directory may be one that its server is about to lock */
-#define BACKLOG    8
+#define DIR_PREFIX   "coffer-plugin-"
+#define STALE_S      60 /* a younger directory may be one that its server is about to lock */
+#define DIR_ATTEMPTS 3
+#define BACKLOG      8
 
 /* ---- Its directory. The lock tells other servers and systemd-tmpfiles that it is in use. ---- */
 
+/* Returns a descriptor, or -1 with errno; ENOENT also if a sweep has taken it. */
+static int open_locked(const char *path)
+{
+    (void)failpoint("plugin.before_lock");
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return -1;
+    bool is_being_swept = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (!is_being_swept && access(path, F_OK) == 0)
+        return fd;
+    close(fd);
+    errno = ENOENT;
+    return -1;
+}
+
+/* To a server whose clock is ahead of the file system's, a directory looks stale until it is locked. */
 static int make_dir(struct child *child, const char *tmpdir, struct err *err)
 {
-    snprintf(child->dir, sizeof child->dir, "%s/" DIR_PREFIX "XXXXXX", tmpdir);
-    if (mkdtemp(child->dir) != NULL)
-        child->dir_fd = open(child->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int attempts = 0;
+    do {
+        snprintf(child->dir, sizeof child->dir, "%s/" DIR_PREFIX "XXXXXX", tmpdir);
+        child->dir_fd = mkdtemp(child->dir) != NULL ? open_locked(child->dir) : -1;
+    } while (child->dir_fd < 0 && errno == ENOENT && ++attempts < DIR_ATTEMPTS);
     if (child->dir_fd < 0)
         return err_set(err, ERR_IO, "cannot create a directory in %.200s: %s. Set plugin_tmpdir", tmpdir,
                        strerror(errno));
-    (void)flock(child->dir_fd, LOCK_SH | LOCK_NB);
     return OK;
 }
 

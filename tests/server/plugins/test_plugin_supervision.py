@@ -9,6 +9,7 @@ import threading
 import pytest
 
 from lib.client import Answer
+from lib.holds import Hold, holdable
 from lib.node import Node
 from lib.probe import Probe, children, declare
 from lib.process import wait_for
@@ -237,3 +238,15 @@ def test_a_server_without_mounts_of_plugins_starts_no_thread_and_loads_no_librar
     assert traces() == (False, False)
     Probe(node.root, "probe", "probe")
     assert traces() == (True, True)
+
+
+def test_a_plugin_starts_although_its_new_directory_is_swept_away(nodes, tmp_path: pathlib.Path) -> None:
+    node = nodes.node(config_extra=f'plugin_tmpdir = "{tmp_path}"\n' + declare("probe"), env=holdable("plugin.before_lock"))
+    node.start()
+    root = node.ready().root
+    with Hold(node, "plugin.before_lock") as hold:
+        mounting = hold.catch(root.write, "sys/mounts/probe", type="probe")
+        [directory] = tmp_path.glob("coffer-plugin-*")
+        directory.rmdir()
+    mounting.result().ok(204)
+    assert "cannot be started" not in node.process.text_since_start()
