@@ -145,10 +145,10 @@ def _everything(answer, variables):
 _NOTHING = object()
 
 
-def are_equal(place, ours, theirs, lag=0):
+def are_equal(place, ours, theirs, delays=(0,)):
     word = place.rpartition(".")[2]
     if type(ours) is type(theirs) is int and (word in TICKING or ours in ANY_MOMENT):
-        return abs(ours - theirs) <= 5 * settings.PATIENCE + lag
+        return any(abs(ours + delay - theirs) <= 5 * settings.PATIENCE for delay in ((0,) if word in TICKING else delays))
     return type(ours) is type(theirs) and ours == theirs
 
 
@@ -156,12 +156,12 @@ def _show(value):
     return "(nothing)" if value is _NOTHING else json.dumps(value, ensure_ascii=False)
 
 
-def compare(coffer, bao, coffer_variables, bao_variables, lag):
-    """The Differences between two Answers. lag: how many seconds apart the servers may have handled a step."""
+def compare(coffer, bao, coffer_variables, bao_variables, delays):
+    """The Differences between two Answers. delays: how many seconds later the second server began and ended each step so far."""
     ours, theirs = _everything(coffer, coffer_variables), _everything(bao, bao_variables)
     places = list(ours) + [place for place in theirs if place not in ours]
     return [Difference(place, _show(ours.get(place, _NOTHING)), _show(theirs.get(place, _NOTHING)))
-            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING), lag)]
+            for place in places if not are_equal(place, ours.get(place, _NOTHING), theirs.get(place, _NOTHING), delays)]
 
 
 # ---- What is wanted ----
@@ -210,22 +210,28 @@ class WantedList:
 
 # ---- Playing on two servers ----
 
+def _play_timed(player, step, durations):
+    """One server plays after the other: the first one's duration lies between their starts, the second one's between their ends."""
+    started = time.monotonic()
+    answer = player.play(step)
+    durations.append(time.monotonic() - started)
+    return answer
+
+
 def _play_steps(scenario, players, wanted, judged):
     """What went otherwise than it should, as text."""
-    lag = 0  # the slowest step so far: generating a key takes seconds on a busy machine, and later steps read its times
+    delays = [0]  # generating a key takes seconds on a busy machine, and later steps read its times
     for step in scenario.steps:
         if step.word == "wait":
             time.sleep(float(step.argument))
-        started = time.monotonic()
         try:
-            coffer, bao = (player.play(step) for player in players)
+            coffer, bao = (_play_timed(player, step, delays) for player in players)
         except Mistake as mistake:
             yield f"  {scenario.path.name}:{step.line}: {mistake}"
             return
         if coffer is None:
             continue
-        lag = max(lag, time.monotonic() - started)
-        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players), lag))
+        found = wanted.unwanted(scenario, step, compare(coffer, bao, *(player.masks() for player in players), delays))
         if (coffer, bao)[judged].status != step.status or found:
             heading = f"  {scenario.path.name}:{step.line}: {step} => {step.status}, and Coffer answered {coffer.status}"
             yield "\n".join([heading, *map(str, found)])
