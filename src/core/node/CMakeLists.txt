@@ -5,7 +5,8 @@ coffer_layer(coffer_core_node SOURCES
     cluster/site_change.c
     events/deliver.c events/dispatch.c events/event_id.c events/event_json.c events/event_protobuf.c events/events.c events/grant.c events/horizon.c
     events/index.c events/offer.c events/outbox.c events/rights.c events/subscription.c events/tenant.c
-    expiry/expiry.c expiry/expiry_adopt.c expiry/expiry_queue.c expiry/expiry_release.c expiry/expiry_retry.c expiry/expiry_tokens.c
+    expiry/expiry.c expiry/expiry_adopt.c expiry/expiry_queue.c expiry/expiry_release.c expiry/expiry_reserve.c
+    expiry/expiry_retry.c expiry/expiry_tokens.c
     expiry/expiry_warn.c
     health/log_stream.c health/usage.c health/watchdog.c
     keys/ceremony.c keys/realm_make.c keys/rekey.c keys/rekey_verify.c keys/root_token.c keys/rotate.c keys/rotate_root.c keys/rotator.c

@@ -138,8 +138,8 @@ const struct upgrade_rule upgrade_server_rules[] = {
      .change = "The list of the quarantine has the leases of child namespaces too. It left them out, although "
                "`quarantine revoke` ended them. `extend` also keeps the leases of an expired token's descendants, and "
                "those that it has in a namespace with its own seal. A quarantine no longer holds revocations that "
-               "clients ask for on this version. While it holds anything, lease count quotas allow twice their "
-               "maximum: what it held could fill them, and stop all logins.",
+               "clients ask for on this version. A lease count quota that counts something held allows twice its "
+               "maximum: held leases could fill it, and stop all logins.",
      .page = "operating/snapshots.md#quarantine"},
     {.id = "namespace-timers",
      .from = UP_TO_A40FF679,

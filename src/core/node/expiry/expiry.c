@@ -149,6 +149,8 @@ static struct pause walk_all(struct expiry *expiry)
         pause = (struct pause){.rest_ms = REST_MS_MIN, .wait_ms = TROUBLE_MS};
     if (round.is_to_adopt)
         pause.wait_ms = 0;
+    else
+        expiry_reserve_if_due(expiry);
     return pause;
 }
 

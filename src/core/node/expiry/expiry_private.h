@@ -9,6 +9,7 @@
 
 #include "base/job.h"
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,6 +32,8 @@ struct expiry {
     bool ends_tokens, has_more_tokens; /* expiry_tokens.c: is at some; a walk had to leave others */
     bool is_warning;                   /* expiry_warn.c: its job runs, */
     int64_t warned_minute;             /* and has got this far; minutes since 1970 */
+    atomic_bool is_reserving;          /* expiry_reserve.c: its job runs, and owns the next */
+    uint64_t reserved_revision;        /* lease_quotas_revision() at the last complete scan */
 };
 
 bool expiry_is_stopping(struct expiry *expiry);
@@ -58,6 +61,11 @@ void expiry_warn_if_due(struct expiry *expiry);
 
 /* Once for each epoch and open realm; common as in struct due_list. Returns whether it is done. Waits. */
 bool expiry_release(struct expiry *expiry, const char *common);
+
+/* ---- expiry_reserve.c ---- */
+
+/* In a quarantine, starts a scan of it whenever the lease count quotas are counted anew. After expiry_release(). */
+void expiry_reserve_if_due(struct expiry *expiry);
 
 /* ---- expiry_adopt.c ---- */
 

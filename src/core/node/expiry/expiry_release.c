@@ -6,12 +6,10 @@
  */
 #include <sys/param.h>
 
-#include "core/context/core_private.h"
 #include "core/node/expiry/expiry_private.h"
 #include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
 #include "core/records/expiry/quarantine_record.h"
-#include "core/records/quota/quota_leases.h"
 #include "core/records/request/request_run.h"
 #include "storage/txn/txn.h"
 
@@ -100,27 +98,6 @@ static int check_quarantine(struct request *req, void *ret_is_on)
     return rc;
 }
 
-static int note_page(struct request *req, void *arg)
-{
-    const struct due_list *list = arg;
-    int rc = due_list_fill(req, arg);
-    for (size_t i = 0; rc == OK && i < list->n; i++)
-        if (list->items[i].kind == 'l' || list->items[i].kind == 't')
-            lease_quotas_note_held(req, list->items[i].target);
-    return rc;
-}
-
-static int note_what_is_left(struct expiry *expiry, const char *common)
-{
-    struct due_list *list = due_list_new(common);
-    list->is_of_quarantine = true;
-    int rc = OK;
-    for (bool has_more = true; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
-        rc = request_run_internal(expiry->core, expiry->epoch, note_page, list, NULL);
-    due_list_free(list);
-    return rc;
-}
-
 bool expiry_release(struct expiry *expiry, const char *common)
 {
     bool is_on = false;
@@ -130,5 +107,5 @@ bool expiry_release(struct expiry *expiry, const char *common)
     for (bool has_more = is_on; rc == OK && has_more && !expiry_is_stopping(expiry); has_more = list->more)
         rc = release_page(expiry, list);
     due_list_free(list);
-    return rc == OK && (!is_on || note_what_is_left(expiry, common) == OK);
+    return rc == OK;
 }

@@ -180,11 +180,15 @@ static int put_indexes(struct request *req, const struct lease *lease)
     return rc == OK && is_abroad ? lease_note_abroad(req, lease->token, lease->id) : rc;
 }
 
-/* Its record came or went; it was made at the path that its id begins with. */
+const char *lease_creation_path(struct request *req, const struct lease *lease)
+{
+    return arena_strndup(&req->arena, lease->id, strlen(lease->id) - strlen(lease->uid) - 1);
+}
+
+/* Its record came or went. */
 static void note_quota(struct request *req, const struct lease *lease)
 {
-    const char *path = arena_strndup(&req->arena, lease->id, strlen(lease->id) - strlen(lease->uid) - 1);
-    lease_quota_note(req, lease->id, path, 0);
+    lease_quota_note(req, lease->id, lease_creation_path(req, lease), 0);
 }
 
 int lease_insert(struct request *req, struct lease *lease, int64_t when_s)

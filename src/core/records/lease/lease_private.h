@@ -24,6 +24,8 @@ struct lease *lease_of(struct request *req, json_t *record);
 const char *lease_queue(struct request *req, const struct lease *lease);
 /* Stores a new one, pending, which is to be looked at then. */
 int lease_insert(struct request *req, struct lease *lease, int64_t when_s) MUST_CHECK;
+/* Its ID without the last segment; owned by the arena. */
+const char *lease_creation_path(struct request *req, const struct lease *lease);
 /* It is pending no more. */
 int lease_forget_pending(struct request *req, const struct lease *lease) MUST_CHECK;
 /* lease_activate() in the transaction of own; the lease is the one that lease_begin() made, and is told its times. */

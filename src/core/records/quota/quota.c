@@ -182,8 +182,10 @@ void quotas_follow(struct core *core)
 /* Its own snapshot does not show what it has written. */
 void quotas_take_over(struct request *req)
 {
-    if (req->rc == OK && operation_writes(req->operation) && strncmp(req->path, "sys/quotas/", 11) == 0)
+    if (req->rc == OK && operation_writes(req->operation) && strncmp(req->path, "sys/quotas/", 11) == 0) {
         quotas_follow(req->core);
+        req->expiry_changed = true; /* in a quarantine, the worker grants a new quota its reserve */
+    }
 }
 
 /* ---- Counting a request ---- */

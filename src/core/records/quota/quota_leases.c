@@ -26,6 +26,7 @@ struct lease_rule {
     bool is_inheritable;
     int64_t max;
     atomic_int_least64_t n;
+    atomic_uint_least64_t reserve_epoch; /* in which it was found to count something in quarantine */
     bool has_former_count; /* n is from before other rules changed, and serves until all leases are counted again */
 };
 
@@ -40,13 +41,12 @@ struct lease_quotas {
     bool is_known;                           /* both, and what the rules count */
     uint64_t being_counted;                  /* the generation of which a count is under way; or 0 */
     bool wants_refresh;                      /* after that one */
-    json_t *held; /* namespace path → the epoch in which a quarantine held something there */
+    atomic_uint_least64_t revision;          /* how often a count was asked for */
 };
 
 struct lease_quotas *lease_quotas_new(struct core *core)
 {
     struct lease_quotas *quotas = must_have(calloc(1, sizeof *quotas));
-    quotas->held = json_object();
     quotas->core = core;
     quotas->generation = 1;
     pthread_rwlock_init(&quotas->lock, NULL);
@@ -60,7 +60,6 @@ void lease_quotas_free(struct lease_quotas *quotas)
     free(quotas->rules);
     json_decref(quotas->rows);
     pthread_rwlock_destroy(&quotas->lock);
-    json_decref(quotas->held);
     free(quotas);
 }
 
@@ -123,33 +122,33 @@ static bool is_suspended(const struct lease_quotas *quotas)
     return quarantine_awaits_sites(quotas->core);
 }
 
-void lease_quotas_note_held(struct request *req, const char *name)
+int lease_quota_grant_reserve(struct request *req, const char *name, const char *path)
 {
     struct lease_quotas *quotas = req->core->lease_quotas;
-    const char *path = namespace_whole_path(req, name, "");
-    pthread_rwlock_wrlock(&quotas->lock);
-    json_object_set_new(quotas->held, path, json_integer((json_int_t)req->epoch));
+    const struct namespace *namespace;
+    int rc = namespace_find(req, namespace_id_in(name), &namespace);
+    if (rc != OK)
+        return rc;
+    path = arena_join(&req->arena, namespace->path, path, NULL);
+    pthread_rwlock_rdlock(&quotas->lock);
+    struct lease_rule *rule = find_rule(quotas, path, strlen(namespace->path));
+    if (rule != NULL)
+        rule->reserve_epoch = req->epoch;
     pthread_rwlock_unlock(&quotas->lock);
+    return OK;
 }
 
-static bool may_count_held(const struct request *req, const struct lease_rule *rule)
+uint64_t lease_quotas_revision(const struct lease_quotas *quotas)
 {
-    const char *path;
-    json_t *epoch;
-    json_object_foreach(req->core->lease_quotas->held, path, epoch)
-    {
-        bool is_covered = strcmp(path, req->namespace->path) == 0 || strncmp(path, rule->path, strlen(rule->path)) == 0;
-        if (is_covered && (uint64_t)json_integer_value(epoch) == req->epoch)
-            return true;
-    }
-    return false;
+    return quotas->n_rules > 0 ? quotas->revision : 0;
 }
 
 /* What a quarantine holds can fill a quota once, and its clients then need as much again. */
 static bool is_in_reserve(struct request *req, const struct lease_rule *rule)
 {
     int64_t excess = rule != NULL ? rule->n - rule->max : -1;
-    return excess >= 0 && excess < rule->max && may_count_held(req, rule) && quarantine_of_state(req->core) != 0;
+    return excess >= 0 && excess < rule->max && rule->reserve_epoch == req->epoch &&
+           quarantine_of_state(req->core) != 0;
 }
 
 int lease_quota_check(struct request *req, const char *path)
@@ -421,6 +420,7 @@ static void count_all(void *arg)
 /* With the lock held. Two counts of one generation would both apply their correction. */
 static void start_counting(struct lease_quotas *quotas)
 {
+    quotas->revision++;
     quotas->wants_refresh = quotas->being_counted == quotas->generation;
     if (quotas->wants_refresh)
         return;
@@ -439,6 +439,7 @@ static void keep_count(const struct lease_quotas *quotas, struct lease_rule *rul
         const struct lease_rule *old = &quotas->rules[i];
         if (strcmp(old->path, rule->path) == 0 && old->is_inheritable == rule->is_inheritable) {
             rule->n = old->n;
+            rule->reserve_epoch = old->reserve_epoch;
             rule->has_former_count = has_count(quotas, old);
         }
     }

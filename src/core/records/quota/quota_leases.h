@@ -49,9 +49,11 @@ bool lease_quotas_total(struct lease_quotas *quotas, int64_t *ret_leases, int64_
 struct commit_admission lease_quotas_admission(struct lease_quotas *quotas);
 
 /*
- * A quarantine holds this lease ID or token hash: until it or the epoch ends, the quotas that cover its namespace allow
- * about twice their maximum.
+ * A quarantine holds this lease or token; name and path as for lease_quota_note(). Until the quarantine or the epoch
+ * ends, the quota that counts it allows about twice its maximum. ERR_NOTFOUND, ERR_SEALED: of its namespace.
  */
-void lease_quotas_note_held(struct request *req, const char *name);
+int lease_quota_grant_reserve(struct request *req, const char *name, const char *path) MUST_CHECK;
+/* Changes with the rules, and when a namespace is unsealed. 0 while there are no rules. */
+uint64_t lease_quotas_revision(const struct lease_quotas *quotas);
 
 #endif
