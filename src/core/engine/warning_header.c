@@ -8,6 +8,7 @@
 
 #define HEADER    "X-Coffer-Warning"
 #define VALUE_MAX 2000 /* proxies refuse responses with large headers */
+#define CUT       "... (truncated: there are more warnings than a header takes)"
 
 static struct request_header *find_or_add(struct request *req)
 {
@@ -27,6 +28,8 @@ void reply_warn_in_header(struct request *req, const char *fmt, ...)
     va_end(args);
     const char *all = arena_join(&req->arena, header->value, *header->value != '\0' ? "; " : "", text, NULL);
     char *value = arena_strndup(&req->arena, all, strnlen(all, VALUE_MAX));
+    if (strlen(all) > VALUE_MAX)
+        memcpy(value + VALUE_MAX - strlen(CUT), CUT, sizeof CUT);
     for (char *at = value; *at != '\0'; at++)
         if (*at < ' ' || *at > '~')
             *at = '?';

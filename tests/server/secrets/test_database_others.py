@@ -150,6 +150,15 @@ def test_disabling_a_mount_warns_of_a_user_that_stays(mount: Mount, postgresql: 
     assert not postgresql.may(name, password, "SELECT 1")
 
 
+def test_disabling_a_mount_says_that_its_warnings_are_truncated(mount: Mount, postgresql: Database) -> None:
+    mount.connect(postgresql).role(PG_USER + '; GRANT SELECT ON orders TO "{{name}}" WITH GRANT OPTION')
+    for _ in range(15):
+        name, password, _ = mount.user()
+        assert postgresql.may(name, password, "GRANT SELECT ON orders TO svc")
+    warning = mount.client.delete(f"sys/mounts/{mount.path}").ok(204).headers["X-Coffer-Warning"]
+    assert len(warning) == 2000 and warning.count("(truncated: there are more warnings") == 1
+
+
 def test_a_member_of_a_user_keeps_its_tables(mount: Mount, postgresql: Database) -> None:
     name, password, lease = mount.connect(postgresql).role(PG_USER + " IN ROLE app ROLE svc").user()
     assert postgresql.may(name, password, "CREATE TABLE t ()")
