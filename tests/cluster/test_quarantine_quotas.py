@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """After a restore, only the lease count quotas that count something in quarantine allow twice their maximum."""
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -38,14 +39,18 @@ def child_token(client: Client, ttl: str) -> Client:
     return client.within(client.namespace, client.write("auth/token/create", ttl=ttl).ok(200).auth["client_token"])
 
 
-def restore_an_hour_later(production: Production) -> None:
+def restore_an_hour_later(production: Production, meanwhile: bytes | None = None) -> None:
+    """meanwhile: an earlier snapshot for that hour, so that the cluster revokes nothing in it."""
     cluster, snapshot = production.cluster, production.root.read(SNAPSHOT).ok(200).raw
+    if meanwhile:
+        cluster.root.request("POST", SNAPSHOT, raw=meanwhile).ok(204)
     cluster.kill_all()
     for node in cluster.nodes:
         node.faults.shift_clock(3600)
     cluster.revive(*cluster.nodes)
     wait_for("the snapshot is restored", lambda: cluster.root.request("POST", SNAPSHOT, raw=snapshot).status == 204)
     production.wait_balanced()
+    wait_for("the leases are counted", lambda: (production.root.read("sys/quotas/lease-count/company").json.get("data") or {}).get("counter"))
 
 
 def test_a_quota_has_a_reserve_only_if_it_counts_a_held_lease_or_one_of_a_held_tokens_family(nodes: Any) -> None:
@@ -96,3 +101,16 @@ def test_the_reserves_are_found_among_many_leases_of_one_token(nodes: Any) -> No
     restore_an_hour_later(production)
     for mount in others:
         mount.use_reserve()
+
+
+def test_concurrent_clients_get_no_more_than_the_reserve(nodes: Any) -> None:
+    def create(_: object = None) -> int:
+        return production.admin.within(production.admin.namespace).write("auth/token/create", ttl="30m").status
+
+    production = nodes.production(faults=True)
+    assert {create() for _ in range(10)} == {200}
+    production.root.write("sys/quotas/lease-count/ten", path=f"{production.admin.namespace}/auth/token/create", max_leases=10).ok()
+    restore_an_hour_later(production)
+    wait_for("the quota has a reserve", lambda: create() == 200)
+    with ThreadPoolExecutor(32) as pool:
+        assert sorted(pool.map(create, range(64))) == [200] * 9 + [429] * 55

@@ -86,7 +86,7 @@ static bool has_count(const struct lease_quotas *quotas, const struct lease_rule
 /* ---- What a batch's records are counted as: generation ‖ flags ‖ number of the rule, from 1; 0: of none ---- */
 
 #define RULE_BITS 10
-#define FLAG_BITS 2
+#define FLAG_BITS 3
 
 static uint64_t name_count(uint64_t generation, size_t rule, unsigned flags)
 {
@@ -178,7 +178,7 @@ void lease_quota_note(struct request *req, const char *name, const char *path, u
         const char *whole = namespace_whole_path(req, name, path);
         pthread_rwlock_rdlock(&quotas->lock);
         const struct lease_rule *rule = find_rule(quotas, whole, strlen(whole) - strlen(path));
-        flags |= is_suspended(quotas) || is_in_reserve(req, rule) ? LEASE_IS_FREE : 0;
+        flags |= is_suspended(quotas) ? LEASE_IS_FREE : is_in_reserve(req, rule) ? LEASE_IN_RESERVE : 0;
         generation = quotas->generation;
         rule_number = rule != NULL ? (size_t)(rule - quotas->rules) + 1 : 0;
         pthread_rwlock_unlock(&quotas->lock);
@@ -192,7 +192,8 @@ static bool take(struct lease_quotas *quotas, const struct batch_count *count)
 {
     struct lease_rule *rule = rule_of(quotas, count);
     bool is_bound = rule != NULL && count->change > 0 && !has_count_flag(count, LEASE_IS_FREE);
-    if (is_bound && (!has_count(quotas, rule) || rule->n + count->change > rule->max))
+    int64_t reserve = is_bound && has_count_flag(count, LEASE_IN_RESERVE) ? rule->max : 0;
+    if (is_bound && (!has_count(quotas, rule) || rule->n + count->change - reserve > rule->max))
         return false;
     if (rule != NULL)
         rule->n += count->change;

@@ -33,7 +33,8 @@ void lease_quotas_refresh(struct lease_quotas *quotas);
 int lease_quota_check(struct request *req, const char *path) MUST_CHECK;
 enum lease_quota_flag {
     LEASE_OF_TOKEN = 1 << 0,
-    LEASE_IS_FREE = 1 << 1, /* it is let in wherever there is a limit, but counts */
+    LEASE_IS_FREE = 1 << 1,    /* it is let in wherever there is a limit, but counts */
+    LEASE_IN_RESERVE = 1 << 2, /* set by lease_quota_note(): admitted up to twice the maximum */
 };
 /* Right after the record of a lease was put or deleted, which was made at that path; name: its own, which tells the
  * namespace. */
@@ -50,7 +51,7 @@ struct commit_admission lease_quotas_admission(struct lease_quotas *quotas);
 
 /*
  * A quarantine holds this lease or token; name and path as for lease_quota_note(). Until the quarantine or the epoch
- * ends, the quota that counts it allows about twice its maximum. ERR_NOTFOUND, ERR_SEALED: of its namespace.
+ * ends, the quota that counts it allows twice its maximum. ERR_NOTFOUND, ERR_SEALED: of its namespace.
  */
 int lease_quota_grant_reserve(struct request *req, const char *name, const char *path) MUST_CHECK;
 /* Changes with the rules, and when a namespace is unsealed. 0 while there are no rules. */
