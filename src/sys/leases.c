@@ -204,7 +204,7 @@ struct count {
 
 static bool count_one(void *arg, const struct lease_entry *entry)
 {
-    ((struct count *)arg)->n += entry->status <= STATUS_FAILING;
+    ((struct count *)arg)->n += entry->status <= STATUS_FAILING || entry->is_held_token;
     return true;
 }
 
@@ -233,10 +233,12 @@ static void reply_is_prefix(struct request *req, const char *id)
 static void reply_count(struct request *req, const char *id, const char *prefix)
 {
     struct lease *lease;
+    struct token *token;
     if (!prefers_body(req) || req->caller != NULL) /* while it waited for its turn, the worker may have revoked it */
         return;
     struct count count = {.prefix = prefix,
-                          .n = lease_get(req, id, &lease) == OK || (prefix == NULL && token_of(req, id) != NULL)};
+                          .n = lease_get(req, id, &lease) == OK ||
+                               (prefix == NULL && token_find_revocable(req, find_token, id, &token) == OK)};
     req->err = (struct err){0};
     if (count.n > 0 || prefix == NULL ||
         request_run_within(req->core, req->epoch, req->namespace->id, count_page, &count, NULL) == OK)
@@ -281,7 +283,7 @@ int sys_leases_revoke(struct request *req)
         return rc;
     reply_count(req, id, NULL);
     struct token *token;
-    if ((rc = find_token(req, id, &token)) != ERR_DENIED)
+    if ((rc = token_find_revocable(req, find_token, id, &token)) != ERR_DENIED)
         return rc == OK ? token_revoke(req, token) : rc;
     return with_warnings(req, id, field_bool(req, "sync", true) ? revoke_one(req, id) : expire_one(req, id));
 }

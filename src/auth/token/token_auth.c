@@ -59,12 +59,15 @@ static int lookup_self(struct request *req)
 }
 
 /* The form that clients know of what is wrong with an accessor. */
+static int missing_accessor(struct request *req)
+{
+    return fail(req, ERR_INVALID, "1 error occurred:\n\t* missing accessor\n\n");
+}
+
 static int by_accessor(struct request *req, struct token **ret_token)
 {
     const char *accessor = field_str(req, "accessor", "");
-    if (accessor[0] == '\0')
-        return fail(req, ERR_INVALID, "1 error occurred:\n\t* missing accessor\n\n");
-    return token_lookup_accessor(req, accessor, ret_token);
+    return accessor[0] != '\0' ? token_lookup_accessor(req, accessor, ret_token) : missing_accessor(req);
 }
 
 static int lookup_accessor(struct request *req)
@@ -119,7 +122,7 @@ static int revoke(struct request *req)
     const char *id = field_str(req, "token", "");
     if (id[0] == '\0')
         return fail(req, ERR_INVALID, "missing token ID");
-    int rc = token_lookup(req, id, &token);
+    int rc = token_find_revocable(req, token_lookup, id, &token);
     if (rc == ERR_DENIED)
         return OK;
     return rc == OK ? token_revoke(req, token) : rc;
@@ -134,8 +137,11 @@ static int revoke_self(struct request *req)
 static int revoke_accessor(struct request *req)
 {
     struct token *token;
-    int rc = by_accessor(req, &token);
-    if (rc == ERR_INVALID && field_str(req, "accessor", "")[0] != '\0') {
+    const char *accessor = field_str(req, "accessor", "");
+    if (accessor[0] == '\0')
+        return missing_accessor(req);
+    int rc = token_find_revocable(req, token_lookup_accessor, accessor, &token);
+    if (rc == ERR_INVALID) {
         reply_warn(req, "No token found with this accessor");
         return OK;
     }

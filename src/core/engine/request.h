@@ -154,6 +154,7 @@ struct request {
     struct fetched *fetched; /* the responses that auth/fetch.h keeps for that case; of the arena */
     bool is_internal;        /* made by this node itself: revocation, renewal */
     bool is_requested;       /* internal, but continues a revocation that a client has asked for */
+    bool finds_held_tokens;  /* only within token_find_revocable() */
     /* request_reset() clears `mount`, and all that follows it. */
     const struct mount *mount;
     const struct route *route;

@@ -237,7 +237,7 @@ struct extension {
 
 #define EXTENDED_AT_ONCE 128
 
-/* Its own end is moved only if it is over; a token that has ended does not take it along. */
+/* Its own end is moved only if it is over; a token that has only expired does not take it along. */
 static int extend_lease(struct request *req, struct extension *extension, const char *id)
 {
     struct lease *lease;
@@ -252,7 +252,7 @@ static int extend_lease(struct request *req, struct extension *extension, const 
         return OK; /* a rotation that was held is due now */
     if (rc == OK && *lease->token != '\0' && token_lookup_hash(req, lease->token, &token) != OK) {
         req->err = (struct err){0};
-        rc = lease_detach(req, lease);
+        rc = token_is_revoked(req, lease->token) ? OK : lease_detach(req, lease);
     }
     if (rc != OK)
         return rc;

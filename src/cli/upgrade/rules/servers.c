@@ -141,6 +141,11 @@ const struct upgrade_rule upgrade_server_rules[] = {
                "clients ask for on this version. A lease count quota that counts something held allows twice its "
                "maximum: held leases could fill it, and stop all logins.",
      .page = "operating/snapshots.md#quarantine"},
+    {.id = "quarantine-tokens",
+     .from = UP_TO_A40FF679,
+     .change = "Revoking an expired token in quarantine, also by its accessor, a prefix or its auth method, revokes "
+               "its leases and descendants. It reported success and did nothing.",
+     .page = "operating/snapshots.md#quarantine"},
     {.id = "namespace-timers",
      .from = UP_TO_A40FF679,
      .change = "A namespace with a static role is deleted without `force`. Its deletion never finished, and the "

@@ -73,9 +73,13 @@ int expiry_file(struct request *req, int64_t when_s, char kind, const char *uid,
 
 int expiry_file_token_end(struct request *req, const char *token_hash)
 {
+    int64_t when_s;
+    int rc = expiry_outside_quarantine(req, core_time_ms(req->core) / 1000, &when_s);
+    if (rc != OK)
+        return rc;
     json_t *entry = json_object();
     quarantine_exempt(req, entry);
-    return expiry_file_entry(req, core_time_ms(req->core) / 1000, 't', token_hash, entry);
+    return expiry_file_entry(req, when_s, 't', token_hash, entry);
 }
 
 int expiry_unfile(struct request *req, int64_t when_s, char kind, const char *uid)

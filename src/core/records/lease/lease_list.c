@@ -70,6 +70,7 @@ static int read_token(struct request *req, struct lease_entry *entry)
         req->err = (struct err){0};
         entry->status = STATUS_ENDED;
         entry->is_locked_out = true;
+        entry->is_held_token = token_may_be_held(req);
         return OK;
     }
     if (rc != OK)

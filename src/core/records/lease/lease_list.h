@@ -46,6 +46,7 @@ struct lease_entry {
     enum lease_status status;
     bool is_renewable;           /* by its lease ID, which a token never is */
     bool is_locked_out;          /* its credential no longer works */
+    bool is_held_token;          /* ended, but a quarantine keeps its leases until it is revoked */
     int64_t issued_s, expires_s; /* 0: unknown, or never */
 };
 

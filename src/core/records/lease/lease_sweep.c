@@ -55,7 +55,7 @@ static int end_lease_of_token(struct request *req, const char *path)
 static int end_token(struct request *req, const char *hash)
 {
     struct token *token;
-    int rc = token_lookup_hash(req, hash, &token);
+    int rc = token_find_revocable(req, token_lookup_hash, hash, &token);
     if (rc == ERR_DENIED) { /* it has ended by itself; the worker clears it away */
         req->err = (struct err){0};
         return OK;

@@ -17,6 +17,7 @@
 #include "core/records/expiry/expiry_order.h"
 #include "core/records/identity/origin.h"
 #include "core/records/expiry/grace.h"
+#include "core/records/expiry/quarantine_record.h"
 #include "core/records/mfa/mfa.h"
 #include "core/records/namespace/realm.h"
 #include "core/records/token/token_batch.h"
@@ -173,10 +174,8 @@ int token_check_parent(struct request *req, const char *hash)
 /* rc: of loading the token. */
 static int check_alive(struct request *req, int rc, struct token *token, struct token **ret_token)
 {
-    if (rc == OK && is_past(req, token->expires_s))
-        rc = ERR_NOTFOUND;
-    if (rc == OK)
-        rc = check_ancestors(req, token);
+    if (rc == OK && (!req->finds_held_tokens || token->is_batch))
+        rc = is_past(req, token->expires_s) ? ERR_NOTFOUND : check_ancestors(req, token);
     if (rc == ERR_NOTFOUND)
         return denied(req);
     if (rc == OK)
@@ -338,6 +337,30 @@ int token_lookup_accessor(struct request *req, const char *accessor, struct toke
         rc = token_lookup_hash(req, json_str(record, "hash", ""), ret_token);
     }
     return rc == ERR_NOTFOUND || rc == ERR_DENIED || rc == ERR_INVALID ? no_accessor(req) : rc;
+}
+
+bool token_may_be_held(struct request *req)
+{
+    int64_t until_s;
+    return quarantine_awaits_sites(req->core) || quarantine_until(req, &until_s) != OK || until_s != 0;
+}
+
+int token_find_revocable(struct request *req, token_lookup_fn *lookup, const char *name, struct token **ret_token)
+{
+    req->finds_held_tokens = token_may_be_held(req);
+    int rc = lookup(req, name, ret_token);
+    req->finds_held_tokens = false;
+    return rc;
+}
+
+bool token_is_revoked(struct request *req, const char *hash)
+{
+    json_t *record;
+    int rc = OK;
+    for (int depth = 0; *hash != '\0' && depth <= ANCESTORS_MAX && (rc = load_record(req, hash, &record)) == OK;
+         depth++)
+        hash = json_str(record, "parent", "");
+    return rc == ERR_NOTFOUND;
 }
 
 const json_t *token_all_policies(struct request *req, json_t *own, const json_t *identity_policies)

@@ -104,6 +104,15 @@ int token_visit_some(struct request *req, char after[TOKEN_HASH_SIZE], bool *ret
                      void (*visit)(struct request *req, const struct token *token, void *arg), void *arg) MUST_CHECK;
 /* ERR_INVALID "invalid accessor". */
 int token_lookup_accessor(struct request *req, const char *accessor, struct token **ret_token) MUST_CHECK;
+
+/* Whether a quarantine may keep expired tokens, and with them their leases. Also if that is unknown. */
+bool token_may_be_held(struct request *req);
+typedef int token_lookup_fn(struct request *req, const char *name, struct token **ret_token);
+/* Runs one of the lookups above so that it also finds those tokens. Never authenticate with the result. */
+int token_find_revocable(struct request *req, token_lookup_fn *lookup, const char *name,
+                         struct token **ret_token) MUST_CHECK;
+/* Whether it or an ancestor is removed, and not only expired. The worker is then about to revoke its leases. */
+bool token_is_revoked(struct request *req, const char *hash);
 /* ERR_DENIED where it may not be used from. */
 int token_check_address(struct request *req, const struct token *token) MUST_CHECK;
 /* The same, and takes one use, if they are counted: ERR_DENIED when there is none left. */

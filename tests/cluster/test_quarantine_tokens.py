@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An expired token that a quarantine holds can be revoked, which ends its database users. It can do nothing else."""
+import contextlib
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from cluster.site.test_site_outage import logs_in, wait_dropped
+from cluster.site.test_site_promotion import HOUR, QUARANTINE, mount_database, new_user, restart_at, two_sites
+from cluster.test_quarantine_quotas import SNAPSHOT, child_token, restore_an_hour_later
+
+from lib.client import Client
+from lib.databases import PostgreSQL
+from lib.holds import Hold, holdable
+from lib.production import ADMIN_POLICY
+
+pytestmark = [pytest.mark.coffer_only, pytest.mark.elections]
+
+COUNTED = {"Prefer": "return=representation"}
+
+
+@pytest.fixture
+def database() -> Iterator[PostgreSQL]:
+    with contextlib.closing(PostgreSQL()) as made:
+        yield made
+
+
+class App:
+    """A login of 30 minutes at its own auth method, with a child token. Each has a database user."""
+
+    def __init__(self, admin: Client, method: str, lease_ttl: str = "9h") -> None:
+        admin.write("sys/policies/acl/app", policy=ADMIN_POLICY).ok()
+        admin.write(f"sys/auth/{method}", type="approle").ok()
+        admin.write(f"auth/{method}/role/app", role_id="app", bind_secret_id=False, token_bound_cidrs="127.0.0.1", token_ttl="30m",
+                    token_policies="app").ok()
+        auth = admin.write(f"auth/{method}/login", role_id="app").ok(200).auth
+        self.client, self.accessor = admin.within(admin.namespace, auth["client_token"]), auth["accessor"]
+        self.lease_id = f"auth/{method}/login/" + admin.list(f"sys/leases/lookup/auth/{method}/login").ok(200).data["keys"][0]
+        self.child = child_token(self.client, "9h")
+        self.users = [new_user(client, method, default_ttl=lease_ttl) for client in (self.client, self.child)]
+
+
+@pytest.mark.quick
+def test_each_way_to_revoke_a_held_token_drops_its_users_and_no_others(nodes: Any, database: PostgreSQL) -> None:
+    production = nodes.production(faults=True)
+    empty = production.root.read(SNAPSHOT).ok(200).raw
+    mount_database(admin := production.admin, database)
+    apps = {way: App(admin, way) for way in ("text", "accessor", "lease", "prefix", "disable")}
+    parent, kept = App(admin, "parent"), App(admin, "kept")
+    restore_an_hour_later(production, empty)
+    assert len(database.users()) == 14
+
+    admin.write("auth/token/revoke", token=apps["text"].client.token).ok(204)
+    admin.write("auth/token/revoke-accessor", accessor=apps["accessor"].accessor).ok(204)
+    for path in (f"revoke/{apps['lease'].lease_id}", "revoke-prefix/auth/prefix"):
+        assert admin.request("POST", f"sys/leases/{path}", headers=COUNTED).ok().headers["X-Coffer-Lease-Count"] == "1"
+    admin.delete("sys/auth/disable").ok(204)
+    admin.write("auth/token/revoke", token=parent.child.token).ok(204)
+    wait_dropped(database, parent.users[1], *(user for app in apps.values() for user in app.users))
+
+    admin.write("auth/token/revoke-orphan", token=kept.client.token).refused(400)  # it would revive the child
+    for client in (kept.client, kept.child):
+        client.write("auth/token/revoke", token=client.token).refused(403)
+    production.root.write(f"{QUARANTINE}/extend").ok(200)
+    assert all(logs_in(database, user) for user in (parent.users[0], *kept.users))
+
+
+def test_extending_keeps_nothing_of_a_token_that_was_just_revoked(nodes: Any, database: PostgreSQL) -> None:
+    production = nodes.production(faults=True, env=holdable("expiry.before_walk"))
+    empty = production.root.read(SNAPSHOT).ok(200).raw
+    mount_database(admin := production.admin, database)
+    app = App(admin, "app", lease_ttl="20m")
+    restore_an_hour_later(production, empty)
+    assert len(database.users()) == 2
+    with Hold(production.cluster.wait_leader(), "expiry.before_walk") as worker:
+        child_token(admin, "1s")  # wakes it
+        worker.wait()
+        admin.write("auth/token/revoke", token=app.client.token).ok(204)
+        production.root.write(f"{QUARANTINE}/extend", ttl="9h").ok(200)
+    wait_dropped(database, *app.users)
+
+
+def test_a_held_token_can_be_revoked_while_a_primary_waits_for_its_secondaries(nodes: Any, database: PostgreSQL) -> None:
+    east, west = two_sites(nodes, faults=True)
+    mount_database(east.root, database)
+    revoked, kept = App(east.root, "revoked"), App(east.root, "kept")
+    west.cluster.stop()
+    restart_at(east, HOUR)
+    east.root.write("auth/token/revoke", token=revoked.client.token).ok(204)
+    wait_dropped(database, *revoked.users)
+    assert all(logs_in(database, user) for user in kept.users)
