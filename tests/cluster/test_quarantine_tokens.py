@@ -2,6 +2,7 @@
 """An expired token that a quarantine holds can be revoked, which ends its database users. It can do nothing else."""
 import contextlib
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
 
 import pytest
@@ -78,6 +79,29 @@ def test_extending_keeps_nothing_of_a_token_that_was_just_revoked(nodes: Any, da
         admin.write("auth/token/revoke", token=app.client.token).ok(204)
         production.root.write(f"{QUARANTINE}/extend", ttl="9h").ok(200)
     wait_dropped(database, *app.users)
+
+
+def test_extending_waits_for_a_revocation_by_prefix_in_its_request_and_in_the_worker(nodes: Any, database: PostgreSQL) -> None:
+    production = nodes.production(faults=True, env=holdable("revoke.before_tokens", "expiry.before_walk"))
+    empty = production.root.read(SNAPSHOT).ok(200).raw
+    mount_database(admin := production.admin, database)
+    app, kept = App(admin, "app"), App(admin, "kept")
+    with ThreadPoolExecutor(8) as pool:  # more than a request revokes itself
+        assert set(pool.map(lambda _: admin.write("auth/app/login", role_id="app").status, range(4200))) == {200}
+    restore_an_hour_later(production, empty)
+    leader = production.cluster.wait_leader()
+    with ThreadPoolExecutor() as pool, Hold(leader, "expiry.before_walk") as worker:
+        child_token(admin, "1s")  # wakes it
+        worker.wait()
+        with Hold(leader, "revoke.before_tokens") as request:
+            revoking = request.catch(admin.write, "sys/leases/revoke-prefix/auth/app")
+            extending = pool.submit(production.root.write, f"{QUARANTINE}/extend")
+            assert not wait([extending], timeout=1).done
+        revoking.result().ok(204)
+        assert not wait([extending], timeout=1).done
+    extending.result().ok(200)
+    wait_dropped(database, *app.users)
+    assert all(logs_in(database, user) for user in kept.users)
 
 
 def test_a_held_token_can_be_revoked_while_a_primary_waits_for_its_secondaries(nodes: Any, database: PostgreSQL) -> None:

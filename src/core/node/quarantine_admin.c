@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/wait.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/state/node_private.h"
 #include "core/node/site/site.h"
@@ -236,6 +237,8 @@ struct extension {
 };
 
 #define EXTENDED_AT_ONCE 128
+#define SWEEP_WAIT_MS    20000
+#define SWEEP_POLL_MS    50
 
 /* Its own end is moved only if it is over; a token that has only expired does not take it along. */
 static int extend_lease(struct request *req, struct extension *extension, const char *id)
@@ -342,12 +345,32 @@ static int warn_of_sealed(struct request *req)
     return rc;
 }
 
+/* A revocation by prefix would miss the leases that are detached from the tokens which it has not reached yet. */
+static int await_token_sweeps(struct request *req)
+{
+    json_t *commons = realm_open_dirs(req->core, "");
+    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
+    int rc = OK;
+    request_own(req, commons);
+    for (size_t i = 0; rc == OK && i < json_array_size(commons); i++) {
+        const char *common = json_string_value(json_array_get(commons, i));
+        while ((rc = lease_check_token_sweeps(req->core, req->epoch, common, &req->err)) == ERR_BUSY &&
+               clock_steady_ms() < deadline_ms && core_epoch(req->core) == req->epoch)
+            wait_pause(SWEEP_POLL_MS);
+    }
+    if (rc == ERR_BUSY)
+        return fail(req, ERR_UNAVAILABLE, "tokens are still being revoked by prefix; nothing was extended. Try again");
+    return rc;
+}
+
 int quarantine_extend(struct request *req, int64_t ttl_s, size_t *ret_n)
 {
     int64_t until_s;
     struct err err = {0};
     struct extension extension = {.ttl_s = ttl_s};
     int rc = quarantine_until(req, &until_s);
+    if (rc == OK && quarantine_is_on(req->core))
+        rc = await_token_sweeps(req);
     if (rc == OK && site_waiting_since_ms(req->core) != 0)
         rc = replace_wait(req);
     else if (rc == OK && until_s == 0)

@@ -144,7 +144,8 @@ const struct upgrade_rule upgrade_server_rules[] = {
     {.id = "quarantine-tokens",
      .from = UP_TO_A40FF679,
      .change = "Revoking an expired token in quarantine, also by its accessor, a prefix or its auth method, revokes "
-               "its leases and descendants. It reported success and did nothing.",
+               "its leases and descendants. It reported success and did nothing. `extend` waits for such a revocation, "
+               "and answers 503 after 20 s.",
      .page = "operating/snapshots.md#quarantine"},
     {.id = "namespace-timers",
      .from = UP_TO_A40FF679,
