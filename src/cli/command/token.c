@@ -111,7 +111,9 @@ static int token_revoke(struct cli *cli)
     int code = check_revoke(cli);
     if (code)
         return code;
-    if (api_write(cli, revoke_path(cli), named_token(cli), &secret))
+    const char *mode = option_text(cli, "mode");
+    json_t *body = mode != NULL && strcmp(mode, "path") == 0 ? json_object() : named_token(cli);
+    if (api_write(cli, revoke_path(cli), body, &secret))
         return cli_fail(cli, "Error revoking token");
     output_warnings(secret);
     if (option_flag(cli, "accessor") && json_array_size(json_list_at(secret, "warnings")) > 0)
