@@ -201,3 +201,12 @@ def test_a_preflight_tells_only_what_the_token_could_find_out(server: Node, capa
     token = token_with_policy(server.root, capability, f'path "{capability}/metadata/*" {{ capabilities = ["{capability}"] }}')
     answer = server.client(token).read(f"sys/internal/ui/mounts/{capability}/app", exists="true").ok(200)
     assert answer.data["exists"] == {"secret": secret, "folder": folder}
+
+
+def test_revoking_tokens_by_path_takes_one_use_and_warns_of_nothing(server: Node) -> None:
+    server.root.write("auth/token/roles/by-path").ok()
+    token = server.root.write("auth/token/create/by-path").ok(200).auth["client_token"]
+    revoker = token_with_policy(server.root, "by-path", ADMIN_POLICY, num_uses=1)
+    done = server.cli("token", "revoke", "-mode=path", "auth/token/create/by-path", token=revoker)
+    assert (done.returncode, done.stderr) == (0, "")
+    server.client(token).read("auth/token/lookup-self").refused(403)
