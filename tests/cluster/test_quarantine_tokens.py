@@ -113,3 +113,16 @@ def test_a_held_token_can_be_revoked_while_a_primary_waits_for_its_secondaries(n
     east.root.write("auth/token/revoke", token=revoked.client.token).ok(204)
     wait_dropped(database, *revoked.users)
     assert all(logs_in(database, user) for user in kept.users)
+
+
+def test_extending_is_refused_and_keeps_the_quarantine_if_a_revocation_by_prefix_takes_too_long(nodes: Any) -> None:
+    node = nodes.node(env=holdable("revoke.before_tokens"))
+    node.start()
+    root = node.ready().root
+    root.request("POST", SNAPSHOT, raw=root.read(SNAPSHOT).ok(200).raw).ok(204)
+    with Hold(node, "revoke.before_tokens") as hold:
+        revoking = hold.catch(root.request, "POST", "sys/leases/revoke-prefix/auth/token/create", timeout=60)
+        root.request("POST", f"{QUARANTINE}/extend", timeout=60).refused(503, "still being revoked by prefix")
+    revoking.result().ok(204)
+    assert node.status()["quarantine"] is True
+    root.write(f"{QUARANTINE}/extend").ok(200)

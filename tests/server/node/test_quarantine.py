@@ -124,6 +124,24 @@ def test_held_tokens_do_not_stop_logins_under_a_quota_which_still_has_a_bound(no
     assert logins(1) == [429]
 
 
+def test_held_tokens_do_not_widen_the_quota_of_another_namespace(nodes) -> None:
+    def create(namespace: str, ttl: str = "10m") -> int:
+        return node.root.write(f"{namespace}/auth/token/create", policies=["default"], ttl=ttl).status
+
+    node = nodes.node(faults=True)
+    node.start()
+    node.ready()
+    for namespace, ttl in (("held", "10m"), ("live", "24h")):
+        node.root.write(f"sys/namespaces/{namespace}").ok()
+        assert create(namespace, ttl) == 200
+        node.root.write(f"sys/quotas/lease-count/{namespace}", path=f"{namespace}/", max_leases=1).ok()
+    snapshot = node.root.read("sys/storage/raft/snapshot").ok(200).raw
+    node.faults.skip(3600)
+    wait_for("the snapshot is restored", lambda: node.root.request("POST", "sys/storage/raft/snapshot", raw=snapshot).status == 204)
+    wait_for("the reserve is used", lambda: create("held") == 200)
+    assert (create("held"), create("live")) == (429, 429)
+
+
 def test_a_restore_does_not_hold_the_rest_of_a_tokens_revocation_and_then_widens_no_quota(nodes, moto) -> None:
     node = nodes.node(env=holdable("expiry.before_walk"))
     node.start()
