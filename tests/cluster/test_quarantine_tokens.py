@@ -104,6 +104,19 @@ def test_extending_waits_for_a_revocation_by_prefix_in_its_request_and_in_the_wo
     assert all(logs_in(database, user) for user in kept.users)
 
 
+def test_extending_does_not_wait_for_a_revocation_by_prefix_that_began_after_it(nodes: Any) -> None:
+    node = nodes.node(env=holdable("revoke.before_tokens", "extend.waiting"))
+    node.start()
+    root = node.ready().root
+    root.request("POST", SNAPSHOT, raw=root.read(SNAPSHOT).ok(200).raw).ok(204)
+    with Hold(node, "revoke.before_tokens") as revocation:
+        with Hold(node, "extend.waiting") as extension:
+            extending = extension.catch(root.request, "POST", f"{QUARANTINE}/extend", timeout=60)
+            revoking = revocation.catch(root.request, "POST", "sys/leases/revoke-prefix/auth/token/create", timeout=60)
+        extending.result().ok(200)
+    revoking.result().ok(204)
+
+
 def test_a_held_token_can_be_revoked_while_a_primary_waits_for_its_secondaries(nodes: Any, database: PostgreSQL) -> None:
     east, west = two_sites(nodes, faults=True)
     mount_database(east.root, database)

@@ -6,12 +6,12 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "base/wait.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/state/node_private.h"
 #include "core/node/site/site.h"
 #include "core/records/expiry/grace.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/token_sweeps.h"
 #include "core/engine/request.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/namespace/realm.h"
@@ -238,13 +238,25 @@ struct extension {
 
 #define EXTENDED_AT_ONCE 128
 #define SWEEP_WAIT_MS    20000
-#define SWEEP_POLL_MS    50
 
-/* Its own end is moved only if it is over; a token that has only expired does not take it along. */
+/* A token that has only expired does not take the lease along; one that was revoked does. */
+static int detach_from_expired_token(struct request *req, struct lease *lease)
+{
+    struct token *token;
+    int rc = token_lookup_hash(req, lease->token, &token);
+    if (rc != ERR_DENIED && rc != ERR_SEALED)
+        return rc;
+    req->err = (struct err){0};
+    rc = token_check_stored(req, lease->token);
+    if (rc == OK || rc == ERR_SEALED)
+        return lease_detach(req, lease);
+    return rc == ERR_NOTFOUND ? OK : rc;
+}
+
+/* Its own end is moved only if it is over. */
 static int extend_lease(struct request *req, struct extension *extension, const char *id)
 {
     struct lease *lease;
-    struct token *token;
     int64_t now_s = lease_now_s(req);
     int rc = lease_get(req, id, &lease);
     if (rc == ERR_INVALID || (rc == OK && lease->state != LEASE_ACTIVE)) {
@@ -253,10 +265,8 @@ static int extend_lease(struct request *req, struct extension *extension, const 
     }
     if (rc == OK && lease->comes_round && (quarantine_is_of_promotion(req) || json_flag(lease->record, "held", false)))
         return OK; /* a rotation that was held is due now */
-    if (rc == OK && *lease->token != '\0' && token_lookup_hash(req, lease->token, &token) != OK) {
-        req->err = (struct err){0};
-        rc = token_is_revoked(req, lease->token) ? OK : lease_detach(req, lease);
-    }
+    if (rc == OK && *lease->token != '\0')
+        rc = detach_from_expired_token(req, lease);
     if (rc != OK)
         return rc;
     extension->page++;
@@ -348,16 +358,7 @@ static int warn_of_sealed(struct request *req)
 /* A revocation by prefix would miss the leases that are detached from the tokens which it has not reached yet. */
 static int await_token_sweeps(struct request *req)
 {
-    json_t *commons = realm_open_dirs(req->core, "");
-    int64_t deadline_ms = clock_steady_ms() + SWEEP_WAIT_MS;
-    int rc = OK;
-    request_own(req, commons);
-    for (size_t i = 0; rc == OK && i < json_array_size(commons); i++) {
-        const char *common = json_string_value(json_array_get(commons, i));
-        while ((rc = lease_check_token_sweeps(req->core, req->epoch, common, &req->err)) == ERR_BUSY &&
-               clock_steady_ms() < deadline_ms && core_epoch(req->core) == req->epoch)
-            wait_pause(SWEEP_POLL_MS);
-    }
+    int rc = token_sweeps_wait(req, SWEEP_WAIT_MS);
     if (rc == ERR_BUSY)
         return fail(req, ERR_UNAVAILABLE, "tokens are still being revoked by prefix; nothing was extended. Try again");
     return rc;

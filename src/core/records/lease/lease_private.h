@@ -116,8 +116,6 @@ int lease_expire_below(struct core *core, uint64_t epoch, const char *namespace_
 
 /* The worker's part: ends what is in the directory of an entry of kind 'd', which goes when nothing is left. Waits. */
 int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct err *err) MUST_CHECK;
-/* ERR_BUSY while tokens are being revoked by prefix, by a request or by the worker. common: as in struct due_list. */
-int lease_check_token_sweeps(struct core *core, uint64_t epoch, const char *common, struct err *err) MUST_CHECK;
 
 /* ---- due_list.c ---- */
 

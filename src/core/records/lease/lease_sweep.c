@@ -7,7 +7,6 @@
  * the worker works it off in small transactions. What it lists it lists in a transaction that writes nothing:
  * otherwise each new lease in the directory would make the listing, and so the whole step, run again.
  */
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +16,7 @@
 #include "base/str.h"
 #include "core/context/core.h"
 #include "core/records/lease/lease_private.h"
+#include "core/records/lease/token_sweeps.h"
 #include "core/records/expiry/quarantine_record.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/request/request_run.h"
@@ -24,11 +24,8 @@
 #include "storage/txn/leaves.h"
 #include "storage/txn/txn.h"
 
-#define TOKEN_PATH_DIR "token/path/"
 #define SWEEP_MAX      256 /* in one transaction */
 #define SWEEPS_AT_ONCE 16  /* while a caller waits */
-
-static atomic_int n_token_sweeps; /* that requests run themselves, so that they have no record */
 
 /* ---- Ending one ---- */
 
@@ -185,10 +182,11 @@ static const char *tree_of(struct request *req, const char *dir, const char *pre
 
 static int expire_tokens(struct request *req, const char *prefix)
 {
-    n_token_sweeps++;
+    struct token_sweep sweep;
+    token_sweep_begin(&sweep);
     (void)failpoint("revoke.before_tokens");
     int rc = expire_tree(req, tree_of(req, TOKEN_PATH_DIR, prefix));
-    n_token_sweeps--;
+    token_sweep_end(&sweep);
     return rc;
 }
 
@@ -264,25 +262,5 @@ int lease_sweep(struct core *core, uint64_t epoch, const struct due *due, struct
             rc = request_run_internal(core, epoch, note_progress, &progress, err);
     }
     sweep_close(&sweep);
-    return rc;
-}
-
-static bool is_token_sweep(const struct due *due)
-{
-    char namespace_id[NAMESPACE_ID_MAX + 1];
-    return due->kind == 'd' && str_starts_with(namespace_in_path(due->target, namespace_id), TOKEN_PATH_DIR);
-}
-
-/* The counter comes first: a request stores the rest of its sweep before it stops counting. */
-int lease_check_token_sweeps(struct core *core, uint64_t epoch, const char *common, struct err *err)
-{
-    struct due_list *list = due_list_new(common);
-    int rc = n_token_sweeps > 0 ? ERR_BUSY : OK;
-    for (bool has_more = true; rc == OK && has_more; has_more = list->more) {
-        rc = request_run_internal(core, epoch, due_list_fill, list, err);
-        for (size_t i = 0; rc == OK && i < list->n; i++)
-            rc = is_token_sweep(&list->items[i]) ? ERR_BUSY : OK;
-    }
-    due_list_free(list);
     return rc;
 }

@@ -353,14 +353,14 @@ int token_find_revocable(struct request *req, token_lookup_fn *lookup, const cha
     return rc;
 }
 
-bool token_is_revoked(struct request *req, const char *hash)
+int token_check_stored(struct request *req, const char *hash)
 {
     json_t *record;
     int rc = OK;
     for (int depth = 0; *hash != '\0' && depth <= ANCESTORS_MAX && (rc = load_record(req, hash, &record)) == OK;
          depth++)
         hash = json_str(record, "parent", "");
-    return rc == ERR_NOTFOUND;
+    return rc;
 }
 
 const json_t *token_all_policies(struct request *req, json_t *own, const json_t *identity_policies)
