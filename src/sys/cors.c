@@ -37,8 +37,3 @@ int sys_cors_write(struct request *req)
                      field_bool(req, "allow_credentials", false));
     return settings_warn_kept(req, rc, omitted);
 }
-
-int sys_cors_delete(struct request *req)
-{
-    return cors_disable(req);
-}

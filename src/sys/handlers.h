@@ -18,8 +18,6 @@ int sys_step_down(struct request *req);
 extern const struct field sys_init_fields[], sys_unseal_fields[], sys_step_down_fields[];
 
 /* rotate.c */
-int sys_rotate(struct request *req);
-int sys_rotate_root(struct request *req);
 int sys_rotate_batch_tokens(struct request *req);
 int sys_key_status(struct request *req);
 int sys_rotate_config_read(struct request *req);
@@ -36,12 +34,8 @@ int sys_rekey_verify_update(struct request *req);
 int sys_rekey_verify_restart(struct request *req);
 int sys_rekey_backup_read(struct request *req);
 int sys_rekey_backup_delete(struct request *req);
-int sys_recovery_accept(struct request *req);
-int sys_root_token_status(struct request *req);
-int sys_root_token_init(struct request *req);
 int sys_root_token_cancel(struct request *req);
 int sys_root_token_update(struct request *req);
-int sys_decode_token(struct request *req);
 extern const struct field sys_rekey_fields[], sys_share_fields[], sys_root_token_fields[], sys_decode_token_fields[];
 
 /* health.c */
@@ -255,7 +249,6 @@ extern const struct field sys_audit_header_fields[];
 /* cors.c */
 int sys_cors_read(struct request *req);
 int sys_cors_write(struct request *req);
-int sys_cors_delete(struct request *req);
 extern const struct field sys_cors_fields[];
 
 /* ui_headers.c */
@@ -312,7 +305,6 @@ int sys_salvage_accept(struct request *req);
 
 /* quarantine.c */
 int sys_quarantine_read(struct request *req);
-int sys_quarantine_revoke(struct request *req);
 int sys_quarantine_extend(struct request *req);
 extern const struct field sys_quarantine_fields[];
 

@@ -32,11 +32,6 @@ int sys_quarantine_read(struct request *req)
     return rc;
 }
 
-int sys_quarantine_revoke(struct request *req)
-{
-    return quarantine_revoke(req);
-}
-
 int sys_quarantine_extend(struct request *req)
 {
     size_t n;

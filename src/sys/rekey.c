@@ -9,7 +9,6 @@
 
 #include "core/engine/request.h"
 #include "core/node/keys/root_token.h"
-#include "core/node/seal/seal.h"
 #include "sys/handlers.h"
 
 const struct field sys_rekey_fields[] = {
@@ -99,21 +98,6 @@ int sys_rekey_backup_delete(struct request *req)
     return rekey_backup_delete(req, kind_of(req));
 }
 
-int sys_recovery_accept(struct request *req)
-{
-    return seal_accept_recovery(req);
-}
-
-int sys_root_token_status(struct request *req)
-{
-    return root_token_status(req);
-}
-
-int sys_root_token_init(struct request *req)
-{
-    return root_token_init(req);
-}
-
 int sys_root_token_cancel(struct request *req)
 {
     ceremony_cancel(req, CEREMONY_ROOT_TOKEN);
@@ -123,9 +107,4 @@ int sys_root_token_cancel(struct request *req)
 int sys_root_token_update(struct request *req)
 {
     return root_token_update(req, &root_token_issuer);
-}
-
-int sys_decode_token(struct request *req)
-{
-    return root_token_decode(req);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rotate.c — sys/rotate, sys/rotate/root, sys/rotate/batch-tokens, sys/rotate/config, sys/key-status.
+ * rotate.c — sys/rotate/batch-tokens, sys/rotate/config, sys/key-status.
  */
 #include "core/node/keys/rotate.h"
 
@@ -17,16 +17,6 @@ const struct field sys_rotate_config_fields[] = {
     {"interval", FIELD_DURATION, "The age at which the key is rotated; 0 for no limit. Default: 0."},
     {0},
 };
-
-int sys_rotate(struct request *req)
-{
-    return rotate_now(req);
-}
-
-int sys_rotate_root(struct request *req)
-{
-    return rotate_root_key(req);
-}
 
 int sys_rotate_batch_tokens(struct request *req)
 {

@@ -7,6 +7,11 @@
 #include "sys/access.h"
 #include "sys/handlers.h"
 #include "sys/replication.h"
+#include "core/node/keys/root_token.h"
+#include "core/node/keys/rotate.h"
+#include "core/node/quarantine_admin.h"
+#include "core/node/seal/seal.h"
+#include "core/records/browser/cors.h"
 #include "sys/sys.h"
 
 /* Answered by every node, sealed or not, without a token and without an envelope. */
@@ -54,11 +59,11 @@
         path, OP_DELETE, sys_rekey_backup_delete, (flags) | ROUTE_SUDO, "Delete the stored key shares.", NULL, NULL    \
     }
 #define ROOT_TOKEN_ROUTES(path, flags)                                                                                 \
-    {path, OP_READ, sys_root_token_status, (flags) | ROUTE_BLOCKS, "Read the progress of generating a root token.",    \
+    {path, OP_READ, root_token_status, (flags) | ROUTE_BLOCKS, "Read the progress of generating a root token.",        \
      NULL, NULL},                                                                                                      \
         {path,                                                                                                         \
          OP_UPDATE,                                                                                                    \
-         sys_root_token_init,                                                                                          \
+         root_token_init,                                                                                              \
          (flags) | ROUTE_BLOCKS,                                                                                       \
          "Start generating a root token.",                                                                             \
          sys_root_token_fields,                                                                                        \
@@ -91,11 +96,11 @@ static const struct route routes[] = {
      NULL},
     {"step-down", OP_UPDATE, sys_step_down, ROUTE_LOCAL | ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_RESCUES,
      "Hand leadership over to another node.", sys_step_down_fields, NULL},
-    {"rotate", OP_UPDATE, sys_rotate, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS, "Rotate the encryption key.", NULL,
+    {"rotate", OP_UPDATE, rotate_now, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS, "Rotate the encryption key.", NULL,
      NULL},
-    {"rotate/keyring", OP_UPDATE, sys_rotate, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
+    {"rotate/keyring", OP_UPDATE, rotate_now, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
      "Rotate the encryption key.", NULL, NULL},
-    {"rotate/root", OP_UPDATE, sys_rotate_root, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
+    {"rotate/root", OP_UPDATE, rotate_root_key, ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS,
      "Replace the root key that encrypts the keyring; the unseal keys stay the same.", NULL, NULL},
     {"rotate/batch-tokens", OP_UPDATE, sys_rotate_batch_tokens,
      ROUTE_NAMESPACED | ROUTE_SUDO | ROUTE_BLOCKS | ROUTE_FREES,
@@ -124,7 +129,7 @@ static const struct route routes[] = {
     REKEY_ROUTES("rekey-recovery-key", OPEN_REKEY),
     REKEY_ROUTES("rotate/root", ROUTE_NAMESPACED),
     REKEY_ROUTES("rotate/recovery", ROUTE_NAMESPACED),
-    {"rekey-recovery-key/accept", OP_UPDATE, sys_recovery_accept, ROUTE_SUDO,
+    {"rekey-recovery-key/accept", OP_UPDATE, seal_accept_recovery, ROUTE_SUDO,
      "Accept a recovery key that was replaced while a node with an older version led.", NULL, NULL},
     BACKUP_ROUTES("rekey/backup", 0),
     BACKUP_ROUTES("rekey/recovery-key-backup", 0),
@@ -137,7 +142,7 @@ static const struct route routes[] = {
      "Enter a key share to generate a root token.", sys_share_fields, NULL},
     {"generate-root-token/update", OP_UPDATE, sys_root_token_update, ROUTE_NAMESPACED | ROUTE_BLOCKS,
      "Enter a key share to generate a root token.", sys_share_fields, NULL},
-    {"decode-token", OP_UPDATE, sys_decode_token, ROUTE_NAMESPACED | ROUTE_UNAUTH | ROUTE_SECONDARY,
+    {"decode-token", OP_UPDATE, root_token_decode, ROUTE_NAMESPACED | ROUTE_UNAUTH | ROUTE_SECONDARY,
      "Decode the encoded root token that generate-root returned.", sys_decode_token_fields, NULL},
     {"metrics", OP_READ, sys_metrics, ROUTE_LOCAL | ROUTE_OPEN_METRICS,
      "Read this node's metrics, as JSON or with ?format=prometheus as text.", sys_metrics_fields, NULL},
@@ -251,7 +256,7 @@ static const struct route routes[] = {
      "Accept the losses of a salvaged snapshot, and serve all clients again.", NULL, NULL},
     {"storage/raft/quarantine", OP_READ, sys_quarantine_read, ROUTE_SUDO | ROUTE_BLOCKS,
      "List the expired leases that are in quarantine.", sys_quarantine_fields, NULL},
-    {"storage/raft/quarantine/revoke", OP_UPDATE, sys_quarantine_revoke, ROUTE_SUDO | ROUTE_FREES | ROUTE_BLOCKS,
+    {"storage/raft/quarantine/revoke", OP_UPDATE, quarantine_revoke, ROUTE_SUDO | ROUTE_FREES | ROUTE_BLOCKS,
      "End the quarantine and revoke the expired leases.", NULL, NULL},
     {"storage/raft/quarantine/extend", OP_UPDATE, sys_quarantine_extend, ROUTE_SUDO | ROUTE_BLOCKS,
      "End the quarantine and extend the expired leases.", sys_quarantine_fields, NULL},
@@ -465,7 +470,7 @@ static const struct route routes[] = {
     {"config/cors", OP_READ, sys_cors_read, ROUTE_INJECT | ROUTE_SUDO, "Read the CORS configuration.", NULL, NULL},
     {"config/cors", OP_UPDATE, sys_cors_write, ROUTE_SUDO, "Configure which other origins may use the API (CORS).",
      sys_cors_fields, NULL},
-    {"config/cors", OP_DELETE, sys_cors_delete, ROUTE_SUDO, "Disable CORS.", NULL, NULL},
+    {"config/cors", OP_DELETE, cors_disable, ROUTE_SUDO, "Disable CORS.", NULL, NULL},
     {"config/ui/headers/", OP_LIST, sys_ui_headers_list, ROUTE_SUDO,
      "List the response headers that are set for the web UI.", NULL, NULL},
     {"config/ui/headers/:header", OP_READ, sys_ui_header_read, ROUTE_SUDO, "Read a response header for the web UI.",
