@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "config/config_blocks.h"
+#include "base/str.h"
 #include "config/config_keys.h"
 
 struct lockout {
@@ -46,15 +47,12 @@ static json_t *settings(const struct lockout *lockout, bool says_disable)
 
 int config_read_lockout(const char *file, const struct hcl_item *item, struct config *config, struct err *err)
 {
-    static const char *const types[] = {"all", "userpass", "approle", "ldap"};
+    static const char *const types[] = {"all", "userpass", "approle", "ldap", NULL};
     struct lockout lockout = {.threshold = -1, .duration_s = -1, .reset_s = -1};
     const char *type = config_block_type(file, item, err);
-    bool is_known = false;
     if (type == NULL)
         return ERR_INVALID;
-    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-        is_known |= strcmp(type, types[i]) == 0;
-    if (!is_known)
+    if (!str_is_one_of(type, types))
         return config_fail(err, file, item->line,
                            "user_lockout \"%.64s\": there are \"all\", \"userpass\", \"approle\" and \"ldap\"", type);
     int rc = config_read_keys(file, item->body, config_lockout_keys, &lockout, err);

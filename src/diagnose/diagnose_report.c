@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "diagnose/diagnose_private.h"
 
 #define DEPTH_MAX 8
@@ -23,9 +24,8 @@ static const char *const statuses[] = {"skipped", "ok", "warn", "fail"};
 
 static json_t *new_result(const char *name)
 {
-    char time[40];
-    clock_format_rfc3339(clock_wall_ns(), time, sizeof time);
-    return json_pack("{s:s, s:s, s:s}", "time", time, "name", name, "status", statuses[VERDICT_SKIPPED]);
+    return json_pack("{s:o, s:s, s:s}", "time", text_time(clock_wall_ns()), "name", name, "status",
+                     statuses[VERDICT_SKIPPED]);
 }
 
 static enum verdict verdict_of(const json_t *result)

@@ -16,6 +16,7 @@
 #include "core/node/health/watchdog.h"
 #include "core/records/site/site_record.h"
 #include "raft/files.h"
+#include "base/text.h"
 #include "sys/handlers.h"
 
 /* The status code that the query sets for a standing, or the usual one. ERR_INVALID for what is no number. */
@@ -139,11 +140,8 @@ int sys_health(struct request *req)
     watchdog_describe(req->core, data);
     if (!is_sealed && quarantine_is_on(req->core))
         json_object_set_new(data, "quarantine", json_true());
-    if (!is_sealed) {
-        json_t *status = seal_cluster(req->core);
-        json_object_update(data, status);
-        json_decref(status);
-    }
+    if (!is_sealed)
+        json_object_update_new(data, seal_cluster(req->core));
     reply_data(req, data);
     reply_status(req, code);
     return OK;
@@ -178,11 +176,8 @@ int sys_leader(struct request *req)
                              "leader_cluster_address", cluster_url(req, status.leader_cluster_addr),
                              "performance_standby", 0, "performance_standby_last_remote_wal", 0, "raft_committed_index",
                              (json_int_t)status.commit_index, "raft_applied_index", (json_int_t)status.applied_index);
-    if (standing >= CORE_ACTIVE) {
-        char since[40];
-        clock_format_rfc3339(core_active_since_ns(req->core), since, sizeof since);
-        json_object_set_new(data, "active_time", json_string(since));
-    }
+    if (standing >= CORE_ACTIVE)
+        json_object_set_new(data, "active_time", text_time(core_active_since_ns(req->core)));
     if (is_set(req, "api_addresses"))
         json_object_set_new(data, "api_addresses", api_addresses(req->core));
     reply_data(req, data);
@@ -198,12 +193,9 @@ json_t *sys_with_findings(struct request *req, json_t *data)
 
 static json_t *describe_node(struct request *req, const struct cluster_member *member)
 {
-    char echo[40];
     json_t *last_echo = json_null();
-    if (!member->leader && member->last_contact_ms >= 0) {
-        clock_format_rfc3339(clock_wall_ns() - member->last_contact_ms * 1000000, echo, sizeof echo);
-        last_echo = json_string(echo);
-    }
+    if (!member->leader && member->last_contact_ms >= 0)
+        last_echo = text_time(clock_wall_ns() - member->last_contact_ms * 1000000);
     return json_pack("{s:s, s:s, s:s, s:b, s:o, s:s, s:I}", "hostname", member->node_id, "api_address",
                      member->api_addr, "cluster_address", cluster_url(req, member->cluster_addr), "active_node",
                      member->leader, "last_echo", last_echo, "version", member->version, "clock_skew_ms",

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
+#include "base/text.h"
 #include "telemetry/host_info.h"
 
 int sys_host_info(struct request *req)
@@ -15,9 +16,7 @@ int sys_host_info(struct request *req)
                  {"disk", host_disks},
                  {"host", host_machine},
                  {"memory", host_memory}};
-    char now[40];
-    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
-    json_t *data = json_pack("{s:s}", "timestamp", now);
+    json_t *data = json_pack("{s:o}", "timestamp", text_time(clock_wall_ns()));
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         json_t *part = parts[i].read();
         if (part != NULL)

@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/json.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
@@ -15,10 +14,7 @@
 /* These refusals are not JSON; clients know them so. */
 static int refuse(struct request *req, const char *text)
 {
-    struct buf copy = BUF_INIT;
-    buf_puts(&copy, text);
-    reply_text(req, "text/plain", buf_detach(&copy));
-    reply_status(req, 400);
+    reply_copy(req, 400, "text/plain", text);
     return OK;
 }
 

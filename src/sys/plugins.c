@@ -14,6 +14,7 @@
 #include "core/records/plugin/catalog.h"
 #include "plugin/host.h"
 #include "plugin/sandbox/sandbox.h"
+#include "base/str.h"
 #include "sys/handlers.h"
 
 const struct field sys_plugin_fields[] = {
@@ -35,10 +36,9 @@ const struct field sys_plugin_fields[] = {
 
 static const char *type_of(const struct engine *engine)
 {
-    static const char *const always[] = {"token", "cubbyhole", "identity"};
-    for (size_t i = 0; i < sizeof always / sizeof always[0]; i++)
-        if (strcmp(engine->type, always[i]) == 0)
-            return NULL; /* nobody's to mount */
+    static const char *const always[] = {"token", "cubbyhole", "identity", NULL};
+    if (str_is_one_of(engine->type, always))
+        return NULL; /* nobody's to mount */
     return engine->kind == ENGINE_SYSTEM ? NULL : engine->kind == ENGINE_AUTH ? "auth" : "secret";
 }
 

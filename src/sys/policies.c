@@ -15,6 +15,8 @@
 #include "core/records/policy/policy.h"
 #include "core/engine/request.h"
 #include "core/records/token/token.h"
+#include "base/text.h"
+#include "base/str.h"
 #include "sys/handlers.h"
 
 #define OPTION_FIELDS                                                                                                  \
@@ -64,14 +66,10 @@ static int list_names(struct request *req, json_t **ret_names)
     int rc = policy_list(req, &names);
     if (rc != OK)
         return rc;
-    if (prefix == NULL) {
-        *ret_names = names;
-        return OK;
-    }
     json_t *below = json_array();
     json_array_foreach(names, i, name)
     {
-        if (strncmp(json_string_value(name), prefix, strlen(prefix)) == 0)
+        if (prefix == NULL || str_starts_with(json_string_value(name), prefix))
             json_array_append(below, name);
     }
     json_decref(names);
@@ -94,23 +92,16 @@ int sys_policy_list(struct request *req)
     return rc;
 }
 
-static void set_time(json_t *data, const char *name, int64_t wall_ns)
-{
-    char text[40];
-    if (wall_ns == 0)
-        return;
-    clock_format_rfc3339(wall_ns, text, sizeof text);
-    json_object_set_new(data, name, json_string(text));
-}
-
 static json_t *describe(const struct policy_record *record, const char *text_name)
 {
     json_t *data = json_pack("{s:s, s:s, s:I, s:b, s:b, s:b}", "name", record->name, text_name, record->text, "version",
                              (json_int_t)record->version, "cas_required", record->cas_required,
                              "allow_slashes_in_identity_templates", record->allows_slashes,
                              "allow_wildcards_in_identity_templates", record->allows_wildcards);
-    set_time(data, "modified", record->modified_ns);
-    set_time(data, "expiration", record->expires_ns);
+    if (record->modified_ns != 0)
+        json_object_set_new(data, "modified", text_time(record->modified_ns));
+    if (record->expires_ns != 0)
+        json_object_set_new(data, "expiration", text_time(record->expires_ns));
     return data;
 }
 

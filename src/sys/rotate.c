@@ -4,10 +4,10 @@
  */
 #include "core/node/keys/rotate.h"
 
-#include "base/clock.h"
 #include "base/duration.h"
 #include "core/engine/request.h"
 #include "core/records/token/token_batch_keys.h"
+#include "base/text.h"
 #include "sys/handlers.h"
 
 const struct field sys_rotate_config_fields[] = {
@@ -27,13 +27,11 @@ int sys_rotate_batch_tokens(struct request *req)
 int sys_key_status(struct request *req)
 {
     struct rotate_status status;
-    char installed[40];
     int rc = rotate_status(req, &status);
     if (rc != OK)
         return rc;
-    clock_format_rfc3339(status.installed_ms * 1000000, installed, sizeof installed);
-    reply_data(req, json_pack("{s:I, s:s, s:I}", "term", (json_int_t)status.term, "install_time", installed,
-                              "encryptions", (json_int_t)status.records));
+    reply_data(req, json_pack("{s:I, s:o, s:I}", "term", (json_int_t)status.term, "install_time",
+                              text_time(status.installed_ms * 1000000), "encryptions", (json_int_t)status.records));
     return OK;
 }
 

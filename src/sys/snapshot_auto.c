@@ -5,8 +5,6 @@
  */
 #include "core/node/snapshot/snapshot_auto.h"
 
-#include <string.h>
-
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
@@ -34,12 +32,6 @@ const struct field sys_snapshot_auto_fields[] = {
     {0},
 };
 
-static bool is_credential(const char *name)
-{
-    return strcmp(name, "aws_access_key_id") == 0 || strcmp(name, "aws_secret_access_key") == 0 ||
-           strcmp(name, "aws_session_token") == 0;
-}
-
 int sys_snapshot_auto_list(struct request *req)
 {
     json_t *names;
@@ -49,19 +41,15 @@ int sys_snapshot_auto_list(struct request *req)
 
 int sys_snapshot_auto_read(struct request *req)
 {
-    json_t *config, *shown;
+    json_t *config;
     int rc = snapshot_auto_read(req, capture(req, "name"), &config);
     if (rc != OK)
         return rc;
-    shown = json_object();
-    const char *name;
-    json_t *value;
-    json_object_foreach(config, name, value)
-    {
-        if (!is_credential(name))
-            json_object_set(shown, name, value);
-    }
+    json_t *shown = json_copy(config);
     json_decref(config);
+    json_object_del(shown, "aws_access_key_id");
+    json_object_del(shown, "aws_secret_access_key");
+    json_object_del(shown, "aws_session_token");
     reply_data(req, shown);
     return OK;
 }
@@ -70,11 +58,9 @@ int sys_snapshot_auto_write(struct request *req)
 {
     json_t *config = NULL;
     int rc = snapshot_auto_read(req, capture(req, "name"), &config);
-    if (rc == ERR_NOTFOUND) {
+    if (rc == ERR_NOTFOUND)
         config = json_pack("{s:i, s:s}", "retain", 1, "file_prefix", FILE_PREFIX);
-        rc = OK;
-    }
-    if (rc != OK)
+    else if (rc != OK)
         return rc;
     for (const struct field *field = sys_snapshot_auto_fields; field->name != NULL; field++)
         if (field_given(req, field->name)) /* what is not stays as it is */

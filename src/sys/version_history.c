@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/clock.h"
 #include "base/json.h"
 #include "core/engine/request.h"
 #include "core/node/state/version.h"
+#include "base/text.h"
 #include "sys/handlers.h"
 
 #define SECOND_NS 1000000000
@@ -11,9 +11,8 @@
 static json_t *describe(const json_t *entry, const json_t *previous)
 {
     const char *date = json_str(entry, "date", "");
-    char installed[40];
-    clock_format_rfc3339(json_int(entry, "installed", 0) / SECOND_NS * SECOND_NS, installed, sizeof installed);
-    return json_pack("{s:s, s:s?, s:s, s:s}", "timestamp_installed", installed, "previous_version",
+    json_t *installed = text_time(json_int(entry, "installed", 0) / SECOND_NS * SECOND_NS);
+    return json_pack("{s:o, s:s?, s:s, s:s}", "timestamp_installed", installed, "previous_version",
                      json_str(previous, "version", NULL), "build_date", date, "commit_date", date);
 }
 
