@@ -9,6 +9,7 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/policy/policy_diff.h"
+#include "sys/handlers.h"
 #include "sys/access.h"
 
 #define LIMIT_DEFAULT 1000
@@ -75,13 +76,13 @@ static int compare_rows(const void *a, const void *b)
     return order;
 }
 
-static void sort_rows(struct request *req, json_t *list)
+void sys_sort_rows(struct request *req, json_t *list, int (*compare)(const void *a, const void *b))
 {
     size_t n = json_array_size(list);
     json_t **rows = arena_alloc(&req->arena, (n + 1) * sizeof(json_t *));
     for (size_t i = 0; i < n; i++)
         rows[i] = json_incref(json_array_get(list, i));
-    qsort(rows, n, sizeof(json_t *), compare_rows);
+    qsort(rows, n, sizeof(json_t *), compare);
     for (size_t i = 0; i < n; i++)
         json_array_set_new(list, i, rows[i]);
 }
@@ -110,7 +111,7 @@ static int review_begin(struct request *req, int64_t limit, struct review *revie
 
 static int review_reply(struct request *req, const struct review *review)
 {
-    sort_rows(req, json_list_at(review->data, "principals"));
+    sys_sort_rows(req, json_list_at(review->data, "principals"), compare_rows);
     reply_data(req, json_incref(review->data));
     return OK;
 }
@@ -344,10 +345,10 @@ static int compare_holders(struct request *req, struct review *review)
     int rc = principals_visit(req, req->namespace, compare_holder, review, review->unknown);
     json_object_foreach(review->changes, key, roster)
     {
-        sort_rows(req, json_list_at(roster, "principals"));
+        sys_sort_rows(req, json_list_at(roster, "principals"), compare_rows);
         json_array_append(list, roster);
     }
-    sort_rows(req, list);
+    sys_sort_rows(req, list, compare_rows);
     json_object_set_new(review->data, "changes", list);
     return rc;
 }

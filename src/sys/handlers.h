@@ -8,6 +8,9 @@
 #include "core/engine/engine.h"
 #include "plugin/spec.h"
 
+/* access_review.c: sorts an array in place; compare gets two `json_t *const *`. */
+void sys_sort_rows(struct request *req, json_t *list, int (*compare)(const void *a, const void *b));
+
 /* lifecycle.c */
 int sys_init_read(struct request *req);
 int sys_init_write(struct request *req);

@@ -2,7 +2,6 @@
 /*
  * locked_users.c — sys/locked-users: who is locked out for having been tried with wrong secrets, and letting them in.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/json.h"
@@ -25,26 +24,11 @@ static const char *name_of(const json_t *row)
     return json_str(row, "namespace_path", json_str(row, "mount_accessor", ""));
 }
 
-static int compare(const void *a, const void *b)
+static int most_first(const void *a, const void *b)
 {
     const json_t *first = *(json_t *const *)a, *second = *(json_t *const *)b;
     int64_t more = json_int(second, "counts", 0) - json_int(first, "counts", 0);
     return more != 0 ? (more > 0 ? 1 : -1) : strcmp(name_of(first), name_of(second));
-}
-
-/* Takes over the reference, and returns another one. */
-static json_t *most_first(json_t *rows)
-{
-    size_t n = json_array_size(rows);
-    json_t **sorted = must_have(calloc(n + 1, sizeof(json_t *))), *ret = json_array();
-    for (size_t i = 0; i < n; i++)
-        sorted[i] = json_array_get(rows, i);
-    qsort(sorted, n, sizeof(json_t *), compare);
-    for (size_t i = 0; i < n; i++)
-        json_array_append(ret, sorted[i]);
-    free(sorted);
-    json_decref(rows);
-    return ret;
 }
 
 /* ---- Who is locked out ---- */
@@ -80,9 +64,10 @@ static int add_namespace(struct request *req, const char *asked, json_t *namespa
             rc = add_mount(req, mount, asked[0] != '\0', accessors, &n);
     }
     mount_table_unref(table);
-    json_array_append_new(namespaces, json_pack("{s:s, s:s, s:I, s:o}", "namespace_id", req->namespace->id,
-                                                "namespace_path", req->namespace->path, "counts", (json_int_t)n,
-                                                "mount_accessors", most_first(accessors)));
+    sys_sort_rows(req, accessors, most_first);
+    json_array_append_new(namespaces,
+                          json_pack("{s:s, s:s, s:I, s:o}", "namespace_id", req->namespace->id, "namespace_path",
+                                    req->namespace->path, "counts", (json_int_t)n, "mount_accessors", accessors));
     *total += n;
     return rc;
 }
@@ -123,7 +108,8 @@ int sys_locked_users_read(struct request *req)
         json_decref(namespaces);
         return rc;
     }
-    reply_data(req, json_pack("{s:o, s:I}", "by_namespace", most_first(namespaces), "total", (json_int_t)total));
+    sys_sort_rows(req, namespaces, most_first);
+    reply_data(req, json_pack("{s:o, s:I}", "by_namespace", namespaces, "total", (json_int_t)total));
     return OK;
 }
 

@@ -86,17 +86,6 @@ static int compare_details(const void *a, const void *b)
     return by_name != 0 ? by_name : semver_compare(json_str(one, "version", ""), json_str(other, "version", ""));
 }
 
-static void append_sorted(struct request *req, json_t *list, const json_t *details)
-{
-    size_t n = json_array_size(details);
-    json_t **sorted = arena_alloc(&req->arena, (n + 1) * sizeof(json_t *));
-    for (size_t i = 0; i < n; i++)
-        sorted[i] = json_array_get(details, i);
-    qsort(sorted, n, sizeof(json_t *), compare_details);
-    for (size_t i = 0; i < n; i++)
-        json_array_append(list, sorted[i]);
-}
-
 static json_t *detail_of(struct plugin_spec spec)
 {
     return json_pack("{s:b, s:b, s:s, s:s, s:s, s:s}", "builtin", false, "declarative", spec.is_declared, "name",
@@ -120,8 +109,10 @@ static int list_type(struct request *req, enum plugin_type type, json_t *detaile
         json_array_append_new(details, detail_of(plugin_spec_of(json_array_get(records, i))));
     for (size_t i = 0; i < json_array_size(details); i++)
         json_array_append(names, json_object_get(json_array_get(details, i), "name"));
-    if (detailed != NULL)
-        append_sorted(req, detailed, details);
+    if (detailed != NULL) {
+        sys_sort_rows(req, details, compare_details);
+        json_array_extend(detailed, details);
+    }
     *ret_names = json_list_sorted(names);
     request_own(req, json_pack("[o, o, o]", records, details, names));
     return OK;
