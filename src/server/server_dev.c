@@ -23,23 +23,17 @@
 #include "core/records/request/request_run.h"
 #include "server/server_dev_tls.h"
 
-static char *copy(const char *text)
-{
-    char *text_copy = must_have(strdup(text));
-    return text_copy;
-}
-
 /* Built as if it had been read: config_free() frees it. */
 static struct config *usual_config(const struct server_options *options)
 {
     struct config *config = must_have(calloc(1, sizeof *config));
     const char *address = options->dev_listen_address != NULL ? options->dev_listen_address : "127.0.0.1:8200";
     config->listeners = must_have(calloc(1, sizeof *config->listeners));
-    config->listeners->address = copy(address);
+    config->listeners->address = must_have(strdup(address));
     config->listeners->tls_disable = !options->dev_tls;
     config->n_listeners = 1;
-    config->storage_type = copy("inmem");
-    config->node_id = copy("dev");
+    config->storage_type = must_have(strdup("inmem"));
+    config->node_id = must_have(strdup("dev"));
     config->disable_mlock = true;
     config->raw_storage_endpoint = true;
     config->ui = true;
@@ -63,7 +57,7 @@ static void keep_nothing(struct config *config)
         log_warn("server", "%s is not used: nothing is stored in dev mode", config->storage_path);
     free(config->storage_type);
     free(config->storage_path);
-    config->storage_type = copy("inmem");
+    config->storage_type = must_have(strdup("inmem"));
     config->storage_path = NULL;
 }
 
@@ -96,7 +90,7 @@ static char *path_in(const char *dir, const char *name)
 {
     char path[4200];
     snprintf(path, sizeof path, "%s/%s", dir, name);
-    return copy(path);
+    return must_have(strdup(path));
 }
 
 int server_dev_certify(struct server_options *options, const char *dir, struct config_listener *listener,

@@ -4,8 +4,6 @@
  */
 #include "core/node/cluster/autopilot.h"
 
-#include <string.h>
-
 #include "base/clock.h"
 #include "base/duration.h"
 #include "base/failpoint.h"
@@ -148,19 +146,6 @@ static json_t *describe_server(struct core *core, const struct cluster_member *m
     return server;
 }
 
-struct tally {
-    json_t *servers, *voters, *non_voters;
-    const char *leader;
-};
-
-static void count_server(struct tally *tally, const struct cluster_member *member, json_t *server)
-{
-    json_object_set_new(tally->servers, member->node_id, server);
-    json_array_append_new(member->voter ? tally->voters : tally->non_voters, json_string(member->node_id));
-    if (member->leader)
-        tally->leader = member->node_id;
-}
-
 int sys_autopilot_state(struct request *req)
 {
     struct cluster_member members[CLUSTER_MEMBERS_MAX];
@@ -168,18 +153,22 @@ int sys_autopilot_state(struct request *req)
     uint64_t index;
     int n = cluster_members(core_cluster(req->core), members, &index);
     cluster_status(core_cluster(req->core), &status);
-    struct tally tally = {json_object(), json_array(), json_array(), ""};
+    json_t *servers = json_object(), *voters = json_array(), *non_voters = json_array();
+    const char *leader = "";
     for (int i = 0; i < n; i++) {
         bool is_healthy = autopilot_is_healthy(&members[i], members, n);
-        count_server(&tally, &members[i], describe_server(req->core, &members[i], is_healthy, status.last_index));
+        const char *id = members[i].node_id;
+        json_object_set_new(servers, id, describe_server(req->core, &members[i], is_healthy, status.last_index));
+        json_array_append_new(members[i].voter ? voters : non_voters, json_string(id));
+        if (members[i].leader)
+            leader = id;
     }
     struct autopilot_health health = autopilot_judge(members, n);
-    json_t *data =
-        json_pack("{s:b, s:i, s:s, s:o, s:o}", "healthy", health.is_healthy, "failure_tolerance",
-                  health.failure_tolerance, "leader", tally.leader, "servers", tally.servers, "voters", tally.voters);
-    if (json_array_size(tally.non_voters) > 0)
-        json_object_set(data, "non_voters", tally.non_voters);
-    json_decref(tally.non_voters);
+    json_t *data = json_pack("{s:b, s:i, s:s, s:o, s:o}", "healthy", health.is_healthy, "failure_tolerance",
+                             health.failure_tolerance, "leader", leader, "servers", servers, "voters", voters);
+    if (json_array_size(non_voters) > 0)
+        json_object_set(data, "non_voters", non_voters);
+    json_decref(non_voters);
     reply_data(req, sys_with_findings(req, data));
     return OK;
 }

@@ -54,11 +54,6 @@ static int load(struct request *req, json_t **ret_headers)
     return OK;
 }
 
-static int save(struct request *req, const json_t *headers)
-{
-    return txn_put(req->txn, UI_HEADERS_PATH, headers);
-}
-
 int sys_ui_headers_list(struct request *req)
 {
     json_t *headers, *value, *names = json_array();
@@ -114,7 +109,7 @@ int sys_ui_header_write(struct request *req)
         reply_warn(req, "overriding default Content-Security-Policy which is secure by default, proceed with caution");
     json_object_set(headers, name, values);
     reply_data(req, NULL);
-    return save(req, headers);
+    return txn_put(req->txn, UI_HEADERS_PATH, headers);
 }
 
 int sys_ui_header_delete(struct request *req)
@@ -122,6 +117,6 @@ int sys_ui_header_delete(struct request *req)
     json_t *headers;
     int rc = load(req, &headers);
     if (rc == OK && json_object_del(headers, canonical(req)) == 0)
-        rc = save(req, headers);
+        rc = txn_put(req->txn, UI_HEADERS_PATH, headers);
     return rc;
 }
