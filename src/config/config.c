@@ -451,26 +451,23 @@ static void free_blocks(struct config_blocks *blocks)
     free(blocks->texts);
 }
 
+/* Frees the members of `filled` that config_read_keys() allocates for this table. */
+static void free_keys(const struct config_key *keys, void *filled)
+{
+    for (const struct config_key *key = keys; key->name != NULL; key++) {
+        void *member = (char *)filled + key->offset;
+        if (key->kind == KEY_TEXT || key->kind == KEY_PLACE)
+            free(*(char **)member);
+        else if (key->kind == KEY_BLOCKS)
+            free_blocks(member);
+    }
+}
+
 static void free_listener(struct config_listener *listener)
 {
-    free(listener->address);
-    free(listener->cluster_address);
-    free(listener->socket_mode);
-    free(listener->socket_user);
-    free(listener->socket_group);
-    free(listener->tls_cert_file);
-    free(listener->tls_key_file);
-    free(listener->tls_min_version);
-    free(listener->tls_max_version);
-    free(listener->tls_client_ca_file);
-    free(listener->tls_cipher_suites);
+    free_keys(config_listener_keys, listener);
     free(listener->tls_groups);
     free(listener->metrics_path);
-    free(listener->chroot_namespace);
-    free(listener->client_cert.header);
-    free(listener->proxy_protocol_behavior);
-    free_blocks(&listener->proxy_protocol_authorized_addrs);
-    free_blocks(&listener->x_forwarded_for_authorized_addrs);
     config_free_headers(listener);
     json_decref(listener->stated);
 }
@@ -490,8 +487,7 @@ void config_free(struct config *config)
         free_listener(&config->listeners[i]);
     free(config->listeners);
     free(config->storage_type);
-    free(config->storage_path);
-    free(config->node_id);
+    free_keys(config_storage_keys, config);
     json_decref(config->retry_join);
     json_decref(config->seals);
     json_decref(config->old_seal);
@@ -501,16 +497,8 @@ void config_free(struct config *config)
     json_decref(config->namespaces);
     json_decref(config->initialize);
     json_decref(config->plugins);
-    free(config->plugin_directory);
-    free(config->plugin_tmpdir);
     config_free_registration(&config->registration);
     config_free_telemetry(&config->telemetry);
-    free(config->api_addr);
-    free(config->cluster_addr);
-    free(config->cluster_name);
-    free(config->pid_file);
-    free(config->log_level);
-    free(config->log_file);
-    free(config->log_format);
+    free_keys(config_keys, config);
     free(config);
 }
