@@ -17,32 +17,23 @@ const struct config_key config_audit_keys[] = {
     {0},
 };
 
-/* As config_stanza() does, of what is in one. */
-static const json_t *only(const json_t *value)
+/* Returns what is wrong with it, or NULL. */
+static const char *add_device(const char *type, const char *path, const json_t *stanza, json_t *devices)
 {
-    return json_array_size(value) == 1 ? json_array_get(value, 0) : value;
-}
-
-static int add_device(const char *type, const char *path, const json_t *stanza, json_t *devices, const char **problem)
-{
-    const json_t *options = only(json_object_get(stanza, "options"));
+    const json_t *options = config_unwrap(json_object_get(stanza, "options"));
     char full[256];
     if (strlen(path) > 200 || path[0] == '\0' || path[0] == '/')
-        *problem = "must have a name such as \"file\", and no longer than 200 bytes";
-    else if (!json_is_object(stanza) || (options != NULL && !json_is_object(options)))
-        *problem = "is a block, with one block \"options\" in it";
-    if (*problem != NULL)
-        return ERR_INVALID;
+        return "must have a name such as \"file\", and no longer than 200 bytes";
+    if (!json_is_object(stanza) || (options != NULL && !json_is_object(options)))
+        return "is a block, with one block \"options\" in it";
     snprintf(full, sizeof full, "%s%s", path, path[strlen(path) - 1] == '/' ? "" : "/");
-    if (json_object_get(devices, full) != NULL) {
-        *problem = "is there twice";
-        return ERR_INVALID;
-    }
+    if (json_object_get(devices, full) != NULL)
+        return "is there twice";
     json_t *device = json_pack("{s:s, s:s, s:b, s:o}", "type", type, "description", json_str(stanza, "description", ""),
                                "local", json_flag(stanza, "local", false), "options",
                                options != NULL ? json_deep_copy(options) : json_object());
     json_object_set_new(devices, full, device);
-    return OK;
+    return NULL;
 }
 
 static void warn_of_unknown(const char *file, int line, const json_t *stanza)
@@ -59,8 +50,8 @@ static void warn_of_unknown(const char *file, int line, const json_t *stanza)
 int config_read_audit(const char *file, const struct hcl_item *item, struct config *config, struct err *err)
 {
     json_t *stanza = item->n_labels > 0 ? config_stanza(item) : NULL, *device;
-    const char *type = json_object_iter_key(json_object_iter(stanza)), *path, *problem = NULL;
-    const json_t *devices = only(json_object_get(stanza, type != NULL ? type : ""));
+    const char *type = json_object_iter_key(json_object_iter(stanza)), *path;
+    const json_t *devices = config_unwrap(json_object_get(stanza, type != NULL ? type : ""));
     int rc = OK;
     if (config->audit == NULL)
         config->audit = json_object();
@@ -68,8 +59,9 @@ int config_read_audit(const char *file, const struct hcl_item *item, struct conf
         rc = config_fail(err, file, item->line, "write it as audit \"type\" \"path\" { … }");
     json_object_foreach((json_t *)devices, path, device)
     {
-        warn_of_unknown(file, item->line, only(device));
-        if (rc == OK && add_device(type, path, only(device), config->audit, &problem) != OK)
+        warn_of_unknown(file, item->line, config_unwrap(device));
+        const char *problem = rc == OK ? add_device(type, path, config_unwrap(device), config->audit) : NULL;
+        if (problem != NULL)
             rc = config_fail(err, file, item->line, "the audit device \"%.64s\" %s", path, problem);
     }
     json_decref(stanza);

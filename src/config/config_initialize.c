@@ -25,12 +25,6 @@ const struct config_key config_request_keys[] = {
     {0},
 };
 
-/* HCL writes one block, or a list of one. */
-static json_t *only(json_t *value)
-{
-    return json_array_size(value) == 1 ? json_array_get(value, 0) : value;
-}
-
 /* Requests refer to each other by name. */
 static bool is_name(const char *text)
 {
@@ -70,7 +64,7 @@ static int add_request(const char *file, int line, json_t *requests, const char 
     json_object_foreach(body, key, value)
     {
         if (config_find_key(config_request_keys, key) != NULL)
-            json_object_set(request, key, json_is_array(value) ? only(value) : value);
+            json_object_set(request, key, config_unwrap(value));
         else
             config_warn(file, line, "unknown setting \"%.64s\" of request \"%.64s\"", key, name);
     }
@@ -93,10 +87,10 @@ static int add_requests(const char *file, int line, json_t *requests, json_t *bl
     }
     json_object_foreach(blocks, name, body)
     {
-        if (rc == OK && !json_is_object(only(body)))
+        if (rc == OK && !json_is_object(config_unwrap(body)))
             rc = config_fail(err, file, line, "write it as request \"name\" { … }");
         if (rc == OK)
-            rc = add_request(file, line, requests, name, only(body), err);
+            rc = add_request(file, line, requests, name, config_unwrap(body), err);
     }
     return rc;
 }
@@ -105,7 +99,7 @@ int config_read_initialize(const char *file, const struct hcl_item *item, struct
 {
     json_t *stanza = item->n_labels > 0 ? config_stanza(item) : NULL;
     const char *name = json_object_iter_key(json_object_iter(stanza));
-    json_t *body = name != NULL ? only(json_object_get(stanza, name)) : NULL, *requests = json_array();
+    json_t *body = name != NULL ? config_unwrap(json_object_get(stanza, name)) : NULL, *requests = json_array();
     int rc = json_is_object(body) ? OK : config_fail(err, file, item->line, "write it as initialize \"name\" { … }");
     if (config->initialize == NULL)
         config->initialize = json_array();

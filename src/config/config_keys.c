@@ -48,18 +48,16 @@ void config_warn(const char *file, int line, const char *fmt, ...)
     log_warn("config", "%s: %s", place_of(file, line, place, sizeof place), text);
 }
 
-/* ---- Values ---- */
+/* ---- Values: each read_… returns what is wrong with the value, or NULL ---- */
 
-static int read_text(const json_t *value, char **ret_text, const char **ret_problem)
+static const char *read_text(const json_t *value, char **ret_text)
 {
-    if (!json_is_string(value)) {
-        *ret_problem = "must be a text";
-        return ERR_INVALID;
-    }
+    if (!json_is_string(value))
+        return "must be a text";
     char *copy = must_have(strdup(json_string_value(value)));
     free(*ret_text);
     *ret_text = copy;
-    return OK;
+    return NULL;
 }
 
 bool config_read_flag(const json_t *value, bool *ret_flag)
@@ -84,32 +82,34 @@ bool config_read_flag(const json_t *value, bool *ret_flag)
     return false;
 }
 
-static int read_bool(const json_t *value, bool *ret_flag, const char **ret_problem)
+static const char *read_bool(const json_t *value, bool *ret_flag)
 {
-    if (config_read_flag(value, ret_flag))
-        return OK;
-    *ret_problem = "must be true or false";
-    return ERR_INVALID;
+    return config_read_flag(value, ret_flag) ? NULL : "must be true or false";
 }
 
-static int read_negated(const json_t *value, bool *ret_flag, const char **ret_problem)
+static const char *read_negated(const json_t *value, bool *ret_flag)
 {
-    int rc = read_bool(value, ret_flag, ret_problem);
-    if (rc == OK)
+    const char *problem = read_bool(value, ret_flag);
+    if (problem == NULL)
         *ret_flag = !*ret_flag;
-    return rc;
+    return problem;
+}
+
+json_t *config_unwrap(json_t *value)
+{
+    return json_array_size(value) == 1 ? json_array_get(value, 0) : value;
 }
 
 json_t *config_stanza(const struct hcl_item *item)
 {
     json_t *value = hcl_item_json(item);
-    json_t *only = json_array_size(value) == 1 ? json_array_get(value, 0) : value;
+    json_t *only = config_unwrap(value);
     json_t *stanza = json_is_object(only) ? json_incref(only) : NULL;
     json_decref(value);
     return stanza;
 }
 
-static int read_count(const json_t *value, int64_t *ret_count, const char **ret_problem)
+static const char *read_count(const json_t *value, int64_t *ret_count)
 {
     const char *text = json_string_value(value);
     long long count = json_is_integer(value) ? json_integer_value(value) : -1;
@@ -120,26 +120,22 @@ static int read_count(const json_t *value, int64_t *ret_count, const char **ret_
         if (errno != 0 || *rest != '\0')
             count = -1;
     }
-    if (count < 0) {
-        *ret_problem = "must be a number, and not negative";
-        return ERR_INVALID;
-    }
+    if (count < 0)
+        return "must be a number, and not negative";
     *ret_count = count;
-    return OK;
+    return NULL;
 }
 
-static int read_seconds(const json_t *value, int64_t *ret_seconds, const char **ret_problem)
+static const char *read_seconds(const json_t *value, int64_t *ret_seconds)
 {
     const char *text = json_string_value(value);
     int64_t seconds = json_is_integer(value) ? json_integer_value(value) : -1;
     if (text != NULL && duration_parse_s(text, &seconds) != OK)
         seconds = -1;
-    if (seconds < 0) {
-        *ret_problem = "must be a duration like \"768h\", or a number of seconds";
-        return ERR_INVALID;
-    }
+    if (seconds < 0)
+        return "must be a duration like \"768h\", or a number of seconds";
     *ret_seconds = seconds;
-    return OK;
+    return NULL;
 }
 
 static int add_block(struct config_blocks *blocks, const char *text, size_t len)
@@ -168,7 +164,7 @@ static int add_blocks(struct config_blocks *blocks, const char *text)
     return rc;
 }
 
-static int read_blocks(const json_t *value, struct config_blocks *ret, const char **ret_problem)
+static const char *read_blocks(const json_t *value, struct config_blocks *ret)
 {
     int rc = json_is_array(value) || json_is_string(value) ? OK : ERR_INVALID;
     const json_t *one;
@@ -180,37 +176,37 @@ static int read_blocks(const json_t *value, struct config_blocks *ret, const cha
         if (rc == OK)
             rc = json_is_string(one) ? add_blocks(ret, json_string_value(one)) : ERR_INVALID;
     }
-    if (rc != OK)
-        *ret_problem = "must be a list of addresses or networks, like \"10.0.0.0/8\"";
-    return rc;
+    return rc == OK ? NULL : "must be a list of addresses or networks, like \"10.0.0.0/8\"";
 }
 
-static int read_value(const json_t *value, enum key_kind kind, void *ret, const char **ret_problem)
+static const char *read_value(const json_t *value, enum key_kind kind, void *ret)
 {
     switch (kind) {
     case KEY_TEXT:
     case KEY_PLACE:
-        return read_text(value, ret, ret_problem);
+        return read_text(value, ret);
     case KEY_BOOL:
-        return read_bool(value, ret, ret_problem);
+        return read_bool(value, ret);
     case KEY_NEGATED:
-        return read_negated(value, ret, ret_problem);
+        return read_negated(value, ret);
     case KEY_COUNT:
-        return read_count(value, ret, ret_problem);
+        return read_count(value, ret);
     case KEY_LIMIT:
         if (json_is_integer(value) && json_integer_value(value) < 0)
             *(int64_t *)ret = -1;
         else
-            return read_count(value, ret, ret_problem);
-        return OK;
+            return read_count(value, ret);
+        return NULL;
     case KEY_BLOCKS:
-        return read_blocks(value, ret, ret_problem);
+        return read_blocks(value, ret);
     case KEY_SECONDS:
-        return read_seconds(value, ret, ret_problem);
+        return read_seconds(value, ret);
     default:
-        return OK;
+        return NULL;
     }
 }
+
+/* ---- Keys ---- */
 
 /* What was read into `ret`, if it is a text. */
 static int check_key(const struct config_key *key, char **ret, struct err *err)
@@ -223,7 +219,6 @@ static int read_key(const char *file, const struct hcl_item *item, const struct 
                     struct err *err)
 {
     struct err why = {0};
-    const char *problem = NULL;
     if (key->kind == KEY_OTHER || key->kind == KEY_BLOCK || key->kind == KEY_TEXTS)
         return OK;
     if (key->kind == KEY_WARN) {
@@ -236,7 +231,8 @@ static int read_key(const char *file, const struct hcl_item *item, const struct 
         *((bool *)((char *)ret + key->offset)) = true;
         return OK;
     }
-    if (read_value(item->value, key->kind, (char *)ret + key->offset, &problem) != OK)
+    const char *problem = read_value(item->value, key->kind, (char *)ret + key->offset);
+    if (problem != NULL)
         return config_fail(err, file, item->line, "\"%s\" %s", key->name, problem);
     if (check_key(key, (char **)((char *)ret + key->offset), &why) != OK)
         return config_fail(err, file, item->line, "\"%s\": %s", key->name, err_text(&why));

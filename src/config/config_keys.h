@@ -65,6 +65,8 @@ int config_read_keys(const char *file, const struct hcl_body *body, const struct
 
 /* A value as KEY_BOOL takes it; false: it is none. */
 bool config_read_flag(const json_t *value, bool *ret_flag) MUST_CHECK;
+/* HCL writes one block, or a list of one: the member of such a list, else the value itself. Borrowed. */
+json_t *config_unwrap(json_t *value);
 /* A stanza within a block, whichever way it was written, as an object: a new reference; NULL: it is there twice, or
  * none. */
 json_t *config_stanza(const struct hcl_item *item);

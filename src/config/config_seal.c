@@ -117,15 +117,11 @@ static int find_seal(const char *type, const struct seal_settings **ret, struct 
 /* A new reference: switches and numbers are taken as the texts that they are written as. NULL: it is none of these. */
 static json_t *text_of(const json_t *value)
 {
-    char number[24];
     if (json_is_string(value))
         return json_string(json_string_value(value));
     if (json_is_boolean(value))
         return json_string(json_is_true(value) ? "true" : "false");
-    if (!json_is_integer(value))
-        return NULL;
-    snprintf(number, sizeof number, "%lld", (long long)json_integer_value(value));
-    return json_string(number);
+    return json_is_integer(value) ? json_sprintf("%lld", (long long)json_integer_value(value)) : NULL;
 }
 
 static int read_setting(const char *file, const struct hcl_item *item, const struct seal_settings *seal,
