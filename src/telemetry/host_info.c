@@ -2,6 +2,7 @@
 /*
  * host_info.c — processors and memory. host_machine.c has the rest.
  */
+#include "base/json.h"
 #include "telemetry/host_info.h"
 
 #include <ctype.h>
@@ -205,12 +206,11 @@ json_t *host_memory(void)
     json_object_set_new(memory, "wired", json_integer(0)); /* of BSD, as is the next */
     json_object_set_new(memory, "laundry", json_integer(0));
     bool is_read = host_each_line("/proc/meminfo", visit_memory, memory);
-    json_int_t total = json_integer_value(json_object_get(memory, "total"));
-    json_int_t used = total - json_integer_value(json_object_get(memory, "available"));
+    json_int_t total = json_int(memory, "total", 0);
+    json_int_t used = total - json_int(memory, "available", 0);
     json_object_set_new(memory, "used", json_integer(used));
     json_object_set_new(memory, "usedPercent", json_real(total > 0 ? 100.0 * (double)used / (double)total : 0));
     json_object_set_new(memory, "cached",
-                        json_integer(json_integer_value(json_object_get(memory, "cached")) +
-                                     json_integer_value(json_object_get(memory, "sreclaimable"))));
+                        json_integer(json_int(memory, "cached", 0) + json_int(memory, "sreclaimable", 0)));
     return or_nothing(memory, is_read);
 }

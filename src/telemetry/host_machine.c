@@ -87,11 +87,9 @@ static void visit_uptime(void *arg, char *line)
 /* 32 digits, told as a UUID. */
 static void visit_machine_id(void *arg, char *line)
 {
-    char id[48];
-    if (strlen(line) != 32)
-        return;
-    snprintf(id, sizeof id, "%.8s-%.4s-%.4s-%.4s-%.12s", line, line + 8, line + 12, line + 16, line + 20);
-    json_object_set_new(arg, "hostid", json_string(id));
+    if (strlen(line) == 32)
+        json_object_set_new(arg, "hostid",
+                            json_sprintf("%.8s-%.4s-%.4s-%.4s-%.12s", line, line + 8, line + 12, line + 16, line + 20));
 }
 
 /* Where a container or a virtual machine leaves its traces; the first that is found counts. */
