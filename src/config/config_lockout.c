@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "config/config_blocks.h"
 #include "base/str.h"
+#include "config/config_blocks.h"
 #include "config/config_keys.h"
 
 struct lockout {

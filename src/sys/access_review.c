@@ -9,8 +9,8 @@
 #include "core/pipeline/verdict.h"
 #include "core/records/identity/holder.h"
 #include "core/records/policy/policy_diff.h"
-#include "sys/handlers.h"
 #include "sys/access.h"
+#include "sys/handlers.h"
 
 #define LIMIT_DEFAULT 1000
 #define LIMIT_MAX     20000

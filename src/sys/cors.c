@@ -2,8 +2,8 @@
 /*
  * cors.c — sys/config/cors.
  */
-#include "core/records/browser/cors.h"
 #include "core/engine/settings.h"
+#include "core/records/browser/cors.h"
 #include "sys/handlers.h"
 
 const struct field sys_cors_fields[] = {

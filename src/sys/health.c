@@ -7,16 +7,16 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/context/core.h"
 #include "core/engine/request.h"
 #include "core/node/findings.h"
-#include "core/node/node.h"
-#include "core/node/seal/seal.h"
-#include "core/node/quarantine_admin.h"
 #include "core/node/health/watchdog.h"
+#include "core/node/node.h"
+#include "core/node/quarantine_admin.h"
+#include "core/node/seal/seal.h"
 #include "core/records/site/site_record.h"
 #include "raft/files.h"
-#include "base/text.h"
 #include "sys/handlers.h"
 
 /* The status code that the query sets for a standing, or the usual one. ERR_INVALID for what is no number. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* host.c — sys/host-info. */
 #include "base/clock.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "sys/handlers.h"
-#include "base/text.h"
 #include "telemetry/host_info.h"
 
 int sys_host_info(struct request *req)

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "core/node/namespace/namespace_admin.h"
 #include "core/engine/request.h"
+#include "core/node/namespace/namespace_admin.h"
 #include "core/records/token/lockout.h"
 #include "storage/txn/names.h"
 #include "sys/handlers.h"

@@ -6,15 +6,15 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/context/core.h"
 #include "core/engine/plugin_lookup.h"
-#include "core/records/mount/mount.h"
 #include "core/engine/request.h"
+#include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
 #include "core/records/plugin/catalog.h"
 #include "plugin/host.h"
 #include "plugin/sandbox/sandbox.h"
-#include "base/str.h"
 #include "sys/handlers.h"
 
 const struct field sys_plugin_fields[] = {

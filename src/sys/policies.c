@@ -10,13 +10,13 @@
 #include "base/duration.h"
 #include "base/encoding.h"
 #include "base/json.h"
+#include "base/str.h"
+#include "base/text.h"
 #include "core/engine/event_outcome.h"
 #include "core/engine/field.h"
-#include "core/records/policy/policy.h"
 #include "core/engine/request.h"
+#include "core/records/policy/policy.h"
 #include "core/records/token/token.h"
-#include "base/text.h"
-#include "base/str.h"
 #include "sys/handlers.h"
 
 #define OPTION_FIELDS                                                                                                  \

@@ -5,9 +5,9 @@
 #include "core/node/keys/rotate.h"
 
 #include "base/duration.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "core/records/token/token_batch_keys.h"
-#include "base/text.h"
 #include "sys/handlers.h"
 
 const struct field sys_rotate_config_fields[] = {

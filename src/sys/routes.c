@@ -3,15 +3,15 @@
  * routes.c — the map of sys/: every path, what guards it, and who answers.
  */
 #include "core/engine/tools.h"
-#include "core/node/site/site.h"
-#include "sys/access.h"
-#include "sys/handlers.h"
-#include "sys/replication.h"
 #include "core/node/keys/root_token.h"
 #include "core/node/keys/rotate.h"
 #include "core/node/quarantine_admin.h"
 #include "core/node/seal/seal.h"
+#include "core/node/site/site.h"
 #include "core/records/browser/cors.h"
+#include "sys/access.h"
+#include "sys/handlers.h"
+#include "sys/replication.h"
 #include "sys/sys.h"
 
 /* Answered by every node, sealed or not, without a token and without an envelope. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/json.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "core/node/state/version.h"
-#include "base/text.h"
 #include "sys/handlers.h"
 
 #define SECOND_NS 1000000000

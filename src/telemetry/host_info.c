@@ -2,7 +2,6 @@
 /*
  * host_info.c — processors and memory. host_machine.c has the rest.
  */
-#include "base/json.h"
 #include "telemetry/host_info.h"
 
 #include <ctype.h>
@@ -11,6 +10,8 @@
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
+
+#include "base/json.h"
 
 bool host_each_line(const char *path, void (*visit)(void *arg, char *line), void *arg)
 {
