@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/pool.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_private.h"
@@ -45,15 +46,14 @@ int join_challenge(struct request *req, const char *node_id, json_t **ret_data)
                     CLUSTER_NODE_ID_MAX - 1);
     struct buf head = BUF_INIT;
     unsigned char random[16], mac[32];
-    char text[BASE64_SIZE(CHALLENGE_SIZE)];
     random_bytes(random, sizeof random);
     buf_put_u64(&head, (uint64_t)core_time_ms(req->core) / 1000);
     buf_put(&head, random, sizeof random);
     int rc = challenge_mac(req, head.data, node_id, mac);
     if (rc == OK) {
         buf_put(&head, mac, sizeof mac);
-        base64_encode(head.data, head.len, text);
-        *ret_data = json_pack("{s:s, s:o}", "challenge", text, "seal_config", seal_config(req->core));
+        *ret_data = json_pack("{s:o, s:o}", "challenge", text_base64(head.data, head.len), "seal_config",
+                              seal_config(req->core));
     }
     buf_close(&head);
     return rc;
@@ -133,10 +133,7 @@ static json_t *list_members(struct core *core)
 {
     struct buf list = BUF_INIT;
     cluster_list(core->cluster, &list);
-    char *text = must_have(malloc(BASE64_SIZE(list.len)));
-    base64_encode(list.data, list.len, text);
-    json_t *members = json_string(text);
-    free(text);
+    json_t *members = text_base64(list.data, list.len);
     buf_close(&list);
     return members;
 }

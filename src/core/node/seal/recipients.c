@@ -6,6 +6,7 @@
 
 #include "base/encoding.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "crypto/pgp.h"
 #include "core/engine/request.h"
 #include "storage/txn/txn.h"
@@ -39,16 +40,6 @@ int recipients_check(const json_t *keys, struct err *err)
 
 /* ---- The messages ---- */
 
-static json_t *as_base64(const unsigned char *data, size_t len)
-{
-    struct buf text = BUF_INIT;
-    buf_reserve(&text, BASE64_SIZE(len));
-    base64_encode(data, len, (char *)text.data);
-    json_t *value = json_string((char *)text.data);
-    buf_close(&text);
-    return value;
-}
-
 static json_t *as_hex(const unsigned char *data, size_t len)
 {
     struct buf text = BUF_INIT;
@@ -68,7 +59,7 @@ int recipients_encrypt(const json_t *keys, json_t *hex, json_t *base64, struct e
         rc = pgp_encrypt(json_string_value(json_array_get(keys, i)), share, strlen(share), &message, err);
         if (rc == OK) {
             json_array_set_new(hex, i, as_hex(message.data, message.len));
-            json_array_set_new(base64, i, as_base64(message.data, message.len));
+            json_array_set_new(base64, i, text_base64(message.data, message.len));
         }
         buf_close(&message);
     }
@@ -80,7 +71,7 @@ int recipients_encrypt_text(const char *key, const char *text, json_t **ret_text
     struct buf message = BUF_INIT;
     int rc = pgp_encrypt(key, text, strlen(text), &message, err);
     if (rc == OK)
-        *ret_text = as_base64(message.data, message.len);
+        *ret_text = text_base64(message.data, message.len);
     buf_close(&message);
     return rc;
 }
@@ -133,13 +124,12 @@ static json_t *to_hex(const json_t *base64)
 
 int recipients_kept(struct request *req, bool is_recovery, json_t **ret_backup)
 {
-    json_t *backup, *base64, *keys = json_object();
+    json_t *backup, *base64;
     const char *fingerprint;
     int rc = txn_get(req->txn, path_of(is_recovery), &backup);
-    if (rc != OK) {
-        json_decref(keys);
+    if (rc != OK)
         return rc;
-    }
+    json_t *keys = json_object();
     json_object_foreach(json_map_at(backup, "keys_base64"), fingerprint, base64)
     {
         json_t *hex = to_hex(base64);

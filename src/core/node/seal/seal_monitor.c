@@ -13,6 +13,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_peers.h"
@@ -41,10 +42,8 @@ struct seal_monitor {
 /* problem: NULL if it works. Logs a change. */
 static void note_result(struct seal_monitor *monitor, const char *name, const char *type, const char *problem)
 {
-    char now[40];
-    clock_format_rfc3339(clock_wall_ns(), now, sizeof now);
-    json_t *result =
-        json_pack("{s:s, s:s, s:b, s:s}", "name", name, "type", type, "healthy", problem == NULL, "checked_at", now);
+    json_t *result = json_pack("{s:s, s:s, s:b, s:o}", "name", name, "type", type, "healthy", problem == NULL,
+                               "checked_at", text_time(clock_wall_ns()));
     pthread_mutex_lock(&monitor->mutex);
     bool was_healthy = json_flag(json_object_get(monitor->results, name), "healthy", true);
     json_object_set(monitor->fresh, name, result);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "core/node/namespace/realm_seal.h"
 #include "core/node/site/site_private.h"
 
@@ -14,14 +15,12 @@ static json_t *number_as_text(int64_t number)
 static json_t *describe_peer(const char *name, const char *address, bool is_connected,
                              const struct heartbeat *heartbeat)
 {
-    char seen[40];
     json_t *peer = json_pack("{s:s, s:s, s:s}", "node_id", name, "api_address", address, "connection_status",
                              is_connected ? "connected" : "disconnected");
     if (heartbeat->seen_ms == 0)
         return peer;
-    clock_format_rfc3339((clock_wall_ms() - (clock_steady_ms() - heartbeat->seen_ms)) / 1000 * 1000000000, seen,
-                         sizeof seen);
-    json_object_set_new(peer, "last_heartbeat", json_string(seen));
+    int64_t seen_s = (clock_wall_ms() - (clock_steady_ms() - heartbeat->seen_ms)) / 1000;
+    json_object_set_new(peer, "last_heartbeat", text_time(seen_s * 1000000000));
     json_object_set_new(peer, "last_heartbeat_duration_ms", number_as_text(heartbeat->duration_ms));
     json_object_set_new(peer, "clock_skew_ms", number_as_text(heartbeat->skew_ms));
     json_object_set_new(peer, "replication_primary_canary_age_ms", number_as_text(heartbeat->lag_ms));

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "core/node/snapshot/snapshot_private.h"
 #include "snapshot_store/snapshot_store.h"
@@ -69,8 +69,7 @@ static bool shares_files(const json_t *a, const json_t *b)
 {
     const struct auto_place *local = &auto_place_local;
     char file_a[AUTO_URL_MAX], file_b[AUTO_URL_MAX];
-    if (strcmp(json_str(a, "storage_type", ""), local->type) != 0 ||
-        strcmp(json_str(b, "storage_type", ""), local->type) != 0)
+    if (!json_str_is(a, "storage_type", local->type) || !json_str_is(b, "storage_type", local->type))
         return false;
     local->url(a, json_str(a, "file_prefix", ""), file_a);
     local->url(b, json_str(b, "file_prefix", ""), file_b);
@@ -108,10 +107,8 @@ static int make_due(struct request *req, const char *name)
     json_t *status = NULL;
     const char *path = arena_printf(&req->arena, AUTO_STATUS_DIR "%s", name);
     int rc = txn_get(req->txn, path, &status);
-    if (rc == ERR_NOTFOUND)
-        return OK;
     if (rc != OK)
-        return rc;
+        return rc == ERR_NOTFOUND ? OK : rc;
     json_object_del(status, "next_ms");
     rc = txn_put(req->txn, path, status);
     json_decref(status);
@@ -174,11 +171,8 @@ int snapshot_auto_probe(struct request *req)
 
 static json_t *time_of(const json_t *status, const char *key, int64_t usual_ms)
 {
-    char text[40] = NEVER;
     int64_t ms = json_int(status, key, usual_ms);
-    if (ms > 0)
-        clock_format_rfc3339(ms * 1000000, text, sizeof text);
-    return json_string(text);
+    return ms > 0 ? text_time(ms * 1000000) : json_string(NEVER);
 }
 
 int snapshot_auto_status(struct request *req, const char *name, json_t **ret_status)
