@@ -94,7 +94,7 @@ int seal_take_over(struct request *req, const unsigned char key[BARRIER_KEY_SIZE
         json_pack("{s:s, s:i, s:i}", "type", seal_name(req->core), "shares", shares, "threshold", threshold);
     rc = seal_vouch(req, config);
     if (rc == OK)
-        return seal_put_text(req, TXN_CLEAR_SEAL, config);
+        rc = seal_put_text(req, TXN_CLEAR_SEAL, config);
     json_decref(config);
     return rc;
 }

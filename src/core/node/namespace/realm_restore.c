@@ -8,9 +8,9 @@
  * state. While the list is there, all other realms count as sealed.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/json.h"
+#include "core/node/seal/seal_private.h"
 #include "core/node/state/node_private.h"
 #include "core/engine/request.h"
 #include "core/node/namespace/realm_seal_private.h"
@@ -86,9 +86,5 @@ int realm_settle_restore(struct request *req, void *arg)
         return rc;
     rc = seal_unlisted(req, quarantine);
     json_object_del(quarantine, UNSEALED);
-    char *text = json_format(quarantine);
-    if (rc == OK)
-        rc = txn_put_clear(req->txn, TXN_CLEAR_QUARANTINE, text, strlen(text));
-    json_text_free(text);
-    return rc;
+    return rc == OK ? seal_put_text(req, TXN_CLEAR_QUARANTINE, quarantine) : rc;
 }

@@ -49,7 +49,7 @@ static int put_seal(struct request *req, const struct birth *birth)
     struct buf wrapped = BUF_INIT;
     int rc = seal_recovery_update(req, birth->seal, key_of(birth, UNSEAL), key_of(birth, RECOVERY));
     if (rc == OK)
-        rc = seal_put_text(req, TXN_CLEAR_SEAL, json_incref(birth->seal));
+        rc = seal_put_text(req, TXN_CLEAR_SEAL, birth->seal);
     seal_wrap(key_of(birth, UNSEAL), SEAL_ROOT_KEY, key_of(birth, ROOT), &wrapped);
     if (rc == OK)
         rc = txn_put_clear(req->txn, TXN_CLEAR_ROOT_KEY, wrapped.data, wrapped.len);
@@ -67,8 +67,9 @@ static int put_cluster(struct request *req)
     random_bytes(random, sizeof random);
     snprintf(name, sizeof name, "vault-cluster-%02x%02x%02x%02x", random[0], random[1], random[2], random[3]);
     const char *given = req->core->options.cluster_name;
-    return seal_put_text(req, TXN_CLEAR_CLUSTER,
-                         json_pack("{s:s, s:s}", "name", given != NULL ? given : name, "id", id));
+    json_t *cluster = json_pack("{s:s, s:s}", "name", given != NULL ? given : name, "id", id);
+    request_own(req, cluster);
+    return seal_put_text(req, TXN_CLEAR_CLUSTER, cluster);
 }
 
 /* What a leader needs to let others in. */

@@ -81,8 +81,8 @@ bool seal_migrate(struct core *core, uint64_t epoch);
 
 /* ---- seal_renew.c ---- */
 
-/* Takes over value. */
-int seal_put_text(struct request *req, enum txn_clear record, json_t *value) MUST_CHECK;
+/* Writes the value as JSON text. */
+int seal_put_text(struct request *req, enum txn_clear record, const json_t *value) MUST_CHECK;
 /* Writes the record of how to join, with the secrets that belong to the unseal key: for joining, and for wrapping the
  * root key. */
 int seal_put_join(struct request *req, json_t *record, const unsigned char unseal_key[BARRIER_KEY_SIZE]) MUST_CHECK;

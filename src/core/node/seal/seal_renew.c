@@ -21,12 +21,11 @@
 #include "core/records/request/request_run.h"
 #include "storage/barrier/realm.h"
 
-int seal_put_text(struct request *req, enum txn_clear record, json_t *value)
+int seal_put_text(struct request *req, enum txn_clear record, const json_t *value)
 {
     char *text = json_format(value);
     int rc = txn_put_clear(req->txn, record, text, strlen(text));
     json_text_free(text);
-    json_decref(value);
     return rc;
 }
 
@@ -177,7 +176,7 @@ int seal_write_unseal_key(struct request *req, void *arg)
     if (rc == OK)
         rc = seal_recovery_update(req, config, renewal->new_key, renewal->recovery_key);
     if (rc == OK)
-        return seal_put_text(req, TXN_CLEAR_SEAL, config);
+        rc = seal_put_text(req, TXN_CLEAR_SEAL, config);
     json_decref(config);
     return rc;
 }
@@ -211,7 +210,7 @@ int seal_write_recovery_key(struct request *req, void *arg)
     if (rc == OK)
         rc = seal_recovery_update(req, config, NULL, renewal->new_key);
     if (rc == OK)
-        return seal_put_text(req, TXN_CLEAR_SEAL, config);
+        rc = seal_put_text(req, TXN_CLEAR_SEAL, config);
     json_decref(config);
     return rc;
 }
