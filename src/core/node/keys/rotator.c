@@ -102,8 +102,9 @@ static void look_at_realm(void *rotator, struct barrier *realm)
     look_at_keyring(rotator, realm, id);
 }
 
-static void look(struct rotator *rotator)
+static int64_t work(void *arg)
 {
+    struct rotator *rotator = arg;
     struct core *core = rotator->core;
     follow_settings(rotator);
     seal_catch_up_again(core);
@@ -112,11 +113,6 @@ static void look(struct rotator *rotator)
         pool_run(core->pool, usage_count, core);
     look_at_keyring(rotator, core->barrier, "");
     barrier_each_realm(core->barrier, look_at_realm, rotator);
-}
-
-static int64_t work(void *rotator)
-{
-    look(rotator);
     return failpoint("rotator.look_often") ? 100 : LOOK_MS;
 }
 

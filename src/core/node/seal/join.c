@@ -265,8 +265,9 @@ int joining_fetch_seal(struct core *core, struct joining *joining, struct err *e
 }
 
 /* Through the member at leader_api_addr. */
-static int join_through(struct core *core, const json_t *params, bool is_configured, struct err *err)
+static int join_through(struct core *core, const json_t *params, void *arg, struct err *err)
 {
+    const bool *is_configured = arg;
     json_t *data;
     int rc = get_challenge(core, params, &data, err);
     if (rc != OK)
@@ -282,7 +283,7 @@ static int join_through(struct core *core, const json_t *params, bool is_configu
         struct joining *joining = must_have(calloc(1, sizeof *joining));
         joining->params = json_deep_copy(params);
         joining->seal = json_incref(seal);
-        joining->is_configured = is_configured;
+        joining->is_configured = *is_configured;
         core_set_joining(core, joining);
         log_info("core", "joining the cluster of %s%s", json_str(params, "leader_api_addr", ""),
                  seal_is_auto(core) ? "" : " once the unseal keys have been entered");
@@ -292,15 +293,9 @@ static int join_through(struct core *core, const json_t *params, bool is_configu
     return rc;
 }
 
-static int join_first(struct core *core, const json_t *node, void *arg, struct err *err)
-{
-    const bool *is_configured = arg;
-    return join_through(core, node, *is_configured, err);
-}
-
 int join_start(struct core *core, const json_t *params, struct err *err)
 {
-    return try_target(core, params, join_first, &(bool){false}, err);
+    return try_target(core, params, join_through, &(bool){false}, err);
 }
 
 static json_t *make_answer(struct core *core, const json_t *params, const char *challenge, char *csr,
@@ -459,7 +454,7 @@ static bool try_all_targets(struct core *core, bool logs)
     {
         struct err err = {0};
         if (core_standing(core) != CORE_UNINITIALIZED ||
-            try_target(core, target, join_first, &(bool){true}, &err) == OK)
+            try_target(core, target, join_through, &(bool){true}, &err) == OK)
             return true;
         if (logs)
             log_info("core", "cannot join yet: %s. Retrying", err_text(&err));

@@ -27,17 +27,31 @@ const char *seal_name(const struct core *core)
     return core->node->sealing->seal->name;
 }
 
-json_t *seal_config(struct core *core)
+static int read_clear(struct core *core, enum txn_clear record, struct buf *ret, struct err *err)
 {
     struct txn *txn;
+    int rc = txn_begin(core->store, core->barrier, &txn, err);
+    if (rc != OK)
+        return rc;
+    rc = txn_get_clear(txn, record, ret);
+    txn_free(txn);
+    return rc == OK ? OK : err_set(err, rc, "the stored keys cannot be read: %s", err_default_text(rc));
+}
+
+/* A new reference; NULL if the record cannot be read. */
+static json_t *read_clear_json(struct core *core, enum txn_clear record)
+{
     struct buf text = BUF_INIT;
-    json_t *config = NULL;
-    if (txn_begin(core->store, core->barrier, &txn, NULL) == OK) {
-        if (txn_get_clear(txn, TXN_CLEAR_SEAL, &text) == OK)
-            (void)!json_parse((char *)text.data, text.len, &config, NULL);
-        txn_free(txn);
-    }
+    json_t *value = NULL;
+    if (read_clear(core, record, &text, NULL) == OK)
+        (void)!json_parse((char *)text.data, text.len, &value, NULL);
     buf_close(&text);
+    return value;
+}
+
+json_t *seal_config(struct core *core)
+{
+    json_t *config = read_clear_json(core, TXN_CLEAR_SEAL);
     if (config == NULL && core->node->sealing->joining != NULL)
         config = joining_seal_config(core->node->sealing->joining);
     return config;
@@ -70,17 +84,6 @@ int seal_configure(struct core *core, struct err *err)
     if (core->node->sealing->seal == NULL)
         return err_set(err, ERR_INVALID, "there is no seal of type \"%.64s\"", type);
     return check_settings(core, err);
-}
-
-static int read_clear(struct core *core, enum txn_clear record, struct buf *ret, struct err *err)
-{
-    struct txn *txn;
-    int rc = txn_begin(core->store, core->barrier, &txn, err);
-    if (rc != OK)
-        return rc;
-    rc = txn_get_clear(txn, record, ret);
-    txn_free(txn);
-    return rc == OK ? OK : err_set(err, rc, "the stored keys cannot be read: %s", err_default_text(rc));
 }
 
 /* ---- Unsealing ---- */
@@ -275,15 +278,10 @@ int seal_seal(struct core *core, struct err *err)
 
 json_t *seal_cluster(struct core *core)
 {
-    struct buf text = BUF_INIT;
-    json_t *cluster = NULL, *data = json_object();
-    if (read_clear(core, TXN_CLEAR_CLUSTER, &text, NULL) == OK &&
-        json_parse((char *)text.data, text.len, &cluster, NULL) == OK) {
-        json_object_set(data, "cluster_name", json_object_get(cluster, "name"));
-        json_object_set(data, "cluster_id", json_object_get(cluster, "id"));
-    }
+    json_t *cluster = read_clear_json(core, TXN_CLEAR_CLUSTER);
+    json_t *data = json_pack("{s:O*, s:O*}", "cluster_name", json_object_get(cluster, "name"), "cluster_id",
+                             json_object_get(cluster, "id"));
     json_decref(cluster);
-    buf_close(&text);
     return data;
 }
 

@@ -36,7 +36,7 @@ static int64_t note_problem(struct seal_keeper *keeper, const struct err *err)
                  keeper->seal->name, problem);
     memcpy(keeper->problem, problem, sizeof problem);
     keeper->retry_ms = backoff_next_ms(1000, RETRY_MAX_MS, keeper->retry_ms);
-    return keeper->retry_ms / 1000;
+    return keeper->retry_ms;
 }
 
 /* Some tokens have a last day, whatever is asked for. */
@@ -54,24 +54,19 @@ static void note_time(struct seal_keeper *keeper, int64_t left_s)
     keeper->problem[0] = '\0';
 }
 
-/* Returns for how long to wait then; 0: for ever. */
-static int64_t renew(struct seal_keeper *keeper)
+/* Returns the milliseconds until the next renewal, or JOB_DONE. */
+static int64_t renew(void *arg)
 {
+    struct seal_keeper *keeper = arg;
     struct err err = {0};
     int64_t left_s;
     if (keeper->seal->renew(keeper->settings, &left_s, &err) != OK)
         return note_problem(keeper, &err);
     if (left_s <= 0)
-        return 0;
+        return JOB_DONE;
     note_time(keeper, left_s);
     int64_t pause_s = left_s / 3;
-    return pause_s < 1 ? 1 : pause_s > PAUSE_MAX_S ? PAUSE_MAX_S : pause_s;
-}
-
-static int64_t work(void *keeper)
-{
-    int64_t pause_s = renew(keeper);
-    return pause_s > 0 ? pause_s * 1000 : JOB_DONE;
+    return 1000 * (pause_s < 1 ? 1 : pause_s > PAUSE_MAX_S ? PAUSE_MAX_S : pause_s);
 }
 
 struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t *settings)
@@ -81,7 +76,7 @@ struct seal_keeper *seal_keeper_start(const struct seal_type *seal, const json_t
     struct seal_keeper *keeper = must_have(calloc(1, sizeof *keeper));
     keeper->seal = seal;
     keeper->settings = settings;
-    job_start(&keeper->job, "seal_keeper", 0, work, keeper);
+    job_start(&keeper->job, "seal_keeper", 0, renew, keeper);
     return keeper;
 }
 
