@@ -28,13 +28,11 @@ static void measure_one(struct request *req, const struct measuring *job, const 
 
 static int measure_all(struct request *req, void *arg)
 {
-    json_t *realms, *realm;
-    size_t i;
+    json_t *realms = NULL;
     int rc = realm_list(req, &realms);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(realms, i, realm) measure_one(req, arg, json_string_value(realm));
-    return OK;
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++)
+        measure_one(req, arg, json_string_value(json_array_get(realms, i)));
+    return rc;
 }
 
 /* In a transaction of its own that writes nothing, so that a busy namespace cannot make it conflict. */

@@ -276,17 +276,11 @@ static int write_sealed_one(struct request *req, const struct change *change, co
 static int write_sealed(struct request *req, void *arg)
 {
     struct change *change = arg;
-    json_t *realms, *realm;
-    size_t i;
+    json_t *realms = NULL;
     json_array_clear(change->changed);
     int rc = realm_list(req, &realms);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(realms, i, realm)
-    {
-        if ((rc = write_sealed_one(req, change, json_string_value(realm))) != OK)
-            break;
-    }
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++)
+        rc = write_sealed_one(req, change, json_string_value(json_array_get(realms, i)));
     return rc;
 }
 

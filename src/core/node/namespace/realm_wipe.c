@@ -22,24 +22,17 @@ struct wiping {
 static int find_within(struct request *req, void *arg)
 {
     struct wiping *wiping = arg;
-    json_t *realms, *realm;
-    size_t i;
+    json_t *realms = NULL;
     json_array_clear(wiping->realms);
     int rc = realm_list(req, &realms);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(realms, i, realm)
-    {
+    for (size_t i = 0; rc == OK && i < json_array_size(realms); i++) {
+        json_t *realm = json_array_get(realms, i);
         bool is_meant = false;
         rc = realm_is_within(req, json_string_value(realm), namespace_realm(req, wiping->namespace_id), &is_meant);
-        if (rc != OK)
-            break;
-        if (is_meant) {
+        if (rc == OK && is_meant) {
             json_array_append(wiping->realms, realm);
             rc = realm_note_sealed(req, json_string_value(realm)); /* no node is to have its keys */
         }
-        if (rc != OK)
-            break;
     }
     return rc;
 }
@@ -67,13 +60,10 @@ static int wipe_one(struct core *core, uint64_t epoch, struct wiping *wiping, st
 static int forget_within(struct request *req, void *arg)
 {
     const struct wiping *wiping = arg;
-    json_t *realm;
-    size_t i;
     int rc = OK;
-    json_array_foreach(wiping->realms, i, realm)
-    {
-        const char *id = json_string_value(realm);
-        if (rc == OK && strcmp(id, namespace_realm(req, wiping->namespace_id)) != 0)
+    for (size_t i = 0; rc == OK && i < json_array_size(wiping->realms); i++) {
+        const char *id = json_string_value(json_array_get(wiping->realms, i));
+        if (strcmp(id, namespace_realm(req, wiping->namespace_id)) != 0)
             rc = realm_forget(req, id);
     }
     return rc;
@@ -82,14 +72,10 @@ static int forget_within(struct request *req, void *arg)
 int realm_wipe(struct core *core, uint64_t epoch, const char *namespace_id, struct err *err)
 {
     struct wiping wiping = {.namespace_id = namespace_id, .realms = json_array()};
-    json_t *realm;
-    size_t i;
     int rc = request_run_internal(core, epoch, find_within, &wiping, err);
-    json_array_foreach(wiping.realms, i, realm)
-    {
-        wiping.realm = json_string_value(realm);
-        if (rc == OK)
-            rc = wipe_one(core, epoch, &wiping, err);
+    for (size_t i = 0; rc == OK && i < json_array_size(wiping.realms); i++) {
+        wiping.realm = json_string_value(json_array_get(wiping.realms, i));
+        rc = wipe_one(core, epoch, &wiping, err);
     }
     if (rc == OK)
         rc = request_run_internal(core, epoch, forget_within, &wiping, err);
