@@ -92,17 +92,12 @@ static int carry_record(struct txn *from, struct txn *to, const char *path)
 
 static int carry_dir(struct txn *from, struct txn *to, const char *dir)
 {
-    json_t *names, *name;
-    size_t i;
+    json_t *names = NULL;
     int rc = txn_list(from, dir, NULL, 0, &names);
-    if (rc != OK)
-        return rc;
-    json_array_foreach(names, i, name)
-    {
+    for (size_t i = 0; rc == OK && i < json_array_size(names); i++) {
         char path[TXN_PATH_MAX];
-        snprintf(path, sizeof path, "%s%s", dir, json_string_value(name));
-        if (rc == OK)
-            rc = carry_record(from, to, path);
+        snprintf(path, sizeof path, "%s%s", dir, json_string_value(json_array_get(names, i)));
+        rc = carry_record(from, to, path);
     }
     json_decref(names);
     return rc;

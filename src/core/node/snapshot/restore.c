@@ -69,11 +69,11 @@ static int send_records(struct collecting *collecting, struct err *err)
     return said(err, rc);
 }
 
-static int collect_head(void *arg, const struct store_position *position, const void *members, size_t len,
-                        struct err *err)
+int snapshot_skip_head(void *arg, const struct store_position *position, const void *members, size_t len,
+                       struct err *err)
 {
     (void)arg, (void)position, (void)members, (void)len, (void)err;
-    return OK; /* index and members are those of this cluster */
+    return OK;
 }
 
 static int collect_record(void *arg, const unsigned char *key, const void *value, size_t len, struct err *err)
@@ -93,7 +93,8 @@ static int collect_record(void *arg, const unsigned char *key, const void *value
     return OK;
 }
 
-static const struct snapshot_visitor visitor = {.head = collect_head, .record = collect_record};
+/* Index and members stay those of this cluster. */
+static const struct snapshot_visitor visitor = {.head = snapshot_skip_head, .record = collect_record};
 
 static int read_from_file(struct collecting *collecting, struct err *err)
 {

@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "core/node/seal/seal.h"
 #include "core/node/seal/seal_copies.h"
 #include "core/node/seal/seal_private.h"
@@ -46,19 +47,16 @@ static json_t *describe_members(struct core *core)
 static json_t *describe(struct core *core, uint64_t index, uint64_t size)
 {
     struct cluster_status status;
-    char id[64], saved[40];
+    char id[64];
     int64_t now_ns = clock_wall_ns();
     cluster_status(core->cluster, &status);
-    clock_format_rfc3339(now_ns, saved, sizeof saved);
     snprintf(id, sizeof id, "%llu-%llu-%lld", (unsigned long long)status.term, (unsigned long long)index,
              (long long)(now_ns / 1000000));
-    json_t *meta = json_pack("{s:i, s:s, s:I, s:I, s:s, s:o, s:I, s:I, s:s, s:s}", "Version", 1, "ID", id, "Index",
+    json_t *meta = json_pack("{s:i, s:s, s:I, s:I, s:s, s:o, s:I, s:I, s:o, s:s}", "Version", 1, "ID", id, "Index",
                              (json_int_t)index, "Term", (json_int_t)status.term, "Peers", "", "Configuration",
                              describe_members(core), "ConfigurationIndex", (json_int_t)0, "Size", (json_int_t)size,
-                             "Saved", saved, "Coffer", COFFER_VERSION);
-    json_t *cluster = seal_cluster(core);
-    json_object_update(meta, cluster);
-    json_decref(cluster);
+                             "Saved", text_time(now_ns), "Coffer", COFFER_VERSION);
+    json_object_update_new(meta, seal_cluster(core));
     return meta;
 }
 
@@ -219,12 +217,6 @@ int snapshot_read(const struct file_range *source, const struct snapshot_visitor
 static const enum txn_clear needed[] = {TXN_CLEAR_SEAL, TXN_CLEAR_ROOT_KEY, TXN_CLEAR_KEYRING, TXN_CLEAR_CLUSTER};
 #define N_NEEDED (sizeof needed / sizeof needed[0])
 
-static int note_head(void *arg, const struct store_position *position, const void *members, size_t len, struct err *err)
-{
-    (void)arg, (void)position, (void)members, (void)len, (void)err;
-    return OK;
-}
-
 struct noted {
     bool is_there[N_NEEDED];
     bool has_losses;
@@ -318,7 +310,7 @@ static int check(struct core *core, const struct noted *noted, const struct snap
 int snapshot_verify(struct core *core, const struct file_range *source, bool force, uint64_t *ret_records,
                     struct err *err)
 {
-    static const struct snapshot_visitor visitor = {.head = note_head, .record = note_record};
+    static const struct snapshot_visitor visitor = {.head = snapshot_skip_head, .record = note_record};
     struct snapshot_contents contents;
     struct noted noted = {.seal = BUF_INIT};
     int rc = snapshot_read(source, &visitor, &noted, &contents, ret_records, err);

@@ -178,15 +178,11 @@ static int list(struct request *req, void *arg)
 
 static void look(struct snapshot_auto *worker)
 {
-    json_t *names = NULL, *name;
-    size_t i;
+    json_t *names = NULL;
     if (request_run_internal(worker->core, worker->epoch, list, &names, NULL) != OK)
         return;
-    json_array_foreach(names, i, name)
-    {
-        if (!worker->job.is_stopping)
-            take_if_due(worker, json_string_value(name));
-    }
+    for (size_t i = 0; i < json_array_size(names) && !worker->job.is_stopping; i++)
+        take_if_due(worker, json_string_value(json_array_get(names, i)));
     json_decref(names);
 }
 

@@ -12,6 +12,9 @@
 /* Reads a file and hands its records to the visitor; see snapshot_file_read() for what that means. */
 int snapshot_read(const struct file_range *source, const struct snapshot_visitor *visitor, void *arg,
                   struct snapshot_contents *ret_contents, uint64_t *ret_records, struct err *err) MUST_CHECK;
+/* For a visitor that needs only the records. */
+int snapshot_skip_head(void *arg, const struct store_position *position, const void *members, size_t len,
+                       struct err *err);
 
 /*
  * Has the state of a store take the place of the cluster's. core->node->is_restoring is the caller's. Errors as
