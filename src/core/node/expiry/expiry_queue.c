@@ -121,8 +121,7 @@ static struct expiry_queue *target_of(struct expiry *expiry, const char *name)
     struct expiry_queue *target = find_target(expiry, name);
     if (target != NULL)
         return target;
-    if ((target = calloc(1, sizeof *target)) == NULL)
-        abort();
+    target = must_have(calloc(1, sizeof *target));
     *target = (struct expiry_queue){.next = expiry->targets, .expiry = expiry, .name = must_have(strdup(name))};
     for (struct lane *lane = target->lanes; lane < target->lanes + STAGES; lane++)
         lane->last = &lane->waiting;

@@ -100,18 +100,14 @@ static void run_job(void *arg)
     free(job);
 }
 
-/* Moves the tokens from the list into a new job; NULL when there are none. */
+/* Moves the tokens from the list into a new job. */
 static struct token_job *take_tokens(struct expiry *expiry, struct due_list *list)
 {
-    struct token_job *job = NULL;
-    for (size_t i = 0; i < list->n; i++) {
-        if (list->items[i].kind != 't')
-            continue;
-        if (job == NULL && (job = calloc(1, sizeof *job)) == NULL)
-            abort();
-        job->expiry = expiry;
-        job->dues[job->n++] = due_move(&list->items[i]);
-    }
+    struct token_job *job = must_have(calloc(1, sizeof *job));
+    job->expiry = expiry;
+    for (size_t i = 0; i < list->n; i++)
+        if (list->items[i].kind == 't')
+            job->dues[job->n++] = due_move(&list->items[i]);
     return job;
 }
 
