@@ -91,7 +91,6 @@ struct job {
     struct hsm_key key;
     struct hsm_box box;
     unsigned char *unseal_key; /* secret memory */
-    bool decrypts;
     int rc;
     struct err err;
     bool is_done, is_left;
@@ -103,7 +102,6 @@ static struct job *job_new(const json_t *settings, const json_t *stored)
     struct job *job = must_have(calloc(1, sizeof *job));
     job->settings = json_incref((json_t *)settings);
     job->stored = json_incref((json_t *)stored);
-    job->decrypts = stored != NULL;
     job->unseal_key = secret_alloc(BARRIER_KEY_SIZE);
     return job;
 }
@@ -121,8 +119,9 @@ static void job_free(struct job *job)
 
 static int use_key(struct hsm *hsm, struct job *job)
 {
-    return job->decrypts ? hsm_decrypt(hsm, &job->key, &job->box, job->unseal_key, BARRIER_KEY_SIZE, &job->err)
-                         : hsm_encrypt(hsm, &job->key, job->unseal_key, BARRIER_KEY_SIZE, &job->box, &job->err);
+    if (job->stored == NULL)
+        return hsm_encrypt(hsm, &job->key, job->unseal_key, BARRIER_KEY_SIZE, &job->box, &job->err);
+    return hsm_decrypt(hsm, &job->key, &job->box, job->unseal_key, BARRIER_KEY_SIZE, &job->err);
 }
 
 static int do_job(struct job *job)
