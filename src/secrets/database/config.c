@@ -67,29 +67,13 @@ const struct field database_config_fields[] = {
 /* The part that is shown as connection_details. */
 static const struct field connection_fields[] = {CONNECTION_FIELDS, {0}};
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "config/%s", name);
-}
-
-static int load(struct request *req, const char *name, json_t **ret_config)
-{
-    int rc = mount_get(req, path_of(req, name), ret_config);
-    if (rc == OK)
-        request_own(req, *ret_config);
-    return rc;
-}
+const struct record_kind database_config_records = {.dir = "config/", .allows_slashes = true};
 
 int database_config_get(struct request *req, const char *name, json_t **ret_config)
 {
-    int rc = load(req, name, ret_config);
+    int rc = record_load(req, &database_config_records, name, ret_config);
     return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "failed to find entry for connection with name: \"%s\"", name)
                               : rc;
-}
-
-int database_config_put(struct request *req, const char *name, const json_t *config)
-{
-    return mount_put(req, path_of(req, name), config);
 }
 
 int database_config_each(struct request *req, database_config_visit *visit, void *arg)
@@ -113,10 +97,7 @@ int database_config_each(struct request *req, database_config_visit *visit, void
 
 int database_config_exists(struct request *req, bool *ret_exists)
 {
-    json_t *config;
-    int rc = load(req, capture(req, "name"), &config);
-    *ret_exists = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    return record_exists(req, &database_config_records, ret_exists);
 }
 
 int database_config_list(struct request *req)
@@ -217,7 +198,7 @@ static json_t *details_of(struct request *req, const json_t *config)
 int database_config_read(struct request *req)
 {
     json_t *config;
-    int rc = load(req, capture(req, "name"), &config);
+    int rc = record_load(req, &database_config_records, capture(req, "name"), &config);
     if (rc != OK)
         return rc;
     json_t *data = json_pack("{s:O, s:s, s:o, s:O, s:O, s:O}", "plugin_name", json_object_get(config, "plugin_name"),
@@ -283,7 +264,7 @@ int database_config_write(struct request *req)
 {
     const char *name = capture(req, "name");
     json_t *former = NULL;
-    int rc = load(req, name, &former);
+    int rc = record_load(req, &database_config_records, name, &former);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
     const char *former_url = arena_strdup(&req->arena, json_str(former, "connection_url", ""));
@@ -312,8 +293,8 @@ int database_config_write(struct request *req)
         rc = lease_warn_of_change(req, "connection_url");
     if (rc == OK)
         rc = root_rotation_configure(req, name, database_rotation_obstacle(config));
-    return event_if_ok(req, rc == OK ? database_config_put(req, name, config) : rc, "database/config-write", "config/",
-                       name);
+    return event_if_ok(req, rc == OK ? record_save(req, &database_config_records, name, config) : rc,
+                       "database/config-write", "config/", name);
 }
 
 int database_reset(struct request *req)

@@ -61,10 +61,13 @@ static int take_slot(struct request *req, const char *name, const json_t *config
     return target_enter(request_caller(req), &spec, &ret->slot, err);
 }
 
-int database_open(struct request *req, const char *name, const json_t *config, struct database *ret, struct err *err)
+int database_open(struct request *req, const char *name, const json_t *config, struct database *ret)
 {
-    int rc = take_slot(req, name, config, ret, err);
-    return rc == OK ? ret->driver->open(ret, err) : rc;
+    struct err err = {0};
+    int rc = take_slot(req, name, config, ret, &err);
+    if (rc == OK)
+        rc = ret->driver->open(ret, &err);
+    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
 }
 
 void database_close(struct database *database)

@@ -173,10 +173,9 @@ int database_creds_make(struct request *req)
 {
     struct database database = {0};
     struct order order = {0};
-    struct err err = {0};
     int rc = take_order(req, &order);
-    if (rc == OK && database_open(req, order.db_name, order.config, &database, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", order.db_name, err_text(&err));
+    if (rc == OK)
+        rc = database_open(req, order.db_name, order.config, &database);
     if (rc == OK)
         rc = choose_name(req, &database, &order.user);
     if (rc == OK)

@@ -12,11 +12,13 @@
 #define COFFER_SECRETS_DATABASE_PRIVATE_H
 
 #include "core/engine/engine.h"
+#include "core/engine/record.h"
 #include "secrets/database/driver.h"
 
 /* ---- config.c ---- */
 
 extern const struct field database_config_fields[];
+extern const struct record_kind database_config_records;
 int database_config_write(struct request *req);
 int database_config_read(struct request *req);
 int database_config_list(struct request *req);
@@ -25,7 +27,6 @@ int database_reset(struct request *req);
 
 /* Of the request. ERR_INVALID, said, when there is none. */
 int database_config_get(struct request *req, const char *name, json_t **ret_config) MUST_CHECK;
-int database_config_put(struct request *req, const char *name, const json_t *config) MUST_CHECK;
 /* All of the mount; ends at the first visit that is not OK, with its code. */
 typedef int database_config_visit(struct request *req, const char *name, json_t *config, void *arg);
 int database_config_each(struct request *req, database_config_visit *visit, void *arg) MUST_CHECK;
@@ -83,15 +84,14 @@ void database_digest(const json_t *config, unsigned char ret_digest[TARGET_SETTI
 
 /*
  * Waits for a slot at the scheduler of the connection `name`, and reuses or opens a connection; only while this node
- * leads. Errors are the driver's, or those of target_enter(). Close it, whatever is returned.
+ * leads. ERR_UPSTREAM, with a message. Close it, whatever is returned.
  */
-int database_open(struct request *req, const char *name, const json_t *config, struct database *ret,
-                  struct err *err) MUST_CHECK;
+int database_open(struct request *req, const char *name, const json_t *config, struct database *ret) MUST_CHECK;
 /* Unlocks, and leaves the connection for the next caller. May be called twice. */
 void database_close(struct database *database);
 /* Closes the connections that are kept under this name. */
 void database_disconnect(struct request *req, const char *name);
-/* The same, and then proves with a new connection that the login works. Errors as of database_open(). */
+/* The same, and then proves with a new connection that the login works. Errors: the driver's or target_enter()'s. */
 int database_verify(struct request *req, const char *name, const json_t *config, struct err *err) MUST_CHECK;
 /* The latest record, if it has the same login with other passwords than database->config; or NULL. Of the request. */
 const json_t *database_rotated_config(const struct database *database);

@@ -13,10 +13,7 @@
 
 #define COUNT_MAX 10000
 
-static const char *path_of(struct request *req, const char *name)
-{
-    return arena_printf(&req->arena, "former-config/%s", name);
-}
+static const struct record_kind former_records = {.dir = "former-config/", .allows_slashes = true};
 
 /* The answer has no body, as clients know it: so no warning either. */
 static int keep_aside(struct request *req, const char *name, size_t n)
@@ -30,7 +27,7 @@ static int keep_aside(struct request *req, const char *name, size_t n)
         "the connection %s%s was deleted, but %zu%s users that it created still exist. Its login is kept until their "
         "leases expire or are revoked (sys/leases/revoke-prefix/%screds/)",
         req->mount->path, name, n, n == COUNT_MAX ? " or more" : "", req->mount->path);
-    return mount_put(req, path_of(req, name), config);
+    return record_save(req, &former_records, name, config);
 }
 
 int database_config_delete(struct request *req)
@@ -48,39 +45,31 @@ int database_config_delete(struct request *req)
     if (rc == OK)
         rc = root_rotation_delete(req, name);
     if (rc == OK)
-        rc = mount_delete(req, arena_printf(&req->arena, "config/%s", name));
+        rc = record_delete(req, &database_config_records);
     return event_if_ok(req, rc, "database/config-delete", "config/", name);
 }
 
 int database_config_get_former(struct request *req, const char *name, json_t **ret_config)
 {
-    json_t *config;
-    int rc = mount_get(req, path_of(req, name), &config);
-    if (rc == ERR_NOTFOUND)
-        return database_config_get(req, name, ret_config);
-    if (rc == OK) {
-        request_own(req, config);
-        *ret_config = config;
-    }
-    return rc;
+    int rc = record_load(req, &former_records, name, ret_config);
+    return rc == ERR_NOTFOUND ? database_config_get(req, name, ret_config) : rc;
 }
 
 int database_former_forget(struct request *req, const char *name, const char **ret_url)
 {
     json_t *config;
-    int rc = mount_get(req, path_of(req, name), &config);
+    int rc = record_load(req, &former_records, name, &config);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    request_own(req, config);
     *ret_url = json_str(config, "connection_url", "");
-    return mount_delete(req, path_of(req, name));
+    return mount_delete(req, record_path(req, &former_records, name));
 }
 
 int database_tidy_former(struct request *req)
 {
     json_t *names, *name;
     size_t i, n;
-    int rc = mount_list(req, "former-config/", &names);
+    int rc = mount_list(req, former_records.dir, &names);
     if (rc != OK)
         return rc;
     request_own(req, names);
@@ -89,7 +78,7 @@ int database_tidy_former(struct request *req)
         rc = lease_count_at(req, json_string_value(name), 1, &n);
         if (rc == OK && n == 0) {
             database_disconnect(req, json_string_value(name));
-            rc = mount_delete(req, path_of(req, json_string_value(name)));
+            rc = mount_delete(req, record_path(req, &former_records, json_string_value(name)));
         }
         if (rc != OK)
             return rc;

@@ -163,7 +163,6 @@ static int choose_connection(struct request *req, const char **ret_name)
 static int run(struct request *req, int (*handle)(struct request *req, const struct orphan_target *target))
 {
     struct search search = {.patterns = json_object(), .patterns_by_owner = json_object()};
-    struct err err = {0};
     json_t *config = NULL;
     const char *name;
     int rc = choose_connection(req, &name);
@@ -171,8 +170,8 @@ static int run(struct request *req, int (*handle)(struct request *req, const str
         rc = database_config_get(req, name, &config);
     if (rc == OK && database_is_plugin(config))
         rc = fail(req, ERR_INVALID, "the connection %s uses a plugin, and plugins cannot list users", name);
-    if (rc == OK && database_open(req, name, config, &search.database, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
+    if (rc == OK)
+        rc = database_open(req, name, config, &search.database);
     if (rc == OK)
         rc = find_patterns(req, &search);
     if (rc == OK)

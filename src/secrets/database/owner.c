@@ -31,10 +31,9 @@ bool database_is_login(const json_t *config, const char *username, const char *l
 static int check_static_role(struct request *req, const char *name, const json_t *role, const char *login)
 {
     json_t *config;
-    int rc = mount_get(req, arena_printf(&req->arena, "config/%s", json_str(role, "db_name", "")), &config);
+    int rc = record_load(req, &database_config_records, json_str(role, "db_name", ""), &config);
     if (rc != OK)
         return rc == ERR_NOTFOUND ? OK : rc;
-    request_own(req, config);
     for (const char *const *member = database_static_users; *member != NULL; member++) {
         const char *username = json_str(role, *member, "");
         if (username[0] != '\0' && database_is_login(config, username, login))

@@ -54,11 +54,7 @@ int database_role_delete(struct request *req)
 
 int database_role_read(struct request *req)
 {
-    json_t *role;
-    int rc = database_role_get(req, capture(req, "name"), &role);
-    if (rc == OK)
-        reply_data(req, json_incref(role));
-    return rc;
+    return record_read(req, &role_records);
 }
 
 /* ---- Writing ---- */

@@ -21,13 +21,6 @@
 
 /* ---- At the database ---- */
 
-int database_open_to_rotate(struct request *req, const char *name, const json_t *config, struct database *ret)
-{
-    struct err err = {0};
-    int rc = database_open(req, name, config, ret, &err);
-    return rc == OK ? OK : fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
-}
-
 static int try_login(struct database *database, const char *username, const char *password, struct err *err)
 {
     json_t *config = json_copy((json_t *)database->config);
@@ -254,7 +247,7 @@ static int load(struct request *req, struct change *change)
 static int take_back(struct request *req, struct change *change)
 {
     database_close(&change->database);
-    int rc = database_open_to_rotate(req, change->name, change->config, &change->database);
+    int rc = database_open(req, change->name, change->config, &change->database);
     if (rc == OK)
         rc = database_set_password(req, &change->database, statements_of(req, change),
                                    json_str(change->config, "username", ""), json_str(change->config, "password", ""));
@@ -281,7 +274,7 @@ static int rotate(struct request *req, void *arg)
     if (rc == OK && strcmp(change->login, locked) != 0)
         return ERR_CONFLICT;
     if (rc == OK)
-        rc = database_open_to_rotate(req, change->name, change->config, &change->database);
+        rc = database_open(req, change->name, change->config, &change->database);
     if (rc == OK && change->login[0] == '\0')
         rc = fail(req, ERR_INVALID, "connection_url is malformed");
     if (rc == OK && !change->is_resumed)

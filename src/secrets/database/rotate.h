@@ -23,9 +23,6 @@
 
 /* ---- rotate.c ---- */
 
-/* database_open(), with the request's error set. */
-int database_open_to_rotate(struct request *req, const char *name, const json_t *config,
-                            struct database *ret) MUST_CHECK;
 /*
  * Logs in with exactly this password; username NULL: as the connection's user. Closes the open connection.
  * refusal->code is OK only if the login has succeeded.

@@ -19,12 +19,9 @@
 static int open_for(struct request *req, const json_t *data, struct database *ret)
 {
     const char *name = json_str(data, "db_name", "");
-    struct err err = {0};
     json_t *config;
     int rc = database_config_get_former(req, name, &config);
-    if (rc == OK && database_open(req, name, config, ret, &err) != OK)
-        rc = fail(req, ERR_UPSTREAM, "%s cannot be reached: %s", name, err_text(&err));
-    return rc;
+    return rc == OK ? database_open(req, name, config, ret) : rc;
 }
 
 /* ---- Revoking ---- */
