@@ -17,16 +17,20 @@
 #define DENY_MARGIN_S       60 /* clocks drift */
 
 struct sts_call {
-    const char *action;
-    const char *result; /* the element of the answer that holds everything */
-    const char *arn;    /* below it; or NULL */
-    const char *doing;
-    bool wants_user; /* AWS gives it to the key of an IAM user alone */
-    bool is_limited; /* by the role's policies */
-    int64_t ttl_s;   /* that is asked for */
+    const struct sts_kind *kind;
+    int64_t ttl_s; /* that is asked for */
     const char *role_arn;
     struct aws_params params;
     struct aws_answer answer;
+};
+
+struct sts_kind {
+    const char *credential_type, *action;
+    const char *arn; /* where it is in the action's result; or NULL */
+    const char *doing;
+    int (*fill)(struct request *req, const struct aws_session_order *order, struct sts_call *call);
+    bool wants_user; /* AWS gives it to the key of an IAM user alone */
+    bool is_limited; /* by the role's policies */
 };
 
 static int64_t wanted_ttl_s(struct request *req, const json_t *role)
@@ -68,13 +72,8 @@ static int fill_assume_role(struct request *req, const struct aws_session_order 
         rc = aws_session_add_caller(req, order, &call->params);
     if (rc != OK)
         return rc;
-    call->action = "AssumeRole";
-    call->result = "AssumeRoleResult";
-    call->arn = "AssumedRoleUser/Arn";
-    call->doing = "assuming role";
     aws_param(&call->params, "RoleArn", call->role_arn);
     aws_param(&call->params, "ExternalId", json_str(order->role, "external_id", ""));
-    call->is_limited = true;
     return OK;
 }
 
@@ -87,13 +86,7 @@ static int fill_federation_token(struct request *req, const struct aws_session_o
     if (strlen(session) > FEDERATION_NAME_MAX)
         return fail(req, ERR_INVALID, "the username template makes a name of %zu characters; %d are allowed here",
                     strlen(session), FEDERATION_NAME_MAX);
-    call->action = "GetFederationToken";
-    call->result = "GetFederationTokenResult";
-    call->arn = "FederatedUser/Arn";
-    call->wants_user = true;
-    call->doing = "generating STS keys";
     aws_param(&call->params, "Name", session);
-    call->is_limited = true;
     return OK;
 }
 
@@ -102,10 +95,6 @@ static int fill_session_token(struct request *req, const struct aws_session_orde
     const char *serial = json_str(order->role, "mfa_serial_number", ""), *code = field_str(req, "mfa_code", "");
     if (*serial != '\0' && *code == '\0')
         return fail(req, ERR_INVALID, "role \"%s\" has an MFA device; give its mfa_code", order->role_name);
-    call->action = "GetSessionToken";
-    call->result = "GetSessionTokenResult";
-    call->wants_user = true;
-    call->doing = "generating STS keys";
     aws_param(&call->params, "SerialNumber", serial);
     aws_param(&call->params, "TokenCode", *serial != '\0' ? code : "");
     return OK;
@@ -113,7 +102,7 @@ static int fill_session_token(struct request *req, const struct aws_session_orde
 
 static const char *at(struct request *req, const struct sts_call *call, const char *path)
 {
-    return aws_xml_text(call->answer.xml, arena_printf(&req->arena, "%s/%s", call->result, path));
+    return aws_xml_text(call->answer.xml, arena_printf(&req->arena, "%sResult/%s", call->kind->action, path));
 }
 
 /* AWS's clock may be ahead of ours, but no session lasts longer than was asked for. */
@@ -143,18 +132,18 @@ static int reply_session(struct request *req, const struct aws_session_order *or
     int64_t ttl_s = given_ttl_s(req, call, end_ns);
     if (end_ns < 0 || ttl_s <= 0)
         return fail(req, ERR_UPSTREAM, "Error %s: the response does not say how long the credentials are valid",
-                    call->doing);
+                    call->kind->doing);
     const struct lease_terms terms = {.ttl_s = ttl_s, .is_exact = true, .event_type = "aws/creds-create"};
     json_t *data = lease_data(req, order, call, ttl_s);
     if (data == NULL)
-        return fail(req, ERR_UPSTREAM, "Error %s: the access key ID in the response is not UTF-8", call->doing);
+        return fail(req, ERR_UPSTREAM, "Error %s: the access key ID in the response is not UTF-8", call->kind->doing);
     int rc = lease_record(req, &terms, data);
     if (rc == OK)
         reply_data(req,
                    json_pack("{s:s, s:s, s:s, s:s, s:s, s:I}", "access_key", at(req, call, "Credentials/AccessKeyId"),
                              "secret_key", at(req, call, "Credentials/SecretAccessKey"), "security_token", token,
-                             "session_token", token, "arn", call->arn != NULL ? at(req, call, call->arn) : "", "ttl",
-                             (json_int_t)ttl_s));
+                             "session_token", token, "arn",
+                             call->kind->arn != NULL ? at(req, call, call->kind->arn) : "", "ttl", (json_int_t)ttl_s));
     return rc;
 }
 
@@ -172,15 +161,15 @@ static int send(struct request *req, const struct aws_session_order *order, stru
     int rc = aws_client_open(req, order->config, &client);
     if (rc != OK)
         return rc;
-    if (call->wants_user && aws_client_is_temporary(client))
+    if (call->kind->wants_user && aws_client_is_temporary(client))
         rc = fail(req, ERR_INVALID,
                   "Error %s: sts:%s needs the key of an IAM user, and this server has that of a role: write one to "
                   "config/root",
-                  call->doing, call->action);
-    if (rc == OK && call->is_limited)
+                  call->kind->doing, call->kind->action);
+    if (rc == OK && call->kind->is_limited)
         rc = limit_session(req, client, order->role, call);
-    if (rc == OK && aws_call(client, AWS_STS, call->action, &call->params, 0, &call->answer, &err) != OK)
-        rc = aws_fail(req, call->doing, &err);
+    if (rc == OK && aws_call(client, AWS_STS, call->kind->action, &call->params, 0, &call->answer, &err) != OK)
+        rc = aws_fail(req, call->kind->doing, &err);
     if (rc == OK && *order->suffix != '\0' && call->role_arn != NULL)
         warn_if_irrevocable(req, order->config, client, call->role_arn);
     aws_client_free(client);
@@ -189,15 +178,17 @@ static int send(struct request *req, const struct aws_session_order *order, stru
 
 static int fill(struct request *req, const struct aws_session_order *order, struct sts_call *call)
 {
-    static const struct {
-        const char *type;
-        int (*fill)(struct request *req, const struct aws_session_order *order, struct sts_call *call);
-    } kinds[] = {{"assumed_role", fill_assume_role},
-                 {"federation_token", fill_federation_token},
-                 {"session_token", fill_session_token}};
+    static const struct sts_kind kinds[] = {
+        {"assumed_role", "AssumeRole", "AssumedRoleUser/Arn", "assuming role", fill_assume_role, .is_limited = true},
+        {"federation_token", "GetFederationToken", "FederatedUser/Arn", "generating STS keys", fill_federation_token,
+         .wants_user = true, .is_limited = true},
+        {"session_token", "GetSessionToken", NULL, "generating STS keys", fill_session_token, .wants_user = true},
+    };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (order->credential_type != NULL && strcmp(kinds[i].type, order->credential_type) == 0)
-            return kinds[i].fill(req, order, call);
+        if (order->credential_type != NULL && strcmp(kinds[i].credential_type, order->credential_type) == 0) {
+            call->kind = &kinds[i];
+            return call->kind->fill(req, order, call);
+        }
     }
     return fail(req, ERR_INVALID, "role \"%s\" has no credential_type", order->role_name);
 }
