@@ -23,53 +23,46 @@ int mfa_enforcement_delete(struct request *req)
     return mfa_set(req, MFA_ENFORCEMENTS, capture(req, "name"), NULL);
 }
 
-/* ---- What it may name: ret_is_there ---- */
+/* ---- What it may name: OK, or ERR_NOTFOUND ---- */
 
-static int find_method(struct request *req, const char *id, bool *ret_is_there)
+static int find_method(struct request *req, const char *id)
 {
     const json_t *methods;
     int rc = mfa_usable_methods(req, &methods);
-    *ret_is_there = rc == OK && json_object_get(methods, id) != NULL;
-    return rc;
+    return rc == OK && json_object_get(methods, id) == NULL ? ERR_NOTFOUND : rc;
 }
 
-static int find_accessor(struct request *req, const char *accessor, bool *ret_is_there)
+static int find_accessor(struct request *req, const char *accessor)
 {
     const struct mount *mount = mount_table_by_accessor(req->mounts, accessor);
-    *ret_is_there = mount != NULL && mount_is_auth(mount);
-    return OK;
+    return mount != NULL && mount_is_auth(mount) ? OK : ERR_NOTFOUND;
 }
 
-static int find_type(struct request *req, const char *type, bool *ret_is_there)
+static int find_type(struct request *req, const char *type)
 {
     for (size_t i = 0; i < mount_table_count(req->mounts); i++) {
         const struct mount *mount = mount_table_at(req->mounts, i);
-        *ret_is_there |= mount_is_auth(mount) && strcmp(mount->type, type) == 0;
+        if (mount_is_auth(mount) && strcmp(mount->type, type) == 0)
+            return OK;
     }
-    return OK;
+    return ERR_NOTFOUND;
 }
 
-static int find_record(struct request *req, enum registry_kind kind, const char *id, bool *ret_is_there)
+static int find_group(struct request *req, const char *id)
 {
-    const json_t *record;
-    int rc = registry_get_shared(req, kind, id, &record);
-    *ret_is_there = rc == OK;
-    return rc == ERR_NOTFOUND ? OK : rc;
+    const json_t *group;
+    return registry_get_shared(req, GROUP, id, &group);
 }
 
-static int find_group(struct request *req, const char *id, bool *ret_is_there)
+static int find_entity(struct request *req, const char *id)
 {
-    return find_record(req, GROUP, id, ret_is_there);
-}
-
-static int find_entity(struct request *req, const char *id, bool *ret_is_there)
-{
-    return find_record(req, ENTITY, id, ret_is_there);
+    const json_t *entity;
+    return registry_get_shared(req, ENTITY, id, &entity);
 }
 
 static const struct {
     const char *name;
-    int (*find)(struct request *req, const char *text, bool *ret_is_there);
+    int (*find)(struct request *req, const char *text);
     const char *unknown;
     bool is_method; /* and not for whom */
 } lists[] = {
@@ -87,12 +80,9 @@ static int take_list(struct request *req, size_t which, json_t *enforcement)
     size_t i;
     json_array_foreach(given, i, item)
     {
-        bool is_there = false;
-        int rc = lists[which].find(req, json_string_value(item), &is_there);
+        int rc = lists[which].find(req, json_string_value(item));
         if (rc != OK)
-            return rc;
-        if (!is_there)
-            return fail(req, ERR_INVALID, "%s", lists[which].unknown);
+            return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "%s", lists[which].unknown) : rc;
     }
     json_object_set(enforcement, lists[which].name, given);
     return OK;

@@ -71,3 +71,15 @@ int record_check_unused(struct request *req, const char *what, const struct reco
     return fail(req, ERR_INVALID, "unable to delete %s \"%s\" because it is currently referenced by these %s: %s", what,
                 capture(req, "name"), bys, names);
 }
+
+int record_check_exist(struct request *req, const char *what, const struct record_kind *kind, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        json_t *record;
+        int rc = record_load(req, kind, name, &record);
+        if (rc != OK)
+            return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "%s \"%.128s\" does not exist", what, name) : rc;
+    }
+    return OK;
+}

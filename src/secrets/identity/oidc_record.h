@@ -20,5 +20,8 @@ int record_users(struct request *req, const struct record_kind *kind, const char
 /* ERR_INVALID, said, when there are any: "unable to delete scope "x" because …". */
 int record_check_unused(struct request *req, const char *what, const struct record_kind *by, const char *member,
                         const char *bys) MUST_CHECK;
+/* ERR_INVALID, with a message, if one of these names has no record. */
+int record_check_exist(struct request *req, const char *what, const struct record_kind *kind,
+                       const json_t *names) MUST_CHECK;
 
 #endif

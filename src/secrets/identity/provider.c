@@ -130,18 +130,11 @@ int provider_claims(struct request *req, const json_t *scope_names, const char *
 static int check_scopes(struct request *req, const json_t *provider)
 {
     const json_t *names = json_list_at(provider, "scopes_supported");
-    json_t *name, *scope, *claims;
+    json_t *claims;
     const char *twice;
-    size_t i;
-    json_array_foreach(names, i, name)
-    {
-        int rc = record_load(req, &oidc_scopes, json_string_value(name), &scope);
-        if (rc == ERR_NOTFOUND)
-            return fail(req, ERR_INVALID, "scope \"%.128s\" does not exist", json_string_value(name));
-        if (rc != OK)
-            return rc;
-    }
-    int rc = gather_claims(req, names, "", &claims, &twice);
+    int rc = record_check_exist(req, "scope", &oidc_scopes, names);
+    if (rc == OK)
+        rc = gather_claims(req, names, "", &claims, &twice);
     if (rc == OK && twice != NULL)
         reply_warn(req,
                    "Found scope templates with conflicting top-level keys: conflict %s. This may result in an error if "

@@ -99,21 +99,6 @@ static int check_type(struct request *req, const json_t *client)
     return OK;
 }
 
-static int check_assignments(struct request *req, const json_t *client)
-{
-    json_t *name, *assignment;
-    size_t i;
-    json_array_foreach(json_list_at(client, "assignments"), i, name)
-    {
-        int rc = record_load(req, &oidc_assignments, json_string_value(name), &assignment);
-        if (rc == ERR_NOTFOUND)
-            return fail(req, ERR_INVALID, "assignment \"%.128s\" does not exist", json_string_value(name));
-        if (rc != OK)
-            return rc;
-    }
-    return OK;
-}
-
 /* From now on everybody can check what the key signs. */
 static int take_key(struct request *req, const json_t *client)
 {
@@ -154,7 +139,7 @@ int client_write(struct request *req)
     if (rc == OK)
         rc = check_type(req, client);
     if (rc == OK)
-        rc = check_assignments(req, client);
+        rc = record_check_exist(req, "assignment", &oidc_assignments, json_list_at(client, "assignments"));
     if (rc == OK)
         rc = take_key(req, client);
     if (rc == OK && is_new)

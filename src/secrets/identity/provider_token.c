@@ -117,11 +117,9 @@ static int sign(struct request *req, const json_t *key, const json_t *claims, st
 
 static void answer(struct request *req, const struct exchange *exchange, const char *access_token, const char *id_token)
 {
-    json_t *tokens = json_pack("{s:s, s:s, s:O}", "access_token", access_token, "token_type", "Bearer", "expires_in",
-                               json_object_get(exchange->client, "access_token_ttl"));
-    if (id_token != NULL)
-        json_object_set_new(tokens, "id_token", json_string(id_token));
-    reply_data(req, tokens);
+    reply_data(req,
+               json_pack("{s:s, s:s, s:O, s:s*}", "access_token", access_token, "token_type", "Bearer", "expires_in",
+                         json_object_get(exchange->client, "access_token_ttl"), "id_token", id_token));
 }
 
 /* ---- For somebody: by a code ---- */
@@ -275,10 +273,9 @@ static int give_own(struct request *req, struct exchange *exchange)
 int provider_token(struct request *req)
 {
     static const struct {
-        const char *type, *allowed_by;
+        const char *type; /* also the client's setting that allows it */
         int (*give)(struct request *req, struct exchange *exchange);
-    } grants[] = {{"authorization_code", "authorization_code", exchange_code},
-                  {"client_credentials", "client_credentials", give_own}};
+    } grants[] = {{"authorization_code", exchange_code}, {"client_credentials", give_own}};
     struct exchange exchange = {0};
     const char *type = field_str(req, "grant_type", "");
     int rc = check_client(req, &exchange);
@@ -287,7 +284,7 @@ int provider_token(struct request *req)
     for (size_t i = 0; i < sizeof grants / sizeof grants[0]; i++) {
         if (strcmp(grants[i].type, type) != 0)
             continue;
-        if (!json_flag(exchange.client, grants[i].allowed_by, false))
+        if (!json_flag(exchange.client, grants[i].type, false))
             return refuse(req, &exchange, 400, "invalid_grant",
                           "client is not authorized to use given credentials flow");
         return grants[i].give(req, &exchange);
