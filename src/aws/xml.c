@@ -172,9 +172,7 @@ int aws_xml_parse(const void *text, size_t len, struct aws_xml **ret_xml, struct
 {
     if (len > AWS_XML_MAX)
         return err_set(err, ERR_UPSTREAM, "the response is larger than %u bytes", AWS_XML_MAX);
-    struct parse parse = {.parser = XML_ParserCreate(NULL), .xml = xml_new()};
-    if (parse.parser == NULL)
-        abort();
+    struct parse parse = {.parser = must_have(XML_ParserCreate(NULL)), .xml = xml_new()};
     XML_SetUserData(parse.parser, &parse);
     XML_SetElementHandler(parse.parser, on_start, on_end);
     XML_SetCharacterDataHandler(parse.parser, on_text);

@@ -26,8 +26,7 @@ int aws_root_note_new_key(struct request *req, const char *id)
 {
     json_t *record =
         must_have(json_pack("{s:o, s:I}", "id", json_string_nocheck(id), "created", (json_int_t)request_time_s(req)));
-    request_own(req, record);
-    return mount_put(req, NEW_KEY_PATH, record);
+    return mount_put_new(req, NEW_KEY_PATH, record);
 }
 
 static bool is_new(struct request *req, const char *id)

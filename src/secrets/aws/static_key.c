@@ -22,10 +22,8 @@ struct holder {
 
 static int open_holder(struct request *req, const json_t *role, struct holder *ret)
 {
-    json_t *config;
-    int rc = aws_config_get(req, &config);
     *ret = (struct holder){.username = json_str(role, "username", ""), .kept = json_str(role, "access_key", "")};
-    return rc == OK ? aws_client_open(req, config, &ret->client) : rc;
+    return aws_client_of_mount(req, &ret->client);
 }
 
 static int find_id(struct request *req, const struct holder *holder, const char **ret_id)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "base/url.h"
 #include "secrets/database/mysql_url.h"
 
@@ -41,7 +42,7 @@ static void read_address(const char *protocol, const char *open, const char *clo
         ret->port = (unsigned)strtoul(colon + 1, NULL, 10);
 }
 
-static int read_tls(const char *value, size_t len, struct mysql_place *ret, struct err *err)
+static int read_tls(const char *value, struct mysql_place *ret, struct err *err)
 {
     static const struct {
         const char *value;
@@ -49,7 +50,7 @@ static int read_tls(const char *value, size_t len, struct mysql_place *ret, stru
     } all[] = {{"true", true, true, false},      {"1", true, true, false},      {"skip-verify", true, false, false},
                {"preferred", true, false, true}, {"false", false, false, true}, {"0", false, false, true}};
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (strlen(all[i].value) == len && strncasecmp(all[i].value, value, len) == 0) {
+        if (strcasecmp(all[i].value, value) == 0) {
             ret->uses_tls = all[i].uses_tls;
             ret->checks_tls = all[i].checks_tls;
             ret->allows_clear = all[i].allows_clear;
@@ -83,11 +84,9 @@ static bool is_of_go(const char *name)
                                       "serverPubKey",
                                       "timeTruncate",
                                       "timeout",
-                                      "writeTimeout"};
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (strcmp(name, all[i]) == 0)
-            return true;
-    return false;
+                                      "writeTimeout",
+                                      NULL};
+    return str_is_one_of(name, all);
 }
 
 static int read_parameters(const char *text, struct mysql_place *ret, struct err *err)
@@ -101,7 +100,7 @@ static int read_parameters(const char *text, struct mysql_place *ret, struct err
     {
         const char *one = json_is_string(value) ? json_string_value(value) : "";
         if (rc == OK && strcmp(name, "tls") == 0)
-            rc = read_tls(one, strlen(one), ret, err);
+            rc = read_tls(one, ret, err);
         else if (!is_of_go(name))
             json_object_set(ret->settings, name, value);
     }

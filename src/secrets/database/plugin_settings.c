@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "base/protobuf.h"
 #include "base/str.h"
+#include "core/engine/field.h"
 #include "core/engine/plugin_lookup.h"
 #include "core/engine/request.h"
 #include "secrets/database/database_private.h"
@@ -60,14 +61,6 @@ static int choose_driver(struct request *req, json_t *config)
     return OK;
 }
 
-static bool is_field(const char *name)
-{
-    const struct field *field = database_config_fields;
-    while (field->name != NULL && strcmp(field->name, name) != 0)
-        field++;
-    return field->name != NULL;
-}
-
 /* null removes a setting. */
 static int take_setting(struct request *req, json_t *config, const char *name, const json_t *given)
 {
@@ -97,7 +90,7 @@ int dbplugin_take_settings(struct request *req, json_t *config)
         return rc;
     json_object_foreach(request_data(req), name, value)
     {
-        if (rc == OK && !is_field(name))
+        if (rc == OK && field_find(database_config_fields, name) == NULL)
             rc = take_setting(req, config, name, value);
     }
     return rc;

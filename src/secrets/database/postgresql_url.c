@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "base/url.h"
 #include "secrets/database/postgresql_url.h"
 
@@ -19,13 +20,10 @@ void postgresql_place_close(struct postgresql_place *place)
 /* About that driver itself. */
 static bool is_of_go(const char *name)
 {
-    static const char *const all[] = {"default_query_exec_mode",    "statement_cache_capacity", "statement_cache_mode",
-                                      "description_cache_capacity", "prefer_simple_protocol",   "min_read_buffer_size",
-                                      "binary_parameters"};
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (strcmp(name, all[i]) == 0)
-            return true;
-    return strncmp(name, "pool_", 5) == 0;
+    static const char *const all[] = {
+        "default_query_exec_mode", "statement_cache_capacity", "statement_cache_mode", "description_cache_capacity",
+        "prefer_simple_protocol",  "min_read_buffer_size",     "binary_parameters",    NULL};
+    return str_is_one_of(name, all) || str_starts_with(name, "pool_");
 }
 
 /* Takes the parameter, unless libpq is to have it. */

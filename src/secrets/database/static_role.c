@@ -2,9 +2,9 @@
 /* static_role.c — the API of static roles: existing users whose passwords Coffer manages. rotate.h has the record. */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/format.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/engine/event_outcome.h"
 #include "core/engine/schedule.h"
 #include "core/engine/static_index.h"
@@ -43,12 +43,6 @@ const struct record_kind database_static_records = {.dir = "static-roles/"};
 int database_static_get(struct request *req, const char *name, json_t **ret_role)
 {
     return record_load(req, &database_static_records, name, ret_role);
-}
-
-static int find(struct request *req, json_t **ret_role)
-{
-    int rc = database_static_get(req, capture(req, "name"), ret_role);
-    return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", capture(req, "name")) : rc;
 }
 
 const char *database_static_username(const json_t *role, bool is_alternate)
@@ -215,9 +209,7 @@ static void warn_if_unverified(struct request *req, const json_t *role)
 
 static json_t *time_text(const json_t *role)
 {
-    char text[40];
-    clock_format_rfc3339(json_int(role, "rotated", 0) * 1000000000, text, sizeof text);
-    return json_string(text);
+    return text_time(json_int(role, "rotated", 0) * 1000000000);
 }
 
 int database_static_read(struct request *req)
@@ -281,9 +273,9 @@ static void put_login(struct request *req, json_t *data, const char *prefix, con
 int database_static_creds(struct request *req)
 {
     json_t *role;
-    int rc = find(req, &role);
+    int rc = database_static_get(req, capture(req, "name"), &role);
     if (rc != OK)
-        return rc;
+        return rc == ERR_NOTFOUND ? fail(req, ERR_INVALID, "unknown role: %s", capture(req, "name")) : rc;
     bool has_password = json_object_get(role, "password") != NULL;
     if (!has_password && !shows_next(role))
         return fail(req, ERR_INVALID, "the password is not known until the role's first rotation");

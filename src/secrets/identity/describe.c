@@ -2,10 +2,9 @@
 /*
  * describe.c — entities, groups and aliases as clients know them.
  */
-#include <string.h>
 
-#include "base/clock.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "core/records/identity/holder.h"
 #include "core/records/mount/mount.h"
 #include "core/records/namespace/namespace.h"
@@ -20,13 +19,6 @@ void describe_mount(const struct request *req, const json_t *alias, json_t *data
         return;
     json_object_set_new(data, "mount_type", json_string(mount->type));
     json_object_set_new(data, "mount_path", json_string(mount->path));
-}
-
-static json_t *time_at(const json_t *record, const char *name)
-{
-    char text[40];
-    clock_format_rfc3339(json_int(record, name, 0), text, sizeof text);
-    return json_string(text);
 }
 
 static json_t *or_null(const json_t *record, const char *name)
@@ -44,8 +36,9 @@ static json_t *or_empty(const json_t *record, const char *name)
 static json_t *common(const json_t *record)
 {
     return json_pack("{s:o, s:o, s:o, s:o, s:o}", "id", or_null(record, "id"), "name", or_null(record, "name"),
-                     "metadata", or_null(record, "metadata"), "creation_time", time_at(record, "created"),
-                     "last_update_time", time_at(record, "updated"));
+                     "metadata", or_null(record, "metadata"), "creation_time",
+                     text_time(json_int(record, "created", 0)), "last_update_time",
+                     text_time(json_int(record, "updated", 0)));
 }
 
 static json_t *alias_data(struct request *req, const json_t *alias)

@@ -4,6 +4,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
+#include "base/str.h"
 #include "core/engine/settings.h"
 #include "core/engine/totp/totp.h"
 #include "secrets/identity/mfa_private.h"
@@ -26,13 +27,9 @@ int mfa_method_read(struct request *req)
 
 static int check(struct request *req, const json_t *method)
 {
-    static const char *const algorithms[] = {"SHA1", "SHA256", "SHA512"};
-    const char *algorithm = json_str(method, "algorithm", "");
+    static const char *const algorithms[] = {"SHA1", "SHA256", "SHA512", NULL};
     int64_t digits = json_int(method, "digits", 0), skew = json_int(method, "skew", 0);
-    bool is_known = false;
-    for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++)
-        is_known |= strcmp(algorithm, algorithms[i]) == 0;
-    if (!is_known)
+    if (!str_is_one_of(json_str(method, "algorithm", ""), algorithms))
         return fail(req, ERR_INVALID, "unrecognized algorithm");
     if (digits != 6 && digits != 8)
         return fail(req, ERR_INVALID, "digits can only be 6 or 8");

@@ -5,10 +5,11 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/str.h"
 #include "core/engine/mount_keys.h"
+#include "core/engine/mount_token.h"
 #include "core/records/identity/holder.h"
 #include "core/records/namespace/namespace.h"
-#include "core/engine/mount_token.h"
 #include "core/records/token/token.h"
 #include "crypto/jwt.h"
 #include "secrets/identity/oidc_private.h"
@@ -28,9 +29,7 @@ int oidc_config_read(struct request *req)
 static bool is_origin(const char *issuer)
 {
     const char *host = strstr(issuer, "://");
-    size_t scheme = host != NULL ? (size_t)(host - issuer) : 0;
-    bool is_http =
-        (scheme == 4 && strncmp(issuer, "http", 4) == 0) || (scheme == 5 && strncmp(issuer, "https", 5) == 0);
+    bool is_http = str_starts_with(issuer, "http://") || str_starts_with(issuer, "https://");
     return is_http && host[3] != '\0' && strpbrk(host + 3, "/?#@ \"\\") == NULL;
 }
 
@@ -113,12 +112,11 @@ static int load_key(struct request *req, const char *name, const char *client_id
 int oidc_token(struct request *req)
 {
     json_t *role, *key;
-    int rc = mount_get(req, arena_printf(&req->arena, "oidc/role/%s", capture(req, "name")), &role);
+    int rc = record_load(req, &oidc_roles, capture(req, "name"), &role);
     if (rc == ERR_NOTFOUND)
         return fail(req, ERR_INVALID, "role \"%s\" not found", capture(req, "name"));
     if (rc != OK)
         return rc;
-    request_own(req, role);
     rc = load_key(req, json_str(role, "key", ""), json_str(role, "client_id", ""), &key);
     if (rc == OK && req->token->entity_id[0] == '\0')
         rc = fail(req, ERR_INVALID, "no entity associated with the request's token");

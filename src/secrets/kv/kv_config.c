@@ -7,16 +7,6 @@
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
-void kv_limits_read(const json_t *record, struct kv_limits *ret_limits)
-{
-    *ret_limits = (struct kv_limits){
-        .max_versions = json_int(record, "max_versions", 0),
-        .cas_required = json_flag(record, "cas_required", false),
-        .metadata_cas_required = json_flag(record, "metadata_cas_required", false),
-        .delete_after_s = json_int(record, "delete_after", 0),
-    };
-}
-
 void kv_limits_write(json_t *record, const struct kv_limits *limits)
 {
     json_object_set_new(record, "max_versions", json_integer(limits->max_versions));
@@ -54,7 +44,12 @@ int kv_config_load(struct request *req, struct kv_limits *ret_config)
     int rc = mount_get(req, "config", &record);
     if (rc != OK && rc != ERR_NOTFOUND)
         return rc;
-    kv_limits_read(record, ret_config);
+    *ret_config = (struct kv_limits){
+        .max_versions = json_int(record, "max_versions", 0),
+        .cas_required = json_flag(record, "cas_required", false),
+        .metadata_cas_required = json_flag(record, "metadata_cas_required", false),
+        .delete_after_s = json_int(record, "delete_after", 0),
+    };
     json_decref(record);
     return OK;
 }

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/json_text.h"
 #include "base/secret.h"
+#include "base/text.h"
 #include "core/engine/request.h"
 #include "secrets/kv/kv_private.h"
 
@@ -110,10 +111,7 @@ static const char *text_of(int64_t number, char text[NUMBER_SIZE])
 
 json_t *kv_time(int64_t wall_ns)
 {
-    char text[40] = "";
-    if (wall_ns != 0)
-        clock_format_rfc3339(wall_ns, text, sizeof text);
-    return json_string(text);
+    return wall_ns != 0 ? text_time(wall_ns) : json_string("");
 }
 
 static json_t *describe(const struct kv_version *version)

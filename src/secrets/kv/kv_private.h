@@ -52,7 +52,6 @@ bool kv_path_is_dir(const char *path);
 int kv_config_load(struct request *req, struct kv_limits *ret_config) MUST_CHECK;
 int kv_config_read(struct request *req);
 int kv_config_write(struct request *req);
-void kv_limits_read(const json_t *record, struct kv_limits *ret_limits);
 void kv_limits_write(json_t *record, const struct kv_limits *limits);
 /* Adds them to an answer. */
 void kv_limits_describe(json_t *data, const struct kv_limits *limits);
