@@ -118,13 +118,9 @@ int aws_role_delete(struct request *req)
 
 static json_t *value_given(struct request *req, size_t part)
 {
-    const char *name = parts[part].name;
-    if (parts[part].type == FIELD_STRING)
-        return json_string(field_str(req, name, ""));
-    if (parts[part].type == FIELD_DURATION)
-        return json_integer(field_int(req, name, 0));
-    json_t *value = field_json(req, name);
-    return json_array_size(value) + json_object_size(value) > 0 ? json_incref(value) : json_null();
+    json_t *value = field_json(req, parts[part].name);
+    bool is_collection = json_is_array(value) || json_is_object(value);
+    return is_collection && json_array_size(value) + json_object_size(value) == 0 ? json_null() : json_incref(value);
 }
 
 /* What Vault's first version took: `policy`, or one `arn`, and no credential type. */

@@ -213,15 +213,6 @@ int database_config_read(struct request *req)
 
 /* ---- Writing ---- */
 
-static json_t *given(const struct request *req, const struct field *field)
-{
-    if (field->type == FIELD_STRING)
-        return json_string(field_str(req, field->name, ""));
-    if (field->type == FIELD_INT)
-        return json_integer(field_int(req, field->name, 0));
-    return json_incref(field_json(req, field->name));
-}
-
 /* What is not given stays as it was. */
 static json_t *merged(struct request *req, json_t *former)
 {
@@ -234,7 +225,7 @@ static json_t *merged(struct request *req, json_t *former)
     for (const struct field *field = database_config_fields; field->name != NULL; field++)
         if (field_given(req, field->name) && strcmp(field->name, "name") != 0 &&
             strcmp(field->name, "verify_connection") != 0 && !root_rotation_has_field(field->name))
-            json_object_set_new(config, field->name, given(req, field));
+            json_object_set(config, field->name, field_json(req, field->name));
     if (gives_other_password) {
         json_object_del(config, "next_password");
         json_object_del(config, "former_passwords");

@@ -70,16 +70,9 @@ static json_t *role_new(struct request *req)
 
 void database_take_given(struct request *req, const struct field *fields, json_t *record)
 {
-    for (const struct field *field = fields; field->name != NULL; field++) {
-        if (!field_given(req, field->name) || strcmp(field->name, "name") == 0)
-            continue;
-        if (field->type == FIELD_DURATION)
-            json_object_set_new(record, field->name, json_integer(field_int(req, field->name, 0)));
-        else if (field->type == FIELD_STRING)
-            json_object_set_new(record, field->name, json_string(field_str(req, field->name, "")));
-        else
+    for (const struct field *field = fields; field->name != NULL; field++)
+        if (field_given(req, field->name) && strcmp(field->name, "name") != 0)
             json_object_set(record, field->name, field_json(req, field->name));
-    }
 }
 
 static int check_object_owner(struct request *req, const json_t *role)
