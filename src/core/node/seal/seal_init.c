@@ -156,14 +156,13 @@ static bool has_root_token_key(const struct birth *birth)
 
 static int add_root_token(const struct birth *birth, json_t *result, struct err *err)
 {
-    json_t *token = json_string(json_str(birth->auth, "client_token", ""));
+    const char *text = json_str(birth->auth, "client_token", "");
+    json_t *token = NULL;
     int rc = OK;
-    if (has_root_token_key(birth)) {
-        json_t *message = NULL;
-        rc = recipients_encrypt_text(birth->wish->root_token_pgp_key, json_string_value(token), &message, err);
-        json_decref(token);
-        token = message;
-    }
+    if (has_root_token_key(birth))
+        rc = recipients_encrypt_text(birth->wish->root_token_pgp_key, text, &token, err);
+    else
+        token = json_string(text);
     json_object_set_new(result, "root_token", token);
     return rc;
 }
